@@ -1,11 +1,12 @@
 #!/usr/bin/env node
 /** The `quorate` command. */
 import process from "node:process";
+import { withCommandFirst } from "./leading-options.ts";
 
 /** These load parts that are not in the bundle. The parts must share the modules of command.ts. */
 const unbundled = ["up", "inspect", "simulate", "completion"];
 
-const [name] = process.argv.slice(2);
+const [name] = withCommandFirst(process.argv.slice(2));
 if (name === "coverage") await import("./coverage/main.ts");
 else if (name === "draw") await import("./draw-main.ts");
 else if (name === undefined || name.startsWith("-") || unbundled.includes(name)) await import("./command.ts");

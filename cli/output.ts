@@ -1,6 +1,6 @@
 /** What the command line prints, and how it ends: results on stdout, errors on stderr, one exit code a kind of end. */
 import { type CodedError, toCodedError } from "#api/wiring/coded-error";
-import { QuorateError } from "#machines/protocol/errors";
+import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 import { redact } from "#machines/protocol/secrets";
 import { RingError } from "#services/features/ring/client/ring-error";
 import { escapeControls } from "./control-characters.ts";
@@ -16,6 +16,8 @@ export interface Terminal {
   readonly outBytes?: ((bytes: Uint8Array) => void) | undefined;
   /** What standard input is connected to. With `shell`, it belongs to `quorate shell`, which runs the command. */
   readonly stdin?: "terminal" | "redirected" | "shell";
+  /** Receives the code of each error that is printed. */
+  readonly onError?: (code: ErrorCode) => void;
   /** Asks a question, and resolves with the answer. It is absent unless a person is at a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
 }
@@ -55,6 +57,7 @@ export function exitCodeOf(error: unknown): number {
 /** @param args the command line. A message may have several lines, but an argument that it repeats cannot add one. */
 export function printError(terminal: Terminal, error: unknown, json: boolean, args: readonly string[] = []): void {
   const { code, message } = describeError(error);
+  terminal.onError?.(code);
   const known = error instanceof RingError ? { missing: error.missing, replies: error.replies } : {};
   const text = args
     .filter((arg) => /\S\s*\n|\n\s*\S/.test(arg))

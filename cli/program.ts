@@ -7,8 +7,10 @@ import { addCompletionCommand } from "./commands/completion.ts";
 import { addInspectCommand, type Inspect } from "./commands/inspect.ts";
 import { addKvCommand } from "./commands/kv.ts";
 import { addLockCommands } from "./commands/lock.ts";
+import { addLocksCommand } from "./commands/locks.ts";
 import { addNatsConfigCommand } from "./commands/nats-config.ts";
 import { addNodeCommand, type Parent, type StartNode } from "./commands/node.ts";
+import { withCommandFirst } from "./leading-options.ts";
 import type { Terminal } from "./output.ts";
 import { addRingCommand } from "./commands/ring.ts";
 import { runProgram } from "./run-program.ts";
@@ -37,16 +39,18 @@ Examples:
   quorate backup --out monday.backup        all data of this moment, while clients write
   quorate verify .quorate/nodes/n1          is what a stopped node has on disk sound?
 
+Options such as --nats, --cluster and --json can stand before or after the command.
 Exit codes: 0 ok, 1 operation failed, 2 the command line is wrong, 3 the outcome of a write is unknown.
 `;
 
 /** @returns the exit code; everything is printed by then. */
 export async function runCli(
-  args: readonly string[],
+  words: readonly string[],
   version: string,
   terminal: Terminal,
   actions: Actions,
 ): Promise<number> {
+  const args = withCommandFirst(words);
   return runProgram(args, version, terminal, async (program) => {
     program.addHelpText("after", examples);
     addUpCommand(program, terminal, actions.up);
@@ -54,6 +58,7 @@ export async function runCli(
     addKvCommand(program, terminal, actions.connect);
     addBackupCommands(program, terminal, actions.connect);
     addLockCommands(program, terminal, actions.connect);
+    addLocksCommand(program, terminal, actions.connect);
     addClusterCommand(program, terminal, actions.connect);
     addRingCommand(program, terminal, actions.connect);
     addShellCommand(
@@ -78,6 +83,7 @@ const withoutTools = new Set([
   "node",
   "kv",
   "lock",
+  "locks",
   "elect",
   "cluster",
   "backup",

@@ -5,6 +5,7 @@ import { isatty } from "node:tty";
 import { QuorateError } from "#machines/protocol/errors";
 import { formatCommandLine } from "#api/wiring/nats-urls";
 import { askOnTerminal } from "./confirm.ts";
+import { withCommandFirst } from "./leading-options.ts";
 import { exitCodes, printError, type Terminal } from "./output.ts";
 import { StandardOutput } from "./standard-output.ts";
 
@@ -24,7 +25,7 @@ function packageVersion(): string {
 const services = new Set(["node", "up", "inspect"]);
 
 /** These commands only print, possibly for ever. A reader that has seen enough (`| head`) ends them. */
-const listings = /^kv (?:list|ls|watch)$/;
+const listings = /^(?:kv (?:list|ls|watch)$|locks )/;
 /** What these commands print is their work, so it counts as failed if nobody reads it. */
 const producers = /^(?:nats-config|draw|completion) /;
 /** If only the report of these commands is lost, their change stands. */
@@ -38,7 +39,7 @@ export async function runProcess(
   const shown = formatCommandLine(process.argv);
   if (shown !== process.argv.join(" ")) process.title = shown;
 
-  const args = process.argv.slice(2);
+  const args = withCommandFirst(process.argv.slice(2));
   const command = `${args[0]} ${args[1]}`;
   const stdout = new StandardOutput(({ code }) => {
     if (listings.test(command)) process.exit(code === "EPIPE" ? exitCodes.ok : reportLoss(code));

@@ -6,9 +6,11 @@ import type { Command } from "commander";
 import { maxPartitions } from "#machines/protocol/ring";
 import { redact } from "#machines/protocol/secrets";
 import type { QuorateClient } from "#machines/protocol/public-types";
-import { QuorateError } from "#machines/protocol/errors";
+import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
+import { isRetryable } from "#services/rpc/call-errors";
 import { escapeControls } from "../control-characters.ts";
-import { type Terminal, UsageError } from "../output.ts";
+import { commandGroups, withCommandFirst } from "../leading-options.ts";
+import { CommandEnded, exitCodes, printError, type Terminal, UsageError } from "../output.ts";
 import { wholeNumber } from "../parse.ts";
 import { ShellSession } from "../shell/session.ts";
 import {
@@ -66,19 +68,28 @@ export function addShellCommand(
     const failures = await withClient(connect, options, terminal.env, (client) =>
       converse(client, options, terminal, run, input),
     );
-    if (failures > 0 && !input.isTerminal)
-      throw new QuorateError("UNAVAILABLE", `${failures} of the lines failed; what they said is above`);
+    if (failures.length === 0 || input.isTerminal) return;
+    printError(terminal, failureOfScript(failures), options.json === true);
+    // The exit code is the same for every error, because the other lines have run.
+    throw new CommandEnded(exitCodes.failed);
   });
 }
 
-/** @returns how many lines failed. */
+/** A script's error is retryable only if that of every failed line is. An unknown outcome counts before the other retryable errors. */
+function failureOfScript(codes: readonly ErrorCode[]): QuorateError {
+  const lasting = codes.find((code) => !isRetryable(new QuorateError(code, "")));
+  const code = lasting ?? (codes.includes("UNKNOWN_OUTCOME") ? "UNKNOWN_OUTCOME" : (codes[0] as ErrorCode));
+  return new QuorateError(code, `${codes.length} of the lines failed; what they said is above`);
+}
+
+/** @returns the error codes of the lines that failed. */
 async function converse(
   client: QuorateClient,
   options: ShellOptions,
   terminal: Terminal,
   run: RunLine,
   input: ShellInput,
-): Promise<number> {
+): Promise<ErrorCode[]> {
   if (isStdinDrained()) throw new UsageError("the shell reads its lines from standard input, so --config cannot");
   const { cluster, target, shared } = sharedConnection(client, options, terminal);
   // In a script, a complaint names the line in which its statement begins.
@@ -89,31 +100,40 @@ async function converse(
     client,
     counts: { n: options.n, r: options.r, w: options.w },
     ...within(options.timeout),
-    run: async (words) => {
+    run: async (typed) => {
       let text = "";
       const print = (more: string): void => void (text += more);
-      // After the subcommand, so that what follows `--` stays a value.
-      const args = [...words.slice(0, 2), ...target, ...words.slice(2)];
+      // The shell's flags follow the command's name, so that what follows `--` stays a value.
+      const words = withCommandFirst(typed);
+      const args = words.toSpliced(commandGroups.has(words[0] ?? "") ? 2 : 1, 0, ...target);
       const flags = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
       if (flags.some((word) => /^--data(?:=|$)/.test(word)))
-        return { text: "* a line cannot name another cluster with --data\n", ok: false };
+        return { text: "* a line cannot name another cluster with --data\n", code: "INVALID_ARGUMENT" };
       let notes = "";
       const note = (more: string): void => void (notes += more);
+      let code: ErrorCode | undefined;
       const inner: Terminal = {
+        onError: (printed) => void (code = printed),
         env: terminal.env,
         out: print,
         err: note,
         stdin: "shell",
         ask: editor && askIn(editor),
       };
-      const ok = (await run(args, inner, shared)) === 0;
-      if (ok && notes !== "") complain(notes);
-      return { text: ok ? text : text + notes, ok };
+      const exitCode = await run(args, inner, shared);
+      // Two failures print no code: a mistyped command, and `cluster health` with a problem.
+      if (exitCode !== exitCodes.ok)
+        return {
+          text: text + notes,
+          code: code ?? (exitCode === exitCodes.usage ? "INVALID_ARGUMENT" : "UNAVAILABLE"),
+        };
+      if (notes !== "") complain(notes);
+      return { text };
     },
   });
   const editor: Interface | undefined = input.isTerminal ? openEditor(session, options, input) : undefined;
   const prompt = { count: 1, text: (): string => (session.isOpen ? "... " : `(${cluster})${prompt.count}> `) };
-  let failures = 0;
+  const failures: ErrorCode[] = [];
   const ask = (): void => {
     editor?.setPrompt(prompt.text());
     editor?.prompt();
@@ -128,14 +148,14 @@ async function converse(
       prompt.count += line.trim() === "" ? 0 : 1;
       if (evaluated.kind === "failed") complain(evaluated.text);
       else terminal.out(evaluated.text);
-      failures += evaluated.kind === "failed" ? 1 : 0;
+      if (evaluated.kind === "failed") failures.push(evaluated.code);
     }
     ask();
   }
   editor?.close();
   if (!session.isOpen || input.isTerminal) return failures;
   complain("* the input ends inside a statement, which was not run: a statement ends with a dot\n");
-  return failures + 1;
+  return [...failures, "INVALID_ARGUMENT"];
 }
 
 /** Returns the flags that each line gets, and the `connect` that gives it the shell's client. */

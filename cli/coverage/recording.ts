@@ -112,7 +112,8 @@ async function readValues(path: string): Promise<unknown[]> {
   for await (const line of readLines("it", openInput(path), maxDocumentBytes)) {
     number += 1;
     length += line.length + 1;
-    if (length > maxDocumentBytes) throw new Error(`it has more than ${maxDocumentBytes} characters`);
+    // The last line may have no end.
+    if (length - 1 > maxDocumentBytes) throw new Error(`it has more than ${maxDocumentBytes} characters`);
     if (arrayText !== undefined) arrayText += `\n${line}`;
     else if (values.length === 0 && line.trimStart().startsWith("[")) arrayText = line;
     else if (line.trim() !== "") values.push(parseJson(`line ${number}`, line));

@@ -1,7 +1,7 @@
 /** What the inspector's page may ask for: the verdict and keys through a client, a leader's step down, and faults of a local cluster. */
 import { createHash } from "node:crypto";
 import { QuorateError } from "#machines/protocol/errors";
-import { adminRequest } from "#machines/protocol/messages";
+import { type AdminCode, adminRequest } from "#machines/protocol/messages";
 import type { Bus, Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
 import type { EnsembleClient, QuorateClient } from "#machines/protocol/public-types";
@@ -110,7 +110,7 @@ const adminTimeoutMs = 3000;
 
 export function stepDownCommand(bus: Bus, clock: Clock): CommandsByName {
   let last = 0;
-  const waiting = new Map<number, (code: string, message: string) => void>();
+  const waiting = new Map<number, (code: AdminCode, message: string) => void>();
   bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
     for (const message of batch.messages) {
       if (message.type === "adminDone") waiting.get(message.id)?.(message.code, message.message);
@@ -130,7 +130,7 @@ export function stepDownCommand(bus: Bus, clock: Clock): CommandsByName {
         adminTimeoutMs,
       );
       waiting.set(request, (code, message) =>
-        end(() => (code === "ok" ? resolve({}) : reject(new QuorateError("UNAVAILABLE", message)))),
+        end(() => (code === "ok" ? resolve({}) : reject(new QuorateError(code, message)))),
       );
       bus.publish({ kind: "admin", node }, [adminRequest(request, { command: "stepDown", ensemble }, 2000)]);
     });

@@ -81,7 +81,8 @@ function unescaped(text: string): string {
 
 /** @throws Unfinished, SyntaxFault. Several statements of one text are carried out in order. */
 export function parseStatements(text: string): Statement[] {
-  if (text.length > maxStatementLength)
+  // The end of the last line does not count.
+  if (text.length - (text.endsWith("\n") ? 1 : 0) > maxStatementLength)
     throw new SyntaxFault(`a statement has at most ${maxStatementLength} characters`);
   if (text.split("\n", maxStatementLines + 2).length > maxStatementLines + 1)
     throw new SyntaxFault(`a statement has at most ${maxStatementLines} lines`);

@@ -2,7 +2,7 @@
  * A shell's session: variables, calls to the ring as in the seed's transcript, and the commands of the command line. It knows no
  * terminal: a line goes in, text comes out.
  */
-import { QuorateError } from "#machines/protocol/errors";
+import { type ErrorCode, QuorateError } from "#machines/protocol/errors";
 import { isAtomText, type RingTerm } from "#machines/protocol/ring-key";
 import type { QuorateClient, RingCallOptions, RingClient, VnodeAnswer } from "#machines/protocol/public-types";
 import { RingError } from "#services/features/ring/client/ring-error";
@@ -27,14 +27,15 @@ export interface ShellSessionOptions {
   /** What a call takes that does not say. */
   readonly counts: { readonly n: number; readonly r: number; readonly w: number };
   readonly timeoutMs?: number;
-  /** Runs a command of the command line on this session's client; what it printed, and whether it succeeded. */
-  run(words: readonly string[]): Promise<{ readonly text: string; readonly ok: boolean }>;
+  /** Runs a command of the command line on this session's client; what it printed, and its error code if it failed. */
+  run(words: readonly string[]): Promise<{ readonly text: string; readonly code?: ErrorCode }>;
 }
 
 /** What became of a line. */
 export type Evaluated =
   /** Printed as it is. */
-  | { readonly kind: "done" | "failed"; readonly text: string }
+  | { readonly kind: "done"; readonly text: string }
+  | { readonly kind: "failed"; readonly text: string; readonly code: ErrorCode }
   /** The statement goes on in the next line. */
   | { readonly kind: "more" }
   | { readonly kind: "quit" };
@@ -44,6 +45,7 @@ const commands: Readonly<Record<string, readonly string[]>> = {
   kv: ["get", "put", "create", "update", "delete", "safe-delete", "touch", "list", "clear", "import", "export"],
   ring: ["get", "put", "delete"],
   cluster: clusterCommandNames,
+  locks: [],
 };
 const modules = ["ring", "tanodb"];
 const functions = ["get", "put", "delete", "ping"];
@@ -58,11 +60,17 @@ Commands are those of the command line:
   kv get demo alice         kv put|create|update|delete|safe-delete ...
   ring get users alice      ring put|delete ...
   cluster status            cluster ${clusterCommandNames.filter((name) => name !== "status").join("|")}
+  locks                     who holds locks, and who waits
   help                      this
   quit                      also q(). and Ctrl-D
 `;
 
 class ShellError extends Error {}
+
+/** The result of a line that is wrong in itself, so that no retry can help. */
+function mistake(text: string): Evaluated {
+  return { kind: "failed", text, code: "INVALID_ARGUMENT" };
+}
 
 export class ShellSession {
   readonly #options: ShellSessionOptions;
@@ -96,7 +104,7 @@ export class ShellSession {
       const [, unknown] = /^\s*([a-z][\w-]*)\s+[a-z-]/i.exec(command) ?? [];
       if (unknown !== undefined) {
         const hint = suggestionFor(unknown, Object.keys(commands)) || "; help lists them";
-        return { kind: "failed", text: `* syntax error: the shell has no command ${unknown}${hint}\n` };
+        return mistake(`* syntax error: the shell has no command ${unknown}${hint}\n`);
       }
     }
     this.#pending += `${line}\n`;
@@ -106,7 +114,7 @@ export class ShellSession {
     } catch (error) {
       if (error instanceof Unfinished) return { kind: "more" };
       this.#pending = "";
-      if (error instanceof SyntaxFault) return { kind: "failed", text: `* syntax error: ${error.message}\n` };
+      if (error instanceof SyntaxFault) return mistake(`* syntax error: ${error.message}\n`);
       throw error;
     }
     this.#pending = "";
@@ -130,9 +138,9 @@ export class ShellSession {
 
   async #command(line: string): Promise<Evaluated> {
     const words = wordsOf(line);
-    if (words === undefined) return { kind: "failed", text: "* a quote is not closed\n" };
-    const { text, ok } = await this.#options.run(words);
-    return { kind: ok ? "done" : "failed", text };
+    if (words === undefined) return mistake("* a quote is not closed\n");
+    const { text, code } = await this.#options.run(words);
+    return code === undefined ? { kind: "done", text } : { kind: "failed", text, code };
   }
 
   async #carryOut(statements: readonly Statement[]): Promise<Evaluated> {
@@ -144,8 +152,9 @@ export class ShellSession {
         if (variable !== undefined) this.#bind(variable, term);
         text += `${layout(term)}\n${notes}`;
       } catch (error) {
-        if (error instanceof ShellError) return { kind: "failed", text: `${text}${error.message}\n` };
-        if (error instanceof QuorateError) return { kind: "failed", text: `${text}${layout(errorTerm(error))}\n` };
+        if (error instanceof ShellError) return mistake(`${text}${error.message}\n`);
+        if (error instanceof QuorateError)
+          return { kind: "failed", text: `${text}${layout(errorTerm(error))}\n`, code: error.code };
         throw error;
       }
     }

@@ -2,7 +2,7 @@
  * Validates the arguments of calls that change a cluster, on a node or through a client. Every failure is
  * INVALID_ARGUMENT.
  */
-import { type Rights, scopeOf } from "#machines/protocol/access";
+import { maxScopeLength, type Rights, scopeOf } from "#machines/protocol/access";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { maxOptionsLength } from "#machines/protocol/cluster-state";
 import { maxMembers } from "#machines/protocol/quorum";
@@ -75,6 +75,8 @@ export function checkRights(rights: UserRights | null): Rights | null {
     if (patterns === undefined) return [];
     if (!Array.isArray(patterns)) throw invalid(`${what} takes a list of patterns`);
     return (patterns as unknown[]).map((pattern) => {
+      if (typeof pattern === "string" && pattern.length > maxScopeLength)
+        throw invalid(`a pattern of ${what} takes at most ${maxScopeLength} characters, not ${pattern.length}`);
       const scope = typeof pattern === "string" ? scopeOf(pattern) : null;
       if (scope === null)
         throw invalid(

@@ -142,6 +142,26 @@ describe("a shell script", () => {
     expect(await Promise.all(["j", "c", "#"].map(valueOf))).toEqual([{ a: [1, "x ]"] }, "#fff", { b: 2 }]);
   });
 
+  it.each([
+    ["kv putt e b 2", "INVALID_ARGUMENT"],
+    ["kvv put e b 2", "INVALID_ARGUMENT"],
+    ["kv put e 'b 2", "INVALID_ARGUMENT"],
+    ["kv --timeout 5m get e b --data d", "INVALID_ARGUMENT"],
+    ["ring:putt({b, k}, 1).", "INVALID_ARGUMENT"],
+    ["X = {1", "INVALID_ARGUMENT"],
+    ["kv create e a 2", "PRECONDITION_FAILED"],
+    ["kv get none a", "NO_SUCH_ENSEMBLE"],
+    ["ring:put({b, k}, 1, #{w => 4}).", "N_VAL_VIOLATION"],
+  ])("with the line %s ends with %s, which nobody retries", async (line, code) => {
+    const script = `kv --timeout 5m put e a 1\n${line}\n`;
+    expect(await run(["shell"], { script })).toMatchObject({
+      code: 1,
+      err: expect.stringMatching(`1 of the lines.*\\(${code}\\)\n$`),
+    });
+    const { err } = await run(["shell", "--json"], { script });
+    expect(JSON.parse(err.trim().split("\n").at(-1)!)).toMatchObject({ error: { code } });
+  });
+
   it("gets the line with each complaint, and cannot give its own lines to a command", async () => {
     const lines = "\nkv get e\nX =\n  Y.\nkvv get e a\nkv put e w {a:1}\nkv put e w --stdin\nkv import e\nZ = {";
     const { code, err } = await run(["shell"], { script: lines });

@@ -109,6 +109,7 @@ describe("docs/CLI.md", () => {
     ["restore"],
     ["dump"],
     ["lock"],
+    ["locks"],
     ["elect"],
     ["nats-config"],
     ...[

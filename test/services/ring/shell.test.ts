@@ -22,7 +22,7 @@ async function open(names = ["n1", "n2", "n3"]) {
     ...{ client: cluster.client(), counts: { n: 3, r: 3, w: 3 }, timeoutMs: 5000 },
     run: async (words) => {
       ran.push(words);
-      return { text: "ran\n", ok: words[1] !== "bad" };
+      return { text: "ran\n" };
     },
   });
   const type = async (line: string): Promise<string> => {
@@ -272,6 +272,12 @@ describe("quorate shell and quorate ring", () => {
     expect(code).toBe(1);
     expect(out).toMatch(/^nope\n\{ok,/);
     expect(err).toContain("'X' is unbound");
+  });
+
+  it("ends with a retryable code only if no line has a lasting error", async () => {
+    const unanswered = "kv get demo k --timeout 1\n";
+    expect((await run(["shell"], unanswered)).err).toMatch(/1 of the lines.*\((UNAVAILABLE|TIMEOUT)\)\n$/);
+    expect((await run(["shell"], `${unanswered}kv gett\n`)).err).toMatch(/2 of the lines.*\(INVALID_ARGUMENT\)\n$/);
   });
 
   it("shows each vnode's reply as a line, and as JSON", async () => {

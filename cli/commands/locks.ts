@@ -1,0 +1,102 @@
+/** `quorate locks`: shows who holds locks, elections and semaphores, and who waits for them. */
+import type { Command } from "commander";
+import { type Claimant, fencingTokenOf, kindOfLock, lockPermits, nameOfLock } from "#machines/protocol/lock";
+import { bulkCallsOf } from "#services/client/bulk-calls";
+import type { ClaimedLock } from "#services/features/lists/client/claimed-locks";
+import { decodeValue } from "#services/rpc/values/values";
+import { table, type Terminal } from "../output.ts";
+import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../target.ts";
+import { showText, showValue, valueJson } from "../value-text.ts";
+
+/** A holder or a waiter. Null stands for what the leader does not know. */
+interface ShownClaim {
+  readonly host: string | null;
+  readonly user: string | null;
+  readonly session: string | null;
+  readonly mode?: "exclusive" | "shared";
+  readonly weight?: number;
+  readonly since?: string | null;
+  readonly fencingToken?: string;
+  readonly value?: unknown;
+}
+
+interface ShownLock {
+  readonly kind: string;
+  readonly name: string;
+  readonly permits?: number;
+  readonly holders: readonly ShownClaim[];
+  /** The number of all waiters. `waiters` has only the first of a long queue. */
+  readonly waiting: number;
+  readonly waiters: readonly ShownClaim[];
+}
+
+const help = `
+Examples:
+  quorate locks
+  quorate locks nightly --ensemble demo --json
+`;
+const header = ["KIND", "NAME", "STATE", "CLAIM", "HOST", "USER", "SESSION", "SINCE", "TOKEN"];
+
+export function addLocksCommand(program: Command, terminal: Terminal, connect: Connect): void {
+  withTargetOptions(program.command("locks"))
+    .description("show who holds locks, elections and semaphores, and who waits for them")
+    .argument("[name]", "only those with this name")
+    .option("--ensemble <name>", "where the locks are kept", "demo")
+    .addHelpText("after", help)
+    .action(async (name: string | undefined, options: TargetOptions & { readonly ensemble: string }) => {
+      const rows = [header];
+      await withClient(connect, options, terminal.env, async (client) => {
+        const calls = bulkCallsOf(client.ensemble(options.ensemble));
+        for await (const lock of calls.readClaimedLocks(name, within(options.timeout))) {
+          if (options.json === true) terminal.out(`${valueJson(shownLock(lock))}\n`);
+          else rows.push(...rowsOf(shownLock(lock)));
+        }
+      });
+      if (options.json === true) return;
+      if (rows.length > 1) terminal.out(table(rows));
+      else
+        terminal.err(
+          `nobody holds ${name === undefined ? "a lock" : showText(name)} in ensemble ${options.ensemble}\n`,
+        );
+    });
+}
+
+function shownLock({ key, permits, holders, waiting, claimants }: ClaimedLock): ShownLock {
+  const kind = kindOfLock(key) ?? "";
+  const shownClaim = ({
+    host,
+    user,
+    session,
+    weight,
+  }: Partial<Claimant> & { readonly weight: number }): ShownClaim => ({
+    ...{ host: host || null, user: user || null, session: session ?? null },
+    ...(kind === "lock" && { mode: weight === lockPermits ? "exclusive" : "shared" }),
+    ...(kind === "semaphore" && { weight }),
+  });
+  const shownHolders = holders.map(({ token, weight, value }, at): ShownClaim => {
+    const claimant = claimants.holders[at];
+    return {
+      ...shownClaim({ ...claimant, weight }),
+      since: claimant?.grantedAtMs === undefined ? null : new Date(claimant.grantedAtMs).toISOString(),
+      fencingToken: String(fencingTokenOf(token)),
+      ...(kind === "election" && { value: decodeValue(Buffer.from(value, "base64"), "the leader") }),
+    };
+  });
+  return {
+    ...{ kind, name: nameOfLock(key), ...(kind === "semaphore" && { permits }) },
+    ...{ holders: shownHolders, waiting, waiters: claimants.waiters.map(shownClaim) },
+  };
+}
+
+function rowsOf({ kind, name, permits, holders, waiting, waiters }: ShownLock): string[][] {
+  const row = (
+    state: string,
+    { host, user, session, mode, weight, since, fencingToken, value }: ShownClaim,
+  ): string[] => {
+    const claim =
+      weight === undefined ? (mode ?? (value === undefined ? null : showValue(value))) : `${weight} of ${permits}`;
+    return [kind, showText(name), state, claim, host, user, session, since, fencingToken].map((cell) => cell ?? "-");
+  };
+  const rest = waiting > waiters.length ? [[kind, showText(name), "waits", `${waiting - waiters.length} more`]] : [];
+  return [...holders.map((claim) => row("holds", claim)), ...waiters.map((claim) => row("waits", claim)), ...rest];
+}
