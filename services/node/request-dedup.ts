@@ -34,7 +34,7 @@ interface ClientMemory {
 }
 
 /** The most requests of one user that may be running or unacknowledged at one node. */
-const maxOpen = 500_000;
+export const maxOpenWrites = 500_000;
 /** A response with a larger value is not kept, so a duplicate of its request gets no response. */
 const maxKeptBytes = 256;
 /**
@@ -151,7 +151,7 @@ export class RequestDedup {
     if (known === null) return { kind: "ignore" };
     if (known !== undefined) return { kind: "answered", response: known };
     if (request.nodeTime <= memory.forgottenAt) return { kind: "ignore" };
-    if (request.nodeTime <= memory.refusedAt || this.#open >= maxOpen) {
+    if (request.nodeTime <= memory.refusedAt || this.#open >= maxOpenWrites) {
       memory.refusedAt = Math.max(memory.refusedAt, request.nodeTime);
       return { kind: "refused" };
     }

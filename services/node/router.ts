@@ -45,8 +45,8 @@ import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import type { PeerSet } from "./peer-set.ts";
-import { maxLookups, type Quota } from "../runtime/quota.ts";
-import { nodeTimeOf, type RequestMemories } from "./request-dedup.ts";
+import { maxLookups, maxOpenBytes, type Quota } from "../runtime/quota.ts";
+import { maxOpenWrites, nodeTimeOf, type RequestMemories } from "./request-dedup.ts";
 import { settingsFor } from "./value-limit.ts";
 import type { RingHost } from "../features/ring/ring-host.ts";
 import { publishAll } from "../runtime/publish.ts";
@@ -474,7 +474,8 @@ function endingWith(end: (() => void) | undefined, respond: (result: Result) => 
 }
 
 function quotaMessage(user: string): string {
-  return `too much is under way for the user ${user}; ask again later`;
+  const limits = `${maxOpenWrites} unfinished writes, ${maxOpenBytes / 2 ** 20} MiB of large values, and a fair share of a node's time`;
+  return `too much is under way for the user ${user}, who may have ${limits}; ask again later`;
 }
 
 const callerOf = ({ sender, user, replyTo }: Batch): Caller => ({ name: sender, user, address: replyTo });

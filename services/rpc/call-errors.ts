@@ -74,6 +74,8 @@ export function expired(operation: ClientOperation, why: string): QuorateError {
       `${formatCommand(command)}: ${silent}. Nothing was changed: ask again, or allow more timeoutMs`,
     );
   }
-  const reason = operation.lastRefusal === "" ? why : `${operation.lastRefusal}; ${why}`;
+  // In the pause after a refusal, no leader is being searched for, so `why` would wrongly say that no node has answered.
+  const isPausing = operation.retryTimer !== undefined && operation.lastRefusal !== "";
+  const reason = [operation.lastRefusal, isPausing ? "" : why].filter((part) => part !== "").join("; ");
   return requestError("UNAVAILABLE", `${formatCommand(command)} was not executed: ${reason}`);
 }

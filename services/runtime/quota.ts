@@ -7,7 +7,7 @@ import type { Clock } from "#machines/protocol/ports";
 /** Values up to this size do not count against the per-user byte limits, because they cost less than the request itself. */
 const smallBytes = 4096;
 /** The maximum bytes of one user's values that are queued or being written in one ensemble. */
-const maxOpenBytes = 64 * 1024 * 1024;
+export const maxOpenBytes = 64 * 1024 * 1024;
 const intervalMs = 100;
 /** The maximum bytes of values in the responses to one user within `intervalMs`. */
 const maxResponseBytes = 64 * 1024 * 1024;

@@ -223,8 +223,11 @@ export class KvLeader {
     this.#hasRefused = refusal !== null;
     if (refusal !== null) return operation.respond(refusal);
     if (!isCoreOp(op) && this.#features.operations.serve(operation)) return undefined;
-    if (!this.#queues.add(key, operation, this.#ports.settings().maxQueuedPerKey))
-      operation.respond(unavailable("too many requests wait for this key; ask again later"));
+    const { maxQueuedPerKey } = this.#ports.settings();
+    if (!this.#queues.add(key, operation, maxQueuedPerKey))
+      operation.respond(
+        unavailable(`too many requests wait for this key: ${maxQueuedPerKey} (maxQueuedPerKey); ask again later`),
+      );
     return undefined;
   }
 

@@ -117,7 +117,9 @@ export class LockOperations {
         return { result: refusal("INVALID_ARGUMENT", "the counter would leave the range of safe integers") };
       if ((sum.value?.length ?? 0) > this.#maxBytes())
         return {
-          result: unavailable("the counter remembers too many additions of the last 24 hours; ask again later"),
+          result: unavailable(
+            `the counter remembers too many additions of the last 24 hours: at most ${this.#maxBytes()} bytes; ask again later`,
+          ),
         };
       const result = ok({ state: "counted", count: sum.count });
       // A new counter takes space, and so does the id of an addition, for a day.
