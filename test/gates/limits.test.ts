@@ -1,37 +1,34 @@
-/** docs/LIMITS.md states the limits that the code has. */
-import { readFileSync } from "node:fs";
+/** Each row of docs/LIMITS.md has a test in test/limits, which takes its figures and codes from that row. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it } from "vitest";
-import { maxLineLength } from "#api/wiring/lines";
-import { maxAccessJsonLength, maxAccessLength, maxScopeLength } from "#machines/protocol/access";
-import { maxCommitEntries } from "#machines/protocol/commit";
-import { maxNameLength } from "#machines/protocol/identifiers";
-import { maxSessionMs } from "#machines/protocol/lock";
-import { largestValueBytes, maxKeyBytes } from "#machines/protocol/object";
-import { maxMembers } from "#machines/protocol/quorum";
-import { maxPartitions } from "#machines/protocol/ring";
-import { defaultSettings } from "#machines/protocol/settings";
-import { maxTimeoutMs } from "#services/rpc/arguments";
-import { maxUsers } from "#services/runtime/quota";
+import { limitsPage, rowsIn } from "../limits/rows.ts";
 
-const rows = readFileSync(new URL("../../docs/LIMITS.md", import.meta.url), "utf8").split("\n");
+const folder = join(import.meta.dirname, "../limits");
+/** The sources are searched, because some tests are defined only in the release run. */
+const tested = readdirSync(folder)
+  .filter((file) => file.endsWith(".test.ts"))
+  .flatMap((file) => [...readFileSync(join(folder, file), "utf8").matchAll(/^ *limit\("(.+)", async/gm)])
+  .map(([, start = ""]) => start);
 
-it.each([
-  ["name of a cluster", maxNameLength],
-  ["key, prefix", maxKeyBytes],
-  ["encoded value |", defaultSettings.maxValueBytes],
-  ["encoded value |", largestValueBytes],
-  ["`timeoutMs`", maxTimeoutMs],
-  ["checks and writes", maxCommitEntries],
-  ["`ttlMs` of a session", maxSessionMs],
-  ["members of an ensemble", maxMembers],
-  ["partitions", maxPartitions],
-  ["one pattern", maxScopeLength],
-  ["all access rules", maxAccessLength],
-  ["all access rules", maxAccessJsonLength],
-  ["queued requests", defaultSettings.maxQueuedPerKey],
-  ["concurrent requests", defaultSettings.maxRingRequests],
-  ["users that are active", maxUsers],
-  ["line of a backup", maxLineLength],
-])("the row %s has %d", (subject, limit) => {
-  expect(rows.find((row) => row.startsWith(`| ${subject}`))).toContain(` ${limit.toLocaleString("en-US")}`);
+/** Returns the subjects that no test selects. A test selects the first row that begins with its text. */
+function untestedIn(page: string): string[] {
+  const subjects = rowsIn(page).map(({ subject }) => subject);
+  const selected = new Set(tested.map((start) => subjects.findIndex((subject) => subject.startsWith(start))));
+  expect(selected).not.toContain(-1);
+  return subjects.filter((_, at) => !selected.has(at));
+}
+
+it("every row has a test", () => {
+  expect(untestedIn(limitsPage)).toEqual([]);
+});
+
+it("no row of the table goes unread", () => {
+  const lines = limitsPage.split("\n## ")[0]?.match(/^\|(?! Subject |---| \*\*)/gm);
+  expect(rowsIn(limitsPage)).toHaveLength(lines?.length ?? -1);
+});
+
+it("a new row without a test is found, even if it begins like another", () => {
+  const row = "| bigint in a key | 8 bytes | `INVALID_ARGUMENT` |\n";
+  expect(untestedIn(limitsPage.replace("| **Many keys**", `${row}$&`))).toEqual(["bigint in a key"]);
 });
