@@ -37,12 +37,12 @@ export function judgeLife(life: Life, read: Reading, gaps: readonly Gap[], clock
   const shortMs = ttlMs - leftMs - (read.answeredMs - life.sentMs);
   if (shortMs > roundingMs) return `${key} with a TTL of ${ttlMs} ms ends ${Math.round(shortMs)} ms early`;
   if (read.expiresInMs === null) return null;
-  let ledMs = read.sentMs - life.acknowledgedMs;
+  let [ledMs, lostMs] = [read.sentMs - life.acknowledgedMs, 0];
   for (const { fromMs, untilMs, lostTermMs } of gaps) {
     if (untilMs < life.sentMs || fromMs > read.answeredMs) continue;
     ledMs -= Math.max(0, Math.min(untilMs, read.sentMs) - Math.max(fromMs, life.acknowledgedMs)) + roundingMs;
-    if (lostTermMs !== null) ledMs -= Math.max(1000, Math.min(ttlMs / 100, lostTermMs / 2));
+    if (lostTermMs !== null) lostMs += Math.max(1000, Math.min(ttlMs / 100, lostTermMs / 2));
   }
-  const lateMs = leftMs + (Math.max(0, ledMs) * (1 - clockDrift)) / (1 + clockDrift) - ttlMs;
+  const lateMs = leftMs + (Math.max(0, ledMs) * (1 - clockDrift)) / (1 + clockDrift) - lostMs - ttlMs;
   return lateMs > roundingMs ? `${key} with a TTL of ${ttlMs} ms ends ${Math.round(lateMs)} ms late` : null;
 }

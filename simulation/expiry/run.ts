@@ -5,6 +5,8 @@
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import { defaultSettings } from "#machines/protocol/settings";
+import { loadLocks } from "#services/features/locks/client/calls";
+import { loadTransactions } from "#services/features/transactions/client/calls";
 import type { Violation } from "../checkers/verdict.ts";
 import { Cluster, ensembleName, type SimulatedClient } from "../cluster.ts";
 import { type SeededRandom, streamOf } from "../random.ts";
@@ -35,6 +37,8 @@ const wallJumpsMs = [-400 * day, -day, -5000, 5000, day, 400 * day];
 const pollMs = 5;
 
 export async function simulateExpiry({ seed }: { readonly seed: string | number }): Promise<ExpiryResult> {
+  // Loading takes time that is not virtual.
+  await Promise.all([loadLocks(), loadTransactions()]);
   const run = new ExpiryRun(seed);
   await run.play();
   return run.result();
@@ -50,6 +54,9 @@ class ExpiryRun {
   readonly #gaps: Gap[] = [];
   readonly #writers: Writers;
   readonly #counts: Record<string, number> = {};
+  #term: Term = { leader: "n1", epoch: 0, sinceMs: 0 };
+  /** The last time at which the leader of `#term` was seen to serve. */
+  #servedMs = 0;
 
   constructor(seed: string | number) {
     this.#seed = seed;
@@ -59,7 +66,10 @@ class ExpiryRun {
     this.#cluster = new Cluster({ seed, nodes, ...(!this.#isFixed && { ensembles: {}, members: ["n1", "n2", "n3"] }) });
     this.#operator = this.#cluster.client("operator");
     this.#waits = new Waits(this.#cluster, "service", () => "");
-    this.#writers = new Writers(this.#cluster, this.#gaps);
+    this.#writers = new Writers(this.#cluster, () => {
+      this.#observe();
+      return this.#gaps;
+    });
   }
 
   result(): ExpiryResult {
@@ -73,13 +83,13 @@ class ExpiryRun {
     for (const name of members) cluster.start(name);
     if (!this.#isFixed)
       await waits.ask(this.#operator, "the creation", (admin) => admin.ensureEnsemble(ensembleName, { members }));
-    let term = await this.#nextTerm(0);
+    await this.#nextTerm();
     for (const ttlMs of random.pick(ttlSets))
       this.#writers.start(`w${ttlMs}`, ttlMs, streamOf(this.#seed, `expiry/${ttlMs}`));
     this.#jumpWallsLater();
     for (let left = faultsPerRun; left > 0 && cluster.violations.length === 0; left -= 1) {
       await waits.pass(random.pick([50, 700, 2500, 9000]) * (0.5 + random.unit()));
-      term = await this.#endTerm(term, random.pick(faults));
+      await this.#endTerm(random.pick(faults));
     }
     await waits.pass(2000);
   }
@@ -93,8 +103,10 @@ class ExpiryRun {
     });
   }
 
-  async #endTerm({ leader, epoch, sinceMs }: Term, fault: Fault): Promise<Term> {
+  async #endTerm(fault: Fault): Promise<void> {
     const cluster = this.#cluster;
+    await this.#nextTerm();
+    const { leader, sinceMs } = this.#term;
     const names = cluster.nodeNames;
     const isOrderly = fault === "stepDown" || fault === "stop";
     const gap = { fromMs: cluster.nowMs, untilMs: Infinity, lostTermMs: isOrderly ? null : cluster.nowMs - sinceMs };
@@ -112,25 +124,42 @@ class ExpiryRun {
       await this.#waits.pass(this.#random.below(2000));
       for (const name of names) cluster.start(name);
     }
-    const next = await this.#nextTerm(epoch);
-    gap.untilMs = next.sinceMs;
+    await this.#nextTerm();
     cluster.resume(leader);
     for (const other of others) cluster.network.healLink(other, leader);
     if (fault === "stop") await this.#waits.until("the node is down", () => !cluster.isUp(leader));
     cluster.start(leader);
-    return next;
   }
 
-  async #nextTerm(afterEpoch: number): Promise<Term> {
+  /** Waits until no period without a leader is open. */
+  async #nextTerm(): Promise<void> {
     const cluster = this.#cluster;
-    for (const untilMs = cluster.nowMs + 60_000; cluster.nowMs < untilMs; await this.#waits.pass(pollMs)) {
-      const leader = cluster.leader() ?? "";
-      const peers = cluster.node(leader)?.status().peers ?? [];
-      const epoch = peers.find(({ ensemble }) => ensemble === ensembleName)?.epoch ?? 0;
-      if (epoch > afterEpoch) return { leader, epoch, sinceMs: cluster.nowMs };
-    }
+    for (const untilMs = cluster.nowMs + 60_000; cluster.nowMs < untilMs; await this.#waits.pass(pollMs))
+      if (this.#observe()) return;
     cluster.violate({ judge: "service", what: "no leader was elected within a minute", atMs: cluster.nowMs });
-    return { leader: "n1", epoch: afterEpoch, sinceMs: cluster.nowMs };
+  }
+
+  /**
+   * Brings the term and the gaps up to date. A term can also end without a fault, when a second candidate wins. That counts as a partition.
+   * @returns whether the ensemble has a leader that no fault has hit.
+   */
+  #observe(): boolean {
+    const cluster = this.#cluster;
+    const leader = cluster.leader() ?? "";
+    const peers = cluster.node(leader)?.status().peers ?? [];
+    const epoch = peers.find(({ ensemble }) => ensemble === ensembleName)?.epoch ?? 0;
+    let gap = this.#gaps.find(({ untilMs }) => untilMs === Infinity);
+    if (gap === undefined && epoch !== this.#term.epoch) {
+      if (this.#term.epoch > 0) this.#count("unplanned");
+      gap = { fromMs: this.#servedMs, untilMs: Infinity, lostTermMs: cluster.nowMs - this.#term.sinceMs };
+      this.#gaps.push(gap);
+    }
+    if (gap !== undefined && epoch > this.#term.epoch) {
+      this.#term = { leader, epoch, sinceMs: cluster.nowMs };
+      gap.untilMs = cluster.nowMs;
+    }
+    this.#servedMs = cluster.nowMs;
+    return epoch > 0 && gap?.untilMs !== Infinity;
   }
 
   #count(name: string): void {

@@ -12,9 +12,9 @@ const sessionTtlMs = 3_600_000;
 export class Writers {
   readonly counts = { writes: 0, reads: 0, expired: 0 };
   readonly #cluster: Cluster;
-  readonly #gaps: readonly Gap[];
+  readonly #gaps: () => readonly Gap[];
 
-  constructor(cluster: Cluster, gaps: readonly Gap[]) {
+  constructor(cluster: Cluster, gaps: () => readonly Gap[]) {
     this.#cluster = cluster;
     this.#gaps = gaps;
   }
@@ -28,7 +28,7 @@ export class Writers {
   async #run(client: SimulatedClient, ttlMs: number, random: SeededRandom): Promise<void> {
     const cluster = this.#cluster;
     for (let turn = 0; ; turn += 1) {
-      await pause(client, random.exponential(2000));
+      await pause(client, random.below(turn === 0 ? 1000 : 4000));
       // Each turn has a new key, because a write with an unknown outcome may take effect later.
       const key = `${client.name}/${turn}`;
       const sentMs = await this.#write(client, key, ttlMs, random.pick(ways)).catch(() => null);
@@ -61,7 +61,7 @@ export class Writers {
       this.counts.reads += 1;
       const expiresInMs = entry === undefined ? null : (entry.expiresInMs ?? Infinity);
       const read = { sentMs, answeredMs: cluster.nowMs, expiresInMs };
-      const what = judgeLife(life, read, this.#gaps, defaultSettings.clockDrift);
+      const what = judgeLife(life, read, this.#gaps(), defaultSettings.clockDrift);
       if (what !== null) cluster.violate({ judge: "expiry", what, atMs: cluster.nowMs });
       if (entry !== undefined) continue;
       this.counts.expired += 1;

@@ -66,6 +66,8 @@ export class Expiries implements ExpiryPolicy {
   readonly #deleting = new Set<string>();
   /** Expired keys whose deletion has failed. The next timer step tries them again. */
   #retries = new Set<string>();
+  /** The shortest TTL for which the stored clock is kept recent enough. */
+  #keptTtlMs = Infinity;
   #nextStep = Infinity;
   #timer: TimerHandle | null = null;
   #isWorkDue = false;
@@ -205,6 +207,11 @@ export class Expiries implements ExpiryPolicy {
     if (due.atMs === null) return;
     add(this.#bySteps, stepOf(due.atMs), key);
     count(this.#magnitudes, due.magnitude, 1);
+    // The stored clock may be too old for this TTL. Its write goes out with the entry's, but not between that entry's ballot and its round.
+    if (2 ** due.magnitude < this.#keptTtlMs) {
+      this.#keptTtlMs = 2 ** due.magnitude;
+      this.#ports.clock.defer(() => this.#keepClock());
+    }
     if (due.needsStamp) this.#backfill.keys.add(key);
     // A new leader's scan can find an entry whose deadline is in an interval that the timer has already processed, so queue it as a retry.
     if (stepOf(due.atMs) < this.#nextStep) this.#retries.add(key);
@@ -216,11 +223,15 @@ export class Expiries implements ExpiryPolicy {
     this.#timer = this.#ports.clock.setTimer(() => this.#step(), stepMs);
   }
 
+  #keepClock(): void {
+    this.#keptTtlMs = this.#shortestTtlMs();
+    if (this.#keptTtlMs < Infinity) this.#time.keep(this.#keptTtlMs);
+  }
+
   #step(): void {
     this.#timer = null;
     if (this.#entries.size > 0 || !this.#isScanned) this.#schedule();
-    const shortestTtlMs = this.#shortestTtlMs();
-    if (shortestTtlMs < Infinity) this.#time.keep(shortestTtlMs);
+    this.#keepClock();
     if (!this.#time.isConfirmed && this.#backfill.keys.size > 0) this.#time.flush();
     else if (this.#ports.isPaused?.() !== true) this.#backfill.work();
     const step = stepOf(this.#time.now());

@@ -83,6 +83,18 @@ describe("a TTL goes on (T4)", () => {
     expect(receipts.size).toBeGreaterThan(0);
   });
 
+  it("for an entry of a session, if the leader crashes right after a long time without TTLs", async () => {
+    const cluster = await serving();
+    const { store } = clientOf(cluster, "a");
+    await ended(cluster, store.put("first", 1, { ttlMs: 100 }));
+    const session = await ended(cluster, store.session({ ttlMs: 60_000 }));
+    await cluster.clock.advance(20_000);
+    await ended(cluster, store.put("k", 1, { ttlMs: 5000, session }));
+    cluster.kill((await cluster.serving()).name);
+    await cluster.serving();
+    expect(await leftOf(cluster, "k")).toBeCloseTo(5000, -3);
+  });
+
   it("in a commit that the next leader completes", async () => {
     const cluster = await serving();
     const { store } = clientOf(cluster, "a");
