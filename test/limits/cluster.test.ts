@@ -184,9 +184,10 @@ limit("unfinished writes of one user", async ({ figure, at, past }) => {
 
 if (isFull)
   limit("concurrent requests to the ring", async ({ figure, at, past }) => {
+    const clock = new VirtualClock();
     let waiting: (() => void)[] | null = null;
-    const defer = (write: () => void) => void (waiting?.push(write) ?? cluster.clock.setTimer(write, 1));
-    const cluster: TestCluster = await startRing(["n1"], { store: (_, disk) => new MemoryVnodeStore({ disk, defer }) });
+    const defer = (write: () => void) => void (waiting?.push(write) ?? clock.setTimer(write, 1));
+    const cluster = await startRing(["n1"], { clock, store: (_, disk) => new MemoryVnodeStore({ disk, defer }) });
     const rings = times(figure() / 500 + 1, (n) => cluster.client(`c${n}`).ring("b"));
     const options = { n: 1, w: 1, timeoutMs: 60_000 };
     await cluster.result(Promise.all(rings.map((ring) => ring.put("k", 1, options))));
