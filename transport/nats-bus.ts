@@ -7,6 +7,7 @@
 import { channel as diagnostics } from "node:diagnostics_channel";
 import type { Msg, NatsConnection, PermissionViolationError } from "@nats-io/transport-node";
 import type { Message } from "#machines/protocol/messages";
+import { localBytes } from "#machines/protocol/msgpack";
 import type {
   Batch,
   Bus,
@@ -209,7 +210,8 @@ class NatsBus implements Bus {
         ? { reply: this.#subjects.lostFrame(this.#lost, channel, frame + index) }
         : undefined;
       try {
-        this.#link.connection.publish(subject, bytes, reply);
+        // The NATS client refuses a Buffer if the global Uint8Array is that of another realm, as under jsdom.
+        this.#link.connection.publish(subject, localBytes(bytes), reply);
         this.#traffic.sent += bytes.length;
       } catch {
         // The connection is closed or draining, and the link reports that. The frame is lost.

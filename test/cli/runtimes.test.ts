@@ -8,12 +8,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { startTestNats } from "#test/support/nats-server";
 import { isFull } from "#test/support/short-run";
 
 const root = join(import.meta.dirname, "../..");
 const scratch = mkdtempSync(join(tmpdir(), "quorate-runtimes-"));
 /** Node.js then resolves and loads as Jest does. */
 const withoutModules = "--no-experimental-require-module";
+/** Vitest's jsdom replaces these globals, while Buffer and TextEncoder keep those of Node.js. */
+const useForeignBytes = `Object.assign(globalThis, require("node:vm").runInNewContext("({ Uint8Array, ArrayBuffer })"));`;
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
@@ -49,10 +52,27 @@ describe("the built package passes the smoke test", () => {
   });
 
   it("with the binary types of another realm, and without a list of active resources", async () => {
-    const program = `Object.assign(globalThis, require("node:vm").runInNewContext("({ Uint8Array, ArrayBuffer })"));
+    const program = `${useForeignBytes}
       process.getActiveResourcesInfo = () => [];
       import("./plain.mjs");`;
     expect(await run(project, process.execPath, "--eval", program)).toBe("passed");
+  });
+
+  it("and a node and a client talk over NATS with the binary types of another realm", async ({ onTestFinished }) => {
+    const nats = await startTestNats();
+    onTestFinished(() => nats.stop());
+    const program = `${useForeignBytes}
+      import("quorate").then(async ({ connect, startNode }) => {
+        const common = { cluster: "realms", servers: "${nats.url}" };
+        const node = await startNode({ ...common, name: "n1", dataDir: "data", ensembles: { e: { members: ["n1"] } } });
+        await node.ready("e", { timeoutMs: 60000 });
+        const client = await connect({ ...common, timeoutMs: 60000 });
+        await client.ensemble("e").put("k", Buffer.from("stored"));
+        console.log(String((await client.ensemble("e").get("k")).value));
+        await client.close();
+        await node.stop();
+      });`;
+    expect(await run(project, process.execPath, "--eval", program)).toMatch(/^stored$/m);
   });
 
   it("and each CommonJS entry loads without a global TextEncoder", async () => {
