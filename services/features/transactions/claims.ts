@@ -118,11 +118,12 @@ export class Claims {
   #advise(claim: KeyClaim, deadlineMs: number, canWait: boolean): Advice {
     const nowMs = this.#clock.now();
     const ahead = this.#countAhead(claim.rank, claim.keys, maxCounted);
+    const placeMs = (nowMs - claim.movedAtMs) / Math.max(1, claim.ahead - ahead);
     if (ahead !== claim.ahead) [claim.ahead, claim.movedAtMs] = [ahead, nowMs];
-    // The pause grows with the time for which the queue has stood still. So a slow queue is asked rarely, and the keys are idle for at most a
-    // twentieth of that time before the next transaction learns of its turn.
-    const stillMs = nowMs - claim.movedAtMs;
-    const pauseMs = Math.min(maxPauseMs, Math.floor(ahead / 2 + (ahead ** 2 * stillMs) / 20));
+    // The pause is a third of the expected wait, by the time that the queue has lately taken for one place. The next transaction in the queue asks
+    // more often, because the keys are idle until it learns of its turn.
+    const pauseMs =
+      ahead === 0 ? 0 : Math.min(maxPauseMs, Math.floor(ahead / 2 + placeMs * ((ahead - 1) / 3 + 1 / 20)));
     const isQueued = canWait && ahead > 0;
     const turnMs = Math.min(maxTurnMs, turnFactor * claim.attemptMs + graceMs);
     const dueMs = nowMs + pauseMs + (isQueued ? graceMs : turnMs);

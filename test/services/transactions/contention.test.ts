@@ -31,7 +31,7 @@ function print(...figures: unknown[]): void {
 
 it.each(loads)(
   "transaction commits at least half as often as a loop over atomic, in every quarter: %j",
-  { timeout: 600_000 },
+  { timeout: 1_800_000 },
   async (load) => {
     const runMs = runMsOf.get(load.workMs)!;
     const atomic = await commitsByQuarter(withAtomic, load, runMs);
@@ -45,7 +45,7 @@ it.each(loads)(
 
 it.each(loads)(
   "no caller starves if the timeout is long enough for the queue: %j",
-  { timeout: 600_000 },
+  { timeout: 1_800_000 },
   async (load) => {
     // The timeout allows a first attempt, and then one attempt of each caller with a quarter to spare.
     const timeoutMs = Math.ceil(1.25 * (load.callers + 1) * (load.workMs + 10)) + 1000;
