@@ -572,7 +572,10 @@ export interface Atomic<T = unknown> {
   commit(options?: CommitOptions): Promise<{ readonly versions: ReadonlyMap<string, string> }>;
 }
 
-/** Reads and writes within one attempt of `transaction`. After that attempt, each method fails with INVALID_ARGUMENT. */
+/**
+ * Reads and writes within one attempt of `transaction`. After that attempt, each method fails with INVALID_ARGUMENT. If a call fails, or a read is
+ * not awaited, the transaction rejects and writes nothing, even if its function catches the error.
+ */
 export interface Transaction<T = unknown> {
   /** Reads a key, and makes the commit depend on its version. It sees the transaction's own writes, whose `version` is empty. */
   get(key: string): Promise<Entry<T> | undefined>;
