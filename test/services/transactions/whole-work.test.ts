@@ -1,13 +1,23 @@
-/** A transaction whose function has left work behind, or in which a call of `tx` has failed, writes nothing. */
-import { expect, it } from "vitest";
-import type { Transaction } from "#machines/protocol/public-types";
-import { secured } from "../access/secured.ts";
+/** A transaction whose function has left work behind, or has not handled a failed call of `tx`, writes nothing. */
+import { spawnSync } from "node:child_process";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import type { EnsembleClient, Transaction } from "#machines/protocol/public-types";
+import { storeOf, useTestCluster } from "#test/support/test-cluster";
 import { bank } from "./bank.ts";
 
 type Work = (tx: Transaction<number>, sleep: (ms: number) => Promise<void>) => unknown;
 
-/** Starts work that nobody awaits, in a process that ignores unhandled rejections. */
-const float = (work: () => Promise<unknown>): void => void work().catch(() => undefined);
+const float = (work: () => Promise<unknown>): void => void work();
+
+// The process ignores unhandled rejections, as a server does that only logs them.
+const ignore = (): void => undefined;
+const runners = process.listeners("unhandledRejection");
+beforeEach(() => void process.removeAllListeners("unhandledRejection").on("unhandledRejection", ignore));
+afterEach(async () => {
+  await new Promise(setImmediate);
+  process.removeAllListeners("unhandledRejection");
+  for (const listener of runners) process.on("unhandledRejection", listener);
+});
 
 const halves: Record<string, Work> = {
   "an unawaited get of a key that was read before": async (tx) => {
@@ -27,19 +37,7 @@ const halves: Record<string, Work> = {
       for (let job = 0; job < 10; job += 1) await Promise.resolve();
       tx.delete("b");
     }),
-  "a get that has failed on its key": (tx, sleep) => {
-    float(() => tx.get(undefined as never).then(() => tx.put("b", 0)));
-    return sleep(50);
-  },
-  "a getMany that has failed on its argument": (tx, sleep) => {
-    float(() => tx.getMany("b" as never).then(() => tx.put("b", 0)));
-    return sleep(50);
-  },
-  "a put that has failed in unawaited work": (tx) => float(async () => tx.put("b", undefined as never)),
-  "a delete that has failed in Promise.allSettled": (tx) =>
-    Promise.allSettled(["b", ""].map(async (key) => tx.delete(key))),
-  "a put above the limit of a commit": (tx) =>
-    Promise.allSettled(Array.from({ length: 1000 }, async (_, n) => tx.put(`k${n}`, n))),
+  "an unawaited get whose failure is only logged": (tx) => void tx.get("").catch(ignore),
 };
 
 it.each(Object.entries(halves))("nothing is written after %s", async (_, work) => {
@@ -52,14 +50,49 @@ it.each(Object.entries(halves))("nothing is written after %s", async (_, work) =
   expect([await codeOf(call), await balances()]).toEqual(["INVALID_ARGUMENT", [100, 100]]);
 });
 
-it("a read that the leader has refused fails the transaction with its own error", async () => {
-  const { end, clientOf, store } = await secured({ ada: { write: ["demo/ada/"] } });
-  const own = clientOf("ada").ensemble("demo");
-  const call = own.transaction((tx) =>
-    Promise.allSettled(["ada/x", "bob/x"].map(async (key) => tx.put(key, (await tx.get(key)) === undefined))),
-  );
-  await expect(end(call)).rejects.toMatchObject({ code: "FORBIDDEN" });
-  expect(await end(store.get("ada/x"))).toBeUndefined();
+// The process reports an unhandled rejection at the end of a real turn of the event loop, so these cases need real time.
+const live = useTestCluster("failures", "caught");
+const unhandled: Record<string, (tx: Transaction<number>) => unknown> = {
+  "a get that has failed on its key": (tx) => float(() => tx.get(undefined as never).then(() => tx.put("b", 0))),
+  "a getMany that has failed on its argument": (tx) =>
+    float(async () => tx.put("b", (await tx.getMany("b" as never)).length)),
+  "a put that has failed": (tx) => float(async () => tx.put("b", undefined as never)),
+  "a delete that has failed": (tx) => ["b", ""].forEach((key) => float(async () => tx.delete(key))),
+};
+
+it.each(Object.entries(unhandled))("nothing is written after %s in unawaited work", async (_, work) => {
+  const store = (await storeOf(live(), "failures")) as EnsembleClient<number>;
+  for (const isLast of [true, false]) {
+    const call = store.transaction(async (tx) => {
+      tx.put("a", 80);
+      work(tx);
+      if (!isLast) await store.get("other");
+    });
+    await expect(call).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+  }
+  expect(await store.list().toArray()).toEqual([]);
+});
+
+it("a function that catches the error of a call goes on, as in release 0.2.0", async () => {
+  const store = await storeOf(live(), "caught");
+  await store.transaction(async (tx) => {
+    const fallback = await tx.get("").catch(() => 80);
+    await store.get("other");
+    try {
+      tx.put("a", undefined as never);
+    } catch {
+      tx.put("a", fallback as number);
+    }
+  });
+  expect(await store.get("a")).toMatchObject({ value: 80 });
+  expect(process.listeners("unhandledRejection")).toEqual([ignore]);
+});
+
+it("an unhandled rejection still ends a process that has no listener of its own", () => {
+  const file = new URL("../../../dist/services/features/transactions/client/unhandled-rejections.js", import.meta.url);
+  const program = `(await import("${file.href}")).watchUnhandledRejections(() => console.log("seen")); Promise.reject(new Error("lost"))`;
+  const run = spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" });
+  expect(run).toMatchObject({ status: 1, stdout: "seen\n", stderr: expect.stringContaining("Error: lost") });
 });
 
 it("the leftover work of an attempt that has thrown does not fail the next attempt", async () => {

@@ -1,8 +1,8 @@
 /**
  * The `tx` of one attempt of a transaction. It records the version of each key that it reads, and buffers its writes.
  *
- * It also notices work that the function has left unfinished. Whether the function has handled a rejection cannot be observed, so every failed call
- * of the `tx` fails the attempt.
+ * It also notices work that the function has left unfinished. The function may catch the error of a failed call and go on. But if any rejection goes
+ * unhandled after that call, the attempt fails.
  */
 import type { CommitCheck, CommitWrite } from "#machines/protocol/commit";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -12,6 +12,7 @@ import { checkedStoredKey, invalid } from "../../../rpc/arguments.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import { entryOf } from "../../../rpc/values/entry.ts";
 import { checkEntryCount, encodePut, refuseSurplus, type TransactionPorts } from "./commit.ts";
+import { watchUnhandledRejections } from "./unhandled-rejections.ts";
 
 type StoredEntry = Pick<ClientResponse, "value" | "version">;
 
@@ -29,8 +30,10 @@ export class Attempt<T> {
   #isOver = false;
   /** The number of calls of `get` and `getMany` that have not ended. */
   #openCalls = 0;
-  /** The error of the first call of the `tx` that has failed. */
+  /** The error of the first call of the `tx` that has failed, once a rejection has gone unhandled after it. */
   #failure: { readonly error: unknown } | null = null;
+  #stopWatching: (() => void) | null = null;
+  #hasLateCall = false;
   /** The number of reads that have no response yet. */
   pendingReads = 0;
   /** The error of the first read that has failed, or null. */
@@ -71,26 +74,32 @@ export class Attempt<T> {
 
   end(): void {
     this.#isOver = true;
+    this.#stopWatching?.();
   }
 
   /**
    * Ends the attempt after its function has returned.
-   * @throws the error of a failed call, or INVALID_ARGUMENT if the function has left work behind. A commit would lack the writes of that work.
+   * @throws the error of a failed call that nobody has handled, or INVALID_ARGUMENT if the function has left work behind. A commit would lack the writes of that work.
    */
   async finish(): Promise<void> {
-    this.end();
-    if (this.#failure !== null) throw this.#failure.error;
+    this.#isOver = true;
     if (this.#openCalls > 0) throw invalid(unawaitedWork);
-    // Unawaited work that waits only for promise jobs calls the `tx` before the next turn of the event loop.
+    // Before the next turn of the event loop, unawaited work that waits only for promise jobs calls the `tx`, and unhandled rejections are reported.
     await this.#nextTurn();
-    if (this.#failure !== null) throw invalid(unawaitedWork);
+    if (this.#failure !== null) throw this.#failure.error;
+    if (this.#hasLateCall) throw invalid(unawaitedWork);
+  }
+
+  #noteFailure(error: unknown): void {
+    if (this.#isOver) this.#hasLateCall = true;
+    else this.#stopWatching ??= watchUnhandledRejections(() => void (this.#failure = { error }));
   }
 
   #nextTurn(): Promise<void> {
     return new Promise((resolve) => this.#ports.clock.defer(resolve));
   }
 
-  /** Runs a call that reads. It never succeeds in the turn in which it began, so that a missing `await` is noticed even if no request is needed. */
+  /** Runs a call that reads. It never ends in the turn in which it began, so that a missing `await` is noticed even if no request is needed. */
   async #reading<R>(read: () => Promise<R>): Promise<R> {
     this.#openCalls += 1;
     try {
@@ -99,7 +108,8 @@ export class Attempt<T> {
       const result = read();
       return this.#reads.size > requests ? await result : (await Promise.all([result, this.#nextTurn()]))[0];
     } catch (error) {
-      this.#failure ??= { error };
+      this.#noteFailure(error);
+      if (!this.#isOver) await this.#nextTurn();
       throw error;
     } finally {
       this.#openCalls -= 1;
@@ -143,7 +153,7 @@ export class Attempt<T> {
       if (!this.#writes.has(key)) checkEntryCount(this.#reads.size + this.#writes.size + 1);
       this.#writes.set(key, { key, value: encode() });
     } catch (error) {
-      this.#failure ??= { error };
+      this.#noteFailure(error);
       throw error;
     }
   }
