@@ -111,7 +111,14 @@ export class InProcessCluster {
     const maxMs = maxSkippedMs - this.#skippedMs;
     if (typeof ms !== "number" || !(ms >= 0 && ms <= maxMs))
       throw invalid(`advance takes milliseconds from 0 to ${Math.floor(maxMs)}, not ${formatNumber(ms)}`);
-    this.#skippedMs += ms;
+    // An entry that has no stamp yet would miss the skip if its leader were replaced now.
+    await this.#catchUp();
+    this.#skippedMs = Math.min(maxSkippedMs, this.#skippedMs + ms);
+    await this.#catchUp();
+  }
+
+  /** Waits until each ensemble has a leader, each entry that is due is deleted, and each other one has its stamp. */
+  async #catchUp(): Promise<void> {
     for (;;) {
       this.#requireRunning();
       const running = [...this.#nodes.values()].flatMap(({ process }) => (process.isRunning ? process : []));

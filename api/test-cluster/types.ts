@@ -42,7 +42,7 @@ export interface TestCluster extends AsyncDisposable {
   /**
    * Moves the time of TTLs forward, by at most 99 years in all. It causes no election, ends no session, and does not move `Date.now()`. Resolves when
    * each entry that has fallen due is deleted.
-   * @throws QuorateError UNAVAILABLE if an ensemble has no leader. The time has moved all the same, and the next leader deletes the entries.
+   * @throws QuorateError UNAVAILABLE if an ensemble has no leader. The time then stays as it is.
    */
   advance(ms: number): Promise<void>;
   /** Closes all clients of this cluster, ends its nodes and discards their data. Safe to call twice. */

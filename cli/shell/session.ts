@@ -100,10 +100,10 @@ export class ShellSession {
       if (word === "quit" || word === "exit") return { kind: "quit" };
       if (word === "help") return { kind: "done", text: shellHelp };
       if (word !== undefined && Object.hasOwn(commands, word)) return this.#command(command);
-      // No statement begins with two words.
-      const [, unknown] = /^\s*([a-z][\w-]*)\s+[a-z-]/i.exec(command) ?? [];
+      // No statement begins with two words. One word alone is a mistyped command too, and must not swallow the next line.
+      const [, unknown] = /^\s*([a-z][\w-]*)\s+[a-z-]/i.exec(command) ?? /^\s*([a-z][\w-]*)\s*$/.exec(command) ?? [];
       if (unknown !== undefined) {
-        const hint = suggestionFor(unknown, Object.keys(commands)) || "; help lists them";
+        const hint = suggestionFor(unknown, [...Object.keys(commands), "help", "quit"]) || "; help lists them";
         return mistake(`* syntax error: the shell has no command ${unknown}${hint}\n`);
       }
     }

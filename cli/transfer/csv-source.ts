@@ -36,7 +36,8 @@ export async function* csvEntries(lines: AsyncIterator<string>, options: SourceO
   const header = await findHeader(lines, options);
   const layout = at(name, `line ${header.line}`, () => {
     const twice = header.names.find((one, index) => one !== "" && fieldNamed(header.names.slice(0, index), one));
-    if (twice !== undefined) throw invalid(`two columns have the name ${formatArgument(twice)}`);
+    if (twice !== undefined)
+      throw invalid(`two columns have the name ${formatArgument(twice)} (names are case-insensitive)`);
     return layoutOf(header.names, options);
   });
   let line = header.nextLine;
@@ -142,8 +143,11 @@ async function* textOf(ahead: readonly string[], lines: AsyncIterator<string>): 
 }
 
 function fieldsOf({ record, raw }: Row, { names }: Header, layout: Layout, warn: SourceOptions["warn"]): Fields {
-  if (record.some((cell, index) => cell.trim() !== "" && (names[index] ?? "") === ""))
+  const unnamed = record.findLastIndex((cell, index) => cell.trim() !== "" && (names[index] ?? "") === "");
+  // An unnamed column before a named one is deliberate, such as the index that pandas writes.
+  if (unnamed > names.findLastIndex((name) => name !== ""))
     throw invalid("a cell has no column in the header: put a value that contains the separator in double quotes");
+  if (unnamed >= 0) warn("a column without a name is not imported");
   const missing = names.slice(record.length).find((name) => ![layout.type, layout.ttl, ""].includes(name));
   if (missing !== undefined) throw invalid(`the row has no cell for the column ${formatArgument(missing)}`);
   const key = record[names.indexOf(layout.key)] ?? "";

@@ -94,6 +94,12 @@ it("takes other columns and fields, types, a prefix and an expiry", async () => 
   expect((await to.get("j"))?.expiresInMs).toBeGreaterThan(3_000_000);
 });
 
+it("leaves out an unnamed index column, with a warning", async () => {
+  const { code, err } = await load(",id,x\n0,1,a\n", "--key-field", "id", "--value-field", "x");
+  expect([code, err]).toEqual([0, expect.stringContaining("a column without a name is not imported")]);
+  expect(await contents()).toEqual(new Map([["1", "a"]]));
+});
+
 it("warns of what it leaves out", async () => {
   expect((await load('{"key":"a","value":1,"ttl":5}')).err).toContain('"ttl" is not imported; did you mean "ttlMs"?');
   const { err } = await load('{"header":{"member_id":1},"kvs":[{"key":"Yg==","lease":7}],"more":true}');

@@ -162,6 +162,12 @@ describe("a shell script", () => {
     expect(JSON.parse(err.trim().split("\n").at(-1)!)).toMatchObject({ error: { code } });
   });
 
+  it("runs the line after a mistyped word", async () => {
+    const { code, err } = await run(["shell"], { script: "qiut\nkv put e afterTypo 1\n" });
+    expect([code, err]).toEqual([1, expect.stringContaining('no command qiut; did you mean "quit"?')]);
+    expect(await valueOf("afterTypo")).toBeDefined();
+  });
+
   it("gets the line with each complaint, and cannot give its own lines to a command", async () => {
     const lines = "\nkv get e\nX =\n  Y.\nkvv get e a\nkv put e w {a:1}\nkv put e w --stdin\nkv import e\nZ = {";
     const { code, err } = await run(["shell"], { script: lines });

@@ -1,6 +1,8 @@
 /** `advance` of the test cluster (docs/TESTING.md). */
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { startTestCluster } from "#api/testing";
+import { Lease } from "#services/consensus/lease/lease";
+import { Backfill } from "#services/features/expiry/backfill";
 
 const hour = 3_600_000;
 
@@ -42,13 +44,23 @@ it("is kept through a crash of all nodes, and applies only to entries that exist
   expect(keys[0]?.expiresInMs).toBeGreaterThan(5 * hour);
 });
 
-it("resolves only when the deletion is stored, and so fails without a quorum", async () => {
+it("fails without a quorum, and then moves nothing", async () => {
   const { cluster, store } = await start();
   await store.put("k", 1, { ttlMs: hour });
   for (const name of ["n1", "n2"]) await cluster.kill(name);
   await expect(cluster.advance(hour)).rejects.toMatchObject({ code: "UNAVAILABLE" });
   await cluster.restart("n1");
-  await cluster.advance(0);
+  expect(await store.get("k", { timeoutMs: 60_000 })).toBeDefined();
+});
+
+it("ends an entry whose leader was cut off before it could stamp it", async () => {
+  const { cluster, store } = await start();
+  const backfill = vi.spyOn(Backfill.prototype, "work").mockReturnValue();
+  const lease = vi.spyOn(Lease.prototype, "isValid").mockReturnValue(false);
+  await store.put("k", 1, { ttlMs: hour });
+  cluster.isolate(await cluster.leader("test"));
+  for (const spy of [backfill, lease]) spy.mockRestore();
+  await cluster.advance(2 * hour);
   expect(await store.get("k", { timeoutMs: 60_000 })).toBeUndefined();
 });
 
