@@ -213,6 +213,7 @@ const commands = all.filter(([command]) => !isGroup(command)).sort((one, other) 
 it.skipIf(process.platform === "win32").each(commands)("the examples of quorate %s run", async (command, examples) => {
   const cwd = join(top, command.replace(" ", "-"));
   for (const [name, content] of Object.entries(files)) write(join(cwd, name), content);
+  write(join(cwd, "app.json"), JSON.stringify({ servers: nats.url }));
   if (command === "verify" || command === "dump")
     for (const data of ["data/n1", ".quorate/nodes/n1"])
       cpSync(join(root, "test/fixtures/releases/format-3/n1"), join(cwd, data), { recursive: true });
