@@ -36,9 +36,11 @@ const tools = /\/(dist\/(visualizer|coverage|simulation)|node_modules\/(elkjs|ws
 function partsOf(...args: string[]): string[] {
   const loaded = loadedBy(...args);
   expect(loaded.filter((url) => tools.test(url))).toEqual([]);
-  expect(loaded.filter((url) => /\/dist\/(?!cli\/(main|bundled))/.test(url.split("/node_modules/")[0] ?? ""))).toEqual(
-    [],
-  );
+  expect(
+    loaded.filter((url) =>
+      /\/dist\/(?!cli\/(main|leading-options|bundled))/.test(url.split("/node_modules/")[0] ?? ""),
+    ),
+  ).toEqual([]);
   const own = loaded
     .filter((url) => url.includes("/dist/cli/bundled"))
     .map((url) => readFileSync(new URL(url), "utf8"));
