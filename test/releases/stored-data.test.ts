@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, vi } from "vitest";
+import { systemClock } from "#api/wiring/system-ports";
 import type { QuorateClient } from "#machines/protocol/public-types";
 import { Expiries } from "#services/features/expiry/expiries";
 import { eventually } from "#test/support/cluster";
@@ -77,6 +78,9 @@ it.each([
   ["format-3", 2],
   ["format-5", 3],
 ])("the locks, the counter and the expiry of %s go on", async (release, permits) => {
+  // A counter remembers an id for a day by the wall clock, so that clock is set back to before the fixtures were written.
+  const backMs = Date.now() - Date.UTC(2026, 0);
+  vi.spyOn(systemClock, "wall").mockImplementation(() => Date.now() - backMs);
   const { client } = await startOn(copyOf(release));
   const main = client.ensemble("main");
   await main.counter("visits").add(42, { once: "first" });
