@@ -17,7 +17,10 @@ export async function startInspectedCluster() {
   const members = ["n1", "n2", "n3"];
   const shared = { members, settings: defaultSettings, clock, network };
   const nodes = new Map(
-    members.map((name) => [name, new NodeProcess({ ...shared, name, disk: new MemoryDisk(), vnodeDisk: new Map() })]),
+    members.map((name) => [
+      name,
+      new NodeProcess({ ...shared, name, disk: new MemoryDisk(), vnodeDisk: new Map(), skippedMs: () => 0 }),
+    ]),
   );
   const wait = { timeoutMs: 300_000 };
   await Promise.all([...nodes.values()].map((node) => node.start().then(() => node.node.whenJoined(wait))));
