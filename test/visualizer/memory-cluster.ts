@@ -9,6 +9,8 @@ import { defaultSettings } from "#machines/protocol/settings";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { startInspector } from "#visualizer/server";
+import { watchLeaseMs } from "#visualizer/watcher";
+import { eventually } from "#test/support/cluster";
 import { clock as systemClock, random } from "./support.ts";
 
 export async function startInspectedCluster() {
@@ -32,6 +34,12 @@ export async function startInspectedCluster() {
   await client.admin.ensureEnsemble("demo", { members }, wait);
   await Promise.all([...nodes.values()].map(({ node }) => node.ready("demo", wait)));
   let skippedMs = 0;
+  const skip = (ms: number): void => void (skippedMs += ms);
+  const watchIds = new Set<string>();
+  const observer = network.bus("observer", "b1");
+  observer.subscribe({ kind: "watch" }, ({ messages }) => {
+    for (const message of messages) if (message.type === "watch") watchIds.add(message.id);
+  });
   const inspector = await startInspector({
     ...{ bus: network.bus("inspector", "b1"), random, port: 0, machines: catalogue, cluster: "test" },
     clock: { ...systemClock, now: () => systemClock.now() + skippedMs },
@@ -43,5 +51,36 @@ export async function startInspectedCluster() {
     await client.close();
     for (const node of nodes.values()) node.kill();
   });
-  return { nodes, client, inspector, skip: (ms: number) => void (skippedMs += ms) };
+
+  /**
+   * Waits until the inspector has noticed that its pages are closed, and ends its lease. A request for the HTML begins a watch
+   * with a new id only if no page is open and the lease has ended.
+   */
+  async function endWatch(): Promise<void> {
+    const known = watchIds.size;
+    await eventually("the inspector has no page", async () => {
+      if (watchIds.size > known) return true;
+      skip(watchLeaseMs);
+      await (await fetch(inspector.url)).text();
+      return false;
+    });
+    skip(watchLeaseMs);
+  }
+
+  /**
+   * Waits until all steps that the running nodes have traced so far are delivered. `skip` does not end the nodes' side of the
+   * lease, so they go on tracing, and they publish their steps with a delay. A node answers a watch after those steps.
+   */
+  async function drainTraces(): Promise<void> {
+    const waiting = new Set(members.filter((name) => nodes.get(name)?.isRunning));
+    const traces = observer.subscribeTraces(({ sender, messages }) => {
+      const records = messages.flatMap((message) => (message.type === "trace" ? message.records : []));
+      if (records.some(({ data }) => data["for"] === "observer")) waiting.delete(sender);
+    });
+    observer.publish({ kind: "watch" }, [{ type: "watch", id: "observer", ms: watchLeaseMs }]);
+    await eventually("the nodes have published their steps", () => waiting.size === 0);
+    traces.close();
+  }
+
+  return { nodes, client, inspector, skip, endWatch, drainTraces };
 }

@@ -242,19 +242,23 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
   });
 
   it("names the election that happened while no page was open, and the lock that outlived it; Pause stops the keys", async () => {
-    const { nodes, client, inspector, skip } = await startInspectedCluster();
+    const { nodes, client, inspector, skip, endWatch, drainTraces } = await startInspectedCluster();
     const demo = client.ensemble("demo");
     await demo.acquire("report", { session: await demo.session({ ttlMs: 3_600_000 }) });
     const leaderOf = async () => (await client.status()).ensembles["demo"]?.leader ?? undefined;
-    const killed = await eventually("a leader", leaderOf);
+    // If one kill caused two elections, the time between them would decide which one the page names.
+    const killed = await eventually("demo and root have different leaders", async () => {
+      const { ensembles } = await client.status();
+      const [leader, rootLeader] = [ensembles["demo"]?.leader, ensembles["root"]?.leader];
+      if (typeof leader !== "string" || typeof rootLeader !== "string") return false;
+      if (leader !== rootLeader) return leader;
+      await client.admin.stepDown("demo");
+      return false;
+    });
     await page.goto(inspector.url);
     await page.locator(`[data-last-election="${killed}"]`).waitFor();
     await page.goto("about:blank");
-    await eventually("the inspector has stopped watching", () => {
-      skip(60_000);
-      return fetch(inspector.url).then(async (response) => (await response.text()).includes('"actors":[]'));
-    });
-    skip(60_000);
+    await endWatch();
     nodes.get(killed)!.kill();
     const change = await eventually("status has the change", async () =>
       (await client.status()).leaderChanges.find(
@@ -267,6 +271,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     });
     expect(change.electedAtMs).toBeGreaterThanOrEqual(change.lostAtMs!);
 
+    await drainTraces();
     await page.goto(inspector.url);
     await page.locator("[data-last-election]", { hasText: `${change.leader} took over demo from ${killed}` }).waitFor();
     await press("All steps");
