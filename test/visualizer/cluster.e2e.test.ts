@@ -153,6 +153,11 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
         );
       return order.test(rows) && /n\d>c\w+ ok \(put\)/.test(rows);
     });
+    // A row has the time of its step, and not the time at which the inspector received it.
+    await page.locator('[data-label="put alice"]').first().click();
+    const when = await page.locator('dt:text-is("when") + dd').textContent();
+    expect(await page.locator(".chosen .seq-time").textContent()).toBe(when);
+    await goLive();
     await filter("");
   });
 

@@ -29,7 +29,7 @@ export function HealthCard() {
     void ask();
     return () => void (isWanted = false);
   }, [hasVerdict, isOpen]);
-  const why = hasVerdict ? "The nodes have not answered yet." : "Only a running cluster has a verdict, and only now.";
+  const why = hasVerdict ? "The nodes have not answered yet." : "Health is checked only in the live view of a cluster.";
   const [tone, headline, detail] = answer.value ?? ["unknown", "Not known", why];
   return (
     <section class={`pane card ${tone}`} aria-label="Health" data-health={tone}>

@@ -216,10 +216,7 @@ function Row({ row, lanes, width, isChosen }: RowProps) {
       <svg width={width} height={rowHeight} aria-hidden="true">
         <path class="lane" d={lanes.map((lane) => `M${xOf(lane)} 0V${rowHeight}`).join("")} />
         <text class="seq-time" x="2" y="18">
-          {timeText(isProgram.value && entry.what === "record" ? entry.record.at : entry.time).slice(
-            0,
-            isNarrow ? 8 : 12,
-          )}
+          {timeText(entry.what === "record" ? entry.record.at : entry.time).slice(0, isNarrow ? 8 : 12)}
         </text>
         {isArrow ? (
           <>
