@@ -13,6 +13,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { chromium, type Page } from "playwright-core";
 import { createActor } from "xstate";
 import { inspectActor } from "#api/inspector";
+import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
 import { player } from "./inspector-machines.ts";
 
 const target = resolve(import.meta.dirname, "../../docs/pictures");
@@ -72,7 +73,10 @@ async function record(page: Page, data: string): Promise<void> {
   while (["", killed].includes(await leaderOf(page))) await delay(100);
   await show(page, "why");
   await page.locator('[data-story-line="way"]').first().click();
-  await take(page, "why", { clip: mainPane });
+  // An election that needed a second round has more steps than the usual height holds.
+  const story = await page.locator("[data-story]").first().boundingBox();
+  const height = Math.max(mainPane.height, story === null ? 0 : Math.ceil(story.y + story.height));
+  await take(page, "why", { clip: { ...mainPane, height } });
   await animateElection(page, data);
   await changeMembers(page, killed, data);
 }
@@ -139,21 +143,32 @@ async function showTests(page: Page): Promise<void> {
   const recording = join(folder, "gate.ndjson");
   writeFileSync(recording, (await promisify(execFile)(process.execPath, coverage)).stdout);
   const inspect = spawn(process.execPath, [main, "inspect", "--recording", recording, "--port", "0"]);
-  const [line] = (await once(inspect.stdout, "data")) as [Buffer];
-  await page.setViewportSize({ width: 1180, height: 640 });
-  await page.goto(/http\S+/.exec(line.toString())?.[0] ?? "");
-  await page.getByRole("button", { name: /^reaches/ }).click();
-  for (let step = 0; step < 3; step += 1) await page.keyboard.press("ArrowRight");
-  await take(page, "tests");
-  inspect.kill("SIGTERM");
-  rmSync(folder, { recursive: true });
+  try {
+    const [line] = (await once(inspect.stdout, "data")) as [Buffer];
+    await page.setViewportSize({ width: 1180, height: 640 });
+    await page.goto(/http\S+/.exec(line.toString())?.[0] ?? "");
+    await page.getByRole("button", { name: /broken/ }).click();
+    for (let step = 0; step < 3; step += 1) await page.keyboard.press("ArrowRight");
+    await take(page, "tests");
+  } finally {
+    inspect.kill("SIGTERM");
+    rmSync(folder, { recursive: true });
+  }
 }
 
+const bin = await findNatsServer();
+if (bin === null) throw new Error("no nats-server: set NATS_SERVER_BIN, or install the package nats-server");
+// The server gets a free port. That of `quorate up` would take the default port, where other programs may connect to it.
+const nats = await startNatsServer({ bin });
 const directory = mkdtempSync(join(tmpdir(), "quorate-pictures-"));
 const set = settings.flatMap((setting) => ["--set", setting]);
-const up = spawn(process.execPath, [main, "up", "--data", directory, "--port", "0", "--show-values", ...set], {
-  stdio: ["ignore", "pipe", "inherit"],
-});
+const up = spawn(
+  process.execPath,
+  [main, "up", "--nats", nats.url, "--data", directory, "--port", "0", "--show-values", ...set],
+  {
+    stdio: ["ignore", "pipe", "inherit"],
+  },
+);
 const ended = new Promise((done) => up.once("close", done));
 const browser = await chromium.launch({
   executablePath: process.env["CHROMIUM_BIN"] ?? "/usr/bin/chromium",
@@ -172,5 +187,6 @@ try {
   await browser.close();
   up.kill("SIGTERM");
   await ended;
+  await nats.stop();
   rmSync(directory, { recursive: true, force: true });
 }
