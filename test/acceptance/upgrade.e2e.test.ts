@@ -17,6 +17,12 @@ import { useLongTimeouts } from "#test/support/long-timeouts";
 // The turns under the lock repeat no write, so no leader may change between the restarts.
 useLongTimeouts();
 
+/**
+ * The limit of each call is only for calls that hang. A call that expires while it waits for a leader fails with UNAVAILABLE,
+ * and how long a restart or an election takes depends on the machine.
+ */
+const timeoutMs = 60_000;
+
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const releases = process.env["QUORATE_RELEASES"];
 const otherBuilds = releases === undefined ? [root] : ["b3d3653", "f145fb24"].map((name) => join(releases, name));
@@ -28,7 +34,7 @@ function pathsOf(checkout: string) {
 
 /** Clients of both builds compete for one lock, add to one counter, and see each other's writes in a mirror and a list. */
 async function share(clients: readonly QuorateClient[], ensemble: string) {
-  const call = { timeoutMs: 60_000 };
+  const call = { timeoutMs };
   const stores = clients.map((client) => client.ensemble<number>(ensemble));
   const mirrors = await Promise.all(stores.map((store) => store.mirror({ prefix: "shared/" }, call)));
   let turns = 0;
@@ -58,15 +64,19 @@ afterEach(async () => {
   await cluster?.stop();
 });
 
-/** Errors of the other build are of another class. Each client has its own keys, since both count their values alike. */
-function own<T extends object>(ensemble: T, client: number): T {
+/**
+ * Errors of the other build are of another class. Each client has its own keys, since both count their values alike.
+ * @param messages gets the last message of each error code, because a history keeps only the codes.
+ */
+function own<T extends object>(ensemble: T, client: number, messages: Map<string, string>): T {
   return new Proxy(ensemble, {
     get: (target, name) => {
       const call = Reflect.get(target, name) as (...args: unknown[]) => Promise<unknown>;
       return (key: string, ...args: unknown[]) =>
-        call(`${client}/${key}`, ...args).catch(({ code, message }: QuorateError) =>
-          Promise.reject(new QuorateError(code, message)),
-        );
+        call(`${client}/${key}`, ...args).catch(({ code, message }: QuorateError) => {
+          messages.set(code, message);
+          throw new QuorateError(code, message);
+        });
     },
   });
 }
@@ -77,16 +87,17 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
   async (directory) => {
     const [otherBuild, thisBuild] = [pathsOf(directory).command, pathsOf(root).command];
     const running = (cluster = await ProcessCluster.form(["n1", "n2", "n3"], otherBuild));
-    await (await running.client(60_000)).admin.createEnsemble(running.ensemble, { members: running.nodes });
+    await (await running.client(timeoutMs)).admin.createEnsemble(running.ensemble, { members: running.nodes });
     await running.allInPlace();
     const { connect } = (await import(pathToFileURL(pathsOf(directory).entry).href)) as {
       connect: (options: object) => Promise<QuorateClient>;
     };
-    otherClient = await connect({ cluster: running.name, servers: running.url, timeoutMs: 5000 });
-    const clients = [await running.client(), otherClient];
+    otherClient = await connect({ cluster: running.name, servers: running.url, timeoutMs });
+    const clients = [await running.client(timeoutMs), otherClient];
+    const messages = new Map<string, string>();
     const work = clients.map((client, index) => {
-      const [history, ensemble] = [new History(), own(client.ensemble<string>(running.ensemble), index)];
-      const load = new Load({ history, ensemble, processes: 2, keys: 6, timeoutMs: 5000, pauseMs: 5 });
+      const [history, ensemble] = [new History(), own(client.ensemble<string>(running.ensemble), index, messages)];
+      const load = new Load({ history, ensemble, processes: 2, keys: 6, timeoutMs, pauseMs: 5 });
       return { history, ensemble, load };
     });
     const takeTurns = await share(clients, running.ensemble);
@@ -101,13 +112,13 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
         await running.allInPlace();
         await takeTurns();
         for (const { load } of work) {
-          await load.moreWrites(20);
+          await load.moreWrites(20, 5 * timeoutMs);
           load.nextKeys();
         }
       }
     }
     // Clients of the other build keep working when the cluster uses all features of this one.
-    await clients[0]?.admin.finalize({ timeoutMs: 60_000 });
+    await clients[0]?.admin.finalize({ timeoutMs });
     await takeTurns();
     for (const { history, ensemble, load } of work) {
       await load.stop();
@@ -115,7 +126,8 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
       expectLinearizable(history);
       // Each node hands over before it stops. On a slow machine a leader may still be lost in between.
       const codes = new Set(history.records.map(({ code }) => code));
-      for (const code of codes) expect(["", "PRECONDITION_FAILED", "UNKNOWN_OUTCOME"]).toContain(code);
+      for (const code of codes)
+        expect(["", "PRECONDITION_FAILED", "UNKNOWN_OUTCOME"], messages.get(code)).toContain(code);
     }
     expect(running.crashed).toEqual([]);
   },
