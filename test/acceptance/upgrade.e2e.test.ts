@@ -64,19 +64,15 @@ afterEach(async () => {
   await cluster?.stop();
 });
 
-/**
- * Errors of the other build are of another class. Each client has its own keys, since both count their values alike.
- * @param messages gets the last message of each error code, because a history keeps only the codes.
- */
-function own<T extends object>(ensemble: T, client: number, messages: Map<string, string>): T {
+/** Errors of the other build are of another class. Each client has its own keys, since both count their values alike. */
+function own<T extends object>(ensemble: T, client: number): T {
   return new Proxy(ensemble, {
     get: (target, name) => {
       const call = Reflect.get(target, name) as (...args: unknown[]) => Promise<unknown>;
       return (key: string, ...args: unknown[]) =>
-        call(`${client}/${key}`, ...args).catch(({ code, message }: QuorateError) => {
-          messages.set(code, message);
-          throw new QuorateError(code, message);
-        });
+        call(`${client}/${key}`, ...args).catch(({ code, message }: QuorateError) =>
+          Promise.reject(new QuorateError(code, message)),
+        );
     },
   });
 }
@@ -94,9 +90,8 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
     };
     otherClient = await connect({ cluster: running.name, servers: running.url, timeoutMs });
     const clients = [await running.client(timeoutMs), otherClient];
-    const messages = new Map<string, string>();
     const work = clients.map((client, index) => {
-      const [history, ensemble] = [new History(), own(client.ensemble<string>(running.ensemble), index, messages)];
+      const [history, ensemble] = [new History(), own(client.ensemble<string>(running.ensemble), index)];
       const load = new Load({ history, ensemble, processes: 2, keys: 6, timeoutMs, pauseMs: 5 });
       return { history, ensemble, load };
     });
@@ -126,8 +121,7 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
       expectLinearizable(history);
       // Each node hands over before it stops. On a slow machine a leader may still be lost in between.
       const codes = new Set(history.records.map(({ code }) => code));
-      for (const code of codes)
-        expect(["", "PRECONDITION_FAILED", "UNKNOWN_OUTCOME"], messages.get(code)).toContain(code);
+      for (const code of codes) expect(["", "PRECONDITION_FAILED", "UNKNOWN_OUTCOME"]).toContain(code);
     }
     expect(running.crashed).toEqual([]);
   },
