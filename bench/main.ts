@@ -68,7 +68,8 @@ async function runAll(tasks: readonly Task[], ms: number, progress: Bar): Promis
       found.samples.push({ ...reported, system: task.system });
     }).catch((error: unknown) => found.failures.push(error instanceof Error ? error.message : String(error)));
     progress.skip(left);
-    if (task.part === "throughput" && task.system === "quorate") found.disk.push(await diskSync(task.dir, ms / 2));
+    if (task.part === "throughput" && task.system === "quorate")
+      found.disk.push(await diskSync(task.dir, Math.min(ms / 2, 500)));
   }
   progress.end();
   return found;
@@ -81,6 +82,8 @@ function words(reported: WorkerReport): string {
       return `${reported.result.operation}, ${reported.result.concurrency} callers: ${reported.result.perSecond} a second`;
     case "outage":
       return `${reported.of}: first put after ${Math.round(reported.firstPutMs)} ms, gap ${Math.round(reported.gapMs)} ms`;
+    case "quiet":
+      return `p50 ${reported.p50Ms} ms, p99 ${reported.p99Ms} ms`;
     case "start":
       return `first put after ${reported.ms} ms with ${reported.keys} keys`;
     case "rest":

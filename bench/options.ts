@@ -3,23 +3,25 @@ import { parseArgs } from "node:util";
 import { systems } from "./systems/all.ts";
 import type { Operation } from "./systems/system.ts";
 
-const partNames = ["throughput", "sizes", "warm-up", "failover", "stop", "start", "memory", "scale"] as const;
+const partNames = ["throughput", "sizes", "quiet", "warm-up", "failover", "stop", "start", "memory", "scale"] as const;
 export type Part = (typeof partNames)[number];
-const defaultParts: readonly Part[] = ["throughput", "sizes", "failover", "start", "memory"];
+const defaultParts: readonly Part[] = ["throughput", "sizes", "quiet", "failover", "start", "memory"];
 
 const everySystem = systems.map(({ name }) => name).join(",");
 
-export const help = `usage: npm run bench -- [options]     about 13 minutes; L is a list, like a,b
+export const help = `usage: npm run bench -- [options]     about 30 minutes; L is a list, like a,b
   --parts L             default ${defaultParts.join(",")}; also warm-up,stop,scale
   --systems L           default ${everySystem}
                         limit: a replicated, fsynced put without logic; round-trip: one NATS request
 throughput: begins with one caller on the cold cluster
-  --seconds S           each measurement, default 0.75
+  --seconds S           each measurement, default 5
   --rounds N            every system in turn, N times; medians are printed, default 2
   --concurrency L       callers, default 1,64,256
-  --operations L        default put,get,update,commit; the last two with up to 64 callers
+  --operations L        default put,insert,get,update,commit; insert puts new keys; the last two with up to 64 callers
 sizes:
   --bytes L             of a value, default 1024,4096,16384,65536,262144
+quiet: 20 puts a second on a new cluster
+  --quiet S             for how long, default 60
 warm-up: the first five measurements after a start and after an election
 failover and stop: the leader gets SIGKILL or SIGTERM
   --trials N            of each system, default 3
@@ -27,9 +29,9 @@ failover and stop: the leader gets SIGKILL or SIGTERM
 start:
   --starts N            of each system, empty and again with data, default 3
   --data-keys N         default 100000
-memory: of nodes at rest and as keys of 128 bytes are added
+memory: of nodes at rest and as keys of 128 bytes are added; then puts and gets of random ones
   --keys L              default 1000000
-  --memory-systems L    default quorate
+  --memory-systems L    default quorate,jetstream-sync
 scale: of Quorate
   --nodes L             default 1,3,5
   --ensembles L         default 1,16,256
@@ -58,6 +60,7 @@ export interface BenchOptions {
   readonly nodes: readonly number[];
   readonly ensembles: readonly number[];
   readonly bytes: readonly number[];
+  readonly quietMs: number;
   readonly restMs: number;
   readonly out: string;
   readonly page: string | null;
@@ -70,11 +73,12 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      ...{ parts: text(defaultParts.join(",")), systems: text(everySystem), seconds: text("0.75"), rounds: text("2") },
-      ...{ concurrency: text("1,64,256"), operations: text("put,get,update,commit"), trials: text("3") },
+      ...{ parts: text(defaultParts.join(",")), systems: text(everySystem), seconds: text("5"), rounds: text("2") },
+      ...{ concurrency: text("1,64,256"), operations: text("put,insert,get,update,commit"), trials: text("3") },
       ...{ block: text("5"), starts: text("3"), "data-keys": text("100000"), keys: text("1000000") },
-      ...{ "memory-systems": text("quorate"), nodes: text("1,3,5"), ensembles: text("1,16,256") },
+      ...{ "memory-systems": text("quorate,jetstream-sync"), nodes: text("1,3,5"), ensembles: text("1,16,256") },
       ...{ bytes: text("1024,4096,16384,65536,262144"), rest: text("3"), out: text("bench.json") },
+      quiet: text("60"),
       page: { type: "string" },
       pictures: { type: "string" },
       help: { type: "boolean", default: false },
@@ -89,7 +93,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
     ms: 1000 * number("seconds", values.seconds, Number.MIN_VALUE),
     rounds: whole("rounds", values.rounds),
     levels: wholes("concurrency", values.concurrency),
-    operations: choices("operations", values.operations, ["put", "get", "update", "commit"]),
+    operations: choices("operations", values.operations, ["put", "insert", "get", "update", "commit"]),
     trials: whole("trials", values.trials),
     block: whole("block", values.block),
     starts: whole("starts", values.starts),
@@ -99,6 +103,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
     nodes: wholes("nodes", values.nodes),
     ensembles: wholes("ensembles", values.ensembles),
     bytes: wholes("bytes", values.bytes),
+    quietMs: 1000 * number("quiet", values.quiet, 0.1),
     restMs: 1000 * number("rest", values.rest, 0.1),
     out: values.out,
     page: values.page ?? null,

@@ -20,6 +20,9 @@ export function plan(options: BenchOptions, chosen: readonly System[], dir: stri
   return [
     ...inTurns(options.rounds, () => throughput),
     ...inTurns(parts.includes("sizes") ? options.rounds : 0, () => sizes),
+    ...restarted.flatMap(({ name }): Task[] =>
+      parts.includes("quiet") ? [{ system: name, dir, part: "quiet", ms: options.quietMs }] : [],
+    ),
     ...electing.flatMap(({ name }): Task[] =>
       parts.includes("warm-up") ? [{ system: name, dir, part: "warm-up", ms }] : [],
     ),

@@ -7,7 +7,7 @@ export type Task = {
   readonly system: string;
   /** An existing folder: the worker's own is made in it. */
   readonly dir: string;
-} & (ThroughputTask | SizesTask | WarmUpTask | OutageTask | StartTask | MemoryTask | ScaleTask);
+} & (ThroughputTask | SizesTask | QuietTask | WarmUpTask | OutageTask | StartTask | MemoryTask | ScaleTask);
 
 export interface ThroughputTask {
   readonly part: "throughput";
@@ -19,6 +19,11 @@ export interface ThroughputTask {
 export interface SizesTask {
   readonly part: "sizes";
   readonly bytes: readonly number[];
+  readonly ms: number;
+}
+
+export interface QuietTask {
+  readonly part: "quiet";
   readonly ms: number;
 }
 
@@ -82,6 +87,7 @@ export type WorkerReport =
   | { readonly kind: "started"; readonly ms: number }
   | { readonly kind: "result"; readonly result: Result }
   | { readonly kind: "cold"; readonly operation: "put" | "get"; readonly perSecond: number }
+  | { readonly kind: "quiet"; readonly p50Ms: number; readonly p99Ms: number }
   | { readonly kind: "memory"; readonly serverMegabytes: number; readonly clientMegabytes: number }
   /** The leader's process stood still for 300 ms. */
   | { readonly kind: "pause"; readonly keptLeadership: boolean }
@@ -109,12 +115,13 @@ export type WorkerReport =
 
 export type Sample = WorkerReport & { readonly system: string };
 
-/** Updates and commits are measured with up to 64 callers, which keeps a run short. */
+/** Updates and commits are measured with up to 64 callers, and inserts with more than one, which keeps a run short. */
 export function isMeasured(operation: Operation, callers: number): boolean {
+  if (operation === "insert") return callers > 1;
   return operation === "put" || operation === "get" || callers <= 64;
 }
 
-const counted: readonly WorkerReport["kind"][] = ["result", "outage", "start", "rest", "point", "warm-up"];
+const counted: readonly WorkerReport["kind"][] = ["result", "outage", "start", "rest", "point", "warm-up", "quiet"];
 
 /** Whether a progress bar moves by one. */
 export function isStep(report: WorkerReport): boolean {
@@ -131,11 +138,13 @@ export function stepsOf(task: Task): number {
     case "start":
       return 2 * task.trials;
     case "memory":
-      return 1 + 3 * task.keys.length;
+      return 1 + 4 * task.keys.length;
     case "scale":
       return 3 * (task.nodes.length + task.ensembles.length);
     case "sizes":
       return 2 * task.bytes.length;
+    case "quiet":
+      return 1;
     case "warm-up":
       return 2;
   }

@@ -7,6 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { measureMemory } from "./parts/memory.ts";
 import { causeOutages } from "./parts/outage.ts";
+import { measureQuiet } from "./parts/quiet.ts";
 import { measureScale } from "./parts/scale.ts";
 import { measureStarts } from "./parts/start.ts";
 import { measureThroughput } from "./parts/throughput.ts";
@@ -23,6 +24,8 @@ function run(system: System, task: Task, dir: string, report: (what: WorkerRepor
       return measureThroughput(system, task, dir, report);
     case "sizes":
       return measureSizes(system, task, dir, report);
+    case "quiet":
+      return measureQuiet(system, task, dir, report);
     case "warm-up":
       return measureWarmUp(system, task, dir, report);
     case "outage":

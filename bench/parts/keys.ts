@@ -1,4 +1,23 @@
-/** Keys, the same for all systems. */
+/** The keys that the benchmarks write. They are the same for all systems. */
 
 export const keyCount = 1000;
 export const keyOf = (n: number): string => `k${n % keyCount}`;
+
+/** Maps the 32-bit numbers one to one onto themselves, in an order that looks random. */
+function shuffled(n: number): number {
+  const mixed = Math.imul(n ^ (n >>> 16), 0x2c_1b_3c_6d);
+  const again = Math.imul(mixed ^ (mixed >>> 15), 0x29_7a_2d_39);
+  return (again ^ (again >>> 16)) >>> 0;
+}
+
+/** Returns a source of keys that never repeat, in random order. */
+export function newKeys(): () => string {
+  let count = 0;
+  return () => `n${shuffled(count++).toString(16).padStart(8, "0")}`;
+}
+
+/** Returns a source of random keys out of `k0` to `k${count - 1}`. */
+export function randomKeys(count: number): () => string {
+  let drawn = 0;
+  return () => `k${shuffled(drawn++) % count}`;
+}

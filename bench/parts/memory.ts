@@ -1,17 +1,18 @@
-/** Resident memory of nodes at rest, and as keys of 128 bytes are added; and what a put and a get cost with so many. */
+/** Resident memory of nodes at rest, and as keys of 128 bytes are added; and what a put and a get of a random one cost. */
 import { setTimeout as delay } from "node:timers/promises";
 import { forEachOf } from "#cli/bench/load";
 import { residentOf, restOf, untilQuiet } from "../processes.ts";
 import { untilItWorks, type System } from "../systems/system.ts";
 import type { MemoryTask, WorkerReport } from "../tasks.ts";
+import { randomKeys } from "./keys.ts";
 import { measureWithCpu } from "./with-cpu.ts";
 
 const loadingCallers = 256;
-const callers = 64;
-/** A walk over `count` keys that visits none twice in a row, and in the end each. */
-export function spread(n: number, count: number): number {
-  return (n * 7919) % count;
-}
+const loads = [
+  ["put", 64],
+  ["put", 256],
+  ["get", 64],
+] as const;
 
 export async function measureMemory(
   system: System,
@@ -40,12 +41,11 @@ export async function measureMemory(
       await forEachOf(held, keys - held, loadingCallers, (n) => untilItWorks(() => put(`k${n}`)));
       held = keys;
       await rest(keys);
-      for (const [operation, once] of [
-        ["put", (n: number) => put(`k${spread(n, keys)}`)],
-        ["get", (n: number) => get(`k${spread(n, keys)}`)],
-      ] as const) {
-        const measured = await measureWithCpu(running.pids(), callers, task.ms, once);
-        const result = { ...measured, operation, concurrency: callers };
+      const nextKey = randomKeys(keys);
+      for (const [operation, concurrency] of loads) {
+        const once = operation === "put" ? () => put(nextKey()) : () => get(nextKey());
+        const measured = await measureWithCpu(running.pids(), concurrency, task.ms, once);
+        const result = { ...measured, operation, concurrency };
         report({ kind: "point", dimension: "keys", size: keys, result });
       }
     }

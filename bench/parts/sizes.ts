@@ -22,7 +22,7 @@ export async function measureSizes(
     const { put, get } = running.store;
     if (put === undefined || get === undefined) throw new Error(`${system.title} stores no values`);
     // A warm-up. The part `warm-up` measures cold processes.
-    await measureWithCpu([], callers, 4 * task.ms, (n) => put(keyOf(n)).then(() => get(keyOf(n))));
+    await measureWithCpu([], callers, Math.min(4 * task.ms, 3000), (n) => put(keyOf(n)).then(() => get(keyOf(n))));
     for (const size of task.bytes) {
       const bytes = bytesOf(size);
       const concurrency = size > 16_384 ? fewCallers : callers;

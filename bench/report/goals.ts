@@ -64,7 +64,7 @@ function rateTargets(rows: readonly Row[]): Target[] {
   return [
     rate("put", 256, "etcd", 4),
     rate("put", 256, "jetstream", 1.5),
-    rate("put", 256, "limit", 0.4),
+    rate("put", 256, "limit", 0.5),
     rate("put", 64, "etcd", 3),
     p50("put", "limit", 1.2),
     p50("put", "etcd", 1.1),

@@ -46,7 +46,7 @@ export function summarizePoints(chosen: readonly System[], samples: readonly Sam
       ? [{ ...one.result, system: one.system, title, dimension: one.dimension, size: one.size }]
       : [],
   );
-  const nameOf = ({ system, dimension, size, operation }: PointRow) => [system, dimension, size, operation].join();
+  const nameOf = (row: PointRow) => [row.system, row.dimension, row.size, row.operation, row.concurrency].join();
   return rows.flatMap((row) => {
     const rounds = rows.filter((other) => nameOf(other) === nameOf(row));
     if (row !== rounds[0]) return [];
@@ -95,9 +95,9 @@ function growths(rests: readonly RestRow[], points: readonly PointRow[]): Growth
       resting.map(({ size, cpuShare }) => [size, cpuShare]),
     );
     for (const operation of ["put", "get"] as const) {
-      const own = points.filter(
-        (row) => row.system === "quorate" && row.dimension === dimension && row.operation === operation,
-      );
+      const own = points
+        .filter((row) => row.system === "quorate" && row.dimension === dimension && row.operation === operation)
+        .filter((row) => dimension !== "keys" || row.concurrency === 64);
       add(
         `processor time a ${operation}`,
         dimension,

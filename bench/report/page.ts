@@ -4,9 +4,17 @@ import { tableLine } from "./markdown.ts";
 import { describeRun, type Report } from "./report.ts";
 
 /** The comparison table has the rates of all systems but the put without logic, so only those rates are given here. */
-function cpuTable({ rows }: Report): string[] {
+function cpuTable({ rows, points }: Report): string[] {
   const micros = (secondsPer1000: number): number => Math.round(secondsPer1000 * 1000);
   const puts = rows.filter(({ operation, concurrency }) => operation === "put" && [1, 256].includes(concurrency));
+  const inserts = rows
+    .filter(({ operation, concurrency }) => operation === "insert" && concurrency === 256)
+    .map((row) => ({ ...row, title: `${row.title}, new keys` }));
+  const random = points
+    .filter(
+      ({ operation, dimension, concurrency }) => operation === "put" && dimension === "keys" && concurrency === 256,
+    )
+    .map((row) => ({ ...row, title: `${row.title}, random keys` }));
   const [one, many] = [1, 256].map((callers) =>
     puts
       .find(({ system, concurrency }) => system === "limit" && concurrency === callers)
@@ -16,7 +24,7 @@ function cpuTable({ rows }: Report): string[] {
   return [
     "| Put of 128 bytes | Callers | p50, ms | p99, ms | Servers, µs of CPU | Client, µs of CPU |",
     "|---|---:|---:|---:|---:|---:|",
-    ...puts.map(({ title, concurrency, p50Ms, p99Ms, serverCpu, clientCpu }) =>
+    ...[...puts, ...inserts, ...random].map(({ title, concurrency, p50Ms, p99Ms, serverCpu, clientCpu }) =>
       tableLine([title, concurrency, p50Ms, p99Ms, micros(serverCpu), micros(clientCpu)]),
     ),
     ...(one === undefined || many === undefined ? [] : ["", bareRates]),

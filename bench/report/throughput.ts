@@ -63,7 +63,7 @@ function tidy(value: number): number {
   return value >= 1000 ? Math.round(value) : Number(value.toPrecision(4));
 }
 
-const order: readonly Operation[] = ["put", "update", "commit", "get"];
+const order: readonly Operation[] = ["put", "insert", "update", "commit", "get"];
 
 function summaryOf({ name, title, durable }: System, samples: readonly Sample[]): SystemSummary {
   const own = samples.filter(({ system }) => system === name);
@@ -77,6 +77,7 @@ function summaryOf({ name, title, durable }: System, samples: readonly Sample[])
 
 const titles: Readonly<Record<Operation, string>> = {
   put: "Put",
+  insert: "Put of a new key",
   update: "Compare and swap",
   commit: "Commit of two keys: two checks and two puts",
   get: "Get",

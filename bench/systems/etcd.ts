@@ -108,7 +108,7 @@ export const etcd: System = {
   name: "etcd",
   title: "etcd",
   durable: "fsynced by two of three",
-  operations: ["put", "get", "update", "commit"],
+  operations: ["put", "insert", "get", "update", "commit"],
   elects: true,
   missing: async () =>
     (await findProgram("etcd", "ETCD_BIN")) === null ? "no etcd: apt-get install etcd-server, or set ETCD_BIN" : null,

@@ -1,7 +1,6 @@
 /**
- * NATS's own key/value store: a stream with three replicas on three nats-servers. By default they fsync every two minutes. With `sync_interval: always`,
- * version 2.10 fsyncs each append to the stream's Raft log, and each message again when it is applied to the stream (`flushPendingMsgsLocked` in
- * server/filestore.go). Version 2.9 has no such setting.
+ * NATS's own key/value store: a stream with three replicas on three nats-servers. By default they fsync every two
+ * minutes. With `sync_interval: always`, which came with version 2.10, a put is fsynced before it is acknowledged.
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -182,7 +181,7 @@ export const jetstream: System = {
   name: "jetstream",
   title: "JetStream, not syncing",
   durable: "in the memory of two of three",
-  operations: ["put", "get", "update"],
+  operations: ["put", "insert", "get", "update"],
   elects: true,
   missing: async () =>
     (await findProgram("nats-server", "NATS_SERVER_BIN")) === null

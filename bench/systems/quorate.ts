@@ -177,7 +177,7 @@ export const quorate: System = {
   name: "quorate",
   title: "Quorate",
   durable: "fsynced by two of three",
-  operations: ["put", "get", "update", "commit"],
+  operations: ["put", "insert", "get", "update", "commit"],
   elects: true,
   missing: async () =>
     (await findNatsServer({ fetch: false })) === null

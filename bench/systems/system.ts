@@ -10,7 +10,8 @@ import { promisify } from "node:util";
 import { bytesOf } from "#cli/bench/load";
 import type { Member } from "./member.ts";
 
-export type Operation = "put" | "get" | "update" | "commit";
+/** An `insert` is a put of a key that does not exist yet. */
+export type Operation = "put" | "insert" | "get" | "update" | "commit";
 export type Version = string | number;
 
 /** A key, and the version that it must have. */

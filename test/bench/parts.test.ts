@@ -7,7 +7,7 @@ import { residentIn } from "../../bench/processes.ts";
 import { systems } from "../../bench/systems/all.ts";
 import { stepsOf } from "../../bench/tasks.ts";
 import { firstPutAfter, Writer } from "../../bench/writer.ts";
-import { spread } from "../../bench/parts/memory.ts";
+import { newKeys, randomKeys } from "../../bench/parts/keys.ts";
 
 function optionsOf(...args: string[]) {
   const options = readOptions(args);
@@ -16,10 +16,10 @@ function optionsOf(...args: string[]) {
 }
 
 it("measures the comparison by default", () => {
-  const { parts, systems: names, trials, keys } = optionsOf();
-  expect(parts).toEqual(["throughput", "sizes", "failover", "start", "memory"]);
+  const { parts, systems: names, trials, keys, ms, quietMs } = optionsOf();
+  expect(parts).toEqual(["throughput", "sizes", "quiet", "failover", "start", "memory"]);
   expect(names).toEqual(systems.map(({ name }) => name));
-  expect([trials, keys.at(-1)]).toEqual([3, 1_000_000]);
+  expect([trials, keys.at(-1), ms, quietMs]).toEqual([3, 1_000_000, 5000, 60_000]);
   expect(readOptions(["--help"])).toBeNull();
 });
 
@@ -56,7 +56,7 @@ it("asks of a system what it can do", () => {
   const of = (part: string) => tasks.flatMap((task) => (task.part === part ? [task.system] : []));
   expect(of("throughput")).toEqual(["quorate", "jetstream-sync", "etcd", "jetstream", "limit", "round-trip"]);
   expect(of("start")).toEqual(["quorate", "jetstream-sync", "etcd"]);
-  expect([...of("memory"), ...of("scale")]).toEqual(["quorate", "quorate"]);
+  expect([...of("memory"), ...of("scale")]).toEqual(["quorate", "jetstream-sync", "quorate"]);
   expect(tasks).toContainEqual(expect.objectContaining({ system: "limit", operations: ["put"] }));
 });
 
@@ -72,9 +72,16 @@ it("reads what Linux says of a process's memory", () => {
   expect(residentIn("", "")).toEqual({ total: 0, own: 0, peak: 0 });
 });
 
-it("visits every key before one again", () => {
-  for (const count of [10, 1000, 100_000])
-    expect(new Set(Array.from({ length: count }, (_, n) => spread(n, count))).size).toBe(count);
+it("gives new keys that never repeat, in no order", () => {
+  const keys = Array.from({ length: 50_000 }, newKeys());
+  expect(new Set(keys).size).toBe(keys.length);
+  const rising = keys.filter((key, n) => key > (keys[n - 1] ?? "")).length;
+  expect(rising / keys.length).toBeCloseTo(0.5, 1);
+});
+
+it("draws random keys out of all", () => {
+  const drawn = new Set(Array.from({ length: 2000 }, randomKeys(100)));
+  expect(drawn).toEqual(new Set(Array.from({ length: 100 }, (_, n) => `k${n}`)));
 });
 
 it("writes on while earlier writes hang, and sees the gap and its end", async () => {

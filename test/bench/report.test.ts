@@ -7,9 +7,10 @@ import { reportOf, tables, type Report } from "../../bench/report/report.ts";
 import { summarize } from "../../bench/report/throughput.ts";
 import { systems } from "../../bench/systems/all.ts";
 import { canSync } from "../../bench/systems/jetstream.ts";
+import type { Operation } from "../../bench/systems/system.ts";
 import type { Dimension, OutageKind, Sample } from "../../bench/tasks.ts";
 
-function result(perSecond: number, p50Ms: number, operation: "put" | "get" | "update" | "commit" = "put") {
+function result(perSecond: number, p50Ms: number, operation: Operation = "put") {
   return {
     ...{ operation, concurrency: 64, ops: perSecond * 2, errors: 1, perSecond, p50Ms, p99Ms: 9 },
     ...{ serverCpu: 0.1, clientCpu: 0.01 },
@@ -154,7 +155,7 @@ it("compares systems at each size, and the second second with the steady rate", 
   expect(text).toContain("| at least 70 % | 60 % | missed |");
 });
 
-it("judges each row against the better durable peer, and only if both have run", () => {
+it("judges each row against the better durable peer, and only if the syncing JetStream has run", () => {
   const cold = (system: string, perSecond: number): Sample => ({ system, kind: "cold", operation: "put", perSecond });
   const start = (system: string, ms: number): Sample => ({ system, kind: "start", keys: 1000, ms });
   const all = [
@@ -168,10 +169,28 @@ it("judges each row against the better durable peer, and only if both have run",
       .split("\n")
       .slice(4, 8),
   ).toEqual([
-    "| put 128 B, one caller, cold | 110 | 50 | 100 | 1.1 | 1: met |  |  |",
-    "| put 128 B, 64 callers | 1,100 | 1,000 | 500 | 1.1 | 1.2: **missed** | 2,200 | 0.5 |",
+    "| put 128 B, one caller, cold | 110 | 50 | 100 | 1.1 | 0.67: met |  |  |",
+    "| put 128 B, 64 callers | 1,100 | 1,000 | 500 | 1.1 | 2: **missed** | 2,200 | 0.5 |",
     "| get 128 B, 64 callers | 900 |  | 100 |  | not measured |  |  |",
     "| start with 1,000 keys, ms | 1,000 | 4,000 | 800 | 0.8 | 1: **missed** |  |  |",
+  ]);
+});
+
+it("has rows for new keys, random keys and a quiet cluster", () => {
+  const of = (system: string, perSecond: number): Sample[] => [
+    { system, kind: "result", result: result(perSecond, 1, "insert") },
+    ...[64, 256].map((concurrency): Sample => {
+      return { system, kind: "point", dimension: "keys", size: 5000, result: { ...result(perSecond, 1), concurrency } };
+    }),
+    { system, kind: "quiet", p50Ms: 3000 / perSecond, p99Ms: 9 },
+  ];
+  const all = [...of("quorate", 3000), ...of("jetstream-sync", 1000)];
+  expect(reportOf(circumstances, systems, all, []).comparison.map(({ what, ratio }) => [what, ratio])).toEqual([
+    ["put 128 B, 64 callers, new keys", 3],
+    ["put 128 B, 64 callers, random keys of 5,000", 3],
+    ["put 128 B, 256 callers, random keys of 5,000", 3],
+    ["put 128 B, quiet cluster, p50, µs", 3],
+    ["put 128 B, quiet cluster, p99, µs", 1],
   ]);
 });
 

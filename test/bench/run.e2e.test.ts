@@ -68,7 +68,7 @@ if (isFull)
     async () => {
       const run = bench(
         ...["--systems", "quorate,limit,round-trip", "--seconds", "0.2", "--rounds", "1", "--concurrency", "1"],
-        ...["--parts", "throughput,sizes,warm-up,failover,stop,start,memory,scale"],
+        ...["--parts", "throughput,sizes,quiet,warm-up,failover,stop,start,memory,scale", "--quiet", "0.3"],
         ...["--trials", "1", "--starts", "1", "--data-keys", "300", "--keys", "300", "--nodes", "1"],
         ...["--ensembles", "3", "--bytes", "128,4096", "--rest", "0.1", "--pictures", join(dir, "pictures")],
       );
@@ -90,7 +90,7 @@ if (isFull)
         ["keys", 0],
         ["keys", 300],
       ]);
-      expect(report.points).toHaveLength(2 * (1 + 1 + 1 + 2));
+      expect(report.points).toHaveLength(2 * (1 + 1 + 2) + 3);
       expect([...report.rows, ...report.points].map(({ errors }) => errors)).not.toContainEqual(expect.any(String));
       const unmeasured = report.goals.flatMap(({ goal, outcome }) => (outcome === "not measured" ? [goal] : []));
       expect(unmeasured.filter((goal) => !/256|64 callers|1,000,000|etcd|JetStream/.test(goal))).toEqual([]);
