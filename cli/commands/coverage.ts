@@ -1,4 +1,5 @@
 /** `quorate coverage`: plans tests for a chart, runs them on it, reports, and writes them as files. */
+import { existsSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "#common/coded-error";
 import { criteria, type Criterion } from "#coverage/criteria";
@@ -7,6 +8,8 @@ import { QuorateError } from "#common/errors";
 import { loadOptions } from "#coverage/project/generate";
 import { ifInstalled, type PlanOptions, reportKinds, reportPlans } from "../charts/plan-reports.ts";
 import { loadModel } from "#coverage/project/load";
+import { isFolder } from "#coverage/project/targets";
+import { defaultSeconds } from "#coverage/project/written";
 import { withUserCode } from "../charts/user-code.ts";
 import type { RecordingOptions } from "../charts/recording.ts";
 import type { Terminal } from "../terminal/output.ts";
@@ -66,6 +69,12 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
     .option("--init", "print a model of the machine instead: payloads and outputs that were found, to be corrected")
     .option("--check", "write nothing; fail when what is in --out is stale")
     .addOption(new Option("--runner <name>", "test runner of written files (default: the project's)").choices(runners))
+    .addOption(
+      new Option(
+        "--timeout <seconds>",
+        `how long one run of the written tests may take (default: ${defaultSeconds})`,
+      ).argParser(secondsOf),
+    )
     .addOption(new Option("--report <kind>", "what to print").choices(reportKinds).default("text"))
     .option("--mutate", "also print how many faulty charts the tests tell from the right one")
     .addOption(new Option("--threshold <percent>", "fail when a criterion is below").argParser(percentage))
@@ -78,11 +87,7 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
       new Option("--conditions <list>", "conditions of package imports, for TypeScript files").argParser(listItems),
     )
     .option("--recording <file...>", "instead: what of Quorate's own charts these recordings go through")
-    .addOption(
-      new Option("--live <seconds>", "instead: the same of a running cluster").argParser((text) =>
-        wholeNumber(1, 86_400)(String(timeIn(1000, text))),
-      ),
-    )
+    .addOption(new Option("--live <seconds>", "instead: the same of a running cluster").argParser(secondsOf))
     .option(
       "--merge <dir...>",
       "instead: what processes went through that ran with QUORATE_COVERAGE=<dir> (quorate/record)",
@@ -132,14 +137,19 @@ function checkFlags(command: Command, file: string | undefined, options: Coverag
   if (options.json === true && options.report !== "json") warnOfFlags(command, ["report"], "with --json", terminal);
   if (mode === undefined) {
     refuseFlags(command, ["counts"], "without --recording, --live or --merge");
-    if (options.out === undefined) warnOfFlags(command, ["runner", "strict"], "without --out", terminal);
+    if (options.out === undefined) warnOfFlags(command, ["runner", "strict", "timeout"], "without --out", terminal);
     if (options.init !== true) return;
     refuseFlags(command, planResults, "with --init, which prints a model");
     warnOfFlags(command, ["criterion", "maxSteps", "seed", "report", "json"], "with --init", terminal);
     return;
   }
   refuseFlags(command, [...planResults, "init", ...(mode === "merge" ? ["live", "recording"] : [])], `with --${mode}`);
-  warnOfFlags(command, ["criterion", "maxSteps", "seed", "runner", "strict", "effort"], `with --${mode}`, terminal);
+  warnOfFlags(
+    command,
+    ["criterion", "maxSteps", "seed", "runner", "strict", "effort", "timeout"],
+    `with --${mode}`,
+    terminal,
+  );
   if (mode !== "merge" && file !== undefined)
     throw new UsageError(`--${mode} reports on Quorate's own charts, and takes no file with a machine`);
 }
@@ -147,6 +157,8 @@ function checkFlags(command: Command, file: string | undefined, options: Coverag
 async function run(names: readonly string[], options: CoverageFlags, terminal: Terminal): Promise<void> {
   if (options.check === true && options.out === undefined)
     throw new UsageError("--check needs --out: it says which files to look at");
+  if (typeof options.out === "string" && existsSync(options.out) && !isFolder(options.out))
+    throw new UsageError(`--out needs a folder, and ${options.out} is a file`);
   const given = { ...options, ...(options.minScore === undefined ? {} : { mutate: true as const }) };
   const report = options.json === true ? "json" : options.report;
   const faults = await withUserCode(names.join(", "), terminal, () =>
@@ -164,6 +176,10 @@ function criteriaOf(text: string): Criterion[] {
       throw new InvalidArgumentError(`${JSON.stringify(name)} is none of ${criteria.join(", ")}.`);
     return criterion;
   });
+}
+
+function secondsOf(text: string): number {
+  return wholeNumber(1, 86_400)(String(timeIn(1000, text)));
 }
 
 function effortOf(text: string): number {

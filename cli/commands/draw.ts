@@ -97,7 +97,7 @@ async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: T
     terminal.err(`${visibleText(line)}\n`);
   for (const { model, notice } of loaded)
     if (notice !== undefined) terminal.err(`${visibleText(`${model.name}: ${notice}`)}\n`);
-  const models = [...new Map(loaded.map(({ model }) => [model.machine, model])).values()];
+  const models = [...new Map(loaded.map(({ model, title }) => [model.machine, { ...model, title }])).values()];
   if (flags.out === undefined && models.length > 1) {
     const names = visibleText(models.map(({ name }) => name).join(", "));
     throw new UsageError(
@@ -107,11 +107,14 @@ async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: T
   // Some file systems ignore case.
   const used = new Set<string>();
   const pictures: Picture[] = [];
-  for (const { name, machine } of models) {
-    const base = freeName({ has: (other) => used.has(other.toLowerCase()) }, safeFileName(name));
+  const ending = `${overview ? "-overview" : ""}.${format === "svg" ? "svg" : "mmd"}`;
+  for (const { name, title = name, machine } of models) {
+    const free = (wanted: string): string =>
+      freeName({ has: (other) => used.has(other.toLowerCase()) }, safeFileName(wanted));
+    // Earlier releases named every picture after the machine's id, and an existing one keeps that name.
+    const base = free(flags.out !== undefined && existsSync(join(flags.out, free(name) + ending)) ? name : title);
     used.add(base.toLowerCase());
-    const fileName = `${base}${overview ? "-overview" : ""}.${format === "svg" ? "svg" : "mmd"}`;
-    pictures.push({ fileName, text: await drawMachine(machine, { format, overview }) });
+    pictures.push({ fileName: base + ending, text: await drawMachine(machine, { format, overview }) });
   }
   return pictures;
 }

@@ -11,10 +11,9 @@ import { locateInvalid } from "./locate-invalid.ts";
  * @returns `file:line` relative to `cwd`, or an empty string if the error names no place in them.
  */
 export function locateError(error: unknown, files: readonly string[], cwd: string): string {
-  const { id, loc, stack = "", message = "" } = (error ?? {}) as Partial<Error> & ViteErrorFields;
+  const { loc, stack = "", message = "" } = (error ?? {}) as Partial<Error> & CompilerFields;
   const format = (file: string, line: number | string): string => `${relative(cwd, file)}:${line}`;
-  const parsed = loc?.file ?? id;
-  if (parsed !== undefined && loc?.line !== undefined && files.includes(parsed)) return format(parsed, loc.line);
+  if (loc?.file !== undefined && loc.line !== undefined && files.includes(loc.file)) return format(loc.file, loc.line);
   const inText = (text: string): string | undefined => {
     for (const [, name = "", line = ""] of text.matchAll(/(?:^|[([]|at (?:async )?)\s*([^()[\]\n]+?):(\d+)\b/gm)) {
       const written = name.replace(/^at (async )?/, "");
@@ -37,15 +36,13 @@ export function locateError(error: unknown, files: readonly string[], cwd: strin
   return "";
 }
 
-/** The error for a missing module names the importing file, but not its line. */
+/** No stand-in replaces a missing `xstate`. Its error names the importing file, but not its line. */
 function locateImport(
   message: string,
   files: readonly string[],
   format: (file: string, line: number) => string,
 ): string | undefined {
-  const name = /(?:Cannot find (?:module|package)|Failed to (?:resolve import|load url)) ['"]?([^'"\s]+)/.exec(
-    message,
-  )?.[1];
+  const name = /Cannot find (?:module|package) ['"]?([^'"\s]+)/.exec(message)?.[1];
   if (name === undefined) return undefined;
   const importer = files.find((file) => message.includes(file));
   if (importer === undefined) return undefined;
@@ -56,7 +53,7 @@ function locateImport(
   return line === -1 ? undefined : format(importer, line + 1);
 }
 
-interface ViteErrorFields {
-  readonly id?: string;
+/** The compiler attaches this place to a syntax error. */
+interface CompilerFields {
   readonly loc?: { readonly file?: string; readonly line?: number };
 }

@@ -11,6 +11,8 @@ export interface GenerateOptions {
   readonly check?: true;
   readonly strict?: true;
   readonly effort?: number;
+  /** The seconds that one run of the test runner may take. */
+  readonly timeout?: number;
   readonly runner: NonNullable<EmitOptions["runner"]>;
   readonly mutate?: true;
   readonly threshold?: number;

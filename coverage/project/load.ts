@@ -14,6 +14,7 @@ import { literal } from "../values.ts";
 import { messageOf } from "../world.ts";
 import { QuorateError } from "#common/errors";
 import { locateError } from "./error-location.ts";
+import { loadedInTime } from "./load-deadline.ts";
 import { importModule, importWatched } from "./loader/modules.ts";
 import { checkXStateOf } from "./xstate-version.ts";
 
@@ -26,6 +27,8 @@ export interface LoadedModel {
   readonly from: Omit<Source, "path">;
   /** Says which arguments were guessed, if a factory has made the machine. */
   readonly notice?: string;
+  /** The name for written files, if the machine has no id or its id comes from guessed arguments. */
+  readonly title?: string;
   /** Names each import that was replaced by a stand-in, with the reason. */
   readonly replacements: readonly string[];
   /** Whether the file needed the loader, because Node.js does not run it as it is. */
@@ -55,13 +58,15 @@ interface Attempt {
   isCompiled: boolean;
 }
 type FactoryOptions = Pick<LoadOptions, "willRun"> & { readonly path: string };
-type FoundModel = Pick<LoadedModel, "model" | "from" | "notice">;
+type FoundModel = Pick<LoadedModel, "model" | "from" | "notice" | "title">;
 
 /**
  * The files that have read the clock or random numbers while loading. Node.js runs a module only once, so the set
  * outlives a load.
  */
 const seededFiles = new Set<string>();
+/** XState gives this id to a machine that declares none. */
+const anonymous = "(machine)";
 const javascript = new Set([".js", ".mjs", ".cjs", ".jsx"]);
 const typescript = new Set([".ts", ".mts", ".cts", ".tsx"]);
 const browserNames =
@@ -118,7 +123,10 @@ async function loadWith(target: string, given: LoadOptions, select: typeof pickA
     const missesBrowser = (error: unknown): boolean =>
       !needsBrowser && new RegExp(`(${browserNames}) is not defined`).test(String(error));
     try {
-      const made = await machinesMade(() => seeded(() => importFile(path, file, options, attempt), onSeed), path);
+      const made = await machinesMade(
+        () => seeded(() => loadedInTime(file, importFile(path, file, options, attempt)), onSeed),
+        path,
+      );
       if (![...attempt.replaced.values()].some(missesBrowser)) return { ...attempt, ...made };
     } catch (error) {
       if (![error, ...attempt.replaced.values()].some(missesBrowser)) throw error;
@@ -242,7 +250,7 @@ function membersOf(name: string, value: unknown): FoundModel[] {
   return Object.entries(Object.getOwnPropertyDescriptors(value)).flatMap(([key, { value: machine }]) => {
     if (!isMachine(machine)) return [];
     const { from } = useMade(machine, name, `${name === "default" ? "make" : name}[${JSON.stringify(key)}]`);
-    const model = defineModel(machine, { name: machine.id === "(machine)" ? key : machine.id });
+    const model = defineModel(machine, { name: machine.id === anonymous ? key : machine.id });
     return [{ model, from: { ...from, as: `${from.as}Machine` } }];
   });
 }
@@ -298,7 +306,7 @@ async function pickMade(
     const make = (...args: unknown[]): unknown =>
       isClass ? Reflect.construct(value, args) : (value as (...all: unknown[]) => unknown)(...args);
     const first = await callFor(make, value.length, `${isClass ? "new " : ""}${called}`, options);
-    if (first?.machine !== undefined) return useFactory(first.machine, name, first);
+    if (first?.machine !== undefined) return useFactory(first.machine, name, first, file);
     // An object may make its machine only when it is asked to.
     const { result: object, code = "" } = first ?? {};
     const methods =
@@ -312,7 +320,7 @@ async function pickMade(
         `(${code}).${method}`,
         options,
       );
-      if (second?.machine !== undefined) return useFactory(second.machine, name, second);
+      if (second?.machine !== undefined) return useFactory(second.machine, name, second, file);
     }
   }
   const names = Object.keys(found).join(", ");
@@ -332,6 +340,8 @@ interface Called {
   readonly code: string;
   /** Whether the call read the clock or drew a random number. */
   readonly needsSeed: boolean;
+  /** Whether the machine's id contains one of the guessed arguments. */
+  readonly isIdGuessed: boolean;
 }
 
 /**
@@ -360,21 +370,40 @@ async function callFor(
       machine === undefined || machine === result
         ? text
         : `await machineIn(() => ${text}, ${JSON.stringify(machine.id)})`;
-    return { machine, result, text, code, needsSeed };
+    const id = machine?.id ?? "";
+    const isIdGuessed = hasPartOf(id, args) && !readFileSync(path, "utf8").split(/["'`]/).includes(id);
+    return { machine, result, text, code, needsSeed, isIdGuessed };
   } catch {
     return undefined;
   }
+}
+
+/** Whether `text` contains one of the strings or numbers in `value`. */
+function hasPartOf(text: string, value: unknown): boolean {
+  if (typeof value === "object" && value !== null) return Object.values(value).some((one) => hasPartOf(text, one));
+  return (typeof value === "number" || (typeof value === "string" && value !== "")) && text.includes(String(value));
+}
+
+/** Returns the name of an export, or that of its file for the default export. */
+function titleOf(name: string, file: string): string {
+  return name === "default" ? basename(file).replace(/\..*$/, "") : name;
 }
 
 function useMade(machine: AnyStateMachine, name: string, made: string): FoundModel {
   return { model: defineModel(machine), from: { name, isModel: false, as: nameFor(machine), made } };
 }
 
-function useFactory(machine: AnyStateMachine, name: string, { text, code, needsSeed }: Called): FoundModel {
+function useFactory(
+  machine: AnyStateMachine,
+  name: string,
+  { text, code, needsSeed, isIdGuessed }: Called,
+  file: string,
+): FoundModel {
   const call = text.replaceAll(/\s+/g, " ");
   const made = needsSeed ? `await seeded(async () => ${code})` : code;
   const notice = `the machine comes from a factory, with guessed arguments: ${call}. To choose them, export the machine that it returns`;
-  return { ...useMade(machine, name, made), ...(/\([^()]/.test(call) && { notice }) };
+  const title = (isIdGuessed || machine.id === anonymous) && { title: titleOf(name, file) };
+  return { ...useMade(machine, name, made), ...title, ...(/\([^()]/.test(call) && { notice }) };
 }
 
 function nameFor({ id }: AnyStateMachine): string {
@@ -384,13 +413,12 @@ function nameFor({ id }: AnyStateMachine): string {
 
 function useHidden(machine: AnyStateMachine, file: string): FoundModel {
   const made = `await machineIn(() => import(${placeOfPath}), ${JSON.stringify(machine.id)})`;
-  return { model: defineModel(machine), from: { name: basename(file), isModel: false, as: nameFor(machine), made } };
+  const from = { name: basename(file), isModel: false, as: nameFor(machine), made };
+  return { model: defineModel(machine), from, ...(machine.id === anonymous && { title: titleOf("default", file) }) };
 }
 
 function use(name: string, value: unknown, file: string): FoundModel {
-  // XState gives this id to a machine that declares none.
-  const called = (id: string): string =>
-    id !== "(machine)" ? id : name === "default" ? basename(file).replace(/\..*$/, "") : name;
+  const called = (id: string): string => (id === anonymous ? titleOf(name, file) : id);
   if (isModel(value)) return { model: { ...value, name: called(value.name) }, from: { name, isModel: true } };
   if (isMachine(value))
     return { model: defineModel(value, { name: called(value.id) }), from: { name, isModel: false } };

@@ -4,23 +4,26 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import type { Runner } from "../emit/imports.ts";
 import { projectOf } from "./folders.ts";
 import type { GenerateOptions } from "./job.ts";
+import { safeFileName } from "./load.ts";
 import type { Target } from "./targets.ts";
 import { listTests } from "./written.ts";
 
 const testEnding = /(?:\.(?:unit|node|dom|server|client))?[._-](?:test|spec)\.[cm]?[jt]sx?$/;
 const maxFolders = 12;
 
+const toAscii = (name: string): string => name.replaceAll(/[^\w.-]+/g, "-");
+const currentName = ({ title, model }: Target): string => safeFileName(title ?? model.name);
+/** Earlier releases gave a file this name, and an existing file keeps it. */
+const earlierName = ({ model }: Target): string => toAscii(model.name);
+
 /** A file is named after its machine. Machines that share a name also get their source path, and then a number. */
-function stemOf(target: Target, all: readonly Target[]): string {
-  const safe = (name: string): string => name.replaceAll(/[^\w.-]+/g, "-");
-  const twins = all.filter(({ model }) => safe(model.name).toLowerCase() === safe(target.model.name).toLowerCase());
-  const source = (one: Target): string => safe(relative(".", one.path).replaceAll(/^[./\\]+|\.\w+$/g, ""));
+function stemOf(target: Target, all: readonly Target[], nameOf: (one: Target) => string): string {
+  const name = nameOf(target);
+  const twins = all.filter((one) => nameOf(one).toLowerCase() === name.toLowerCase());
+  if (twins.length === 1) return `${name}.coverage`;
+  const source = (one: Target): string => toAscii(relative(".", one.path).replaceAll(/^[./\\]+|\.\w+$/g, ""));
   const count = twins.filter((one) => source(one) === source(target)).indexOf(target);
-  const name =
-    twins.length === 1
-      ? safe(target.model.name)
-      : `${source(target)}-${safe(target.model.name)}${count === 0 ? "" : count + 1}`;
-  return `${name}.coverage`;
+  return `${source(target)}-${name}${count === 0 ? "" : count + 1}.coverage`;
 }
 
 /** In a package of CommonJS modules, only the extension .mjs makes a file an ES module. Node.js 20 runs no TypeScript. */
@@ -55,14 +58,19 @@ function rootOf({ path }: Target): string {
 
 /** Returns the path of a machine's existing test file, or else the first choice for a new one. */
 export function testPathOf(target: Target, all: readonly Target[], out: string | true, runner: Runner): string {
-  const stem = stemOf(target, all);
+  const stem = stemOf(target, all, currentName);
   const folder = out === true ? relative(".", dirname(target.path)) : out;
   const usual = join(folder, `${stem}.test.${extensionOf(target.path, runner)}`);
   if (existsSync(usual) || (out !== true && !existsSync(out))) return usual;
   const others = out === true ? testsBelow(rootOf(target)) : readdirSync(out).map((name) => join(out, name));
+  const earlierStem = stemOf(target, all, earlierName);
+  // A model takes over the tests of its machine, which do not import the model's file.
+  const earlier = join(folder, `${earlierStem}.test.${extensionOf(target.path, runner)}`);
+  if (target.from.isModel && existsSync(earlier)) return earlier;
   const own = others.find(
     (path) =>
-      basename(path).replace(testEnding, "") === stem && importsFile(readFileSync(path, "utf8"), target.path, path),
+      [stem, earlierStem].includes(basename(path).replace(testEnding, "")) &&
+      importsFile(readFileSync(path, "utf8"), target.path, path),
   );
   return own === undefined ? usual : out === true ? relative(".", own) : own;
 }
@@ -79,7 +87,11 @@ export function reserve(path: string): () => void {
  * configuration matches, so it is asked while an empty file lies at each candidate.
  * @param path the first choice, which the runner has not found
  */
-export async function pathsThatRun(target: Target, path: string, { runner, out }: GenerateOptions): Promise<string[]> {
+export async function pathsThatRun(
+  target: Target,
+  path: string,
+  { runner, out, timeout }: GenerateOptions,
+): Promise<string[]> {
   const root = rootOf(target);
   const tests = testsBelow(root).sort();
   const stem = basename(path).replace(testEnding, "");
@@ -99,7 +111,7 @@ export async function pathsThatRun(target: Target, path: string, { runner, out }
   const removals: (() => void)[] = [];
   try {
     for (const one of candidates) removals.push(reserve(one));
-    const found = await listTests(runner, resolve(path), dirname(target.path));
+    const found = await listTests(runner, resolve(path), dirname(target.path), timeout);
     return candidates.filter((one) => found.has(realpathSync(one)));
   } finally {
     for (const remove of removals.toReversed()) remove();

@@ -155,7 +155,7 @@ export async function writeTests(
 }
 
 function run({ target, options }: Job, path: string): Promise<Outcome> {
-  return runWritten(path, options.runner, dirname(target.path));
+  return runWritten(path, options.runner, dirname(target.path), options.timeout);
 }
 
 function save(path: string, text: string): void {
@@ -188,7 +188,7 @@ async function writeBestForm(job: Job, plan: Plan, path: string, forms: readonly
     const text = textOf(job, plan, path, form);
     save(path, text);
     const outcome = await run(job, path);
-    if (outcome.passed || outcome.isUnseen === true) return outcome;
+    if (outcome.passed || outcome.isUnseen === true || outcome.isLate === true) return outcome;
     tried.push({ text, outcome });
     // CommonJS helps only a file that does not load.
     if (form === "loader" && outcome.tests > 0) break;

@@ -1,5 +1,4 @@
 /** Runs a written test file with the runner that it was written for. */
-import { spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative, resolve, sep } from "node:path";
@@ -7,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import type { Runner } from "../emit/imports.ts";
 import type { WrittenResult } from "../emit/report.ts";
+import { type Ended, execute } from "./runner-process.ts";
 import { packageOf, type RunnerSetup, setupOf } from "./runners.ts";
 
 export interface Outcome extends WrittenResult {
@@ -14,7 +14,12 @@ export interface Outcome extends WrittenResult {
   readonly failed?: readonly number[];
   /** Whether the runner's configuration leaves the file out. */
   readonly isUnseen?: true;
+  /** Whether the runner was killed because its time was over. */
+  readonly isLate?: true;
 }
+
+/** How long one run of a test runner may take, unless `--timeout` says otherwise. */
+export const defaultSeconds = 300;
 
 /** What `jest --json` reports. */
 interface JestReport {
@@ -46,28 +51,47 @@ function unseen(path: string): Outcome {
   return { ...failure(path, message), isUnseen: true };
 }
 
+function late(path: string, runner: Runner, seconds: number): Outcome {
+  const cause = "The machine's file, or your setup of the tests, may wait for something that never comes";
+  const message = `${runner} has not ended after ${seconds} s. ${cause}. If it is only slow, raise --timeout`;
+  return { ...failure(path, message), isLate: true };
+}
+
 /** @param beside the folder of the machine, which the test imports */
-export async function runWritten(path: string, runner: Runner, beside: string): Promise<Outcome> {
+export async function runWritten(
+  path: string,
+  runner: Runner,
+  beside: string,
+  seconds = defaultSeconds,
+): Promise<Outcome> {
   const file = resolve(path);
   const setup = setupFor(runner, file, beside);
   const { root, flags } = setup;
+  const runTap = async (args: readonly string[]): Promise<Outcome> => {
+    const ended = await execute(args, root, seconds);
+    return ended.isLate === true ? late(path, runner, seconds) : resultOf(path, ended);
+  };
   // The machine's module may keep a timer.
-  if (runner === "node:test")
-    return resultOf(path, await execute(["--test", "--test-force-exit", "--test-reporter=tap", file], root));
+  if (runner === "node:test") return runTap(["--test", "--test-force-exit", "--test-reporter=tap", file]);
   const installed = packageOf(runner, root) ?? packageOf(runner, beside) ?? packageOf(runner, process.cwd());
   if (installed === null) return failure(path, `${runner} is not installed in your project, so it was not run`);
-  if (runner === "jest") return runJest(path, jestCommand(installed, setup), root);
+  if (runner === "jest") return runJest(path, jestCommand(installed, setup), root, seconds);
   // vitest runs every file whose path contains the given one, such as the same test in another package.
   const glob = relative(root, file)
     .replaceAll(sep, "/")
     .replaceAll(/[()[\]{}*?!+@|^$]/g, "\\$&");
   const others = [`*/**/${glob}`, `**/?*${glob}`, `**/*${glob}?*`].map((pattern) => `--exclude=${pattern}`);
   const own = ["--reporter=tap-flat", "--coverage.enabled=false"];
-  return resultOf(path, await execute([join(installed, "vitest.mjs"), "run", file, ...flags, ...others, ...own], root));
+  return runTap([join(installed, "vitest.mjs"), "run", file, ...flags, ...others, ...own]);
 }
 
 /** Returns the real paths of the files that the runner takes for tests. `file` is one that it should find. */
-export async function listTests(runner: Runner, file: string, beside: string): Promise<Set<string>> {
+export async function listTests(
+  runner: Runner,
+  file: string,
+  beside: string,
+  seconds = defaultSeconds,
+): Promise<Set<string>> {
   const setup = setupFor(runner, file, beside);
   const installed = runner === "node:test" ? null : (packageOf(runner, setup.root) ?? packageOf(runner, beside));
   if (installed === null) return new Set();
@@ -76,7 +100,7 @@ export async function listTests(runner: Runner, file: string, beside: string): P
     runner === "jest"
       ? [...jestCommand(installed, setup), "--listTests"]
       : ["--input-type=module", "--eval", vitestLister, "--", entry, ...setup.flags];
-  const lines = (await execute(args, setup.root)).output.split(/\r?\n/);
+  const lines = (await execute(args, setup.root, seconds)).output.split(/\r?\n/);
   return new Set(lines.filter((line) => existsSync(line)).map((line) => realpathSync(line)));
 }
 
@@ -84,14 +108,16 @@ function jestCommand(installed: string, { flags, nodeFlags }: RunnerSetup): stri
   return [...nodeFlags, join(installed, "bin/jest.js"), ...flags, "--watchman=false", "--coverage=false"];
 }
 
-async function runJest(path: string, command: readonly string[], root: string): Promise<Outcome> {
+async function runJest(path: string, command: readonly string[], root: string, seconds: number): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-jest-"));
   const reportPath = join(folder, "report.json");
   const pattern = `${realpathSync(path).replaceAll(/[\\.()[\]{}*?+|^$]/g, "\\$&")}$`;
   const flags = ["--reporters=default", "--json", `--outputFile=${reportPath}`, "--runInBand", "--forceExit"];
-  const { code, output } = await execute([...command, ...flags, "--passWithNoTests", pattern], root);
-  const report = existsSync(reportPath) ? (JSON.parse(readFileSync(reportPath, "utf8")) as JestReport) : null;
+  const { code, output, isLate } = await execute([...command, ...flags, "--passWithNoTests", pattern], root, seconds);
+  const report =
+    isLate !== true && existsSync(reportPath) ? (JSON.parse(readFileSync(reportPath, "utf8")) as JestReport) : null;
   rmSync(folder, { recursive: true });
+  if (isLate === true) return late(path, "jest", seconds);
   if (report === null) return failure(path, `Jest ended with exit code ${code}: ${causeIn(output)}`);
   const [result] = report.testResults;
   if (result === undefined) return unseen(path);
@@ -127,31 +153,6 @@ function commonFolder(a: string, b: string): string {
   let at = a;
   while (relative(at, b).startsWith("..")) at = dirname(at);
   return at;
-}
-
-interface Ended {
-  readonly code: number | null;
-  readonly output: string;
-}
-
-function execute(args: readonly string[], cwd: string): Promise<Ended> {
-  return new Promise((done) => {
-    // A run inside of another vitest must not think that it is that one.
-    const env = Object.fromEntries(
-      Object.entries(process.env).filter(([name]) => !/^(VITEST|JEST_WORKER|NODE_TEST|NODE_V8)/.test(name)),
-    );
-    const child = spawn(process.execPath, args, {
-      cwd,
-      env: { ...env, NO_COLOR: "1" },
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    let output = "";
-    const add = (text: Buffer): void => void (output += text.toString());
-    child.stdout.on("data", add);
-    child.stderr.on("data", add);
-    child.on("error", (error) => done({ code: 1, output: error.message }));
-    child.on("close", (code) => done({ code, output }));
-  });
 }
 
 function resultOf(path: string, { code, output }: Ended): Outcome {
