@@ -9,7 +9,7 @@ const defaultParts: readonly Part[] = ["throughput", "sizes", "quiet", "failover
 
 const everySystem = systems.map(({ name }) => name).join(",");
 
-export const help = `usage: npm run bench -- [options]     about 30 minutes; L is a list, like a,b
+export const help = `usage: npm run bench -- [options]     about 40 minutes; L is a list, like a,b
   --parts L             default ${defaultParts.join(",")}; also warm-up,stop,scale
   --systems L           default ${everySystem}
                         limit: a replicated, fsynced put without logic; round-trip: one NATS request
