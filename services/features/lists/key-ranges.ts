@@ -40,10 +40,13 @@ export class KeyRange {
 
 export class KeyRanges {
   readonly #all: KeyRange[];
+  /** The `start` of each range. Each write searches this array, which spares it a cache miss for each range that it passes. */
+  readonly #starts: string[];
 
   /** @param boundaries the last key of each range but the final one, in any order. */
   constructor(boundaries: readonly string[]) {
-    this.#all = ["", ...boundaries.toSorted(compareKeys).map(keyAfter)].map((start) => new KeyRange(start, 0));
+    this.#starts = ["", ...boundaries.toSorted(compareKeys).map(keyAfter)];
+    this.#all = this.#starts.map((start) => new KeyRange(start, 0));
   }
 
   get length(): number {
@@ -68,7 +71,7 @@ export class KeyRanges {
     let low = 0;
     for (let high = this.#all.length - 1; low < high;) {
       const middle = (low + high + 1) >> 1;
-      if (compareKeys(this.at(middle).start, key) <= 0) low = middle;
+      if (compareKeys(this.#starts[middle] as string, key) <= 0) low = middle;
       else high = middle - 1;
     }
     return low;
@@ -95,6 +98,7 @@ export class KeyRanges {
     next.start = this.at(index).start;
     next.block = null;
     this.#all.splice(index, 1);
+    this.#starts.splice(index + 1, 1);
   }
 
   /**
@@ -122,6 +126,7 @@ export class KeyRanges {
     const blocks = new Map(isConfirmed ? old.map(({ block }, at) => [boundsAt(old, at), block]) : []);
     for (const [at, one] of cut.entries()) one.block = blocks.get(boundsAt(cut, at)) ?? null;
     this.#all.splice(first, old.length, ...cut);
+    this.#starts.splice(first, old.length, ...cut.map(({ start }) => start));
     return true;
   }
 
