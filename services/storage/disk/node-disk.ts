@@ -15,11 +15,19 @@ import { describeTableDamage, readLiveTables } from "../leveldb/salvage.ts";
 import { type DirectoryLock, readOwner } from "../lock/directory-lock.ts";
 import { runAll } from "../../runtime/run-all.ts";
 import { ScratchFile } from "./scratch-file.ts";
-import { levelSizesFor } from "../space/sizes.ts";
+import { objectLevelSizesFor } from "../space/sizes.ts";
 import type { StorageOptions } from "../storage-options.ts";
 
-/** Up to this many LevelDB tables are verified before each open, which takes a few milliseconds for each. */
+/** LevelDB's tables are verified before each open if they are within these limits, which takes a few dozen milliseconds. */
 const tablesAtOnce = 8;
+const tableBytesAtOnce = 16 * 2 ** 20;
+
+async function hasManyTables(files: Files, path: string): Promise<boolean> {
+  const tables = [...((await readLiveTables(files, path)) ?? [])];
+  if (tables.length > tablesAtOnce) return true;
+  const sizes = await Promise.all(tables.map((table) => files.size(`${path}/${String(table).padStart(6, "0")}.ldb`)));
+  return sizes.reduce((sum, bytes) => sum + bytes, 0) > tableBytesAtOnce;
+}
 
 export interface NodeDiskOptions extends StorageOptions {
   readonly dir: string;
@@ -65,9 +73,17 @@ export class NodeDisk implements Disk {
     const { dir, files, backend, space } = this.#options;
     if (backend !== undefined) return { db: await openBackend(backend, dir, isKnown) };
     const path = `${dir}/objects`;
-    const isDeferred = wasClosed && ((await readLiveTables(files, path))?.size ?? 0) > tablesAtOnce;
+    const isDeferred = wasClosed && (await hasManyTables(files, path));
     const owner = (): Promise<string> => readOwner(dir);
-    const { db, ...damage } = await openDb(files, path, isKnown, owner, isChainKey, !isDeferred, levelSizesFor(space));
+    const { db, ...damage } = await openDb(
+      files,
+      path,
+      isKnown,
+      owner,
+      isChainKey,
+      !isDeferred,
+      objectLevelSizesFor(space),
+    );
     return {
       ...damage,
       db: new LevelDatabase(db, path),

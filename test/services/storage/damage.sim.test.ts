@@ -79,6 +79,26 @@ describe("a damaged directory", () => {
     await store.close();
   });
 
+  it("leaves a few large tables to the scrub too, so that a start takes no longer for them", async () => {
+    const store = make();
+    await store.open();
+    for (let part = 0; part < 3; part += 1) {
+      const names = Array.from({ length: 4000 }, (_, n) => `${part} ${n}`);
+      await store.persist(makeBatch({ objects: names.map((key) => ["demo", makeObject(key, key.padEnd(1800, "."))]) }));
+    }
+    await store.close();
+    const tables = readdirSync(`${dir}/objects`).flatMap((name) =>
+      name.endsWith(".ldb") ? `${dir}/objects/${name}` : [],
+    );
+    expect(tables.length).toBeLessThan(8);
+    const table = tables.find((path) => readFileSync(path).includes("1 700....")) ?? "";
+    flipByte(table, readFileSync(table).indexOf("1 700....") + 6);
+    await store.open();
+    expect(events).toEqual([]);
+    await expect(store.scrub()).rejects.toMatchObject({ code: "CORRUPT" });
+    await store.close();
+  });
+
   it.each(["after a clean stop", "after a kill"])(
     "never calls a key absent that a damaged table held, unless it says that it lost something: %s",
     async (stop) => {

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import { Ballast } from "#services/storage/space/ballast";
 import { DiskSpace, diskBytesOf } from "#services/storage/space/disk-space";
 import { FullNodes, majorityOf } from "#services/storage/space/full-nodes";
-import { compactionLimitsFor, levelSizesFor, tuningFor } from "#services/storage/space/sizes";
+import { compactionLimitsFor, levelSizesFor, objectLevelSizesFor, tuningFor } from "#services/storage/space/sizes";
 import { SpaceKeeper } from "#services/storage/space/space-keeper";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { isPending, tracedMemory } from "../trace.ts";
@@ -89,6 +89,7 @@ describe("the gauge", () => {
       2 ** 25,
     ]);
     expect(levelSizesFor(space)).toEqual({ writeBufferSize: 25, maxFileSize: 12 });
+    expect(objectLevelSizesFor(space)).toEqual({ writeBufferSize: 100, maxFileSize: 12 });
     const limits = [compactionLimitsFor(space, () => true), compactionLimitsFor(gauge(799).space, () => false)];
     limits.push(compactionLimitsFor(gauge(9000).space, () => true));
     expect(limits.map((one) => [one.maxLiveBytes, one.isWanted()].join())).toEqual([
