@@ -71,6 +71,8 @@ export interface HeldKeyWriter {
   reserve(key: string, value: Uint8Array | null, version?: string): StoredObject;
   /** Writes a reserved object, and sends it until a quorum has it. `hasQuorum` is false only if the epoch ends first. */
   replicate(object: StoredObject, done: (hasQuorum: boolean) => void): void;
+  /** Like `replicate`, for a write that no response depends on. It shares the next write's fsync, unless an operation waits for its key. */
+  replicateSoon(object: StoredObject, done: (hasQuorum: boolean) => void): void;
 }
 
 /** Tells a feature which of the leader's writes have reached a quorum. */

@@ -615,6 +615,8 @@ export class PeerHost {
       }),
       turn: {
         currentBatchId: () => outbox.batchId,
+        withNextTurn: (write) => outbox.withNextTurn(write),
+        hurry: () => outbox.hurry(),
         whenDurable: (callback) => this.#whenDurable(callback),
         guard: (run) => this.#guard(run),
       },

@@ -17,7 +17,7 @@ import { nodeOf } from "#machines/protocol/identifiers";
 import type { PeerRecord } from "#machines/protocol/consensus/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Bus, Channel, Clock, Storage, WriteBatch } from "#machines/protocol/ports";
+import type { Bus, Channel, Clock, Storage, TimerHandle, WriteBatch } from "#machines/protocol/ports";
 import { DiskLatency } from "./disk-latency.ts";
 import { type OnSent, publishAll, push } from "./publish.ts";
 
@@ -27,6 +27,8 @@ import { type OnSent, publishAll, push } from "./publish.ts";
  */
 const maxEarlyBytes = 40_000;
 const messageOverhead = 40;
+/** What `withNextTurn` has collected waits at most this long for a turn that has other work. */
+export const maxHoldBackMs = 2;
 
 /** The last write of each key: an object, or null for its removal. */
 type ObjectWrites = Map<EnsembleName, Map<string, StoredObject | null>>;
@@ -132,6 +134,9 @@ export class Outbox {
   #earlyReplies = new Map<string, Message[]>();
   #earlyBytes = 0;
   #scheduled = false;
+  /** Runs while the outbox has only the writes and messages of `withNextTurn`, and at most early replies beside them. */
+  #holdBackTimer: TimerHandle | null = null;
+  #isCollectingLate = false;
   #flushing = false;
   #closed = false;
   #batchId = 0;
@@ -201,6 +206,7 @@ export class Outbox {
   sendEarly(message: PeerMessage): void {
     push(this.#early, nodeOf(message.to), message);
     this.#addEarly(message.type === "put" ? message.object.value : null);
+    this.#schedule();
   }
 
   reply(client: string, message: Message): void {
@@ -215,12 +221,34 @@ export class Outbox {
   replyEarly(client: string, message: Message): void {
     push(this.#earlyReplies, client, message);
     this.#addEarly(message.type === "response" || message.type === "change" ? message.value : null);
+    this.#scheduleEnd();
   }
 
   #addEarly(value: Uint8Array | null): void {
     this.#earlyBytes += messageOverhead + (value?.length ?? 0);
     if (this.#earlyBytes >= maxEarlyBytes && !this.#closed) this.#publishEarly();
-    this.#schedule();
+  }
+
+  /**
+   * Runs `collect`, whose writes and messages nobody is waiting for. If the outbox has nothing else to write or to send to a peer, it holds them back
+   * until it has, so that they need no fsync of their own. To the protocol, that is only a slow disk and a slow network.
+   */
+  withNextTurn(collect: () => void): void {
+    if (this.#holdBackTimer === null && !this.#closed && isEmpty(this.#turn) && this.#early.size === 0)
+      this.#holdBackTimer = this.#options.clock.setTimer(() => this.hurry(), maxHoldBackMs);
+    this.#isCollectingLate = this.#holdBackTimer !== null;
+    try {
+      collect();
+    } finally {
+      this.#isCollectingLate = false;
+    }
+  }
+
+  /** Ends the delay of `withNextTurn`. */
+  hurry(): void {
+    if (this.#holdBackTimer === null) return;
+    this.#endHoldBack();
+    this.#scheduleEnd();
   }
 
   publish(channel: Channel, message: Message): void {
@@ -251,6 +279,7 @@ export class Outbox {
 
   /** Resolves when no write or message is pending. Resolves at once if the outbox is closed or has failed. */
   async drained(): Promise<void> {
+    this.hurry();
     if (this.#closed || (!this.#scheduled && !this.#flushing)) return;
     await new Promise<void>((resolve) => this.#idle.push(resolve));
   }
@@ -258,6 +287,7 @@ export class Outbox {
   /** Discards all pending writes and messages. Nothing is written or sent afterwards. */
   close(): void {
     this.#closed = true;
+    this.#endHoldBack();
     this.#turn = emptyTurn();
     this.#early.clear();
     this.#earlyReplies.clear();
@@ -271,7 +301,18 @@ export class Outbox {
     this.#schedule();
   }
 
+  #endHoldBack(): void {
+    if (this.#holdBackTimer !== null) this.#options.clock.clearTimer(this.#holdBackTimer);
+    this.#holdBackTimer = null;
+  }
+
   #schedule(): void {
+    if (this.#isCollectingLate) return;
+    this.#endHoldBack();
+    this.#scheduleEnd();
+  }
+
+  #scheduleEnd(): void {
     if (this.#scheduled || this.#closed) return;
     this.#scheduled = true;
     this.#options.clock.defer(() => this.#endTurn());
@@ -280,6 +321,7 @@ export class Outbox {
   #endTurn(): void {
     this.#scheduled = false;
     if (this.#closed) return;
+    if (this.#holdBackTimer !== null) return this.#publishEarlyReplies();
     const shouldSendFirst = this.#early.size > 0 && hasWrites(this.#turn);
     this.#publishEarly();
     if (this.#flushing) return;
@@ -300,11 +342,14 @@ export class Outbox {
       this.#early = new Map();
       this.#publishPeers(early);
     }
-    if (this.#earlyReplies.size > 0) {
-      const replies = this.#earlyReplies;
-      this.#earlyReplies = new Map();
-      this.#publishReplies(replies);
-    }
+    this.#publishEarlyReplies();
+  }
+
+  #publishEarlyReplies(): void {
+    if (this.#earlyReplies.size === 0) return;
+    const replies = this.#earlyReplies;
+    this.#earlyReplies = new Map();
+    this.#publishReplies(replies);
   }
 
   #flush(): void {
@@ -328,7 +373,7 @@ export class Outbox {
         if (this.#closed) return;
         this.#release(turn);
         // Flush what was collected during the write. If the end of a turn is already scheduled, leave the flush to it.
-        if (this.#scheduled) return;
+        if (this.#scheduled || this.#holdBackTimer !== null) return;
         if (isEmpty(this.#turn)) this.#notifyIdle();
         else this.#flush();
       },

@@ -23,10 +23,15 @@ export class KeyQueue<T> {
 export class KeyQueues<T> {
   readonly #queues = new InFlight<string, KeyQueue<T>>();
   readonly #begin: (operation: T, queue: KeyQueue<T>) => void;
+  readonly #onWait: () => void;
 
-  /** @param begin starts an operation. It must call `done` with the same queue exactly once, synchronously or later. */
-  constructor(begin: (operation: T, queue: KeyQueue<T>) => void) {
+  /**
+   * @param begin starts an operation. It must call `done` with the same queue exactly once, synchronously or later.
+   * @param onWait called when an operation has to wait for another one.
+   */
+  constructor(begin: (operation: T, queue: KeyQueue<T>) => void, onWait: () => void = () => undefined) {
     this.#begin = begin;
+    this.#onWait = onWait;
   }
 
   /** Starts the operation, or appends it to its key's queue. @returns false if `maxWaiting` operations are already waiting there. */
@@ -41,6 +46,7 @@ export class KeyQueues<T> {
     if (queue.waiting === null) queue.waiting = [operation];
     else if (queue.waiting.length - queue.head >= maxWaiting) return false;
     else queue.waiting.push(operation);
+    this.#onWait();
     return true;
   }
 
@@ -59,6 +65,11 @@ export class KeyQueues<T> {
   /** Whether this key has a running or waiting operation. */
   isBusy(key: string): boolean {
     return this.#queues.has(key);
+  }
+
+  /** Whether an operation waits behind this key's running one. */
+  hasWaiting(key: string): boolean {
+    return (this.#queues.get(key)?.waiting ?? null) !== null;
   }
 
   get isIdle(): boolean {

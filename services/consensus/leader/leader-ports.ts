@@ -75,6 +75,10 @@ export interface LeaderTurn {
   currentBatchId(): number;
   /** Calls back when all writes so far are fsynced. */
   whenDurable(callback: () => void): void;
+  /** Runs `write`, whose objects may wait a moment for the fsync and the messages of another write. */
+  withNextTurn(write: () => void): void;
+  /** Ends that wait. */
+  hurry(): void;
   /** Runs a callback that a node-wide component, such as the budget, has invoked. An exception in it crashes only this peer. */
   guard(run: () => void): void;
 }

@@ -122,7 +122,10 @@ export class KvLeader {
         if (!ports.lease.isValid()) chart.leaseLost();
       },
     });
-    this.#queues = new KeyQueues<Operation>((operation, queue) => this.#begin(operation, queue));
+    this.#queues = new KeyQueues<Operation>(
+      (operation, queue) => this.#begin(operation, queue),
+      () => ports.turn.hurry(),
+    );
     this.#drain = new Drain({
       clock,
       isIdle: () => this.#queues.isIdle,
@@ -167,6 +170,10 @@ export class KvLeader {
       writer: {
         reserve: (key, value, version) => this.#reserve(key, value, version),
         replicate: (object, done) => this.#replicateHeld(object, done),
+        replicateSoon: (object, done) =>
+          this.#queues.hasWaiting(object.key)
+            ? this.#replicateHeld(object, done)
+            : this.#ports.turn.withNextTurn(() => this.#replicateHeld(object, done)),
       },
       admit: (bytes) => this.#ports.admit?.(this.#views, "grows", bytes) ?? null,
       respondConfirmed: (operation, result) => this.#confirmLeadership(result, (final) => operation.respond(final)),

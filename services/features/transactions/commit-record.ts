@@ -179,7 +179,7 @@ export class CommitRecord {
       commit.release();
       this.#schedule();
     };
-    for (const object of objects) this.#ports.leader.writer.replicate(object, replicated);
+    for (const object of objects) this.#ports.leader.writer.replicateSoon(object, replicated);
     if (!this.#isClosed) this.#ports.publish(objects);
     commit.respond({ code: "ok", value: toJsonBytes(objects.map(({ version }) => version)), version: "", message: "" });
   }

@@ -106,6 +106,8 @@ export class LeaderHarness {
         guard: (run) => run(),
         whenDurable: (callback) => outbox.whenDurable(callback),
         currentBatchId: () => outbox.batchId,
+        withNextTurn: (write) => outbox.withNextTurn(write),
+        hurry: () => outbox.hurry(),
       },
       reports: {
         reaped: (count) => void (this.reaped += count),

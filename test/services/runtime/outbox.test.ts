@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { initialFact, noPromise, type PeerRecord } from "#machines/protocol/consensus/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
-import { Outbox } from "#services/runtime/outbox";
+import { maxHoldBackMs, Outbox } from "#services/runtime/outbox";
 import { PeerObjects } from "#services/consensus/objects";
 import { segmentOf } from "#services/storage/tree/shape";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -246,5 +246,64 @@ describe("the outbox", () => {
     await clock.settle();
     expect(bus.said()).toEqual(["c:probe"]);
     expect(failures).toEqual([]);
+  });
+});
+
+describe("writes that nobody waits for", () => {
+  const answer = { type: "response", id: 1, code: "ok", value: null, version: "", message: "" } as const;
+  const keysOfBatches = () => storage.commits.map(({ batch }) => batch.objects.map(({ object }) => object.key).join());
+
+  async function writeLate(): Promise<void> {
+    outbox.withNextTurn(() => {
+      outbox.writeObject("demo", objectOf("late", 1, 1));
+      outbox.sendEarly(put("b"));
+    });
+    outbox.replyEarly("client", { ...answer, leader: "a", epoch: 1, nodeTime: 0 });
+    await clock.settle();
+  }
+
+  it("stay behind when a client is answered, and share the batch and the frame of the next write", async () => {
+    await writeLate();
+    expect([bus.said(), keysOfBatches()]).toEqual([["reply:response"], []]);
+    outbox.writeObject("demo", objectOf("next", 1, 2));
+    outbox.sendEarly(put("b"));
+    await clock.settle();
+    expect([bus.said(), keysOfBatches(), clock.armed]).toEqual([["b:put,put"], ["late,next"], 0]);
+  });
+
+  it.each<[string, () => unknown]>([
+    ["their time is over", () => clock.advance(maxHoldBackMs)],
+    ["somebody begins to wait", () => outbox.hurry()],
+    ["the outbox is drained", () => void outbox.drained()],
+    ["a read needs them on the disk", () => outbox.whenDurable(() => undefined)],
+  ])("leave when %s", async (_, cause) => {
+    await writeLate();
+    await cause();
+    await clock.settle();
+    expect([bus.said(), keysOfBatches()]).toEqual([["reply:response", "b:put"], ["late"]]);
+  });
+
+  it("delay no write that was there before them", async () => {
+    outbox.writeObject("demo", objectOf("first", 1, 1));
+    await writeLate();
+    expect(keysOfBatches()).toEqual(["first,late"]);
+  });
+
+  it("stay behind when the batch before them lands", async () => {
+    outbox.writeObject("demo", objectOf("first", 1, 1));
+    await clock.settle();
+    await writeLate();
+    storage.land();
+    await clock.settle();
+    expect(keysOfBatches()).not.toContain("late");
+    expect(bus.said()).toEqual(["reply:response"]);
+    await clock.advance(maxHoldBackMs);
+    expect(keysOfBatches().at(-1)).toBe("late");
+  });
+
+  it("leave no timer when the outbox closes", async () => {
+    await writeLate();
+    outbox.close();
+    expect(clock.armed).toBe(0);
   });
 });

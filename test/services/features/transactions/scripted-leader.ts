@@ -52,6 +52,7 @@ export class ScriptedLeader {
       if (this.#rounds.has(object.key)) throw new Error(`${object.key} has two rounds at once`);
       this.#rounds.set(object.key, { object, done });
     },
+    replicateSoon: (object, done) => this.writer.replicate(object, done),
   };
 
   get heldKeys(): string[] {
