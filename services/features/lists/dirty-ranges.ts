@@ -46,13 +46,13 @@ export class DirtyRanges {
     for (const [range, key] of this.#ranges) {
       if ((tried -= 1) < 0) break;
       this.#ranges.delete(range);
+      const first = ranges.indexOf(key);
+      // A scan replaces the range object. So a different object means that a list has scanned this range meanwhile, and it is no longer dirty.
+      if (ranges.at(first) !== range) continue;
       if (!isDue(range)) {
         this.#ranges.set(range, key);
         continue;
       }
-      const first = ranges.indexOf(key);
-      // A scan replaces the range object. So a different object means that a list has scanned this range meanwhile, and it is no longer dirty.
-      if (ranges.at(first) !== range) continue;
       let last = first;
       for (let keys = range.count; keys < 2 * maxKeysPerTurn && last + 1 < ranges.length; last += 1) {
         const next = ranges.at(last + 1);

@@ -49,3 +49,11 @@ it("finds the range of a key after ranges were merged and split", () => {
   }
   expect(ranges.endOf(ranges.length - 1)).toBe(afterAllKeys);
 });
+
+it("forgets a range that a list has replaced, also under a heavy load", () => {
+  const [ranges, dirty] = [new KeyRanges(boundaries), new DirtyRanges()];
+  for (let n = 0; n < 20; n += 1) dirty.add(ranges, ranges.at(1), "c");
+  expect(dirty.isEmpty).toBe(false);
+  ranges.recut(1, 1, []);
+  expect([dirty.take(ranges, 100), dirty.isEmpty]).toEqual([null, true]);
+});
