@@ -134,8 +134,9 @@ export class Outbox {
   #earlyReplies = new Map<string, Message[]>();
   #earlyBytes = 0;
   #scheduled = false;
-  /** Runs while the outbox has only the writes and messages of `withNextTurn`, and at most early replies beside them. */
+  /** The timer that bounds the delay of `withNextTurn`. It is armed only while the outbox has no other write or peer message. */
   #holdBackTimer: TimerHandle | null = null;
+  /** Whether a callback of `withNextTurn` is running, whose writes must not schedule a flush. */
   #isCollectingLate = false;
   #flushing = false;
   #closed = false;

@@ -77,7 +77,7 @@ export interface LeaderTurn {
   whenDurable(callback: () => void): void;
   /** Runs `write`, whose objects may wait a moment for the fsync and the messages of another write. */
   withNextTurn(write: () => void): void;
-  /** Ends that wait. */
+  /** Flushes the writes that `withNextTurn` has held back. */
   hurry(): void;
   /** Runs a callback that a node-wide component, such as the budget, has invoked. An exception in it crashes only this peer. */
   guard(run: () => void): void;
