@@ -13,7 +13,12 @@ const epochJump = 2 ** 20;
  * epochs behind this peer.
  */
 export function isRecoveredSince({ promised, fact }: PeerRecord, epoch: number): boolean {
-  return epoch - Math.max(promised.epoch, fact.epoch) >= epochJump / 2;
+  return isRecoveredBetween(Math.max(promised.epoch, fact.epoch), epoch);
+}
+
+/** Whether a recovery lies between two epochs of an ensemble. */
+export function isRecoveredBetween(earlier: number, later: number): boolean {
+  return later - earlier >= epochJump / 2;
 }
 
 /** The upper limit of `firstEpoch`. Fencing tokens have 31 bits for the epoch, and the margin is for later leaders. */

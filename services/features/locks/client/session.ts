@@ -8,6 +8,7 @@
 import type { Actor } from "xstate";
 import { sessionMachine } from "#machines/session/machine";
 import { coversKey } from "#machines/protocol/cluster/access";
+import { isRecoveredBetween } from "#machines/protocol/consensus/recovery";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
@@ -170,6 +171,7 @@ export class OpenSession implements Session {
     const { ensembleId = this.ensemble } = renewed;
     this.#ensembleId ??= ensembleId;
     if (ensembleId !== this.#ensembleId) return this.#endWithEnsemble();
+    if (this.#epoch > 0 && isRecoveredBetween(this.#epoch, epoch)) return this.#endWithRecovery();
     const leftMs = countedLeaseMs(this.ttlMs, defaultSettings.clockDrift) - elapsedMs(this.#ports.clock, sentAt);
     if (leftMs <= 0) return;
     this.#renewedAt = sentAt;
@@ -220,6 +222,16 @@ export class OpenSession implements Session {
   #endWithEnsemble(): void {
     this.#refusal = new QuorateError("NO_SUCH_ENSEMBLE", `ensemble ${this.ensemble} was deleted`);
     this.#actor.send({ type: "end" });
+  }
+
+  /**
+   * Ends the session, because a recovery may have lost its grants and releases. A lock whose release is lost would otherwise stay taken for as long
+   * as the session lives.
+   */
+  #endWithRecovery(): void {
+    const why = `ensemble ${this.ensemble} was recovered, which ends the session ${this.id}: its locks are lost`;
+    this.#controller.abort(new QuorateError("LOCK_LOST", why));
+    void this.end();
   }
 
   #revoke(refusal: QuorateError): void {
