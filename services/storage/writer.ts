@@ -164,9 +164,10 @@ export class Writer {
     await rolled;
     const batch = contents.db.batch();
     let count = 0;
+    // LevelDB inserts sorted keys faster, because each search in its skip list repeats most of the previous one.
     for (const [ensemble, byKey] of records)
-      for (const [key, record] of byKey) {
-        addRecord(batch, ensemble, key, record);
+      for (const key of [...byKey.keys()].sort()) {
+        addRecord(batch, ensemble, key, byKey.get(key) ?? null);
         if (++count % recordsPerPause === 0) await contents.db.pause();
       }
     for (const { pages, writes } of trees)

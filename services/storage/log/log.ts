@@ -5,6 +5,7 @@
 import { invariant } from "#common/errors";
 import type { Files, OpenFile } from "../disk/files.ts";
 import type { ReadValue } from "../objects/object-codec.ts";
+import { writeParts } from "../disk/write-parts.ts";
 import { type ChainPosition, encodeStartFrame, headerBytes, type LogPlace, type NewFrame } from "./frame.ts";
 
 const nameOf = (file: number): string => String(file).padStart(6, "0");
@@ -82,9 +83,7 @@ export class Log {
     return () => {
       const handle = this.#handle;
       invariant(handle !== undefined, "a frame is appended to an open log");
-      handle.writeSync(frame.head, offset);
-      let at = offset + frame.head.length;
-      for (const value of frame.values) handle.writeSync(value, (at += value.length) - value.length);
+      const at = writeParts(handle, [frame.head, ...frame.values], offset);
       invariant(at === offset + frame.length, "a frame ends where the next one begins");
       // A sync within written blocks needs no write to the journal of the file system. For a large frame, the zeros
       // would cost more than that write.

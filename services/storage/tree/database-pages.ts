@@ -72,6 +72,7 @@ export class SharedSegmentCache {
       },
       set: (index, content, page, at) =>
         this.#segments.set(first + index, new CachedSegment(content, page, at), content.length + cacheEntryOverhead),
+      has: (index) => this.#segments.get(first + index) !== undefined,
       delete: (index) => this.#segments.delete(first + index),
     };
   }

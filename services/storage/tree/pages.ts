@@ -15,6 +15,7 @@ export interface SegmentCache {
   get(index: number, page: Buffer, at: number): Buffer | undefined;
   /** Caches `content`, whose hash is stored in `page` at offset `at`. */
   set(index: number, content: Buffer, page: Buffer, at: number): void;
+  has(index: number): boolean;
   delete(index: number): void;
 }
 

@@ -74,10 +74,12 @@ function entryAt(content: Buffer, at: number, key?: string): LeafEntry {
   };
 }
 
+const scratchEmpty = Buffer.alloc(entriesAt);
+
+/** The result is valid until the next call. */
 function emptyContent(index: number): Buffer {
-  const content = Buffer.alloc(entriesAt);
-  content.writeUInt32BE(index, 0);
-  return content;
+  scratchEmpty.writeUInt32BE(index, 0);
+  return scratchEmpty;
 }
 
 // ------------------------------------------------------------------------------------------------------------- reading

@@ -27,6 +27,7 @@ import { TreeBuilder } from "./builder.ts";
 import { hashInto, isHashAt, isZero, Sum, zeroHash } from "./hashes.ts";
 import { compactPage, InnerPages, verifyPage } from "./inner-pages.ts";
 import type { NodeWrite, PageRead, SegmentWrite, TreePages } from "./pages.ts";
+import { PendingSegments } from "./pending-segments.ts";
 import { decodeSegment, findEntry, hasEntry, withEntry, withoutEntry } from "./segment.ts";
 import { parentOf, segmentOf, slotOf } from "./shape.ts";
 
@@ -47,13 +48,6 @@ export interface TreeState {
   readonly sum: Uint8Array;
 }
 
-/** A changed segment that is not durable yet. */
-interface PendingSegment {
-  readonly content: Buffer | undefined;
-  readonly isGivenUp: boolean;
-  readonly token: number;
-}
-
 /** The record that replaces a damaged segment when a write to it is attempted. It stays recognizable as damage, because no valid segment is empty. */
 const givenUp = Buffer.alloc(0);
 const absent: Lookup = { kind: "absent" };
@@ -72,11 +66,7 @@ export class Tree {
   readonly #pages: TreePages;
   #inner: InnerPages;
   #sum: Sum;
-  readonly #pending = new Map<number, PendingSegment>();
-  /** The indices of the segments that `takeSegmentWrites` returned, by token. */
-  readonly #taken = new Map<number, readonly number[]>();
-  #changed = new Set<number>();
-  #token = 1;
+  readonly #pending = new PendingSegments();
   /**
    * During a rebuild of the inner pages: the segments that were not durable at its start, or have changed since. The rebuild's scan may miss their
    * current content, so `endRehash` adds them again.
@@ -120,7 +110,7 @@ export class Tree {
 
   /** Whether any changed segment is not durable yet. */
   get hasUnsavedSegments(): boolean {
-    return this.#pending.size > 0;
+    return !this.#pending.isEmpty;
   }
 
   /** The number of inner pages in memory. */
@@ -184,30 +174,19 @@ export class Tree {
 
   /** Returns the segments changed since the last call. The next checkpoint must write them. */
   takeSegmentWrites(): SegmentWrites {
-    const token = this.#token;
-    this.#token += 1;
-    const indices = [...this.#changed];
-    this.#changed = new Set();
-    if (indices.length > 0) this.#taken.set(token, indices);
-    const writes = indices.map((index) => {
-      const { content, isGivenUp } = this.#pending.get(index) as PendingSegment;
-      return { index, content: isGivenUp ? givenUp : content };
-    });
-    return { token, writes };
+    return this.#pending.take();
   }
 
   /** Called when the batch for `token` is durable. From then on, its segments are read from the store. */
   markDurable(token: number): void {
-    for (const index of this.#taken.get(token) ?? []) {
-      const pending = this.#pending.get(index);
-      if (pending?.token !== token) continue;
-      this.#pending.delete(index);
-      // The cache gets a segment only now, so that a segment that changes often costs no cache entry each time.
+    const { cache } = this.#pages;
+    this.#pending.release(token, (index, content) => {
+      // Only a segment that was read from the store is worth a cache entry. Most new keys are not touched again soon.
+      if (cache?.has(index) !== true) return;
       const page = this.#inner.get(treeHeight - 1, parentOf(index));
-      if (pending.content === undefined || page === undefined) this.#pages.cache?.delete(index);
-      else this.#pages.cache?.set(index, pending.content, page, slotOf(index) * hashBytes);
-    }
-    this.#taken.delete(token);
+      if (content === null || content === givenUp || page === undefined) cache.delete(index);
+      else cache.set(index, content, page, slotOf(index) * hashBytes);
+    });
   }
 
   /**
@@ -289,16 +268,17 @@ export class Tree {
   /** Starts a stepwise `rehash`. The caller adds every stored segment to the builder, then calls `endRehash`. */
   beginRehash(): TreeBuilder {
     invariant(this.#journal === null, "one rebuilding at a time");
-    this.#journal = new Set(this.#pending.keys());
+    this.#journal = new Set(this.#pending.indices());
     return new TreeBuilder();
   }
 
   endRehash(builder: TreeBuilder): TreeDamage[] {
     for (const index of this.#journal ?? []) {
       const pending = this.#pending.get(index);
-      if (pending === undefined) builder.add(index, this.#pages.segment(index));
-      else if (pending.isGivenUp) builder.add(index, { ok: true, bytes: givenUp });
-      else builder.add(index, { ok: true, bytes: pending.content });
+      builder.add(
+        index,
+        pending === undefined ? this.#pages.segment(index) : { ok: true, bytes: pending ?? undefined },
+      );
     }
     this.#journal = null;
     const { inner, sum, damages } = builder.finish();
@@ -332,7 +312,7 @@ export class Tree {
   #content(index: number, purpose: "key" | "scan" | "check" = "key"): Found<Buffer> {
     const pending = this.#pending.get(index);
     if (pending !== undefined) {
-      if (!pending.isGivenUp) return pending.content;
+      if (pending !== givenUp) return pending ?? undefined;
       return { level: treeHeight, index, what: "the segment was given up when it was written to while damaged" };
     }
     const page = this.#page(treeHeight - 1, parentOf(index));
@@ -363,7 +343,7 @@ export class Tree {
   }
 
   #put(index: number, content: Buffer | undefined): void {
-    this.#setPending(index, { content, isGivenUp: false, token: this.#token });
+    this.#setPending(index, content ?? null);
     const parentPage = this.#page(treeHeight - 1, parentOf(index));
     // Only `drop` gets here with a damaged page above the segment. That page cannot be updated, so a later `rehash` recomputes the hashes.
     if (isDamage(parentPage)) return;
@@ -379,12 +359,11 @@ export class Tree {
 
   /** Replaces a damaged segment with the empty record `givenUp`. Its parent page keeps the old hash, so the segment stays damaged. */
   #giveUp(index: number): void {
-    this.#setPending(index, { content: undefined, isGivenUp: true, token: this.#token });
+    this.#setPending(index, givenUp);
   }
 
-  #setPending(index: number, pending: PendingSegment): void {
-    this.#pending.set(index, pending);
-    this.#changed.add(index);
+  #setPending(index: number, content: Buffer | null): void {
+    this.#pending.set(index, content);
     this.#journal?.add(index);
   }
 }

@@ -89,9 +89,10 @@ describe("a tree that remembers segments", () => {
     return { db, memory: memories.of("demo"), pages, tree, write, recordKey };
   }
 
-  it("reads what it wrote without the disk, until a check finds the disk's damage", async () => {
+  it("reads a segment again without the disk, until a check finds the disk's damage", async () => {
     const { db, tree, write, recordKey } = await make();
     await write(entry("k", 1));
+    tree.get("k");
     await db.del(recordKey("k"));
     expect(tree.get("k")).toMatchObject({ kind: "found", entry: { ballot: { epoch: 1, seq: 1 } } });
     expect(await tree.verify()).toMatchObject([{ level: 5, index: segmentOf("k") }]);

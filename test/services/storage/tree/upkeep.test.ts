@@ -59,11 +59,14 @@ it("writes a change once, and nothing for the removal of an absent key", () => {
   ]);
 });
 
-it("caches the segments of keys and of checkpoints, but not those of scans, and forgets a damaged one", async () => {
-  const { tree, pages, resumed } = stored("k");
+it("caches the segments that keys have read, also over a checkpoint, but not those of scans, and forgets a damaged one", async () => {
+  const { tree, pages, flush, resumed } = stored("k");
   const reads = vi.spyOn(pages, "segment");
   const readsOf = (act: () => unknown): number => (reads.mockClear(), act(), reads.mock.calls.length);
-  expect(readsOf(() => tree.get("k"))).toBe(0);
+  expect(readsOf(() => tree.get("k"))).toBe(1);
+  tree.insert(entryOf("k", 2));
+  flush(tree);
+  expect(readsOf(() => expect(tree.contains(index, entryOf("k", 2))).toBe(true))).toBe(0);
   const next = resumed();
   const [scan, get] = [() => next.readSegments([index]), () => next.get("k")];
   expect([scan, get, get, scan].map(readsOf)).toEqual([1, 1, 0, 0]);
