@@ -31,14 +31,48 @@ interface Target {
   readonly figure: number | null;
 }
 
+const valueSizes = [1024, 4096, 16_384, 65_536, 262_144];
+
 /** In the order of importance for a user. */
 export function goalsOf(figures: Figures): Goal[] {
   return [
+    ...writeTargets(figures),
     ...rateTargets(figures.rows),
     ...sizeTargets(figures),
     ...outageTargets(figures),
     ...restTargets(figures),
   ].map(judge);
+}
+
+/** The goals for puts beside a JetStream that syncs, on old, new and random keys. */
+function writeTargets({ rows, points }: Figures): Target[] {
+  const peer = "jetstream-sync";
+  const target = (what: string, least: number, figure: number | null | undefined): Target => ({
+    ...{ goal: `${what}: rate to ${to[peer]}`, least },
+    ...{ unit: "times", figure: figure ?? null },
+  });
+  const ratioOf = (operation: Row["operation"], callers: number): number | null | undefined =>
+    rows.find((row) => row.system === peer && row.operation === operation && row.concurrency === callers)?.rateRatio;
+  const randomRateOf = (system: string, callers: number): number =>
+    points.findLast(
+      (row) =>
+        row.system === system && row.dimension === "keys" && row.operation === "put" && row.concurrency === callers,
+    )?.perSecond ?? Number.NaN;
+  return [
+    ...[64, 256].flatMap((callers) => [
+      target(`put, ${callers} callers`, 2, ratioOf("put", callers)),
+      target(`put of new keys, ${callers} callers`, 2, ratioOf("insert", callers)),
+      target(
+        `put of random keys, ${callers} callers`,
+        2,
+        randomRateOf("quorate", callers) / randomRateOf(peer, callers),
+      ),
+    ]),
+    target("put, one caller", 0.9, ratioOf("put", 1)),
+    ...valueSizes.map((size) =>
+      target(`put of ${size.toLocaleString("en")} bytes`, 1.2, ratioAt(points, "put", size, peer)),
+    ),
+  ];
 }
 
 function rateTargets(rows: readonly Row[]): Target[] {
@@ -81,7 +115,6 @@ function rateTargets(rows: readonly Row[]): Target[] {
 }
 
 function sizeTargets({ points, warmUps }: Figures): Target[] {
-  const sizes = [1024, 4096, 16_384, 65_536, 262_144];
   const rate = (operation: "put" | "get", size: number, system: string, least: number): Target => ({
     goal: `${operation} of ${size.toLocaleString("en")} bytes: rate to ${to[system]}`,
     least,
@@ -91,9 +124,9 @@ function sizeTargets({ points, warmUps }: Figures): Target[] {
   const start = warmUps.find(({ system, after }) => system === "quorate" && after === "start");
   const share = start === undefined ? null : (start.first[1] ?? 0) / Math.max(1, start.steady);
   return [
-    ...sizes.map((size) => rate("put", size, "jetstream", size <= 4096 ? 1 : 0.7)),
-    ...sizes.map((size) => rate("put", size, "etcd", 2)),
-    ...sizes.map((size) => rate("get", size, "jetstream", 1.5)),
+    ...valueSizes.map((size) => rate("put", size, "jetstream", size <= 4096 ? 1 : 0.7)),
+    ...valueSizes.map((size) => rate("put", size, "etcd", 2)),
+    ...valueSizes.map((size) => rate("get", size, "jetstream", 1.5)),
     { goal: "the second second after a start: share of the steady rate", least: 0.7, unit: "%", figure: share },
   ];
 }
@@ -101,6 +134,7 @@ function sizeTargets({ points, warmUps }: Figures): Target[] {
 const to: Readonly<Record<string, string>> = {
   etcd: "etcd's",
   jetstream: "unsynced JetStream's",
+  "jetstream-sync": "syncing JetStream's",
   limit: "the limit's",
   "round-trip": "a NATS round trip's",
 };

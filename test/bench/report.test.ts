@@ -118,6 +118,19 @@ it("judges every goal by its figure", () => {
   expect(outcomes.get("256 ensembles at rest: memory of a node")).toMatchObject({ figure: "180 MB", outcome: "met" });
 });
 
+it("judges puts of new and of random keys beside the JetStream that syncs", () => {
+  const of = (system: string, perSecond: number): Sample[] => [
+    { system, kind: "result", result: result(perSecond, 1, "insert") },
+    { system, kind: "point", dimension: "keys", size: 1000, result: result(perSecond - 1000, 1) },
+  ];
+  const chosen = systems.filter(({ name }) => ["quorate", "jetstream-sync"].includes(name));
+  const { goals } = reportOf(circumstances, chosen, [...of("quorate", 3000), ...of("jetstream-sync", 2000)], []);
+  expect(goals.filter(({ outcome }) => outcome !== "not measured")).toMatchObject([
+    { goal: expect.stringContaining("new keys, 64 callers"), figure: "1.5 times", outcome: "missed" },
+    { goal: expect.stringContaining("random keys, 64 callers"), figure: "2 times", outcome: "met" },
+  ]);
+});
+
 it("judges a figure as it is shown", () => {
   const { goals } = report([
     { system: "quorate", kind: "result", result: result(1000, 1) },
