@@ -1,10 +1,10 @@
 # A node in a container. Build it in the root of the repository: docker build -f deploy/Dockerfile -t quorate .
-FROM node:22-slim AS build
+FROM node:24-slim AS build
 WORKDIR /build
 COPY . .
 RUN npm ci && mkdir /package && npm pack --ignore-scripts --pack-destination /package
 
-FROM node:22-slim
+FROM node:24-slim
 COPY --from=build /package /package
 RUN npm install --global --omit=dev /package/*.tgz && rm -r /package \
   && mkdir /data && chown node:node /data
