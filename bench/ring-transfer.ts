@@ -20,6 +20,7 @@ const { values } = parseArgs({
     rate: { type: "string", default: "200" },
     seconds: { type: "string", default: "20" },
     set: { type: "string", multiple: true, default: [] },
+    refill: { type: "boolean", default: false },
     "no-traffic": { type: "boolean", default: false },
     help: { type: "boolean", default: false },
   },
@@ -29,6 +30,7 @@ const help = `usage: npm run bench:ring-transfer -- [options]
   --rate N      requests a second, half of them writes, default 200
   --seconds S   the measurements of latency and traffic without a move, default 20
   --set K=V     a setting of the nodes, for example ringHandoffRate=1000
+  --refill      measures instead how long a node with an empty directory copies its part: idle, and with --rate
   --no-traffic  skips the measurement of traffic, which takes a minute`;
 const [rate, quietMs] = [Number(values.rate), Number(values.seconds) * 1000];
 const [pollMs, warmUpMs] = [500, 10_000];
@@ -49,6 +51,15 @@ class Nodes {
     const args = [resolve(import.meta.dirname, "../cli/main.js"), "node", ...where, "--members", "n1,n2,n3"];
     args.push(...values.set.flatMap((setting) => ["--set", setting]));
     this.#running.set(name, spawn(process.execPath, args, { stdio: "ignore" }));
+  }
+
+  /** Kills a node, and starts it with an empty directory. */
+  async wipe(name: string): Promise<void> {
+    const node = this.#running.get(name) as ChildProcess;
+    node.kill("SIGKILL");
+    await once(node, "exit");
+    await rm(join(this.#dir, name), { recursive: true });
+    this.start(name);
   }
 
   /** The largest anonymous memory of any node, on Linux. The files that LevelDB maps do not count. */
@@ -174,6 +185,22 @@ async function underLoad(url: string, operator: QuorateClient, nodes: Nodes, key
   }
 }
 
+/** Replaces the disk of a node four times, in turns without and with requests. Each time lasts from the node's start until it has all keys. */
+async function refills(client: QuorateClient, nodes: Nodes, keys: number, say: (text: string) => void): Promise<void> {
+  for (const hasLoad of [false, true, true, false]) {
+    const load = hasLoad ? new Load(client, keys) : undefined;
+    await nodes.wipe("n3");
+    const beganMs = performance.now();
+    for (let isFull = false; !isFull; await sleep(pollMs)) {
+      const status = (await client.status({ timeoutMs: 30_000 })).ring?.["n3"];
+      isFull = status?.state === "settled" && status.keys >= keys;
+    }
+    load?.stop();
+    say(`refill with ${hasLoad ? rate : 0} requests a second: ${((performance.now() - beganMs) / 1000).toFixed(1)} s`);
+    await sleep(warmUpMs / 2);
+  }
+}
+
 async function bytesPerSecond(url: string): Promise<number> {
   const connection = await connectNats({ servers: url });
   let bytes = 0;
@@ -201,6 +228,7 @@ async function measure(url: string, nodes: Nodes, keys: number): Promise<void> {
     // The failure detector pings for 30 seconds after the last request.
     await sleep(values["no-traffic"] ? 6000 : 31_000);
     if (!values["no-traffic"]) say(`traffic at rest: ${await bytesPerSecond(url)} bytes a second`);
+    if (values.refill) return await refills(client, nodes, keys, say);
     const beforeMiB = nodes.memoryMiB();
     nodes.start("n4");
     const idle = await atRest(client, nodes, 4);

@@ -106,7 +106,7 @@ export interface Settings {
   readonly ringPingMs: number;
   /** The interval at which a node compares the ring data that has changed with the other replicas. */
   readonly ringSyncMs: number;
-  /** How many entries a second a node hands off while clients use the ring. Without requests there is no limit. */
+  /** How many entries a second a node hands off at most while clients use the ring. With 0, that limit follows their load. */
   readonly ringHandoffRate: number;
   /** The minimum time for which the ring keeps a tombstone, so that a delayed older write cannot undo the deletion. */
   readonly ringTombstoneMs: number;
@@ -143,7 +143,7 @@ export const defaultSettings: Settings = {
   ringReplicas: 3,
   ringPingMs: 500,
   ringSyncMs: 5000,
-  ringHandoffRate: 250,
+  ringHandoffRate: 0,
   ringTombstoneMs: 86_400_000,
   maxRingRequests: 20_000,
 };
@@ -223,7 +223,7 @@ export const settingRelations: readonly Relation[] = [
   },
   { text: "ringPingMs >= 10", holds: (s) => s.ringPingMs >= 10 },
   { text: "ringSyncMs >= 10", holds: (s) => s.ringSyncMs >= 10 },
-  { text: "ringHandoffRate >= 50", holds: (s) => s.ringHandoffRate >= 50 },
+  { text: "ringHandoffRate >= 50, or 0", holds: (s) => s.ringHandoffRate >= 50 || s.ringHandoffRate === 0 },
 ];
 
 /**

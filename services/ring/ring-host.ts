@@ -30,6 +30,7 @@ import { FailureDetector } from "./failure-detector.ts";
 import { type RequestPlan, type RequestResult, RequestSupervisor } from "./requests.ts";
 import { RingOutbox, type VnodeMessage } from "./ring-outbox.ts";
 import { Handoffs } from "./handoff/handoffs.ts";
+import { RequestLoad } from "./handoff/request-load.ts";
 import type { MoveEnd } from "./handoff/polls.ts";
 import type { Replica } from "./replica/replica.ts";
 import { pageOf } from "./ring-scan.ts";
@@ -68,8 +69,6 @@ const pingReq = 0;
  */
 const startPollMs = 20;
 const startPolls = 25;
-/** Handoffs yield to clients for this long after a command. */
-const busyMs = 1000;
 const notRunning: RingStatus = { state: "loading", keys: 0, tombstones: 0, toHandOff: 0, transfers: [] };
 
 export class RingHost {
@@ -81,13 +80,14 @@ export class RingHost {
   #requests: RequestSupervisor | null = null;
   #handoffs: Handoffs | null = null;
   readonly #gate = new VersionGate();
-  #usedAtMs = -Infinity;
+  readonly #load: RequestLoad;
   #requestsBeforeStart = 0;
   readonly #waiting: (() => void)[] = [];
 
   constructor(options: RingHostOptions) {
     const { name, clock, log, tracer, settings, store, bus } = options;
     this.#options = options;
+    this.#load = new RequestLoad(options.clock);
     this.#outbox = new RingOutbox({
       self: name,
       bus,
@@ -264,7 +264,7 @@ export class RingHost {
     this.#handoffs = new Handoffs({
       ...{ self, clock, random, tracer, settings, view, moveEnd, countSent, replica, supportsHandoff, isNewDirectory },
       space: this.#options.fullNodes.space,
-      isBusy: () => clock.now() - this.#usedAtMs < busyMs,
+      load: () => this.#load.perSecond,
       send: (node, message) => this.#outbox.send(node, message),
     });
     this.#handoffs.enableIfSupported();
@@ -278,7 +278,7 @@ export class RingHost {
 
   #execute(sender: NodeName, command: VnodeCommand): void {
     const { req, partition, op } = command;
-    if (op !== "ping") this.#usedAtMs = this.#options.clock.now();
+    if (op !== "ping") this.#load.count();
     // The state at the time of the read counts, and a command that waits for the store to open reads it later.
     const wasIncomplete = this.#handoffs?.isIncomplete === true;
     this.#vnodes.execute(command, (body) => {

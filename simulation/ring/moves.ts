@@ -76,7 +76,7 @@ class RingMoves {
       ...{ seed, nodes: 6, ensembles: {}, members: firstMembers, upgradedAtMs: this.#isUpgraded ? 1 : 0 },
       settings: {
         ...{ ringPartitions: isLarge ? 8 : random.pick([8, 16, 64]), ringSyncMs: random.pick([300, 1000]) },
-        ringHandoffRate: random.pick([250, 5000, 5000]),
+        ringHandoffRate: random.pick([250, 0, 5000]),
         ...{ ringTombstoneMs: tombstoneMs, ringPingMs: 2000, rootPeers: 3, restartMaxMs: 2000 },
       },
       vnodes: (disk, defer) => new MemoryVnodeStore({ disk, defer }),

@@ -37,8 +37,8 @@ export interface HandoffsOptions {
   supportsHandoff(node: NodeName): boolean;
   /** Whether this start has created the node's data directory. */
   isNewDirectory(): boolean;
-  /** Whether clients have used this node's vnodes in the last moments. */
-  isBusy(): boolean;
+  /** The requests a second that reach this node's vnodes. */
+  load(): number;
   countSent(entries: number): void;
   send(node: NodeName, message: RingAsk | RingAnswer): void;
 }
@@ -60,12 +60,12 @@ export class Handoffs {
   #refillWaitsFor: readonly NodeName[] = [];
 
   constructor(options: HandoffsOptions) {
-    const { self, clock, random, tracer, replica, settings, view, countSent, isBusy } = options;
+    const { self, clock, random, tracer, replica, settings, view, countSent, load } = options;
     this.#options = options;
     this.calls = new NodeCalls(clock, random.below(2 ** 48), options.send);
     this.#host = {
       ...{ self, clock, tracer, replica, settings, view, countSent, calls: this.calls, sleeps: new Sleeps(clock) },
-      throttle: new Throttle({ clock, isBusy, perSecond: () => settings().ringHandoffRate }),
+      throttle: new Throttle({ clock, load, fixedRate: () => settings().ringHandoffRate }),
       release: () => (this.#releasing = this.#releasing.then(() => release(this.#host, this.#acknowledgedUpTo))),
     };
   }

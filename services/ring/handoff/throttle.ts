@@ -1,16 +1,16 @@
 /**
  * Limits the ring's background work on one node while clients use the ring. All handoffs of the node, its releases and
- * its reaper share one budget. The budget counts work instead of time, so a slow network does not shrink it.
+ * its reaper share one budget, which is inversely proportional to the rate of requests. The budget counts work instead of time, so a slow network does not shrink it.
  */
 import type { Clock } from "#machines/protocol/ports";
 import { pageRecords } from "../replica/replica.ts";
 
 export interface ThrottleOptions {
   readonly clock: Clock;
-  /** Whether clients have used this node's vnodes in the last moments. */
-  isBusy(): boolean;
-  /** The budget, in entries a second. */
-  perSecond(): number;
+  /** The requests a second that reach this node's vnodes, or 0 if none has in the last moments. */
+  load(): number;
+  /** The setting `ringHandoffRate`. */
+  fixedRate(): number;
 }
 
 /** The costs of work, with the transfer of one small entry as the unit. */
@@ -27,6 +27,11 @@ export const costs = {
 } as const;
 
 const busyBatchSize = 32;
+/** The budget at one request a second, in entries a second. At 200 requests a second it has fallen to `minRate`, so that a move ends under any load. */
+const rateAtOneRequest = 50_000;
+const minRate = 250;
+/** With a budget above this, so few requests arrive that most steps delay none. */
+const nearlyIdleRate = 10_000;
 
 export class Throttle {
   readonly #options: ThrottleOptions;
@@ -37,17 +42,24 @@ export class Throttle {
     this.#options = options;
   }
 
-  /** The number of entries in a step. Requests wait while a step is processed, so it is small while there are any. */
+  /** The number of entries in a step. Requests wait while a step is processed, so it is small under load. */
   get batchSize(): number {
-    return this.#options.isBusy() ? busyBatchSize : pageRecords;
+    return this.#rate() < nearlyIdleRate ? busyBatchSize : pageRecords;
   }
 
   /** Books the cost of a step. @returns how long the caller must pause before its next one. */
   book(cost: number): number {
-    const { clock, isBusy, perSecond } = this.#options;
-    if (!isBusy()) return 0;
-    const now = clock.now();
-    this.#spentUntilMs = Math.max(now, this.#spentUntilMs) + (1000 * cost) / perSecond();
+    const rate = this.#rate();
+    if (rate === Infinity) return 0;
+    const now = this.#options.clock.now();
+    this.#spentUntilMs = Math.max(now, this.#spentUntilMs) + (1000 * cost) / rate;
     return this.#spentUntilMs - now;
+  }
+
+  /** The budget, in entries a second. */
+  #rate(): number {
+    const load = this.#options.load();
+    if (load === 0) return Infinity;
+    return this.#options.fixedRate() || Math.max(minRate, rateAtOneRequest / load);
   }
 }

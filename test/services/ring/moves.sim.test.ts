@@ -11,10 +11,10 @@ async function filled(keys: number, settings: Partial<Settings> = {}, value = "v
   asked.length = 0;
   const ringOf = (name: string) => cluster.node(name)?.status().ring;
   /** Starts reads that reach every node several times a second. Their keys are absent, so read repair moves nothing. */
-  const keepBusy = async (): Promise<void> => {
+  const keepBusy = async (perSecond = 10): Promise<void> => {
     const read = (key: number): void => {
       clock.enter(() => void ring.read(`absent${key}`).catch(() => undefined));
-      cluster.time.after(100_000, () => read(key + 1));
+      cluster.time.after(1_000_000 / perSecond, () => read(key + 1));
     };
     read(0);
     await pass(500);
@@ -56,8 +56,19 @@ describe("a move under requests", () => {
     expect(perSecond).toBeLessThan(1.2 * three.length * 50);
   });
 
+  it("yields in proportion to the load", async () => {
+    const durationMs = async (perSecond: number): Promise<number> => {
+      const { keepBusy, join } = await filled(4000);
+      if (perSecond > 0) await keepBusy(perSecond);
+      return join();
+    };
+    const [idle, nearlyIdle, loaded] = [await durationMs(0), await durationMs(2), await durationMs(200)];
+    expect(nearlyIdle).toBeLessThan(2 * idle);
+    expect(loaded).toBeGreaterThan(3 * idle);
+  });
+
   it("sends most entries once, without an offer, and the new node offers none back", async () => {
-    const { keepBusy, join, count, ringOf } = await filled(2400, { ringSyncMs: 300 });
+    const { keepBusy, join, count, ringOf } = await filled(2400, { ringSyncMs: 300, ringHandoffRate: 250 });
     await keepBusy();
     await join();
     const moved = ringOf("n4")?.keys ?? 0;
@@ -134,7 +145,7 @@ describe("a removal", () => {
   it.each([false, true])(
     "sends no request to the node, which will stop without answering (status polls: %s)",
     async (polls) => {
-      const { cluster, api, ring, run, join, clock, pass } = await filled(20);
+      const { cluster, api, ring, run, join, clock, pass } = await filled(20, { ringHandoffRate: 250 });
       await join();
       await run(() => api.status());
       const sentAtMs: number[] = [];

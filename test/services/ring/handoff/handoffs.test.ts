@@ -26,7 +26,7 @@ async function create({ view = viewOf(), supported = "abcde", isNewDirectory = f
     view: () => node.view,
     supportsHandoff: (name) => supported.includes(name),
     isNewDirectory: () => isNewDirectory,
-    isBusy: () => node.isBusy,
+    load: () => (node.isBusy ? 200 : 0),
     countSent: (entries) => void (seen.sent += entries),
     send: (to, message) => (message.type === "ringAsk" ? node.send(to, message) : void seen.answers.push(message.body)),
   });

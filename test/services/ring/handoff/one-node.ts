@@ -114,7 +114,7 @@ export class OneNode {
     this.calls = new NodeCalls(clock, 0, this.send);
     this.ports = {
       ...{ self: "a", clock, replica: this.replica, calls: this.calls, sleeps: new Sleeps(clock) },
-      throttle: new Throttle({ clock, isBusy: () => this.isBusy, perSecond: () => settings.ringHandoffRate }),
+      throttle: new Throttle({ clock, load: () => (this.isBusy ? 200 : 0), fixedRate: () => settings.ringHandoffRate }),
       settings: () => settings,
       view: () => this.view,
     };
