@@ -1,0 +1,323 @@
+/**
+ * The planner: a pure function from the nodes and the ensembles to a list of moves. The rules M2 to M6 and M9 are those
+ * of docs/operations/PLACEMENT.md, and decision 0036 gives the reasons.
+ *
+ * Each move improves one of three measures, and worsens no earlier one: the missing replicas, the spread over zones,
+ * and the balance. So the plan converges, also if only its first moves are carried out before the next plan.
+ */
+import type { EnsembleName, NodeName } from "../identifiers.ts";
+import { rootEnsemble } from "./cluster-state.ts";
+import type { MoveReason } from "./placement.ts";
+
+export type NodeCondition =
+  /** The node is ready, and has been up for a while. Only such a node is given work for the sake of balance. */
+  | "steady"
+  /** The node can take a replica that is missing. */
+  | "ready"
+  /** The node runs, but cannot take a replica, for example because its disk is full. */
+  | "unfit"
+  | "down"
+  /** The node has been down for `replaceAfterMs`. */
+  | "lost";
+
+export interface PlanNode {
+  readonly name: NodeName;
+  /** The nodes without a zone share the zone "". */
+  readonly zone: string;
+  readonly condition: NodeCondition;
+  readonly isLeaving: boolean;
+}
+
+export interface PlanEnsemble {
+  readonly name: EnsembleName;
+  /** The wanted number of replicas. */
+  readonly replicas: number;
+  readonly isPlaced: boolean;
+  /** The nodes of the view. During a change, they are those of the new view. */
+  readonly members: readonly NodeName[];
+  /** The members that run, and have a complete copy. */
+  readonly complete: readonly NodeName[];
+  readonly leader: NodeName | null;
+  readonly isChanging: boolean;
+  /** The nodes that keep a copy which a recovery has left out. A new replica would overwrite it (M9). */
+  readonly leftOut: readonly NodeName[];
+}
+
+/** What the planner knows of a cluster. */
+export interface Layout {
+  readonly nodes: readonly PlanNode[];
+  readonly ensembles: readonly PlanEnsemble[];
+}
+
+/** One joint change of an ensemble's members. */
+export interface PlannedMove {
+  readonly ensemble: EnsembleName;
+  readonly add: NodeName | null;
+  readonly remove: NodeName | null;
+  readonly reason: MoveReason;
+}
+
+export interface PlanOptions {
+  /** The plan has at most this many moves, which can run at the same time because they concern different ensembles. */
+  readonly atOnce?: number;
+  /** Whether pinned ensembles move off leaving nodes too. Only `remove` asks for that. */
+  readonly drainsPinned?: boolean;
+}
+
+/** A plan of a few moves is cut from one that has this many more, because later moves can improve earlier ones. */
+const lookAhead = 100;
+
+/** Returns the moves that make the cluster whole and balanced, the most urgent first. */
+export function planMoves(layout: Layout, options: PlanOptions = {}): readonly PlannedMove[] {
+  const draft = new Draft(layout, options);
+  let planned: number;
+  do {
+    planned = draft.moves.length;
+    const byUrgency = draft.ensembles.toSorted((a, b) => spareCopies(a) - spareCopies(b));
+    for (const ensemble of byUrgency) while (draft.take(ensemble, mendingMove(draft, ensemble)));
+    for (const ensemble of draft.ensembles) while (draft.take(ensemble, zoneMove(draft, ensemble)));
+    for (const zone of new Set(layout.nodes.map((node) => node.zone))) balance(draft, zone);
+  } while (draft.moves.length > planned);
+  return draft.moves.slice(0, options.atOnce);
+}
+
+/** Chooses the members of a new placed ensemble. It takes nodes that are not ready only if the others are too few. */
+export function chooseMembers(layout: Layout, replicas: number): readonly NodeName[] {
+  const draft = new Draft(layout, {});
+  const members: NodeName[] = [];
+  while (members.length < replicas) {
+    const free = draft.nodes.filter(({ name, isLeaving }) => !isLeaving && !members.includes(name));
+    const next = draft.bestOf(free.filter(isTarget), members) ?? draft.bestOf(free, members);
+    if (next === undefined) break;
+    members.push(next.name);
+  }
+  return members;
+}
+
+/**
+ * Whether a move may start now (M2): the ensemble has a leader, its target is ready, and a majority of each view has a
+ * complete copy.
+ */
+export function mayStart(
+  { members, complete, leader, isChanging }: PlanEnsemble,
+  { add, remove }: Pick<PlannedMove, "add" | "remove">,
+  target: PlanNode | undefined,
+): boolean {
+  if (leader === null || isChanging || (add !== null && (target === undefined || !isTarget(target)))) return false;
+  const after = (nodes: readonly NodeName[]): number => changed(nodes, { add, remove }).length;
+  return 2 * complete.length > members.length && 2 * after(complete) > after(members);
+}
+
+/** Returns these nodes as they are after the move. */
+export function changed(nodes: readonly NodeName[], { add, remove }: Pick<PlannedMove, "add" | "remove">): NodeName[] {
+  return [...nodes.filter((node) => node !== remove && node !== add), ...(add === null ? [] : [add])];
+}
+
+/** Whether every member has a complete copy and nothing is changing, so that the ensemble can afford a voluntary step. */
+export function isSettled({ members, complete, leader, isChanging }: PlanEnsemble): boolean {
+  return leader !== null && !isChanging && complete.length === members.length;
+}
+
+function isTarget({ condition, isLeaving }: PlanNode): boolean {
+  return !isLeaving && (condition === "steady" || condition === "ready");
+}
+
+export function isSteady({ condition, isLeaving }: PlanNode): boolean {
+  return !isLeaving && condition === "steady";
+}
+
+function isDown({ condition }: PlanNode): boolean {
+  return condition === "down" || condition === "lost";
+}
+
+/** The root ensemble is mended first (M9), and then those that lack the most copies. */
+function spareCopies({ name, complete, replicas }: PlanEnsemble): number {
+  return name === rootEnsemble ? Number.MIN_SAFE_INTEGER : complete.length - replicas;
+}
+
+type DraftEnsemble = { -readonly [K in keyof PlanEnsemble]: PlanEnsemble[K] };
+type Step = Omit<PlannedMove, "ensemble">;
+
+interface DraftNode extends PlanNode {
+  readonly placed: Set<DraftEnsemble>;
+  /** The number of replicas of pinned ensembles. It only decides between nodes that are otherwise equal. */
+  pinned: number;
+}
+
+/** The layout as it will be after the moves that are planned so far. */
+class Draft {
+  readonly moves: PlannedMove[] = [];
+  readonly nodes: readonly DraftNode[];
+  /** The ensembles that may move. The root ensemble is the last one, so that it moves for balance only if it must. */
+  readonly ensembles: readonly DraftEnsemble[];
+  /** False while half of the nodes or more are down (M3). */
+  readonly mayReplace: boolean;
+  readonly #byName: ReadonlyMap<NodeName, DraftNode>;
+  readonly #atOnce: number | undefined;
+  /** The ensembles whose last move is for the zones, each with the index of that move. */
+  readonly #zoneMoves = new Map<DraftEnsemble, number>();
+
+  constructor({ nodes, ensembles }: Layout, { atOnce, drainsPinned = false }: PlanOptions) {
+    this.nodes = nodes.map((node) => ({ ...node, placed: new Set(), pinned: 0 }));
+    this.#byName = new Map(this.nodes.map((node) => [node.name, node]));
+    this.#atOnce = atOnce;
+    this.mayReplace = 2 * nodes.filter(isDown).length < nodes.length;
+    const all = ensembles
+      .map((ensemble) => ({ ...ensemble }))
+      .sort((a, b) => Number(a.name === rootEnsemble) - Number(b.name === rootEnsemble));
+    for (const ensemble of all) for (const member of ensemble.members) this.#count(ensemble, member, 1);
+    this.ensembles = all.filter(({ isPlaced }) => isPlaced || drainsPinned);
+  }
+
+  get isFull(): boolean {
+    return this.moves.length >= (this.#atOnce ?? Infinity) + lookAhead;
+  }
+
+  /** A member that is not a node of the cluster counts as lost. */
+  node(name: NodeName): DraftNode {
+    return (
+      this.#byName.get(name) ?? { name, zone: "", condition: "lost", isLeaving: false, placed: new Set(), pinned: 0 }
+    );
+  }
+
+  /** Counts those of the members that are in this zone. */
+  inZone(members: readonly NodeName[], zone: string): number {
+    let count = 0;
+    for (const member of members) if (this.node(member).zone === zone) count += 1;
+    return count;
+  }
+
+  /** The nodes that could hold another replica of the ensemble, now or later. */
+  freeFor(ensemble: PlanEnsemble): readonly DraftNode[] {
+    return this.nodes.filter((node) => isFreeFor(ensemble, node));
+  }
+
+  /** Returns the candidate that goes best with these members: by its zone, and then by its load (M4). */
+  bestOf(candidates: readonly DraftNode[], members: readonly NodeName[], isPlaced = true): DraftNode | undefined {
+    const load = ({ placed, pinned }: DraftNode): number => placed.size + (isPlaced ? 0 : pinned);
+    return lowest(candidates, (node) => [this.inZone(members, node.zone), load(node), node.pinned]);
+  }
+
+  /** Returns the member that the ensemble and the balance miss the least. */
+  worstOf(members: readonly NodeName[]): DraftNode | undefined {
+    const nodes = members.map((member) => this.node(member));
+    return lowest(nodes, ({ zone, placed }) => [-this.inZone(members, zone), -placed.size]);
+  }
+
+  /** Adds a move to the plan, if there is one and it may start. @returns whether it was added. */
+  take(ensemble: DraftEnsemble, step: Step | null): boolean {
+    if (step === null || this.isFull) return false;
+    if (!mayStart(ensemble, step, step.add === null ? undefined : this.node(step.add))) return false;
+    if (step.reason === "zone") this.#zoneMoves.set(ensemble, this.moves.length);
+    else this.#zoneMoves.delete(ensemble);
+    this.moves.push({ ensemble: ensemble.name, ...step });
+    this.#apply(ensemble, step);
+    return true;
+  }
+
+  /**
+   * Shifts a replica within a zone without another move: a planned move that takes one from `target` takes that of
+   * `source` instead. @returns false if there is no such move.
+   */
+  amend(source: DraftNode, target: DraftNode): boolean {
+    if (this.#zoneMoves.size === 0) return false;
+    for (const ensemble of source.placed) {
+      const at = this.#zoneMoves.get(ensemble) ?? -1;
+      const move = at === -1 ? undefined : this.moves[at];
+      if (move?.remove !== target.name) continue;
+      this.moves[at] = { ...move, remove: source.name };
+      this.#apply(ensemble, { add: target.name, remove: source.name });
+      return true;
+    }
+    return false;
+  }
+
+  #apply(ensemble: DraftEnsemble, step: Pick<Step, "add" | "remove">): void {
+    if (step.add !== null) this.#count(ensemble, step.add, 1);
+    if (step.remove !== null) this.#count(ensemble, step.remove, -1);
+    Object.assign(ensemble, {
+      members: changed(ensemble.members, step),
+      complete: changed(ensemble.complete, step),
+      isChanging: this.#atOnce !== undefined,
+    });
+  }
+
+  #count(ensemble: DraftEnsemble, member: NodeName, by: 1 | -1): void {
+    const node = this.node(member);
+    if (!ensemble.isPlaced) node.pinned += by;
+    else if (by === 1) node.placed.add(ensemble);
+    else node.placed.delete(ensemble);
+  }
+}
+
+function isFreeFor({ members, leftOut }: PlanEnsemble, { name, isLeaving }: PlanNode): boolean {
+  return !isLeaving && !members.includes(name) && !leftOut.includes(name);
+}
+
+/** Returns the first item with the lowest rank. Ranks are compared element by element. */
+function lowest<T>(items: readonly T[], rankOf: (item: T) => readonly number[]): T | undefined {
+  let best: { readonly item: T; readonly rank: readonly number[] } | undefined;
+  for (const item of items) {
+    const rank = rankOf(item);
+    const order = rank.reduce((found, value, at) => found || value - (best?.rank[at] ?? Infinity), 0);
+    if (order < 0) best = { item, rank };
+  }
+  return best?.item;
+}
+
+/** Returns the next move that gives the ensemble its wanted number of replicas, on nodes that stay. */
+function mendingMove(draft: Draft, ensemble: PlanEnsemble): Step | null {
+  const { members, replicas, isPlaced } = ensemble;
+  const nodes = members.map((member) => draft.node(member));
+  const going = nodes
+    .filter(({ isLeaving, condition }) => isLeaving || (isPlaced && condition === "lost" && draft.mayReplace))
+    .sort((a, b) => Number(isDown(b)) - Number(isDown(a)));
+  const [first] = going;
+  const staying = members.filter((member) => !going.some(({ name }) => name === member));
+  const reason = first === undefined ? "missing" : first.isLeaving ? "leaving" : "lost";
+  if (staying.length < (isPlaced ? replicas : members.length)) {
+    const free = draft.freeFor(ensemble);
+    const target = draft.bestOf(free.filter(isTarget), staying, isPlaced);
+    if (target !== undefined) return { add: target.name, remove: first?.name ?? null, reason };
+    // A running copy is given up only if no node could ever take it.
+    const dropped = going.find((node) => node.isLeaving && (isDown(node) || free.length === 0));
+    return dropped === undefined ? null : { add: null, remove: dropped.name, reason: "leaving" };
+  }
+  if (first !== undefined) return { add: null, remove: first.name, reason };
+  if (!isPlaced || members.length === replicas) return null;
+  const surplus = nodes.find(isDown) ?? (isSettled(ensemble) ? draft.worstOf(members) : undefined);
+  return surplus === undefined ? null : { add: null, remove: surplus.name, reason: "surplus" };
+}
+
+/** Returns the next move that spreads the ensemble more evenly over the zones. */
+function zoneMove(draft: Draft, ensemble: PlanEnsemble): Step | null {
+  const { members, isPlaced } = ensemble;
+  const source = isPlaced && isSettled(ensemble) ? draft.worstOf(members) : undefined;
+  const most = source === undefined ? 0 : draft.inZone(members, source.zone);
+  if (source === undefined || most < 2) return null;
+  const isBetter = (node: PlanNode): boolean =>
+    node.zone !== source.zone && isSteady(node) && draft.inZone(members, node.zone) <= most - 2;
+  const target = draft.bestOf(draft.freeFor(ensemble).filter(isBetter), members);
+  return target === undefined ? null : { add: target.name, remove: source.name, reason: "zone" };
+}
+
+/** Moves replicas from the fullest nodes of a zone to its emptiest ones. That changes no ensemble's spread. */
+function balance(draft: Draft, zone: string): void {
+  const nodes = draft.nodes.filter((node) => node.zone === zone && !isDown(node));
+  const shiftOne = (shift: (source: DraftNode, target: DraftNode) => boolean): boolean => {
+    const sources = nodes.toSorted((a, b) => b.placed.size - a.placed.size);
+    return sources
+      .filter(isSteady)
+      .reverse()
+      .some((target) => sources.some((source) => source.placed.size - target.placed.size > 1 && shift(source, target)));
+  };
+  while (!draft.isFull && shiftOne((source, target) => draft.amend(source, target)));
+  while (!draft.isFull && shiftOne((source, target) => moveBetween(draft, source, target)));
+}
+
+function moveBetween(draft: Draft, source: DraftNode, target: DraftNode): boolean {
+  const step: Step = { add: target.name, remove: source.name, reason: "balance" };
+  for (const ensemble of source.placed)
+    if (isSettled(ensemble) && isFreeFor(ensemble, target) && draft.take(ensemble, step)) return true;
+  return false;
+}
