@@ -8,6 +8,7 @@ import { leaseMachine } from "./lease/machine.ts";
 import { livenessMachine } from "./liveness/machine.ts";
 import { lockMachine } from "./lock/machine.ts";
 import { managerMachine } from "./manager/machine.ts";
+import { moveMachine } from "./move/machine.ts";
 import { peerMachine } from "./peer/machine.ts";
 import { requestMachine } from "./request/machine.ts";
 import { sessionMachine } from "./session/machine.ts";
@@ -26,4 +27,5 @@ export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   lock: lockMachine,
   candidate: candidateMachine,
   transaction: transactionMachine,
+  move: moveMachine,
 };

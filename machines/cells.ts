@@ -11,6 +11,7 @@ import { leaseEmptyCells } from "./lease/cells.ts";
 import { livenessEmptyCells } from "./liveness/cells.ts";
 import { lockEmptyCells } from "./lock/cells.ts";
 import { managerEmptyCells } from "./manager/cells.ts";
+import { moveEmptyCells } from "./move/cells.ts";
 import { peerEmptyCells, peerFallThrough } from "./peer/cells.ts";
 import { requestEmptyCells, requestFallThrough } from "./request/cells.ts";
 import { sessionEmptyCells } from "./session/cells.ts";
@@ -30,6 +31,7 @@ export const emptyCells: Readonly<Record<string, Readonly<Record<string, readonl
   lock: lockEmptyCells,
   candidate: candidateEmptyCells,
   transaction: transactionEmptyCells,
+  move: moveEmptyCells,
 };
 
 /** Events whose transitions are all guarded, or all but the last: what it means that no guard holds. */

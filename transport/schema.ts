@@ -58,6 +58,14 @@ import {
   type TraceRequest,
 } from "#machines/protocol/messages";
 import type { Finding, Findings } from "#machines/protocol/cluster/health";
+import {
+  type Move,
+  moveReasons,
+  type NodeZone,
+  type Placement,
+  type PlacementReport,
+  type Want,
+} from "#machines/protocol/cluster/placement";
 import { clientOps } from "#machines/protocol/operations/operations";
 import type { LockGranted } from "#machines/protocol/operations/lock";
 import { maxMembers } from "#machines/protocol/consensus/quorum";
@@ -166,6 +174,16 @@ const clusterRing = f.tuple<ClusterRing>({
 });
 const scopes = f.list(f.text(maxScopeLength), maxListed);
 const fence = f.tuple({ name: f.name, incarnation: f.uint });
+const placement = {
+  vsn: f.ballot,
+  isPaused: f.bool,
+  wants: f.list(f.tuple<Want>({ name: f.name, replicas: f.uint, isPlaced: f.bool }), maxListed),
+  moves: f.list(
+    f.tuple<Move>({ name: f.name, add: f.peerOrEmpty, remove: f.peerOrEmpty, reason: f.oneOf(moveReasons) }),
+    maxListed,
+  ),
+  zones: f.list(f.tuple<NodeZone>({ name: f.name, zone: f.name }), maxListed),
+};
 
 /** Whole, as `validateState` judges it: a manager may merge what comes out of here. */
 const clusterState = f.judged<ClusterState>(
@@ -188,6 +206,7 @@ const clusterState = f.judged<ClusterState>(
     horizon: f.optional(
       f.tuple<Horizon>({ deletions: f.uint, epoch: f.uint, survivors: f.list(f.ensembleId, maxListed) }),
     ),
+    placement: f.optional(f.tuple<Placement>(placement)),
   }),
   validateState,
 );
@@ -202,6 +221,7 @@ const clusterDigest = f.tuple<ClusterDigest>({
   pending: f.list(f.tuple<ClusterDigest["pending"][number]>({ name: f.name, vsn: f.ballot, generation }), maxListed),
   removed: f.list(fence, maxListed),
   horizon: f.optional(f.uint),
+  placement: f.optional(f.ballot),
 });
 
 const start = f.tuple<Start>({ boot: f.name, age: f.uint });
@@ -277,6 +297,9 @@ const shapes = {
     ring: f.optional(ringStatus),
     leaving: f.optional(f.bool),
     findings: f.optional(f.tuple<Findings>({ problems: findings, warnings: findings })),
+    placement: f.optional(
+      f.tuple<PlacementReport>({ ...placement, zone: f.nameOrEmpty, leftOut: f.list(f.name, maxListed) }),
+    ),
   } satisfies f.MessageFields<Located>,
   admin: {
     id: f.uint,

@@ -73,6 +73,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       cluster,
       boot,
       members: options.members ?? [],
+      zone: options.zone,
       ensembles,
       modifiers: options.modifiers ?? {},
       settings,

@@ -22,6 +22,7 @@ export function toPublicNode(node: QuorateNode, bus: Bus, onStop: () => void): Q
     remove: (other, options) => node.remove(other, options),
     createEnsemble: (ensemble, config, options) => node.createEnsemble(ensemble, config, options),
     ensureEnsemble: (ensemble, config, options) => node.ensureEnsemble(ensemble, config, options),
+    place: (ensemble, count, options) => node.place(ensemble, count, options),
     deleteEnsemble: (ensemble, options) => node.deleteEnsemble(ensemble, options),
     updateMembers: (ensemble, changes, options) => node.updateMembers(ensemble, changes, options),
     whenJoined: (options) => node.whenJoined(options),

@@ -15,6 +15,7 @@ const nodeKeys = [
   "dataDir",
   "members",
   "join",
+  "zone",
   "ensembles",
   "modifiers",
   "settings",
@@ -39,6 +40,7 @@ export function checkNodeOptions(options: NodeOptions): void {
   if (typeof options.dataDir !== "string" || options.dataDir === "") refuse("dataDir takes the path of a directory");
   if (redact(options.dataDir) !== options.dataDir) refuse("dataDir takes the path of a directory, not credentials");
   if (options.members !== undefined) checkMembers("members", options.members);
+  if (options.zone !== undefined) checkName("zone", options.zone);
   if (options.join !== undefined) checkMembers("join", options.join);
   if (options.join !== undefined && options.members !== undefined) refuse("members and join exclude each other");
   for (const [ensemble, config] of Object.entries(options.ensembles ?? {})) checkEnsemble(ensemble, config);

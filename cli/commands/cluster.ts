@@ -1,63 +1,23 @@
 /** `quorate cluster`: who is there and who leads what, and how that is changed. */
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { nodeOf } from "#machines/protocol/identifiers";
+import { placementCommandsOf } from "#services/client/placement-commands";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/types/public-types";
 import { confirm, withYesFlag } from "../terminal/confirm.ts";
 import { type Terminal, table, toJson } from "../terminal/output.ts";
-import { jsonObject, nameList } from "../input/parse.ts";
-import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
+import { jsonObject, name as nodeName, nameList } from "../input/parse.ts";
+import { type Connect, withClient, within, withTargetOptions } from "../input/target.ts";
 import { showText } from "#services/rpc/values/value-text";
+import { type ClusterCommand, type ClusterFlags, done, type Printed } from "./cluster-command.ts";
+import { placementCommands, replicasOption, showPlacement } from "./cluster-placement.ts";
+import { recoverCommand } from "./cluster-recover.ts";
+import { copyWithProgress } from "../terminal/copy-progress.ts";
 import { addClusterHealth, verdictLines } from "./cluster-health.ts";
 import { removeWithProgress } from "../terminal/removal-progress.ts";
 import { Progress } from "../terminal/progress-bar.ts";
 
-interface ClusterFlags extends TargetOptions {
-  readonly members?: readonly string[];
-  readonly reuseName?: boolean;
-  readonly backend?: string;
-  readonly options?: Readonly<Record<string, unknown>>;
-  readonly add?: readonly string[];
-  readonly remove?: readonly string[];
-  readonly node?: string;
-  readonly yes?: true;
-  readonly read?: readonly string[];
-  readonly write?: readonly string[];
-  readonly clear?: true;
-  /** The value of `--timeout`, unless it is the default. */
-  readonly givenTimeout?: number | undefined;
-}
-
-interface ClusterCommand {
-  readonly name: string;
-  readonly does: string;
-  readonly takes: readonly (readonly [name: string, what: string])[];
-  /** Adds its own options. */
-  readonly shape?: (command: Command) => void;
-  /** Moves data: waits longer than others. */
-  readonly isLong?: true;
-  /** A command that destroys data asks this on a terminal. It gets the command's first argument. */
-  readonly question?: (name: string) => string;
-  readonly example: string;
-  /** What it prints: data for --json, and words. */
-  readonly run: (
-    client: QuorateClient,
-    args: readonly string[],
-    options: ClusterFlags,
-    terminal: Terminal,
-  ) => Promise<Printed>;
-}
-
-interface Printed {
-  readonly data: unknown;
-  readonly words: string;
-}
-
 /** How long a command that moves data waits unless it is told. */
 const longTimeoutMs = 60_000;
-
-const done = (words: string): Printed => ({ data: null, words: `${words}\n` });
 
 const commands: readonly ClusterCommand[] = [
   {
@@ -107,19 +67,27 @@ const commands: readonly ClusterCommand[] = [
   },
   {
     name: "create-ensemble",
-    does: "create an ensemble with a peer on each of the nodes",
+    does: "create an ensemble with a number of replicas, or with one on each of the named nodes",
     takes: [["ensemble", "its name"]],
     shape: (command) =>
       command
-        .requiredOption("--members <nodes>", "nodes that hold a peer each, like n1,n2,n3", nameList)
+        .addOption(replicasOption().conflicts("members"))
+        .option("--members <nodes>", "pin it to these nodes, like n1,n2,n3", nameList)
         .option("--reuse-name", "take the name even if a deleted ensemble had it")
         .option("--backend <name>", "the kind of ensemble; kv is the only one", "kv")
         .option("--options <json>", "a JSON object for the backend; kv ignores it", jsonObject),
-    example: "quorate cluster create-ensemble accounts --members n1,n2,n3",
-    run: async (client, [ensemble = ""], { members = [], backend = "kv", options = {}, reuseName, timeout }) => {
+    example: "quorate cluster create-ensemble accounts --replicas 3",
+    check: (_, { members, replicas }) => {
+      if (members === undefined && replicas === undefined) throw new UsageError("give --replicas or --members");
+    },
+    run: async (
+      client,
+      [ensemble = ""],
+      { members = [], replicas, backend = "kv", options = {}, reuseName, timeout },
+    ) => {
       await client.admin.createEnsemble(
         ensemble,
-        { members, backend, options, ...(reuseName && { reuseName }) },
+        { ...(replicas === undefined ? { members } : { replicas }), backend, options, ...(reuseName && { reuseName }) },
         within(timeout),
       );
       return done(`${ensemble} was created`);
@@ -143,16 +111,26 @@ const commands: readonly ClusterCommand[] = [
     shape: (command) =>
       command
         .option("--add <nodes>", "nodes to add, like n4,n5", nameList)
-        .option("--remove <nodes>", "nodes to remove", nameList),
+        .option("--remove <nodes>", "nodes to remove", nameList)
+        .addOption(
+          new Option("--accept", "a pinned ensemble wants no more members than it has").conflicts(["add", "remove"]),
+        ),
     isLong: true,
     example: "quorate cluster members accounts --add n4 --remove n1",
-    run: async (client, [ensemble = ""], { add = [], remove = [], timeout, givenTimeout }, terminal) => {
+    run: async (client, [ensemble = ""], options, terminal) => {
+      const { add = [], remove = [], accept, timeout, givenTimeout } = options;
+      if (accept === true) {
+        await placementCommandsOf(client.admin).accept(ensemble, within(givenTimeout));
+        return done(`${ensemble} wants the members that it has`);
+      }
       const changes: MemberChange[] = [
         ...add.map((node) => ({ add: node })),
         ...remove.map((node) => ({ remove: node })),
       ];
       if (changes.length > 0) {
-        await client.admin.updateMembers(ensemble, changes, within(givenTimeout));
+        await copyWithProgress(client, ensemble, new Progress(terminal, options), () =>
+          client.admin.updateMembers(ensemble, changes, within(givenTimeout)),
+        );
         if (add.length > 0) await warnOfSilentMembers(client, ensemble, add, terminal);
         return done(`the members of ${ensemble} have changed`);
       }
@@ -163,6 +141,7 @@ const commands: readonly ClusterCommand[] = [
       return { data: { ensemble, views }, words: views.map((view) => `${view.join(", ")}\n`).join("") };
     },
   },
+  ...placementCommands,
   {
     name: "access",
     does: "show who may read and write what, or set it for one user",
@@ -188,26 +167,16 @@ const commands: readonly ClusterCommand[] = [
       };
     },
   },
-  {
-    name: "recover",
-    does: "when most members are gone for good: make one node's data the truth. Writes can be lost",
-    takes: [["ensemble", "its name"]],
-    shape: (command) =>
-      command
-        .requiredOption("--node <node>", "the node whose data stays")
-        .option("-y, --yes", "the warning was read: do it"),
-    isLong: true,
-    example: "quorate cluster recover accounts --node n2 --yes",
-    run: (client, [ensemble = ""], options, terminal) => recover(client, ensemble, options, terminal),
-  },
+  recoverCommand,
   {
     name: "step-down",
     does: "tell an ensemble's leader to hand over to another member",
     takes: [["ensemble", "its name"]],
+    shape: (command) => command.option("--to <node>", "the node that is to lead", nodeName),
     example: "quorate cluster step-down accounts",
-    run: async (client, [ensemble = ""], { timeout }) => {
-      await client.admin.stepDown(ensemble, within(timeout));
-      return done(`the leader of ${ensemble} has stepped down`);
+    run: async (client, [ensemble = ""], { timeout, to }) => {
+      await client.admin.stepDown(ensemble, { ...within(timeout), ...(to !== undefined && { to }) });
+      return done(to === undefined ? `the leader of ${ensemble} has stepped down` : `${to} leads ${ensemble}`);
     },
   },
 ];
@@ -256,30 +225,6 @@ async function access(client: QuorateClient, user: string | undefined, options: 
   return { data: rules, words: `${rows.length === 0 ? "" : table([["USER", "READ", "WRITE"], ...rows])}${note}\n` };
 }
 
-/** What an operator must know before the data of one node becomes the truth. */
-async function recover(
-  client: QuorateClient,
-  ensemble: string,
-  { node = "", yes, timeout }: ClusterFlags,
-  terminal: Terminal,
-): Promise<Printed> {
-  const { ensembles } = await client.status(within(timeout));
-  const { views = [], peers = [] } = ensembles[ensemble] ?? {};
-  const present = peers.filter(({ state }) => state !== "offline").map((peer) => peer.node);
-  if (present.length > 0 && !present.includes(node))
-    throw new UsageError(`${node} holds no data of ${ensemble}. Nodes that do: ${present.join(", ")}`);
-  const others = [...new Set(views.flat().map(nodeOf))].filter((other) => other !== node).sort();
-  const warning =
-    `this makes ${node} the only member of ${ensemble}, with the data that it has. ` +
-    `Writes that only ${others.join(", ") || "others"} held are lost, and deleted keys can return. ` +
-    "Do it only when those members are gone for good.";
-  if (yes !== true && terminal.ask === undefined) throw new UsageError(`${warning} To go on, add --yes`);
-  if (yes !== true) await confirm(terminal, {}, `warning: ${showText(warning)} Go on?`);
-  await client.admin.recover(ensemble, node, within(timeout));
-  const next = ensemble === rootEnsemble ? "others join it by themselves" : "add others with quorate cluster members";
-  return done(`${node} is the only member of ${ensemble} now; ${next}`);
-}
-
 /** In the order of the help. */
 export const clusterCommandNames: readonly string[] = [...commands.map(({ name }) => name), "health"];
 
@@ -303,6 +248,7 @@ function addOne(cluster: Command, one: ClusterCommand, terminal: Terminal, conne
       ...flags,
       givenTimeout: command.getOptionValueSource("timeout") === "default" ? undefined : flags.timeout,
     };
+    one.check?.(command.args, options);
     if (one.question !== undefined) await confirm(terminal, options, one.question(showText(command.args[0] ?? "")));
     const printed = await withClient(connect, options, terminal.env, (client) =>
       one.run(client, command.args, options, terminal),
@@ -375,7 +321,7 @@ function showStatus(status: ClusterStatus): string {
     ]);
   });
   if (rows.length === 0) return head + showRing(status);
-  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}${showRing(status)}`;
+  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}${showPlacement(status)}${showRing(status)}`;
 }
 
 /** A ring without data is left out. */

@@ -21,6 +21,7 @@ interface NodeCommandOptions extends NatsFlags {
   readonly cluster: string;
   readonly data: string;
   readonly members?: readonly string[];
+  readonly zone?: string;
   readonly enable?: true;
   readonly join?: readonly string[];
   readonly ensemble?: Record<string, EnsembleConfig>;
@@ -55,6 +56,7 @@ export function addNodeCommand(
         .argParser(nameList)
         .conflicts("members"),
     )
+    .option("--zone <name>", "the rack or data centre of the node; replicas are spread over the zones", name)
     .option("--ensemble <name=nodes>", "an ensemble of fixed members, like demo=n1,n2,n3; repeatable", ensembleOption)
     .option("--set <name=value>", "a setting of docs/reference/SETTINGS.md, like tickMs=50; repeatable", settingOption)
     .option("--backend <kind>", "level keeps objects on disk, memory forgets them", oneOf(["level", "memory"]), "level")
@@ -117,6 +119,7 @@ async function serve(
     ...connectionOf(options),
     dataDir: options.data,
     ...(options.members === undefined ? {} : { members: options.members }),
+    ...(options.zone === undefined ? {} : { zone: options.zone }),
     ensembles,
     settings: (options.set ?? {}) as Partial<Settings>,
     backend: options.backend,

@@ -1,32 +1,30 @@
-/** `quorate cluster remove`: removes a node, and shows the progress of the ring's move meanwhile. */
-import { setTimeout as sleep } from "node:timers/promises";
+/** `quorate cluster remove`: removes a node, and shows meanwhile how its replicas and the ring's data move. */
 import type { CallOptions, ClusterStatus, QuorateClient } from "#services/types/public-types";
+import { defaultPollMs, whileWatching } from "./copy-progress.ts";
 import type { Progress } from "./progress-bar.ts";
 
-const defaultPollMs = 1000;
-
-export async function removeWithProgress(
+export function removeWithProgress(
   client: QuorateClient,
   node: string,
   options: CallOptions,
   progress: Progress,
   pollMs = defaultPollMs,
 ): Promise<void> {
-  const ended = new AbortController();
-  const { signal } = ended;
-  const watch = async (): Promise<void> => {
-    progress.begin(`moving the ring's data off ${node}`);
-    for (let most = 0; ;) {
-      await sleep(pollMs, undefined, { signal });
-      const left = await client.status({ signal }).then(entriesLeft, () => 0);
-      // A handoff that has ended is no longer listed, so the largest backlog stands for the whole.
-      most = Math.max(most, left);
-      if (left > 0 && !signal.aborted) progress.show(1 - left / most);
-    }
+  let stage = { what: "", most: 0 };
+  const show = (status: ClusterStatus): void => {
+    const replicas = replicasOn(status, node);
+    const [what, left] = replicas > 0 ? ["the replicas", replicas] : ["the ring's data", entriesLeft(status)];
+    if (left === 0) return;
+    if (what !== stage.what) progress.begin(`moving ${what} off ${node}`);
+    // What has moved is no longer listed, so the largest backlog stands for the whole.
+    stage = { what, most: Math.max(what === stage.what ? stage.most : 0, left) };
+    progress.show(1 - left / stage.most);
   };
-  // The watch ends only through the signal.
-  watch().catch(() => undefined);
-  await progress.during(() => client.admin.remove(node, options).finally(() => ended.abort()));
+  return whileWatching(client, progress, () => client.admin.remove(node, options), show, pollMs);
+}
+
+function replicasOn({ ensembles }: ClusterStatus, node: string): number {
+  return Object.values(ensembles).filter(({ peers }) => peers.some((peer) => peer.node === node)).length;
 }
 
 function entriesLeft({ ring = {} }: ClusterStatus): number {

@@ -9,6 +9,7 @@ import type { Ballot } from "./consensus/ballot.ts";
 import type { ClusterDigest, ClusterState } from "./cluster/cluster-state.ts";
 import type { ErrorCode } from "#common/errors";
 import type { Findings } from "./cluster/health.ts";
+import type { PlacementReport } from "./cluster/placement.ts";
 import type { EnsembleName, NodeName, PeerId } from "./identifiers.ts";
 import type { LockGranted } from "./operations/lock.ts";
 import type { Fact, Joined, Views } from "./consensus/fact.ts";
@@ -342,6 +343,8 @@ export interface Located {
   readonly leaving?: boolean | undefined;
   /** The node's problems and warnings. Absent unless the request was for all ensembles, and if the node is too old to send them. */
   readonly findings?: Findings | undefined;
+  /** Absent unless the request was for all ensembles, and until the cluster uses placement. */
+  readonly placement?: PlacementReport | undefined;
 }
 
 /**
@@ -386,6 +389,14 @@ export const adminCommands = [
   "access",
   /** Enables the features listed in `add`, which every node supports. */
   "finalize",
+  /** Hands the ensemble to the cluster, with the `replicas` given in `options`. */
+  "place",
+  /** Makes a pinned ensemble want the members that it has. */
+  "accept",
+  "pause",
+  "resume",
+  /** Returns the plan of the root ensemble's leader, to which it must be sent. */
+  "plan",
 ] as const;
 export type AdminCommand = (typeof adminCommands)[number];
 
@@ -403,7 +414,10 @@ export interface AdminRequest {
   /** For `createEnsemble`: the members. For `updateMembers`: the nodes to add, while `remove` has those to remove. */
   readonly add: readonly NodeName[];
   readonly remove: readonly NodeName[];
-  /** JSON. For `createEnsemble`: the `firstEpoch`. For `access`: the user and the rights. For `stepDown`: the `aboveEpoch` of a restore. */
+  /**
+   * JSON. For `createEnsemble`: the `firstEpoch` and the `replicas`. For `access`: the user and the rights. For
+   * `stepDown`: the `aboveEpoch` of a restore, or the node `to` hand over to.
+   */
   readonly options: string;
   readonly timeoutMs: number;
 }
@@ -414,10 +428,10 @@ type AdminWith<Command extends AdminCommand, Field extends keyof AdminRequest = 
 
 /** A command, and exactly the fields that it uses. */
 export type AdminParts =
-  | AdminWith<"enable">
+  | AdminWith<"enable" | "pause" | "resume" | "plan">
   | AdminWith<"join" | "remove", "node">
-  | AdminWith<"stepDown" | "deleteEnsemble" | "recover", "ensemble">
-  | AdminWith<"stepDown", "ensemble" | "options">
+  | AdminWith<"stepDown" | "deleteEnsemble" | "recover" | "accept", "ensemble">
+  | AdminWith<"stepDown" | "place", "ensemble" | "options">
   | AdminWith<"createEnsemble", "ensemble" | "add" | "options">
   | AdminWith<"updateMembers", "ensemble" | "add" | "remove">
   | AdminWith<"access", "options">

@@ -89,6 +89,8 @@ export interface Settings {
   readonly gossipMs: number;
   /** The number of peers to which the root ensemble grows as nodes join. riak_ensemble leaves that to the user. */
   readonly rootPeers: number;
+  /** How long a node is down before other nodes take its replicas of placed ensembles. */
+  readonly replaceAfterMs: number;
   /** The first delay before the supervisor restarts a crashed actor. It doubles up to `restartMaxMs`. */
   readonly restartMinMs: number;
   readonly restartMaxMs: number;
@@ -137,6 +139,7 @@ export const defaultSettings: Settings = {
   directoryAgeMs: 60_000,
   gossipMs: 1000,
   rootPeers: 5,
+  replaceAfterMs: 600_000,
   restartMinMs: 100,
   restartMaxMs: 10_000,
   ringPartitions: defaultPartitions,

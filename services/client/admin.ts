@@ -4,19 +4,29 @@
  */
 import { type AccessRule, patternOf } from "#machines/protocol/cluster/access";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { usesPlacement } from "#machines/protocol/cluster/layout";
+import { placementNotFinalized } from "#machines/protocol/cluster/placement-operations";
 import { type ErrorCode, QuorateError } from "#common/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
-import { type AdminDone, type AdminParts, adminRequest } from "#machines/protocol/messages";
+import { type AdminDone, type AdminParts, adminRequest, type Membership } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "../types/public-types.ts";
 import type { Sighting } from "#machines/protocol/cluster/root-operations";
 import { isRingStillMoving, ringStillMoving } from "#machines/protocol/ring/ring-status";
 import type { ViewChange } from "#machines/protocol/consensus/views";
 import { changeMembers } from "../cluster/change-members.ts";
-import { checkName, checkOptions } from "../rpc/arguments.ts";
-import { checkChanges, checkNewEnsemble, checkRights, moveTimeoutMs } from "../cluster/cluster-arguments.ts";
+import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
+import {
+  checkChanges,
+  checkNewEnsemble,
+  checkReplicaCount,
+  checkRights,
+  moveTimeoutMs,
+} from "../cluster/cluster-arguments.ts";
 import { type EpochCalls, raiseEpochKey } from "../features/bulk-calls.ts";
 import { currentLeader } from "./cluster-view.ts";
+import { type PlacementCommands, placementCommandsKey } from "./placement-commands.ts";
+import type { ClusterPlan } from "../cluster/placement/plan.ts";
 import { ensemblesOn, isCopying } from "./removal-progress.ts";
 import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
@@ -57,7 +67,7 @@ export class Admin {
   }
 
   /** The object that users get as `client.admin`. */
-  readonly calls: AdminClient & EpochCalls = {
+  readonly calls: AdminClient & EpochCalls & { readonly [placementCommandsKey]: PlacementCommands } = {
     enable: async (node, options) => {
       checkName("the node", node);
       await this.#request(node, { command: "enable" }, this.#timeout(options), options);
@@ -73,8 +83,8 @@ export class Admin {
     },
     createEnsemble: async (ensemble, config, options) => {
       checkName("the ensemble", ensemble);
-      const { members, options: stored, reuseName } = checkNewEnsemble(config);
-      const json = JSON.stringify({ ...(JSON.parse(stored) as object), reuseName });
+      const { members, options: stored, reuseName, replicas } = checkNewEnsemble(config);
+      const json = JSON.stringify({ ...(JSON.parse(stored) as object), reuseName, replicas });
       const parts: AdminParts = { command: "createEnsemble", ensemble, add: members, options: json };
       await this.#requestViaMember(parts, options);
     },
@@ -86,6 +96,11 @@ export class Admin {
         config,
         options,
       );
+    },
+    place: async (ensemble, count, options) => {
+      checkName("the ensemble", ensemble);
+      const json = JSON.stringify({ replicas: checkReplicaCount(count) });
+      await this.#requestViaMember({ command: "place", ensemble, options: json }, options);
     },
     deleteEnsemble: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
@@ -121,8 +136,28 @@ export class Admin {
     },
     stepDown: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
-      const leader = await this.#leaderOf(ensemble, options);
-      await this.#request(leader, { command: "stepDown", ensemble }, this.#timeout(options), options);
+      checkOptions(options, 1, ["to"]);
+      const { to, ...call } = options ?? {};
+      if (to !== undefined) return this.#handOver(ensemble, to, call);
+      const leader = await this.#leaderOf(ensemble, call);
+      return void (await this.#request(leader, { command: "stepDown", ensemble }, this.#timeout(call), call));
+    },
+    [placementCommandsKey]: {
+      accept: async (ensemble, options) => {
+        checkName("the ensemble", ensemble);
+        await this.#requestViaMember({ command: "accept", ensemble }, options);
+      },
+      setPaused: async (isPaused, options) =>
+        void (await this.#requestViaMember({ command: isPaused ? "pause" : "resume" }, options)),
+      plan: async (options) => {
+        checkPlacement(membershipOf(await this.#ports.discovery.survey("plan", rootEnsemble, options)));
+        const leader = await currentLeader(this.#ports.discovery, rootEnsemble, options);
+        if (leader === null)
+          throw new QuorateError("UNAVAILABLE", "nobody leads the root ensemble, so nothing can move");
+        return JSON.parse(
+          await this.#request(leader, { command: "plan" }, this.#timeout(options), options),
+        ) as ClusterPlan;
+      },
     },
     [raiseEpochKey]: async (ensemble, aboveEpoch) => {
       const leader = await this.#leaderOf(ensemble, undefined);
@@ -169,6 +204,18 @@ export class Admin {
     const leader = await currentLeader(this.#ports.discovery, ensemble, options);
     if (leader !== null) return leader;
     throw new QuorateError("UNAVAILABLE", `nobody leads ${ensemble}: there is nothing to step down from`);
+  }
+
+  async #handOver(ensemble: string, to: NodeName, options: CallOptions): Promise<void> {
+    checkName("the node to hand over to", to);
+    const leader = await this.#leaderOf(ensemble, options);
+    const { versions } = (await this.#ports.discovery.survey("stepDown", ensemble, options)).get(leader) ?? {};
+    if (versions === undefined) throw new QuorateError("UNAVAILABLE", `${leader} does not answer: nothing was done`);
+    // An older leader would ignore the target, and report success.
+    if (versions === null || !usesPlacement(versions))
+      throw new QuorateError("CONFIG", `${leader} runs an older release, which chooses its successor itself`);
+    const parts = { command: "stepDown", ensemble, options: JSON.stringify({ to }) } as const;
+    await this.#request(leader, parts, this.#timeout(options), options);
   }
 
   #timeout(options: CallOptions | undefined): number {
@@ -232,12 +279,8 @@ export class Admin {
     const replies = await discovery.survey(parts.command, deleted ?? (except === "" ? rootEnsemble : null), options);
     // Read the timeout only now, because the replies may have changed its default.
     const deadline = beganMs + this.#timeout(options);
-    const membership = membershipIn(replies);
-    if (membership === null)
-      throw new QuorateError(
-        "NOT_ENABLED",
-        "no node that answered is in a cluster: enable one, and let the others join it",
-      );
+    const membership = membershipOf(replies);
+    if (needsPlacement(parts)) checkPlacement(membership);
     const node = membership.nodes.filter((one) => one !== except && replies.has(one)).sort()[0];
     if (node === undefined)
       throw new QuorateError("UNAVAILABLE", "no other member of the cluster answered: nothing was done");
@@ -263,6 +306,26 @@ export class Admin {
       );
     });
   }
+}
+
+/** @throws QuorateError NOT_ENABLED */
+function membershipOf(replies: SurveyReplies): Membership {
+  const membership = membershipIn(replies);
+  if (membership !== null) return membership;
+  throw new QuorateError(
+    "NOT_ENABLED",
+    "no node that answered is in a cluster: enable one, and let the others join it",
+  );
+}
+
+function needsPlacement(parts: AdminParts): boolean {
+  if (parts.command === "createEnsemble") return parts.add.length === 0;
+  return ["place", "accept", "pause", "resume"].includes(parts.command);
+}
+
+/** An older node would skip a command of placement without a response, so the client refuses it. */
+function checkPlacement(membership: Membership): void {
+  if (!usesPlacement(membership)) throw invalid(placementNotFinalized);
 }
 
 /** @param replies those of a survey of one ensemble. */

@@ -15,6 +15,7 @@ import {
   type Discovery,
 } from "../rpc/discovery/discovery.ts";
 import type { StoreFailures } from "../rpc/discovery/store-failures.ts";
+import { withPlacement } from "./placement-status.ts";
 import { silenceOf, unhealthy, verdictOf } from "./verdict.ts";
 
 /** The state that is reported for a member whose node did not reply. */
@@ -120,13 +121,14 @@ export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   const heldBack = membership === null ? [] : [...known].filter((one) => !membership.features.includes(one)).sort();
   const rings = [...replies].flatMap(([node, { ring }]) => (ring === undefined ? [] : [[node, ring] as const]));
   const leaving = [...replies].flatMap(([node, located]) => (located.leaving === true ? node : [])).sort();
-  return {
+  const status = {
     ...(leaving.length > 0 && { leaving }),
     ...(rings.length > 0 && { ring: Object.fromEntries(rings.toSorted(([a], [b]) => (a < b ? -1 : 1))) }),
     ...{ cluster, enabled, nodes: [...nodes].sort(), ensembles: Object.fromEntries(ensembles) },
     ...{ versions: Object.fromEntries(versions), heldBack },
     leaderChanges: mergeLeaderChanges([...replies.values()].flatMap(({ leaderChanges }) => leaderChanges)),
   };
+  return withPlacement(status, replies);
 }
 
 function ensembleStatus(name: EnsembleName, replies: SurveyReplies): EnsembleStatus {

@@ -3,7 +3,8 @@
  * inspector show it. It adds only what no single node can know: who is missing, and what the nodes are changing together.
  */
 import { type ClusterHealth, type Finding, type Findings, mergeFindings } from "#machines/protocol/cluster/health";
-import type { NodeName } from "#machines/protocol/identifiers";
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
 import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 import type { SurveyReplies } from "../rpc/discovery/discovery.ts";
@@ -29,6 +30,7 @@ export function verdictOf(
   const { problems, warnings } = mergeFindings([
     { problems: down.map((node) => silenceOf(node, storeFailureOf(node))) },
     { problems: ofEnsembles },
+    { problems: Object.entries(ensembles).flatMap(([name, one]) => missingReplicas(status, replies, name, one)) },
     {
       ...own,
       problems: own.problems.filter(({ kind, ensemble }) => !(consequences.has(kind) && affected.has(ensemble))),
@@ -59,6 +61,35 @@ function ensembleProblems(
     ...(views.length > 1 ? [about("members-changing", "is changing its members")] : []),
     ...offline.map(({ node }) => ({ ...about("member-down", `has a member on ${node} that does not answer`), node })),
   ];
+}
+
+/**
+ * M8: an ensemble has fewer members than it wants. A member that is down or incomplete is a problem already. The leader
+ * does not list this itself, because that would make its node unready.
+ */
+function missingReplicas(
+  { nodes, leaving = [], paused }: ClusterStatus,
+  replies: SurveyReplies,
+  ensemble: string,
+  { views: [view = []], replicas = 0, placed }: EnsembleStatus,
+): Finding[] {
+  if (view.length >= replicas) return [];
+  const free = nodes.filter((node) => !leaving.includes(node) && !view.some((peer) => nodeOf(peer) === node));
+  const keepers = free.filter((node) => replies.get(node)?.placement?.leftOut.includes(ensemble) === true);
+  const usable = free.filter((node) => replies.has(node) && !keepers.includes(node));
+  const add = `quorate cluster members ${ensemble} --add`;
+  const remedy = (): string => {
+    if (placed !== true)
+      return `call ${add} ${usable.slice(0, replicas - view.length).join(",") || "NODE"}, or keep it so with --accept`;
+    if (paused === true) return "call quorate cluster resume";
+    if (usable.length > 0) return "the cluster is adding them, as quorate cluster plan shows";
+    if (keepers.length > 0)
+      return `start another node. A recovery has left out the copy on ${keepers.join(", ")}: to overwrite it, call ${add} ${keepers.join(",")}`;
+    const fewer = `, or call quorate cluster place ${ensemble} --replicas ${view.length}`;
+    return `start another node${ensemble === rootEnsemble ? "" : fewer}`;
+  };
+  const message = `ensemble ${ensemble} has ${view.length} of ${replicas} replicas: ${remedy()}`;
+  return [{ kind: "too-few-replicas", ensemble, message }];
 }
 
 function nodeFindings(reply: Located): Findings {
@@ -97,10 +128,13 @@ function ringProblems({ ring = {} }: ClusterStatus): Finding[] {
   );
 }
 
-function clusterWarnings({ heldBack, leaving = [] }: ClusterStatus): Finding[] {
+function clusterWarnings({ heldBack, leaving = [], paused }: ClusterStatus): Finding[] {
   const unfinalized = `the cluster does not use ${heldBack.join(", ")} until all nodes are upgraded, and quorate cluster finalize is called`;
   return [
     ...(heldBack.length === 0 ? [] : [{ kind: "not-finalized", message: unfinalized }]),
+    ...(paused === true
+      ? [{ kind: "moves-paused", message: "no replica or leader moves until quorate cluster resume" }]
+      : []),
     ...leaving.map((node) => ({
       kind: "node-leaving",
       node,

@@ -5,22 +5,30 @@
 import { maxScopeLength, type Rights, scopeOf } from "#machines/protocol/cluster/access";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { maxOptionsLength } from "#machines/protocol/cluster/cluster-state";
+import { maxReplicas } from "#machines/protocol/cluster/placement";
 import { maxMembers } from "#machines/protocol/consensus/quorum";
 import { isFirstEpoch, maxFirstEpoch } from "#machines/protocol/consensus/recovery";
-import type { MemberChange, NewEnsemble, UserRights } from "../types/public-types.ts";
+import type { MemberChange, NewEnsemble, NewPlacedEnsemble, ReplicaCount, UserRights } from "../types/public-types.ts";
 import { checkName, invalid, formatArgument } from "../rpc/arguments.ts";
 import { givenNames } from "../rpc/shared-options.ts";
 
-/** Checks the argument of `createEnsemble`. @returns the members, the JSON for `EnsembleInfo.options`, and `reuseName` if it is true. */
-export function checkNewEnsemble(config: NewEnsemble): {
+/**
+ * Checks the argument of `createEnsemble`.
+ * @returns the members, or none and `replicas`; the JSON for `EnsembleInfo.options`; and `reuseName` if it is true.
+ */
+export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
   members: readonly NodeName[];
+  replicas?: number;
   options: string;
   reuseName?: true;
 } {
-  const usage = "createEnsemble takes { members, firstEpoch?, reuseName?, backend?, options? }";
+  const usage = "createEnsemble takes { members or replicas, firstEpoch?, reuseName?, backend?, options? }";
   if (typeof config !== "object" || config === null) throw invalid(usage);
-  const { members, firstEpoch, reuseName = false, backend = "kv", options = {}, ...others } = config;
-  checkNames("members", members);
+  const given: Partial<NewEnsemble & NewPlacedEnsemble> = config;
+  const { members, replicas, firstEpoch, reuseName = false, backend = "kv", options = {}, ...others } = given;
+  if (replicas === undefined) checkNames("members", members);
+  else if (members === undefined) checkReplicaCount({ replicas });
+  else throw invalid("members and replicas exclude each other: name the nodes, or let the cluster choose them");
   const [unknown] = givenNames(others);
   if (unknown !== undefined) throw invalid(`${usage}, not ${formatArgument(unknown)}`);
   if (firstEpoch !== undefined && !isFirstEpoch(firstEpoch))
@@ -28,7 +36,19 @@ export function checkNewEnsemble(config: NewEnsemble): {
   if (typeof reuseName !== "boolean") throw invalid(`reuseName takes true or false, not ${formatArgument(reuseName)}`);
   if (backend !== "kv") throw invalid(`there is no backend ${formatArgument(backend)}: the only one is "kv"`);
   checkBackendOptions(options);
-  return { members, options: JSON.stringify({ firstEpoch }), ...(reuseName && { reuseName }) };
+  const optional = { ...(replicas !== undefined && { replicas }), ...(reuseName && { reuseName }) };
+  return { members: members ?? [], options: JSON.stringify({ firstEpoch }), ...optional };
+}
+
+/** Checks the argument of `place`. @returns the number of replicas. */
+export function checkReplicaCount(count: ReplicaCount): number {
+  if (typeof count !== "object" || count === null) throw invalid("place takes { replicas }");
+  const { replicas, ...others } = count;
+  const [unknown] = givenNames(others);
+  if (unknown !== undefined) throw invalid(`place takes { replicas }, not ${formatArgument(unknown)}`);
+  if (!Number.isInteger(replicas) || replicas < 1 || replicas > maxReplicas)
+    throw invalid(`replicas takes a whole number from 1 to ${maxReplicas}, not ${formatArgument(replicas)}`);
+  return replicas;
 }
 
 /**

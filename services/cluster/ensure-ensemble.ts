@@ -6,11 +6,12 @@ import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
+import { tooFewNodes } from "#machines/protocol/cluster/placement-operations";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
 import { isRetryableWhileForming } from "../rpc/call-errors.ts";
 import { checkNewEnsemble } from "./cluster-arguments.ts";
-import type { CallOptions, NewEnsemble } from "../types/public-types.ts";
+import type { CallOptions, NewEnsemble, NewPlacedEnsemble } from "../types/public-types.ts";
 import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../rpc/discovery/discovery.ts";
 
 export interface EnsurePorts {
@@ -29,7 +30,7 @@ const pauseMs = 100;
 export async function ensureEnsemble(
   ports: EnsurePorts,
   ensemble: EnsembleName,
-  config: NewEnsemble,
+  config: NewEnsemble | NewPlacedEnsemble,
   options: CallOptions | undefined,
 ): Promise<void> {
   checkName("the ensemble", ensemble);
@@ -53,13 +54,17 @@ export async function ensureEnsemble(
       lastProblem = "it exists, but has no leader: check that a majority of its nodes runs";
     } catch (error) {
       // A retry is safe, because a second creation is rejected.
-      if (!isRetryableWhileForming(error)) throw error;
+      if (!isRetryableWhileForming(error) && !lacksNodes(error)) throw error;
       // Keep the previous error if the deadline cut this attempt short, because that error is more informative.
       if (lastProblem === "" || clock.now() < deadlineMs) lastProblem = error.message;
     }
     await new Promise<void>((resolve) => clock.setTimer(resolve, Math.min(pauseMs, deadlineMs - clock.now())));
   } while (clock.now() < deadlineMs);
   throw new QuorateError("TIMEOUT", `ensemble ${ensemble} did not serve within ${timeoutMs} ms: ${lastProblem}`);
+}
+
+function lacksNodes(error: unknown): error is QuorateError {
+  return error instanceof QuorateError && error.message.includes(tooFewNodes);
 }
 
 function isListed(replies: SurveyReplies, ensemble: EnsembleName): boolean {

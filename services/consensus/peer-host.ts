@@ -316,15 +316,16 @@ export class PeerHost {
   /**
    * Gives up the leadership after the running operations have ended.
    * @param aboveEpoch if this is above its epoch, the peer names no successor, and stands for election above it. A candidate may skip any epochs.
+   * @param successor the member that is to lead next. By default the peer chooses one.
    * @returns false if this peer does not lead.
    */
-  stepDown(reason: string, aboveEpoch = 0): boolean {
+  stepDown(reason: string, aboveEpoch = 0, successor?: PeerId): boolean {
     const { epoch, state } = this.#gate;
     if (state !== "leading") return false;
     this.#kv?.drain(() => {
       if (this.#gate.state !== "leading" || this.#gate.epoch !== epoch) return;
       if (aboveEpoch > epoch) this.#send({ type: "higherEpochSeen", epoch: aboveEpoch });
-      else this.#send({ type: "stepDown", reason, successor: this.successor() });
+      else this.#send({ type: "stepDown", reason, successor: successor ?? this.successor() });
     });
     return true;
   }

@@ -14,6 +14,8 @@ import { messageOf } from "#common/realms";
 import { isFirstEpoch, maxFirstEpoch } from "#machines/protocol/consensus/recovery";
 import type { ViewChange } from "#machines/protocol/consensus/views";
 import type { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
+import type { PlacementDriver } from "../cluster/placement/driver.ts";
+import type { NewEnsemble, ReplicaCount } from "../types/public-types.ts";
 import type { MembersOutcome } from "../consensus/member-changes.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import { publishAll } from "../runtime/publish.ts";
@@ -23,6 +25,7 @@ export interface AdminRequestPorts {
   readonly bus: Bus;
   readonly calls: ClusterCalls;
   readonly commands: PeerCommands;
+  readonly driver: PlacementDriver;
   /** Returns the outbox, or null while the store is closed. */
   outbox(): Outbox | null;
   /** Returns the reason why the store has failed, or null. */
@@ -104,12 +107,14 @@ export class AdminRequests {
 
   /** Runs an admin command. @returns its result as JSON, if it has one. */
   async #execute(message: AdminRequest): Promise<string | void> {
-    const { calls, commands } = this.#ports;
+    const { calls, commands, driver } = this.#ports;
     const { command, ensemble, node, add, remove, options, timeoutMs } = message;
     const call = { timeoutMs: Math.max(1, timeoutMs) };
     switch (command) {
       case "stepDown": {
-        const { aboveEpoch = 0 } = objectIn(options);
+        const { aboveEpoch = 0, to, isForBalance } = objectIn(options);
+        const reason = isForBalance === true ? "the cluster spreads its leaders" : "asked by an operator";
+        if (typeof to === "string") return commands.handOver(ensemble, to, reason, call.timeoutMs);
         if (!isFirstEpoch(aboveEpoch))
           throw new QuorateError("INVALID_ARGUMENT", `an epoch can be raised to at most ${maxFirstEpoch}`);
         await commands.stepDown(ensemble, call.timeoutMs, aboveEpoch);
@@ -124,8 +129,20 @@ export class AdminRequests {
         return calls.join(node, call);
       case "remove":
         return calls.remove(node, call);
-      case "createEnsemble":
-        return calls.createEnsemble(ensemble, { ...objectIn(options), members: add }, call);
+      case "createEnsemble": {
+        const config = { ...objectIn(options), ...(add.length > 0 && { members: add }) };
+        return calls.createEnsemble(ensemble, config as NewEnsemble, call);
+      }
+      case "place":
+        return calls.placement.place(ensemble, objectIn(options) as unknown as ReplicaCount, call);
+      case "accept":
+        return calls.placement.accept(ensemble, call);
+      case "pause":
+      case "resume":
+        return calls.placement.setPaused(command === "pause", call);
+      case "plan":
+        calls.placement.check();
+        return JSON.stringify(await driver.plan());
       case "deleteEnsemble": {
         const { generation, epoch } = objectIn(options);
         const isStamped = typeof generation === "number" && typeof epoch === "number";

@@ -10,6 +10,8 @@ import { firstEpochOf } from "#machines/protocol/cluster/deleted-ensembles";
 import { type EnsembleId, ensembleIdOf, ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
 import { QuorateError } from "#common/errors";
 import type { Finding } from "#machines/protocol/cluster/health";
+import { usesPlacement } from "#machines/protocol/cluster/layout";
+import type { PlacementReport } from "#machines/protocol/cluster/placement";
 import { nodeOf, peerLabel, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import { includesPeer } from "#machines/protocol/consensus/views";
 import type { OpenReport } from "#machines/protocol/ports";
@@ -20,6 +22,7 @@ import { ringHandoffFeature } from "#machines/protocol/ring/ring-transfer";
 import { drawId } from "../runtime/draw-id.ts";
 import { Identity } from "../cluster/identity/identity.ts";
 import { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
+import { PlacementDriver } from "../cluster/placement/driver.ts";
 import { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
 import { FullNodes } from "../storage/space/full-nodes.ts";
 import { Manager } from "../cluster/manager/manager.ts";
@@ -39,7 +42,14 @@ import { AdminRequests } from "./admin-requests.ts";
 import { fixedMembersLack, fixedMembersUse, type MemberVersions } from "./fixed-features.ts";
 import { PeerCommands } from "./peer-commands.ts";
 import { countCopying, findingsOf, type NodeFacts, notLoaded } from "./status.ts";
-import type { CallOptions, MemberChange, NewEnsemble, NodeStatus } from "../types/public-types.ts";
+import type {
+  CallOptions,
+  MemberChange,
+  NewEnsemble,
+  NewPlacedEnsemble,
+  NodeStatus,
+  ReplicaCount,
+} from "../types/public-types.ts";
 import { messageOf } from "#common/realms";
 import { publishAll } from "../runtime/publish.ts";
 import { Quota } from "../runtime/quota.ts";
@@ -79,6 +89,7 @@ class Node implements RunningNode {
   readonly #router: Router;
   readonly #access: AccessControl;
   readonly #calls: ClusterCalls;
+  readonly #driver: PlacementDriver;
   readonly #ring: RingPart | null;
   readonly #root: RootClient;
   readonly #members: MembersClient;
@@ -168,6 +179,7 @@ class Node implements RunningNode {
     });
     this.#calls = new ClusterCalls({
       ...{ self: name, clock, log, manager, settings, root: this.#root, fullNodes: this.#fullNodes },
+      zone: deps.zone ?? "",
       membership: deps.membership ?? this.#members,
       rootBallot: () => rootBallotOf(this.#peers.get(rootEnsemble)?.gate, storage),
       placements: () => this.#placements(),
@@ -179,6 +191,7 @@ class Node implements RunningNode {
       readRules: () => this.#calls.access(),
       confirmed: () => this.#waits.check(),
     });
+    this.#driver = this.#makeDriver();
     this.#ring = this.#makeRing();
     this.#router = this.#makeRouter();
     this.#supervisor = this.#makeSupervisor();
@@ -195,6 +208,28 @@ class Node implements RunningNode {
       publishAll(this.#identity.bus, { kind: "gossip" }, [{ type: "diskState", isFull }], () => undefined);
     };
     return new FullNodes({ self, clock, space, announce });
+  }
+
+  #makeDriver(): PlacementDriver {
+    const { name: self, clock, log, membership = this.#members } = this.#deps;
+    return new PlacementDriver({
+      ...{ self, clock, log, membership, tracer: this.#tracer, bus: this.#identity.bus },
+      settings: () => this.#settings,
+      state: () => this.#manager?.state ?? null,
+      rootEpoch: () => {
+        const gate = this.#peers.get(rootEnsemble)?.gate;
+        return gate?.serving === true && this.#stopping === null ? gate.epoch : null;
+      },
+      survey: () => this.#calls.survey(),
+      change: (command) => this.#calls.change(command),
+    });
+  }
+
+  #placementReport(): PlacementReport | undefined {
+    const state = this.#manager?.state ?? null;
+    if (state === null || !usesPlacement(state)) return undefined;
+    const led = this.#placements().map(({ ensemble }) => ensemble);
+    return this.#calls.placement.report(state, led, this.#obsolete?.leftOut() ?? []);
   }
 
   #makeSupervisor(): Supervisor {
@@ -225,10 +260,12 @@ class Node implements RunningNode {
       memories: new RequestMemories(() => new RequestDedup(clock, settings)),
       storeFailure: () => this.#storeFailure,
       findings: () => findingsOf(this.#facts(this.#manager?.status() ?? notLoaded)),
+      placement: () => this.#placementReport(),
       uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
       admin: new AdminRequests({
         bus: this.#identity.bus,
         calls: this.#calls,
+        driver: this.#driver,
         commands: new PeerCommands(name, this.#peers, this.#waits),
         outbox: () => this.#outbox,
         storeFailure: () => this.#storeFailure,
@@ -348,12 +385,24 @@ class Node implements RunningNode {
     return this.#calls.remove(node, options);
   }
 
-  createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
+  createEnsemble(
+    ensemble: EnsembleName,
+    config: NewEnsemble | NewPlacedEnsemble,
+    options?: CallOptions,
+  ): Promise<void> {
     return this.#calls.createEnsemble(ensemble, config, options);
   }
 
-  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
+  ensureEnsemble(
+    ensemble: EnsembleName,
+    config: NewEnsemble | NewPlacedEnsemble,
+    options?: CallOptions,
+  ): Promise<void> {
     return this.#calls.ensureEnsemble(ensemble, config, options);
+  }
+
+  place(ensemble: EnsembleName, count: ReplicaCount, options?: CallOptions): Promise<void> {
+    return this.#calls.placement.place(ensemble, count, options);
   }
 
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {
@@ -619,7 +668,11 @@ class Node implements RunningNode {
         this.#router.close();
         this.#identity.close();
       },
-      onGossipTick: () => this.#calls.onGossipTick(),
+      onGossipTick: () => {
+        this.#calls.onGossipTick();
+        this.#driver.onGossipTick();
+      },
+      heard: (node, boot) => this.#driver.heard(node, boot),
     });
     try {
       manager.start();
@@ -644,6 +697,7 @@ class Node implements RunningNode {
   }
 
   #stopManager(): void {
+    this.#driver.stop();
     this.#obsolete?.close();
     this.#obsolete = null;
     this.#access.managerStopped();

@@ -1,6 +1,8 @@
 /** Executes an operator's commands on one peer of this node. Each command resolves only after it has taken effect. */
 import { QuorateError } from "#common/errors";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import { carriedMembers } from "#machines/peer/members";
+import { newestView } from "#machines/protocol/consensus/views";
+import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { PeerSet } from "./peer-set.ts";
 import { problemOf } from "./status.ts";
 import type { NodeWaits } from "./readiness.ts";
@@ -33,6 +35,37 @@ export class PeerCommands {
       "UNKNOWN_OUTCOME",
       `${this.#node} still finishes its requests; it hands ${ensemble} over after them`,
     );
+  }
+
+  /**
+   * Makes the local leader hand over to the member on the node `to`, and resolves when that member leads.
+   * @throws QuorateError NO_SUCH_ENSEMBLE, NOT_A_MEMBER, UNAVAILABLE, UNKNOWN_OUTCOME
+   */
+  async handOver(ensemble: EnsembleName, to: NodeName, reason: string, timeoutMs: number): Promise<void> {
+    const peer = this.#peers.get(ensemble);
+    if (peer === undefined) throw new QuorateError("NO_SUCH_ENSEMBLE", `${this.#node} runs no peer of ${ensemble}`);
+    if (!peer.gate.serving) throw new QuorateError("UNAVAILABLE", `${this.#node} does not lead ${ensemble}`);
+    if (to === this.#node) return;
+    const { context } = peer;
+    const view = newestView(context.fact);
+    const successor = view.find((member) => nodeOf(member) === to);
+    if (successor === undefined)
+      throw new QuorateError(
+        "NOT_A_MEMBER",
+        `node ${to} holds no member of ${ensemble}: ${view.map(nodeOf).join(", ")} do`,
+      );
+    if (!carriedMembers(context).includes(successor) || context.leadership.silentNodes.includes(to))
+      throw new QuorateError(
+        "UNAVAILABLE",
+        `${to} cannot lead ${ensemble} now: it does not answer, or is not up to date`,
+      );
+    const { epoch } = peer.gate;
+    peer.stepDown(reason, 0, successor);
+    const hasLeader = (): boolean => peer.gate.epoch > epoch && (peer.gate.replicating || peer.gate.serving);
+    if (!(await this.#waits.untilTimeout(hasLeader, timeoutMs)))
+      throw new QuorateError("UNKNOWN_OUTCOME", `${to} does not lead ${ensemble} yet: look at the cluster's status`);
+    if (peer.gate.leader !== successor)
+      throw new QuorateError("UNAVAILABLE", `${to} has lost the election of ${ensemble} to another member; ask again`);
   }
 
   /** Resolves when the peer serves as the only member. @throws QuorateError as `PeerSet.recover`, and UNKNOWN_OUTCOME */

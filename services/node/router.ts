@@ -6,6 +6,7 @@
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { PeerRecord } from "#machines/protocol/consensus/fact";
 import type { Findings } from "#machines/protocol/cluster/health";
+import type { PlacementReport } from "#machines/protocol/cluster/placement";
 import { nodeOf, nodesUser, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import {
   type Beat,
@@ -81,6 +82,8 @@ export interface RouterPorts {
   storeFailure(): string | null;
   /** Returns the node's problems and warnings. */
   findings(): Findings;
+  /** Returns undefined until the cluster uses placement. */
+  placement(): PlacementReport | undefined;
   /** Returns for how long this boot has owned the node's name, or 0 if that is unknown. No earlier boot can have served requests in that time. */
   uptimeMs(): number;
   recordOf(ensemble: EnsembleName, peer: PeerId): PeerRecord | undefined;
@@ -442,6 +445,7 @@ export class Router {
       leaderChanges: message.ensemble === null ? peers.leaderChanges : [],
       ring: message.ensemble === null ? this.#ports.ring()?.status() : undefined,
       findings: message.ensemble === null ? this.#ports.findings() : undefined,
+      placement: message.ensemble === null ? this.#ports.placement() : undefined,
       ...(this.#ports.ring()?.isLeaving === true && { leaving: true }),
     });
   }

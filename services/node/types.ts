@@ -19,6 +19,7 @@ export interface NodeDeps {
   readonly boot: string;
   /** The nodes that create the cluster together. By default there are none. */
   readonly members?: readonly NodeName[];
+  readonly zone?: string | undefined;
   /** Ensembles with fixed members, which run in addition to those in the cluster state. */
   readonly ensembles: Readonly<Record<EnsembleName, EnsembleConfig>>;
   readonly modifiers?: Readonly<Record<string, Modifier>>;

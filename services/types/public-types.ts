@@ -53,6 +53,21 @@ export interface NewEnsemble {
   readonly options?: Readonly<Record<string, unknown>>;
 }
 
+/** The number of replicas of a placed ensemble, whose members the cluster chooses (docs/operations/PLACEMENT.md). */
+export interface ReplicaCount {
+  /** A whole number from 1 to 15, and at most the number of nodes. */
+  readonly replicas: number;
+}
+
+/** The options of a new placed ensemble. */
+export interface NewPlacedEnsemble extends ReplicaCount, Omit<NewEnsemble, "members"> {}
+
+/** The options of `stepDown`. */
+export interface StepDownOptions extends CallOptions {
+  /** The node whose member is to lead. The call then resolves when it leads. Default: the leader chooses. */
+  readonly to?: NodeName;
+}
+
 /**
  * Credentials, TLS and other options of the NATS client. Log in with a user and a password, a token, `creds`, `nkey` or
  * `authenticator`. See docs/operations/NATS.md.
@@ -171,6 +186,11 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
    * responds.
    */
   readonly join?: readonly NodeName[];
+  /**
+   * The group of nodes that can fail together with this one, such as a rack or a data centre: a name like that of a
+   * node. The replicas of a placed ensemble are spread over the zones. All nodes without a zone share one.
+   */
+  readonly zone?: string;
   /** Ensembles with a fixed membership, in addition to those of the cluster. Pass the same value to all nodes. */
   readonly ensembles?: Readonly<Record<EnsembleName, EnsembleConfig>>;
   /** The functions that clients can apply by name with `modifyWith`. Pass the same functions to all nodes. */
@@ -272,15 +292,18 @@ export interface QuorateNode {
    */
   remove(node: NodeName, options?: CallOptions): Promise<void>;
   /**
-   * Creates an ensemble with one replica on each node of `config.members`.
+   * Creates an ensemble with one replica on each node of `config.members`, or with `config.replicas` on nodes that the
+   * cluster chooses.
    * @throws QuorateError NOT_ENABLED, ENSEMBLE_EXISTS, NOT_IN_CLUSTER, UNAVAILABLE, UNKNOWN_OUTCOME.
    */
-  createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
+  createEnsemble(ensemble: EnsembleName, config: NewEnsemble | NewPlacedEnsemble, options?: CallOptions): Promise<void>;
   /**
    * Creates the ensemble unless it exists, and resolves when it serves requests. See `AdminClient.ensureEnsemble` for
    * details and errors.
    */
-  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
+  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble | NewPlacedEnsemble, options?: CallOptions): Promise<void>;
+  /** Hands an ensemble to the cluster, or changes its number of replicas. See `AdminClient.place` for details. */
+  place(ensemble: EnsembleName, count: ReplicaCount, options?: CallOptions): Promise<void>;
   /**
    * Deletes an ensemble. Its members delete their copies in the background. A new ensemble needs `reuseName` to take
    * its name. Stop its writers first: a majority of members that is cut off from the cluster goes on acknowledging
@@ -942,6 +965,23 @@ export interface EnsembleStatus {
   }[];
   /** The size of the leader's copy. Absent without a leader, or if it has not reported one. */
   readonly size?: EnsembleSize;
+  /** The wanted number of replicas. Absent without a leader, with fixed members, and until `finalize`. */
+  readonly replicas?: number;
+  /** Whether the cluster chooses the members. It is present together with `replicas`. */
+  readonly placed?: boolean;
+}
+
+/** A change of a placed ensemble's members that the cluster has begun. */
+export interface MoveStatus {
+  readonly ensemble: EnsembleName;
+  /** The node that gets a replica, if any. */
+  readonly add: NodeName | null;
+  /** The node that gives one up, if any. */
+  readonly remove: NodeName | null;
+  /** `missing`, `lost`, `leaving`, `surplus`, `zone` or `balance`. Later releases may add reasons. */
+  readonly reason: string;
+  /** The share of the leader's bytes that the new member has, from 0 to 1. Absent if that is not known. */
+  readonly copied?: number;
 }
 
 export interface ClusterStatus {
@@ -962,6 +1002,12 @@ export interface ClusterStatus {
   readonly ring?: Readonly<Record<NodeName, RingStatus>>;
   /** The responding nodes whose removal has begun. Absent if there is none. */
   readonly leaving?: readonly NodeName[];
+  /** The zone of each node that has one. Absent if none has. */
+  readonly zones?: Readonly<Record<NodeName, string>>;
+  /** The running moves. Absent if there is none. */
+  readonly moves?: readonly MoveStatus[];
+  /** True after `quorate cluster pause`, and otherwise absent. */
+  readonly paused?: boolean;
   /** The verdict on the same replies, as `QuorateClient.health` gives it. It is always present. */
   readonly health?: ClusterHealth;
 }
@@ -1083,20 +1129,30 @@ export interface AdminClient {
    */
   remove(node: NodeName, options?: CallOptions): Promise<void>;
   /**
-   * Creates an ensemble with one replica on each node of `config.members`.
-   * @throws QuorateError ENSEMBLE_EXISTS, NOT_IN_CLUSTER.
+   * Creates an ensemble. With `config.replicas` it is placed: the cluster chooses its members, and keeps their number.
+   * With `config.members` it is pinned to those nodes.
+   * @throws QuorateError ENSEMBLE_EXISTS, NOT_IN_CLUSTER; INVALID_ARGUMENT if the cluster has fewer nodes than
+   *   `replicas`, and for any `replicas` until `finalize`.
    */
-  createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
+  createEnsemble(ensemble: EnsembleName, config: NewEnsemble | NewPlacedEnsemble, options?: CallOptions): Promise<void>;
   /**
    * Creates the ensemble unless it exists, and resolves when it serves requests. An existing ensemble keeps its
-   * members. Many processes may call it at once, and at every start. It waits for the cluster to form, by default for
-   * 60,000 ms. Only the creation needs an operator's rights.
+   * members. Many processes may call it at once, and at every start. It waits for the cluster to form and to have
+   * enough nodes, by default for 60,000 ms. Only the creation needs an operator's rights.
    * @throws QuorateError TIMEOUT (the message says what was missing), ENSEMBLE_EXISTS (a deleted name without
    *   `reuseName`), NOT_IN_CLUSTER.
    * @example
-   * await client.admin.ensureEnsemble("orders", { members: ["n1", "n2", "n3"] });
+   * await client.admin.ensureEnsemble("orders", { replicas: 3 });
    */
-  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void>;
+  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble | NewPlacedEnsemble, options?: CallOptions): Promise<void>;
+  /**
+   * Hands an ensemble to the cluster, or changes its number of replicas. It resolves when the cluster has stored the
+   * number. The replicas then move in the background, and `health()` reports the ensemble until it has enough.
+   * @throws QuorateError NO_SUCH_ENSEMBLE; INVALID_ARGUMENT if the cluster has fewer nodes, or until `finalize`.
+   * @example
+   * await client.admin.place("orders", { replicas: 3 });
+   */
+  place(ensemble: EnsembleName, count: ReplicaCount, options?: CallOptions): Promise<void>;
   /**
    * Deletes an ensemble. Its members delete their copies in the background. A new ensemble needs `reuseName` to take
    * its name. Stop its writers first: a majority of members that is cut off from the cluster goes on acknowledging
@@ -1106,7 +1162,8 @@ export interface AdminClient {
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   /**
    * Adds and removes replicas of an ensemble. No replica is removed before the new ones have a full copy. Resolves when
-   * each running new member has the data. Without `timeoutMs`, it waits as long as the copy takes.
+   * each running new member has the data. Without `timeoutMs`, it waits as long as the copy takes. A placed ensemble
+   * is pinned afterwards.
    * @throws QuorateError NO_SUCH_ENSEMBLE, NOT_IN_CLUSTER, ALREADY_MEMBER, NOT_A_MEMBER, CHANGE_IN_PROGRESS;
    *   UNAVAILABLE if the change was abandoned, because a new member did not respond; UNKNOWN_OUTCOME at the timeout,
    *   after which the change goes on.
@@ -1132,13 +1189,14 @@ export interface AdminClient {
   finalize(options?: CallOptions): Promise<readonly string[]>;
   /**
    * Makes the ensemble's leader step down, so that a new one is elected.
-   * @throws QuorateError UNAVAILABLE (there is no leader), NO_SUCH_ENSEMBLE.
+   * @throws QuorateError UNAVAILABLE (there is no leader, or `to` cannot lead now), NO_SUCH_ENSEMBLE; NOT_A_MEMBER if
+   *   `to` holds no member; CONFIG if the leader runs a release without `to`.
    */
-  stepDown(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
+  stepDown(ensemble: EnsembleName, options?: StepDownOptions): Promise<void>;
   /**
    * Recovers an ensemble that has permanently lost its quorum, by making the replica on `node` its only member. Writes
-   * that only other replicas had are lost, and deleted keys can reappear. Add members again with `updateMembers`. The
-   * default timeout is 60,000 ms.
+   * that only other replicas had are lost, and deleted keys can reappear. A placed ensemble gets its replicas back by
+   * itself, and a pinned one with `updateMembers`. The default timeout is 60,000 ms.
    * @throws QuorateError INVALID_ARGUMENT if the ensemble has a leader; NO_SUCH_ENSEMBLE if the node has no replica of
    *   it.
    */

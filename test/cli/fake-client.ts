@@ -63,6 +63,7 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
           note(cluster, "remove", call?.timeoutMs === undefined ? node : `${node} within ${call.timeoutMs}`),
         createEnsemble: async (name, config) => note(cluster, "createEnsemble", `${name} ${JSON.stringify(config)}`),
         ensureEnsemble: async (name) => note(cluster, "ensureEnsemble", name),
+        place: async (name, count) => note(cluster, "place", `${name} ${count.replicas}`),
         deleteEnsemble: async (name) => note(cluster, "deleteEnsemble", name),
         updateMembers: async (name, changes) => note(cluster, "updateMembers", `${name} ${JSON.stringify(changes)}`),
         access: async () => ({}),

@@ -6,6 +6,7 @@ import { candidateModel } from "./models/candidate.ts";
 import { transactionModel } from "./models/transaction.ts";
 import { exchangeModel } from "./models/exchange.ts";
 import { handoffModel } from "./models/handoff.ts";
+import { moveModel } from "./models/move.ts";
 import { leaseModel } from "./models/lease.ts";
 import { livenessModel } from "./models/liveness.ts";
 import { lockModel } from "./models/lock.ts";
@@ -19,6 +20,7 @@ export const models: Readonly<Record<string, Model>> = Object.fromEntries(
   [
     exchangeModel,
     handoffModel,
+    moveModel,
     leaseModel,
     livenessModel,
     managerModel,

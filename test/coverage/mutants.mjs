@@ -6,6 +6,7 @@ const machines = [
   "transaction",
   "exchange",
   "handoff",
+  "move",
   "lease",
   "liveness",
   "lock",

@@ -39,6 +39,17 @@ limit("members of an ensemble", async ({ figure, at, past }) => {
   await past(cluster.result(client.admin.updateMembers("demo", [{ remove: "n0" }, { add: `n${figure()}` }])));
 });
 
+limit("replicas of a placed ensemble", async ({ figure, at, past }) => {
+  const names = times(figure() + 1, (n) => `n${n}`);
+  const cluster = new TestCluster(names, { ensembles: [], first: names.slice(0, 1) });
+  await cluster.result(Promise.all(cluster.start().map(({ node }) => node.whenJoined({ timeoutMs: 60_000 }))), 60_000);
+  const client = cluster.client();
+  await at(cluster.result(client.admin.createEnsemble("demo", { replicas: figure() })));
+  await at(cluster.result(client.ensemble("demo").put("k", 1)));
+  await past(cluster.result(client.admin.createEnsemble("other", { replicas: figure() + 1 })));
+  await past(cluster.result(client.admin.place("demo", { replicas: figure() + 1 })));
+});
+
 limit("data on a node", async ({ figure, at, past }) => {
   const clock = new VirtualClock();
   const size = { freeBytes: 2 ** 39, totalBytes: 2 ** 40 };

@@ -8,6 +8,7 @@ import { catalogue } from "#machines/catalogue";
 import { emptyCells, fallThrough } from "#machines/cells";
 import { exchangeConfigurations } from "#machines/exchange/cells";
 import { handoffStates } from "#machines/handoff/cells";
+import { moveStates } from "#machines/move/cells";
 import { leaseConfigurations } from "#machines/lease/cells";
 import { livenessConfigurations } from "#machines/liveness/cells";
 import { lockConfigurations } from "#machines/lock/cells";
@@ -25,6 +26,7 @@ it("every machine of the catalogue has a table", () => {
 it.each([
   ["exchange", exchangeConfigurations],
   ["handoff", handoffStates],
+  ["move", moveStates],
   ["lease", leaseConfigurations],
   ["liveness", livenessConfigurations],
   ["supervisor", supervisorConfigurations],

@@ -9,6 +9,7 @@ import { transactionMachine } from "#machines/transaction/machine";
 import { exchangeMachine } from "#machines/exchange/machine";
 import { leaseMachine } from "#machines/lease/machine";
 import { handoffMachine } from "#machines/handoff/machine";
+import { moveMachine } from "#machines/move/machine";
 import { livenessMachine } from "#machines/liveness/machine";
 import { managerMachine } from "#machines/manager/machine";
 import { peerMachine } from "#machines/peer/machine";
@@ -29,6 +30,7 @@ const machines: readonly (readonly [string, AnyStateMachine, object])[] = [
   ["lease", leaseMachine, {}],
   ["liveness", livenessMachine, {}],
   ["handoff", handoffMachine, {}],
+  ["move", moveMachine, {}],
   ["session", sessionMachine, {}],
   ["candidate", candidateMachine, {}],
   ["transaction", transactionMachine, {}],

@@ -1,4 +1,5 @@
 /** Arbitrary values of the protocol: names, facts, objects and every message that crosses the bus. */
+import { moveReasons } from "#machines/protocol/cluster/placement";
 import fc from "fast-check";
 import type { Ballot } from "#machines/protocol/consensus/ballot";
 import { type ClusterRing, type ClusterState, digestOf } from "#machines/protocol/cluster/cluster-state";
@@ -123,7 +124,22 @@ export function clusterState(id: string): fc.Arbitrary<ClusterState> {
     pending: listed(["constructor", "demo"], { vsn: smallBallot, views: placements }),
     removed: listed(["n1", "n2", "n9"], { incarnation: fc.integer({ min: 1, max: 3 }) }),
     features: fc.subarray(["expiry", "parts"]),
-  });
+    placement: fc.option(record(placementParts()), { nil: undefined }),
+  }).map(({ placement, ...state }) => ({ ...state, ...(placement && { placement }) }));
+}
+
+function placementParts() {
+  return {
+    vsn: record({ epoch: fc.integer({ min: 1, max: 2 }), seq: fc.nat(2) }),
+    isPaused: fc.boolean(),
+    wants: listed(["constructor", "demo"], { replicas: fc.integer({ min: 1, max: 3 }), isPlaced: fc.boolean() }),
+    moves: listed(["demo", "root"], {
+      add: constantFrom("", "n3#2"),
+      remove: constant("n1"),
+      reason: constantFrom(...moveReasons),
+    }),
+    zones: listed(["n1", "n2"], { zone: constantFrom("a", "b") }),
+  };
 }
 
 export const replyBody: fc.Arbitrary<ReplyBody> = oneof(
@@ -352,6 +368,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     versions: option(versions),
     requestTimeoutMs: count,
     leaving: fc.boolean(),
+    placement: record({ ...placementParts(), zone: constantFrom("", "a"), leftOut: fc.array(name, { maxLength: 2 }) }),
     findings: record({
       problems: fc.array(record({ kind: name, message: name, ensemble: name, node: name }), { maxLength: 2 }),
       warnings: fc.array(record({ kind: name, message: name }), { maxLength: 2 }),

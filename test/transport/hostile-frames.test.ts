@@ -119,7 +119,7 @@ describe.each(messageTypes)("%s", (type) => {
     // An older version does not send the last fields of these.
     const added: Partial<Record<MessageType, number>> = {
       response: 1,
-      located: 6,
+      located: 7,
       adminDone: 1,
       ringResponse: 2,
       hello: 1,

@@ -29,6 +29,7 @@ import {
 } from "../identifiers.ts";
 import { maxMembers } from "../consensus/quorum.ts";
 import { ownVersions } from "./features.ts";
+import { type Placement, validatePlacement } from "./placement.ts";
 import { defaultPartitions, emptyRing, isPartitionCount, maxPartitions, type Ring } from "../ring/ring.ts";
 
 /** The ensemble that keeps the cluster state. Source: riak_ensemble "Root ensemble". */
@@ -142,6 +143,8 @@ export interface ClusterState {
   readonly features: readonly string[];
   /** Absent until the cluster forgets a deleted ensemble. */
   readonly horizon?: Horizon;
+  /** Absent until it has an entry, which needs the feature `placement`. */
+  readonly placement?: Placement;
 }
 
 /** Older versions require a `backend` in each stored or sent ensemble. This is the only value that they accept. */
@@ -337,6 +340,7 @@ export function mergeStates(a: ClusterState, b: ClusterState): ClusterState {
   );
   const removed = mergeLists(a.removed, b.removed, compareFences);
   const features = withFeatures(a.features, b.features);
+  const placement = newer(a.placement, b.placement, comparePlacements);
   const isSame =
     enabled === a.enabled &&
     members === a.members &&
@@ -344,10 +348,11 @@ export function mergeStates(a: ClusterState, b: ClusterState): ClusterState {
     pending === a.pending &&
     removed === a.removed &&
     features === a.features &&
-    horizon === a.horizon;
-  return isSame
-    ? a
-    : { id: a.id, enabled, members, ensembles, pending, removed, features, ...(horizon && { horizon }) };
+    horizon === a.horizon &&
+    placement === a.placement;
+  if (isSame) return a;
+  const optional = { ...(horizon && { horizon }), ...(placement && { placement }) };
+  return { id: a.id, enabled, members, ensembles, pending, removed, features, ...optional };
 }
 
 /** Sets a higher horizon, and drops the entries that it makes obsolete. */
@@ -420,6 +425,20 @@ function compareHorizons(a: Horizon | undefined, b: Horizon | undefined): number
   return (a?.deletions ?? 0) - (b?.deletions ?? 0) || compareTexts(text(a), text(b));
 }
 
+function comparePlacements(a: Placement | undefined, b: Placement | undefined): number {
+  if (a === undefined || b === undefined) return Number(a !== undefined) - Number(b !== undefined);
+  return a === b ? 0 : compareBallots(a.vsn, b.vsn) || compareTexts(placementText(a), placementText(b));
+}
+
+function placementText({ isPaused, wants, moves, zones }: Placement): unknown {
+  return [
+    isPaused,
+    wants.map(({ name, replicas, isPlaced }) => [name, replicas, isPlaced]),
+    moves.map(({ name, add, remove, reason }) => [name, add, remove, reason]),
+    zones.map(({ name, zone }) => [name, zone]),
+  ];
+}
+
 /** The version of an ensemble's entry, or of its pending views. */
 interface EntryVersion extends Named {
   readonly vsn: Ballot;
@@ -489,6 +508,8 @@ export interface ClusterDigest {
   readonly removed: readonly Fence[];
   /** The `deletions` of the horizon, if there is one. */
   readonly horizon?: number;
+  /** The version of the placement, if there is one. */
+  readonly placement?: Ballot;
 }
 
 /** Returns an object to spread into an entry, which has the property `generation` only if there is one. */
@@ -496,7 +517,8 @@ export function generationOf({ generation }: Pick<EnsembleInfo, "generation">): 
   return generation === undefined ? {} : { generation };
 }
 
-export function digestOf({ id, members, ensembles, pending, removed, horizon }: ClusterState): ClusterDigest {
+export function digestOf(state: ClusterState): ClusterDigest {
+  const { id, members, ensembles, pending, removed, horizon, placement } = state;
   return {
     id,
     members: members.vsn,
@@ -504,6 +526,7 @@ export function digestOf({ id, members, ensembles, pending, removed, horizon }: 
     pending: pending.map((one) => ({ name: one.name, vsn: one.vsn, ...generationOf(one) })),
     removed,
     ...(horizon && { horizon: horizon.deletions }),
+    ...(placement && { placement: placement.vsn }),
   };
 }
 
@@ -518,11 +541,14 @@ export function deltaSince(state: ClusterState, digest: ClusterDigest): ClusterS
   const ensembles = newerIn(state.ensembles, digest.ensembles, compareEntryVersions);
   const pending = newerIn(state.pending, digest.pending, compareEntryVersions);
   const removed = newerIn(state.removed, digest.removed, compareFences);
-  if (!hasMembers && !hasHorizon && ensembles.length + pending.length + removed.length === 0) return null;
+  const { placement, ...others } = state;
+  const hasPlacement = placement !== undefined && compareBallots(placement.vsn, digest.placement ?? zeroBallot) > 0;
+  const hasEntries = ensembles.length + pending.length + removed.length > 0;
+  if (!hasMembers && !hasHorizon && !hasPlacement && !hasEntries) return null;
   const members = hasMembers ? state.members : noMembers;
   // Features are always included. They have no version of their own: a write that adds one raises the version of the
   // members.
-  return { ...state, members, ensembles, pending, removed };
+  return { ...others, members, ensembles, pending, removed, ...(hasPlacement && { placement }) };
 }
 
 /** Whether the sender of `digest` has any part that is newer than in `state`. */
@@ -532,6 +558,7 @@ export function hasNews(digest: ClusterDigest, state: ClusterState): boolean {
     digest.id === state.id &&
     (compareBallots(digest.members, members.vsn) > 0 ||
       (digest.horizon ?? 0) > (state.horizon?.deletions ?? 0) ||
+      compareBallots(digest.placement ?? zeroBallot, state.placement?.vsn ?? zeroBallot) > 0 ||
       newerIn(digest.ensembles, ensembles, compareEntryVersions).length > 0 ||
       newerIn(digest.pending, pending, compareEntryVersions).length > 0 ||
       newerIn(digest.removed, removed, compareFences).length > 0)
@@ -561,6 +588,7 @@ export function splitState(state: ClusterState, maxEntries: number): readonly Cl
     removed: state.removed,
     features: state.features,
     ...(state.horizon && { horizon: state.horizon }),
+    ...(state.placement && { placement: state.placement }),
   };
   const pieces: ClusterState[] = [];
   for (let at = 0; at < Math.max(state.ensembles.length, state.pending.length, 1); at += maxEntries) {
@@ -599,6 +627,7 @@ export function validateState(state: ClusterState): string | null {
       isIncarnation(generation) ? null : `the generation of ${name} is no count`,
     ) ??
     validateHorizon(state.horizon) ??
+    validatePlacementIn(state) ??
     first(state.pending, ({ name, views }) => (views.length === 0 ? null : validateViews(name, views))) ??
     first(state.removed, ({ name, incarnation }) =>
       isIncarnation(incarnation) ? null : `the fence of ${name} is no count`,
@@ -661,6 +690,17 @@ function validateHorizon(horizon: Horizon | undefined): string | null {
   const { deletions, epoch, survivors } = horizon;
   const isValid = isIncarnation(deletions) && isBallot({ epoch, seq: 0 }) && survivors.every(isEnsembleId);
   return isValid ? null : "the horizon of forgotten ensembles is malformed";
+}
+
+function validatePlacementIn({ placement }: ClusterState): string | null {
+  if (placement === undefined) return null;
+  if (!isBallot(placement.vsn)) return "the version of the placement is none";
+  return (
+    validateNames("an ensemble that wants replicas", placement.wants) ??
+    validateNames("a move", placement.moves) ??
+    validateNames("a node with a zone", placement.zones) ??
+    validatePlacement(placement)
+  );
 }
 
 function validateEnsemble(info: EnsembleInfo): string | null {

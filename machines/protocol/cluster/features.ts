@@ -28,6 +28,7 @@ export const expiryClockFeature = "expiry-clock";
  * - `expiry-clock`: TTLs count on a replicated clock, and so go on through a change of leader (decision 0020).
  * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
  * - `parts`: messages larger than a frame.
+ * - `placement`: the cluster state has wanted replicas, zones and moves, and the cluster moves replicas (decision 0036).
  * - `reap-floor`: tombstones are reaped within their own epoch (decision 0029).
  * - `ring-handoff`: the ring's data is stored by hash, and follows its partitions (decision 0033).
  * - `transactions`: commits of several keys, which every new leader must complete (decision 0028).
@@ -45,6 +46,7 @@ export const ownVersions: Versions = {
     "expiry-clock",
     "nul-keys",
     "parts",
+    "placement",
     "reap-floor",
     "ring-handoff",
     "transactions",

@@ -71,3 +71,10 @@ export function isRemovedMember(
   // The cluster state has only committed views, but it can be older than the fact that has added this peer.
   return isNewer(info.vsn) && !placesOf(state, info).includes(peer);
 }
+
+/** Whether the ensemble was recovered without this peer, which may therefore hold the only copy of acknowledged writes. */
+export function isLeftOut(known: ClusterKnowledge, stored: StoredPeer): boolean {
+  const info = find(known.state?.ensembles ?? [], ensembleNameOf(stored.id));
+  if (info === undefined || info.deleted || ensembleIdOf(info) !== stored.id) return false;
+  return isRecoveredSince(stored.record, info.vsn.epoch) && !isRemovedMember(known, stored);
+}

@@ -61,6 +61,8 @@ export interface PlacementReport {
   readonly wants: readonly Want[];
   readonly moves: readonly Move[];
   readonly zones: readonly NodeZone[];
+  /** The zone that this node was started with, or "". It may not be stored yet. */
+  readonly zone: string;
   /** The ensembles of which this node keeps a copy that a recovery has left out. */
   readonly leftOut: readonly EnsembleName[];
 }

@@ -30,7 +30,9 @@ import {
 } from "./cluster-state.ts";
 import { countDeletions, forgetOldDeletions, lastEpochOf, maxGeneration, nextGeneration } from "./deleted-ensembles.ts";
 import { ensembleIdsFeature } from "./ensemble-id.ts";
-import type { ErrorCode } from "#common/errors";
+import { usesPlacement } from "./layout.ts";
+import * as placement from "./placement-operations.ts";
+import { andThen, done, refused, type RootOutcome } from "./root-outcome.ts";
 import type { View } from "../consensus/fact.ts";
 import type { EnsembleName, NodeName, PeerId } from "../identifiers.ts";
 import { maxMembers } from "../consensus/quorum.ts";
@@ -73,6 +75,8 @@ export type RootCommand =
       readonly options: string;
       /** Whether the ensemble may take the name of a deleted one. */
       readonly reuseName?: boolean;
+      /** For a placed ensemble, whose `members` are empty. The nodes that are `ready` are chosen first. */
+      readonly placed?: { readonly replicas: number; readonly ready: readonly NodeName[] };
     }
   | ({ readonly type: "deleteEnsemble"; readonly name: EnsembleName } & Sighting)
   /** Replaces a user's rights. Null removes the user's rule. */
@@ -90,20 +94,8 @@ export type RootCommand =
    * Merges the leaders and views that the ensembles' leaders have reported. Source: riak_ensemble_root `gossip`,
    * `set_ensemble`.
    */
-  | { readonly type: "setEnsemble"; readonly known: ClusterState };
-
-export type RootOutcome =
-  /** If the command changes nothing, `state` is the input object itself. */
-  | { readonly ok: true; readonly state: ClusterState }
-  | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
-
-function refused(code: ErrorCode, message: string): RootOutcome {
-  return { ok: false, code, message };
-}
-
-function done(state: ClusterState): RootOutcome {
-  return { ok: true, state };
-}
+  | { readonly type: "setEnsemble"; readonly known: ClusterState }
+  | placement.PlacementCommand;
 
 /** @param vsn the ballot with which the result will be written. It is higher than all earlier ones. */
 export function applyRootCommand(state: ClusterState, command: RootCommand, vsn: Ballot): RootOutcome {
@@ -115,17 +107,17 @@ export function applyRootCommand(state: ClusterState, command: RootCommand, vsn:
     case "remove":
       return remove(mergeStates(state, command.known), command.node, vsn);
     case "createEnsemble":
-      return create(state, command);
+      return create(state, command, vsn);
     case "deleteEnsemble":
-      return destroy(state, command.name, command);
+      return andThen(destroy(state, command.name, command), (next) =>
+        placement.forgetEnsemble(next, command.name, vsn),
+      );
     case "setAccess":
       return setAccess(state, command.user, command.rights, vsn);
     case "ringMoved":
       return ringMoved(state, command.vsn, vsn);
-    case "finalize": {
-      const features = withFeatures(state.features, command.features);
-      return features === state.features ? done(state) : withMembers({ ...state, features }, state.members.nodes, vsn);
-    }
+    case "finalize":
+      return finalize(state, command.features, vsn);
     case "batch":
       return command.commands.reduce(
         (outcome, one) => (outcome.ok ? applyRootCommand(outcome.state, one, vsn) : outcome),
@@ -133,7 +125,21 @@ export function applyRootCommand(state: ClusterState, command: RootCommand, vsn:
       );
     case "setEnsemble":
       return done(mergeStates(state, command.known));
+    case "place":
+    case "setWant":
+    case "setPaused":
+    case "setZone":
+    case "setMoves":
+      return placement.applyPlacementCommand(state, command, vsn);
   }
+}
+
+function finalize(state: ClusterState, more: readonly string[], vsn: Ballot): RootOutcome {
+  const features = withFeatures(state.features, more);
+  if (features === state.features) return done(state);
+  return andThen(withMembers({ ...state, features }, state.members.nodes, vsn), (next) =>
+    usesPlacement(next) && !usesPlacement(state) ? placement.pinAll(next, vsn) : done(next),
+  );
 }
 
 function setAccess(state: ClusterState, user: string, rights: Rights | null, vsn: Ballot): RootOutcome {
@@ -259,11 +265,15 @@ function remove(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
     vsn,
   );
   if (!outcome.ok) return outcome;
-  return done({ ...outcome.state, removed: upsertByName(state.removed, fenceFor(member)) });
+  return placement.setZone({ ...outcome.state, removed: upsertByName(state.removed, fenceFor(member)) }, node, "", vsn);
 }
 
-function create(state: ClusterState, command: Extract<RootCommand, { type: "createEnsemble" }>): RootOutcome {
-  const { name, members, options, reuseName = false } = command;
+function create(
+  state: ClusterState,
+  command: Extract<RootCommand, { type: "createEnsemble" }>,
+  vsn: Ballot,
+): RootOutcome {
+  const { name, options, reuseName = false, placed } = command;
   const present = find(state.ensembles, name);
   if (present?.deleted === false) return refused("ENSEMBLE_EXISTS", `an ensemble ${name} exists: choose another name`);
   if (present !== undefined && !(reuseName && state.features.includes(ensembleIdsFeature))) {
@@ -278,6 +288,9 @@ function create(state: ClusterState, command: Extract<RootCommand, { type: "crea
       "INVALID_ARGUMENT",
       `an ensemble ${name} would have to start above epoch ${maxGeneration}, which is the limit`,
     );
+  const refusal = placed === undefined ? null : placement.refuseReplicas(state, placed.replicas);
+  if (refusal !== null) return refusal;
+  const members = placed === undefined ? command.members : placement.firstMembers(state, placed.replicas, placed.ready);
   if (members.length === 0) return refused("INVALID_ARGUMENT", "an ensemble has at least one member");
   if (members.length > maxMembers)
     return refused("INVALID_ARGUMENT", `an ensemble has at most ${maxMembers} members, not ${members.length}`);
@@ -303,7 +316,10 @@ function create(state: ClusterState, command: Extract<RootCommand, { type: "crea
     ...(generation !== undefined && { generation }),
     ...(deletions > 0 && { deletions }),
   };
-  return done({ ...state, ensembles: upsertByName(state.ensembles, info) });
+  const next = { ...state, ensembles: upsertByName(state.ensembles, info) };
+  return placed === undefined
+    ? done(next)
+    : placement.setWant(next, { name, replicas: placed.replicas, isPlaced: true }, vsn);
 }
 
 function destroy(state: ClusterState, name: EnsembleName, { generation = Infinity, epoch = 0 }: Sighting): RootOutcome {

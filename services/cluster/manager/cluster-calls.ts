@@ -6,6 +6,7 @@
 import type { AccessRule, Rights } from "#machines/protocol/cluster/access";
 import type { Ballot } from "#machines/protocol/consensus/ballot";
 import { ensembleNamed, rootEnsemble, type ClusterState } from "#machines/protocol/cluster/cluster-state";
+import { stayingNodes, usesPlacement } from "#machines/protocol/cluster/layout";
 import { QuorateError } from "#common/errors";
 import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
@@ -17,7 +18,10 @@ import { changeMembers } from "../change-members.ts";
 import { checkChanges, checkNewEnsemble, moveTimeoutMs } from "../cluster-arguments.ts";
 import { type FullNodes, majorityOf } from "../../storage/space/full-nodes.ts";
 import { ensureEnsemble } from "../ensure-ensemble.ts";
-import type { CallOptions, MemberChange, NewEnsemble } from "../../types/public-types.ts";
+import { PlacementCalls } from "../placement/placement-calls.ts";
+import { SurveyedLayout } from "../placement/surveyed-layout.ts";
+import type { SurveyReplies } from "../../rpc/discovery/discovery.ts";
+import type { CallOptions, MemberChange, NewEnsemble, NewPlacedEnsemble } from "../../types/public-types.ts";
 import type { Manager } from "./manager.ts";
 import {
   peerChanges,
@@ -33,6 +37,8 @@ import type { RootClient } from "./root.ts";
 
 export interface ClusterCallPorts {
   readonly self: NodeName;
+  /** The zone that this node was started with, or "". */
+  readonly zone: string;
   readonly clock: Clock;
   readonly log: Log;
   readonly root: RootClient;
@@ -54,7 +60,11 @@ export interface ClusterCallPorts {
   waitFor(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
 }
 
+/** How long a survey for a plan waits for a node that does not answer. */
+const planSurveyMs = 500;
+
 export class ClusterCalls {
+  readonly placement: PlacementCalls;
   readonly #ports: ClusterCallPorts;
   #isSyncingRoot = false;
   /** The local cluster state and the root ensemble's ballot before the last `#syncWithRoot`. If neither has changed, there is nothing to merge. */
@@ -64,7 +74,13 @@ export class ClusterCalls {
 
   constructor(ports: ClusterCallPorts) {
     this.#ports = ports;
-    this.#batches = new RootBatches(ports.clock, (command, timeoutMs) => this.#change(command, { timeoutMs }));
+    this.#batches = new RootBatches(ports.clock, (command, timeoutMs) => this.change(command, { timeoutMs }));
+    const { self, zone, log, fullNodes, settings, root } = ports;
+    this.placement = new PlacementCalls({
+      ...{ self, zone, log, fullNodes, settings, discovery: root.discovery },
+      state: () => this.#member().state,
+      change: (command, options) => this.change(command, options),
+    });
   }
 
   async enable(options?: CallOptions): Promise<void> {
@@ -78,17 +94,30 @@ export class ClusterCalls {
     return this.#abortOnSignal(options, this.#manager().join(node, timeoutMs));
   }
 
-  async createEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
+  async createEnsemble(
+    ensemble: EnsembleName,
+    config: NewEnsemble | NewPlacedEnsemble,
+    options?: CallOptions,
+  ): Promise<void> {
     checkName("the ensemble", ensemble);
-    const command = { type: "createEnsemble", name: ensemble, ...checkNewEnsemble(config) } as const;
+    const { replicas, ...parts } = checkNewEnsemble(config);
+    const command = { type: "createEnsemble", name: ensemble, ...parts } as const;
     const state = this.#ports.manager()?.state ?? null;
     // A program that creates its ensemble at each start expects ENSEMBLE_EXISTS, and it may be starting in order to delete data.
-    if (state !== null && ensembleNamed(state, ensemble) === undefined)
-      this.#checkRoom(command.members, majorityOf(command.members));
-    await this.#changeInBatch(command, options);
+    if (state !== null && ensembleNamed(state, ensemble) === undefined) {
+      const candidates = replicas === undefined ? command.members : stayingNodes(state).map(({ name }) => name);
+      this.#checkRoom(candidates, majorityOf(candidates.slice(0, replicas)));
+    }
+    if (replicas === undefined) return this.#changeInBatch(command, options);
+    this.#timeout(options);
+    return this.#changeInBatch({ ...command, placed: { replicas, ready: await this.placement.readyNodes() } }, options);
   }
 
-  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble, options?: CallOptions): Promise<void> {
+  ensureEnsemble(
+    ensemble: EnsembleName,
+    config: NewEnsemble | NewPlacedEnsemble,
+    options?: CallOptions,
+  ): Promise<void> {
     const { clock, root } = this.#ports;
     const create = (call: CallOptions): Promise<void> => this.createEnsemble(ensemble, config, call);
     return ensureEnsemble({ clock, discovery: root.discovery, create }, ensemble, config, options);
@@ -103,7 +132,7 @@ export class ClusterCalls {
   /** @param rights null removes the user's rule. */
   async setAccess(user: string, rights: Rights | null, options?: CallOptions): Promise<void> {
     checkName("the user", user);
-    await this.#change({ type: "setAccess", user, rights }, options);
+    await this.change({ type: "setAccess", user, rights }, options);
   }
 
   /** Returns the current access rules, read from the root ensemble. */
@@ -113,12 +142,12 @@ export class ClusterCalls {
 
   /** Enables these features for the cluster. The caller has checked that every node supports them. */
   async finalize(features: readonly string[], options?: CallOptions): Promise<void> {
-    await this.#change({ type: "finalize", features }, options);
+    await this.change({ type: "finalize", features }, options);
   }
 
   /** Ends a move of the ring's data, unless the members have changed since `vsn`. */
   ringMoved(vsn: Ballot): Promise<void> {
-    return this.#change({ type: "ringMoved", vsn });
+    return this.change({ type: "ringMoved", vsn });
   }
 
   async updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void> {
@@ -128,7 +157,12 @@ export class ClusterCalls {
     const planned = await this.#planChanges(ensemble, wanted);
     const added = planned.flatMap(({ op, peer }) => (op === "add" ? nodeOf(peer) : []));
     if (ensemble !== rootEnsemble) this.#checkRoom(added, added.length);
-    await this.#changePeers(ensemble, planned, options);
+    await this.placement.whilePinned(ensemble, planned, options, () => this.#changePeers(ensemble, planned, options));
+  }
+
+  /** Surveys all ensembles, for a plan. */
+  survey(): Promise<SurveyReplies> {
+    return this.#ports.root.discovery.surveyOnce(null, planSurveyMs, this.#ports.settings().requestTimeoutMs);
   }
 
   #changePeers(ensemble: EnsembleName, changes: readonly PeerChange[], options?: CallOptions): Promise<void> {
@@ -174,7 +208,14 @@ export class ClusterCalls {
       isMember: () => (this.#ports.manager()?.state ?? null) !== null,
       state: () => this.#member().state,
       sync: () => this.#syncWithRoot(this.#member().state),
-      change: (command, call) => this.#change(command, call),
+      layout: async () => {
+        const replies = await this.survey();
+        const { rootPeers } = this.#ports.settings();
+        return new SurveyedLayout(this.#member().state, rootPeers, replies, (one) =>
+          replies.has(one) ? "ready" : "down",
+        );
+      },
+      change: (command, call) => this.change(command, call),
       updateMembers: (ensemble, changes, call) => this.#changePeers(ensemble, changes, call),
     };
     await removeNode(ports, node, checkOptions(options, moveTimeoutMs), options?.signal);
@@ -188,6 +229,7 @@ export class ClusterCalls {
     const state = this.#ports.manager()?.state ?? null;
     if (state === null) return;
     if (state.removed.length > 0) this.#replaceLost(state);
+    this.placement.storeZone(state);
     const ballot = this.#ports.rootBallot();
     if (this.#isSyncingRoot || ballot === null) return;
     this.#isSyncingRoot = true;
@@ -200,6 +242,14 @@ export class ClusterCalls {
       .finally(() => {
         this.#isSyncingRoot = false;
       });
+  }
+
+  /** Sends a command to the root ensemble, and merges the resulting state. */
+  async change(command: RootCommand, options?: CallOptions): Promise<void> {
+    const { state } = this.#member();
+    const timeoutMs = this.#timeout(options);
+    const after = await this.#ports.root.change(state, state.id, command, { ...options, timeoutMs });
+    this.#ports.manager()?.report(after);
   }
 
   // ---------------------------------------------------------------------------------------------------------- private
@@ -231,7 +281,7 @@ export class ClusterCalls {
     const isUnchanged = this.#lastChecked?.state === state && this.#lastChecked.ballot === ballot;
     const known = isUnchanged ? state : await this.#syncWithRoot(state);
     this.#lastChecked = { state, ballot };
-    const changes = rootChanges(known, this.#ports.settings().rootPeers);
+    const changes = usesPlacement(known) ? null : rootChanges(known, this.#ports.settings().rootPeers);
     if (changes !== null)
       await this.#ports.membership.updateMembers(rootEnsemble, changes, { timeoutMs: moveTimeoutMs });
   }
@@ -242,7 +292,7 @@ export class ClusterCalls {
    * Source: riak_ensemble_root `gossip`.
    */
   async #syncWithRoot(state: ClusterState): Promise<ClusterState> {
-    await this.#change({ type: "setEnsemble", known: state });
+    await this.change({ type: "setEnsemble", known: state });
     return this.#member().state;
   }
 
@@ -250,14 +300,7 @@ export class ClusterCalls {
   #changeInBatch(command: RootCommand, options: CallOptions | undefined): Promise<void> {
     return options?.signal === undefined
       ? this.#batches.add(command, this.#timeout(options))
-      : this.#change(command, options);
-  }
-
-  async #change(command: RootCommand, options?: CallOptions): Promise<void> {
-    const { state } = this.#member();
-    const timeoutMs = this.#timeout(options);
-    const after = await this.#ports.root.change(state, state.id, command, { ...options, timeoutMs });
-    this.#ports.manager()?.report(after);
+      : this.change(command, options);
   }
 
   #timeout(options: CallOptions | undefined): number {

@@ -12,11 +12,14 @@
 import { hash } from "node:crypto";
 import {
   digestOf,
+  ensembleNamed,
   hasNews,
+  memberNamed,
   membersIn,
   deltaSince,
   splitState,
   placesOf,
+  rootEnsemble,
   type ClusterState,
 } from "#machines/protocol/cluster/cluster-state";
 import { nodeOf, type NodeName } from "#machines/protocol/identifiers";
@@ -44,9 +47,16 @@ export class Gossiper {
     this.#ports = ports;
   }
 
-  /** Starts a round of gossip by sending the summary to a random sample of nodes. */
+  /**
+   * Starts a round of gossip by sending the summary to a random sample of nodes. The sample always has the leader of
+   * the root ensemble, which learns from it that this node is up.
+   */
   round(state: ClusterState): void {
-    for (const node of this.#sample(state)) this.#send(node, state, {});
+    const sample = this.#sample(state);
+    const leader = nodeOf(ensembleNamed(state, rootEnsemble)?.leader ?? "");
+    const lacksLeader =
+      leader !== this.#ports.self && memberNamed(state, leader) !== undefined && !sample.includes(leader);
+    for (const node of lacksLeader ? sample.with(0, leader) : sample) this.#send(node, state, {});
   }
 
   /** Pushes `news`, a part of `state`, to a random sample of nodes, to the nodes of the ensembles in `news`, and to leaving or removed nodes. A deleted entry names no nodes, so all of them get it. */

@@ -89,6 +89,8 @@ export interface ManagerOptions {
   crashed(error: unknown): void;
   /** Called at each gossip interval while the node is a member. */
   onGossipTick(): void;
+  /** Called for each gossip message of another node. */
+  heard(node: NodeName, boot: string): void;
 }
 
 interface OpenCall {
@@ -306,7 +308,9 @@ export class Manager {
         // Accept only a message that describes its own sender.
         return message.node === batch.sender ? this.#onKnownCluster(message) : undefined;
       case "gossip":
-        return message.node === batch.sender ? this.#onGossip(message) : undefined;
+        if (message.node !== batch.sender) return undefined;
+        this.#options.heard(batch.sender, batch.boot);
+        return this.#onGossip(message);
       default:
         return undefined;
     }

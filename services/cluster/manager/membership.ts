@@ -6,7 +6,6 @@ import { compareBallots } from "#machines/protocol/consensus/ballot";
 import {
   emptyState,
   ensembleNamed,
-  ensemblesIn,
   generationOf,
   isFenced,
   memberNamed,
@@ -18,6 +17,7 @@ import {
   type ClusterState,
   type EnsembleInfo,
 } from "#machines/protocol/cluster/cluster-state";
+import { usesPlacement } from "#machines/protocol/cluster/layout";
 import { QuorateError } from "#common/errors";
 import { membersOf, type Fact } from "#machines/protocol/consensus/fact";
 import { incarnationOf, nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
@@ -142,7 +142,7 @@ function peerToAdd(state: ClusterState, view: readonly PeerId[], ensemble: Ensem
 /**
  * Returns the changes that give the root ensemble one peer per node, up to `size`, and none on leaving or removed
  * nodes. Existing peers are kept where possible. Returns null if no change is needed. riak_ensemble leaves this to its
- * users.
+ * users. Once the cluster uses placement, the planner does this instead.
  */
 export function rootChanges(state: ClusterState, size: number): readonly PeerChange[] | null {
   const root = ensembleNamed(state, rootEnsemble);
@@ -177,9 +177,9 @@ export function planReplacements(state: ClusterState, placements: readonly PeerP
     const [view = [], ...others] = fact.views;
     const lost = view.find((peer) => isFenced(state, peer) && memberNamed(state, nodeOf(peer))?.leaving === false);
     const member = lost === undefined ? undefined : memberNamed(state, nodeOf(lost));
-    // The root ensemble is skipped, because `rootChanges` handles it.
+    // Until the cluster uses placement, `rootChanges` handles the root ensemble.
     if (
-      ensemble === rootEnsemble ||
+      (ensemble === rootEnsemble && !usesPlacement(state)) ||
       lost === undefined ||
       member === undefined ||
       others.length > 0 ||
@@ -192,40 +192,6 @@ export function planReplacements(state: ClusterState, placements: readonly PeerP
     ];
     return [{ ensemble, changes }];
   });
-}
-
-/**
- * Plans the moves of a leaving node's peers. Each is replaced by a peer on the node with the fewest peers, or is just
- * removed if all other nodes are members already.
- * @throws QuorateError INVALID_ARGUMENT if an ensemble would have no member left.
- */
-export function planMoves(state: ClusterState, node: NodeName): readonly MemberMove[] {
-  const leavingMember = memberNamed(state, node);
-  if (leavingMember === undefined) return [];
-  const peer = peerOf(leavingMember);
-  const candidates = membersIn(state).filter(({ name, leaving }) => name !== node && !leaving);
-  const load = new Map(candidates.map(({ name }) => [name, 0]));
-  for (const info of ensemblesIn(state))
-    for (const place of placesOf(state, info)) load.set(nodeOf(place), (load.get(nodeOf(place)) ?? 0) + 1);
-  const moves: MemberMove[] = [];
-  for (const info of ensemblesIn(state)) {
-    const places = placesOf(state, info);
-    if (!places.includes(peer)) continue;
-    // A node that is only proposed stays a candidate. Otherwise a plan that follows an abandoned move could drop the peer without a replacement.
-    const held = new Set(membersOf(info.views).map(nodeOf));
-    const replacement = candidates
-      .filter(({ name }) => !held.has(name))
-      .toSorted((a, b) => (load.get(a.name) ?? 0) - (load.get(b.name) ?? 0))[0];
-    if (replacement === undefined && (info.views[0] ?? []).every((one) => one === peer))
-      throw new QuorateError(
-        "INVALID_ARGUMENT",
-        `node ${node} holds the only member of ${info.name}, and no other node could take it`,
-      );
-    if (replacement !== undefined) load.set(replacement.name, (load.get(replacement.name) ?? 0) + 1);
-    const add: PeerChange[] = replacement === undefined ? [] : [{ op: "add", peer: peerOf(replacement) }];
-    moves.push({ ensemble: info.name, changes: [...add, { op: "remove", peer }] });
-  }
-  return moves;
 }
 
 /** Whether a peer belongs to the current incarnation of its node. */

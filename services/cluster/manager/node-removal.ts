@@ -3,6 +3,7 @@
  * after which other nodes drop the messages of its peers.
  */
 import {
+  ensembleNamed,
   ensemblesIn,
   memberNamed,
   peerOf,
@@ -10,13 +11,16 @@ import {
   rootEnsemble,
   type ClusterState,
 } from "#machines/protocol/cluster/cluster-state";
+import { placementOf, wantOf } from "#machines/protocol/cluster/layout";
+import { planMoves } from "#machines/protocol/cluster/planner";
 import { QuorateError, type ErrorCode } from "#common/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import { ringStillMoving } from "#machines/protocol/ring/ring-status";
 import { formatList, type RootCommand } from "#machines/protocol/cluster/root-operations";
 import type { CallOptions } from "../../types/public-types.ts";
-import { planMoves, type PeerChange } from "./membership.ts";
+import { changesOf, type SurveyedLayout } from "../placement/surveyed-layout.ts";
+import type { PeerChange } from "./membership.ts";
 import { isRetryable } from "../../rpc/call-errors.ts";
 
 export interface RemovalPorts {
@@ -29,6 +33,8 @@ export interface RemovalPorts {
   state(): ClusterState;
   /** Merges the cluster state with that of the root ensemble, and returns the result. */
   sync(): Promise<ClusterState>;
+  /** Surveys the nodes. One that does not answer counts as down. */
+  layout(): Promise<SurveyedLayout>;
   change(command: RootCommand, options: CallOptions): Promise<void>;
   updateMembers(ensemble: EnsembleName, changes: readonly PeerChange[], options: CallOptions): Promise<void>;
   /** Resolves with true when `condition` holds, or with false at the timeout. */
@@ -60,8 +66,6 @@ export async function removeNode(
   const state = await ports.sync();
   const leavingMember = memberNamed(state, node);
   if (leavingMember === undefined) throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
-  // Plan once before anything changes: this throws if an ensemble would lose its only member.
-  planMoves(state, node);
   if (ports.ring !== null) await ports.ring.checkRemoval(node);
   for (;;) {
     try {
@@ -81,11 +85,9 @@ export async function removeNode(
 }
 
 async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOptions): Promise<void> {
+  checkNotPaused(ports.state(), node);
   await ports.change({ type: "leave", node }, rest());
-  for (const { ensemble, changes } of planMoves(ports.state(), node)) {
-    // Skip the root ensemble, whose leader moves its peers off leaving nodes by itself (`rootChanges`).
-    if (ensemble !== rootEnsemble) await ports.updateMembers(ensemble, changes, rest());
-  }
+  await movePinned(ports, node, rest);
   const hasRingMoved = (state: ClusterState): boolean =>
     ports.ring === null || state.members.ring?.former === undefined;
   // The condition runs inside steps of the manager, so it must not throw if this node is itself removed meanwhile.
@@ -95,6 +97,30 @@ async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOpti
   if (!(await ports.waitFor(isClear, Math.min(timeoutMs, 8 * replanMs), signal)))
     throw stillHoldsError(ports.state(), node);
   await ports.change({ type: "remove", node, known: ports.state() }, rest());
+}
+
+/** Moves the node's replicas of pinned ensembles. The leader of the root ensemble moves all others by itself. */
+async function movePinned(ports: RemovalPorts, node: NodeName, rest: () => CallOptions): Promise<void> {
+  const isPinned = (ensemble: EnsembleName): boolean => ensemble !== rootEnsemble && !isPlaced(ports.state(), ensemble);
+  if (!heldBy(ports.state(), node).some(isPinned)) return;
+  const layout = await ports.layout();
+  for (const move of planMoves(layout, { drainsPinned: true }))
+    if (move.remove === node && isPinned(move.ensemble))
+      await ports.updateMembers(move.ensemble, changesOf(layout.moveOf(move)), rest());
+}
+
+function isPlaced(state: ClusterState, ensemble: EnsembleName): boolean {
+  const info = ensembleNamed(state, ensemble);
+  return info !== undefined && wantOf(state, info, 1).isPlaced;
+}
+
+/** @throws QuorateError CONFIG if the removal needs moves that a pause holds back (M7). */
+function checkNotPaused(state: ClusterState, node: NodeName): void {
+  if (placementOf(state).isPaused && heldBy(state, node).some((ensemble) => isPlaced(state, ensemble)))
+    throw new QuorateError(
+      "CONFIG",
+      `moves are paused, so ${node} cannot give up its replicas: call quorate cluster resume`,
+    );
 }
 
 function awaitsOnlyRing(state: ClusterState, node: NodeName): boolean {

@@ -11,6 +11,7 @@ import {
   type EnsembleInfo,
 } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
+import type { Placement } from "#machines/protocol/cluster/placement";
 import type { RootCommand } from "#machines/protocol/cluster/root-operations";
 
 const encoder = new TextEncoder();
@@ -125,7 +126,7 @@ function corrupt(what: string, why: string): QuorateError {
 }
 
 function ordered(state: ClusterState): Omit<ClusterState, "ensembles"> {
-  const { id, enabled, members, pending, removed, features, horizon } = state;
+  const { id, enabled, members, pending, removed, features, horizon, placement } = state;
   return {
     id,
     enabled,
@@ -149,6 +150,17 @@ function ordered(state: ClusterState): Omit<ClusterState, "ensembles"> {
     removed: removed.map(({ name, incarnation }) => ({ name, incarnation })),
     features,
     ...(horizon && { horizon: { deletions: horizon.deletions, epoch: horizon.epoch, survivors: horizon.survivors } }),
+    ...(placement && { placement: orderedPlacement(placement) }),
+  };
+}
+
+function orderedPlacement({ vsn, isPaused, wants, moves, zones }: Placement): Placement {
+  return {
+    vsn: { epoch: vsn.epoch, seq: vsn.seq },
+    isPaused,
+    wants: wants.map(({ name, replicas, isPlaced }) => ({ name, replicas, isPlaced })),
+    moves: moves.map(({ name, add, remove, reason }) => ({ name, add, remove, reason })),
+    zones: zones.map(({ name, zone }) => ({ name, zone })),
   };
 }
 

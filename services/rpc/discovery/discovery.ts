@@ -23,6 +23,7 @@ interface Survey {
   /** The ensemble that the survey is about, or null for all ensembles. */
   readonly ensemble: EnsembleName | null;
   readonly replies: Map<NodeName, Located>;
+  readonly awaited: readonly NodeName[];
   readonly end: () => void;
   /** Sets the survey's duration to its initial duration plus `ms`, but to no more than its maximum. */
   readonly extend: (ms: number) => void;
@@ -52,8 +53,14 @@ export class Discovery {
   /**
    * Runs one survey, whose result may be empty. The survey ends when all expected nodes have replied, or after `windowMs`. A reply that lists more
    * than 100 peers extends the wait, up to a total of `maxMs`.
+   * @param awaited the nodes that are expected in addition to the members of the ensemble.
    */
-  surveyOnce(ensemble: EnsembleName | null, windowMs: number, maxMs = windowMs): Promise<SurveyReplies> {
+  surveyOnce(
+    ensemble: EnsembleName | null,
+    windowMs: number,
+    maxMs = windowMs,
+    awaited: readonly NodeName[] = [],
+  ): Promise<SurveyReplies> {
     const { bus, clock, deadlines } = this.#ports;
     return new Promise((resolve) => {
       const id = this.#ports.nextId();
@@ -68,7 +75,7 @@ export class Discovery {
         deadlines.cancel(window);
         window = deadlines.set(beganMs + Math.min(maxMs, windowMs + ms), end);
       };
-      this.#open.set(id, { ensemble, replies, end, extend });
+      this.#open.set(id, { ensemble, replies, awaited, end, extend });
       let window = deadlines.set(beganMs + windowMs, end);
       if (this.#closed) end();
       else bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble }]);
@@ -120,7 +127,8 @@ export class Discovery {
 }
 
 /** Whether all members of the reported ensembles have replied. A survey of all ensembles also needs a reply from every node of the cluster. */
-function isComplete({ ensemble, replies }: Survey): boolean {
+function isComplete({ ensemble, replies, awaited }: Survey): boolean {
+  if (!awaited.every((node) => replies.has(node))) return false;
   let named = false;
   for (const { peers, membership } of replies.values()) {
     if (ensemble === null && membership !== null) {

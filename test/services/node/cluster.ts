@@ -94,6 +94,7 @@ export interface ClusterOptions {
   readonly members?: readonly NodeName[];
   /** The nodes that make the cluster together. */
   readonly first?: readonly NodeName[];
+  readonly zones?: Readonly<Record<NodeName, string>>;
   readonly knowsNode?: (node: NodeName) => boolean;
   readonly maxFrameBytes?: number;
   readonly modifiers?: Readonly<Record<string, Modifier>>;
@@ -204,6 +205,7 @@ export class TestCluster {
       cluster: "test",
       boot,
       members: this.#options.first ?? [],
+      zone: this.#options.zones?.[name],
       ensembles: Object.fromEntries(
         (this.#options.ensembles ?? ["demo"]).map((one) => [one, { members: this.#options.members ?? this.#names }]),
       ),

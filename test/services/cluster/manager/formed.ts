@@ -1,6 +1,7 @@
 /** Nodes that form a cluster by enable and join, for tests of what comes after. */
 import { expect } from "vitest";
 import { QuorateError } from "#common/errors";
+import { ownVersions } from "#machines/protocol/cluster/features";
 import type { PeerMembership } from "#services/cluster/manager/membership";
 import type { MembershipStatus } from "#services/types/public-types";
 import { TestCluster } from "../../node/cluster.ts";
@@ -18,9 +19,11 @@ export async function formed(
   names: readonly string[],
   membership?: PeerMembership,
   traces = false,
+  versions = ownVersions,
 ): Promise<TestCluster> {
   const options = { ensembles: [], traces, ...(membership === undefined ? {} : { membership }) };
   const cluster = new TestCluster(names, options);
+  cluster.versions = versions;
   cluster.start();
   await cluster.clock.advance(50);
   const [first = "", ...others] = names;

@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest";
 import { nodeOf } from "#machines/protocol/identifiers";
 import type { PeerChange, PeerMembership } from "#services/cluster/manager/membership";
-import { TestCluster, textOf } from "../../node/cluster.ts";
+import { olderVersions, TestCluster, textOf } from "../../node/cluster.ts";
 import { endOf, formed, membership } from "./formed.ts";
 
 /** Until every node says the same of members and ensembles. */
@@ -277,9 +277,9 @@ describe("ensembles", () => {
 });
 
 describe("the root ensemble", () => {
-  it("wants a peer on each node up to its size, and none where a node leaves", async () => {
+  it("until the cluster uses placement, wants a peer on each node up to its size, and none where a node leaves", async () => {
     const recorded = new RecordedChanges();
-    const cluster = await formed(["n1", "n2", "n3", "n4", "n5", "n6"], recorded);
+    const cluster = await formed(["n1", "n2", "n3", "n4", "n5", "n6"], recorded, false, olderVersions);
     await cluster.clock.advance(2000);
     expect(recorded.changes.at(-1)).toBe("root add n2, add n3, add n4, add n5");
   });

@@ -1,0 +1,150 @@
+/** `quorate cluster place`, `plan`, `pause` and `resume`, and the part of `status` about placement. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { Option } from "commander";
+import { QuorateError } from "#common/errors";
+import { maxReplicas } from "#machines/protocol/cluster/placement";
+import { placementCommandsOf } from "#services/client/placement-commands";
+import { nodeLoads } from "#services/client/placement-status";
+import type { ClusterPlan } from "#services/cluster/placement/plan";
+import type { ClusterStatus, MoveStatus, QuorateClient } from "#services/types/public-types";
+import { wholeNumber } from "../input/parse.ts";
+import { within } from "../input/target.ts";
+import { copiedShare } from "../terminal/copy-progress.ts";
+import { table } from "../terminal/output.ts";
+import { Progress } from "../terminal/progress-bar.ts";
+import { type ClusterCommand, type ClusterFlags, done } from "./cluster-command.ts";
+
+const pollMs = 250;
+
+export function replicasOption(): Option {
+  return new Option("--replicas <count>", "the number of replicas, on nodes that the cluster chooses").argParser(
+    wholeNumber(1, maxReplicas),
+  );
+}
+
+export const placementCommands: readonly ClusterCommand[] = [
+  {
+    name: "place",
+    does: "let the cluster choose an ensemble's members, and wait until it has that many. The default timeout begins again as long as data moves",
+    takes: [["ensemble", "its name"]],
+    shape: (command) => command.addOption(replicasOption().makeOptionMandatory()),
+    isLong: true,
+    example: "quorate cluster place accounts --replicas 3",
+    run: async (client, [ensemble = ""], options, terminal) => {
+      const { replicas = 0, givenTimeout } = options;
+      await client.admin.place(ensemble, { replicas }, within(givenTimeout));
+      const progress = new Progress(terminal, options);
+      const isWhole = await progress.during(() => untilWhole(client, ensemble, options, progress));
+      const when = isWhole ? "has" : "will get, after quorate cluster resume,";
+      return done(`${ensemble} is placed, and ${when} ${replicas} ${replicas === 1 ? "replica" : "replicas"}`);
+    },
+  },
+  {
+    name: "plan",
+    does: "show the moves of replicas and leaders that the cluster is making, and will make",
+    takes: [],
+    example: "quorate cluster plan",
+    run: async (client, _, { timeout }) => {
+      const plan = await placementCommandsOf(client.admin).plan(within(timeout));
+      return { data: plan, words: showPlan(plan) };
+    },
+  },
+  {
+    name: "pause",
+    does: "start no move of a replica or a leader until resume, for maintenance",
+    takes: [],
+    example: "quorate cluster pause",
+    run: async (client, _, { timeout }) => {
+      await placementCommandsOf(client.admin).setPaused(true, within(timeout));
+      return done("no move starts until quorate cluster resume; running ones go on");
+    },
+  },
+  {
+    name: "resume",
+    does: "let the cluster move replicas and leaders again",
+    takes: [],
+    example: "quorate cluster resume",
+    run: async (client, _, { timeout }) => {
+      await placementCommandsOf(client.admin).setPaused(false, within(timeout));
+      return done("the cluster moves replicas and leaders again");
+    },
+  },
+];
+
+/**
+ * Waits until the ensemble has the wanted number of members.
+ * @returns false if it cannot get them, because moves are paused.
+ * @throws QuorateError TIMEOUT
+ */
+async function untilWhole(
+  client: QuorateClient,
+  name: string,
+  { replicas, timeout = 0, givenTimeout }: ClusterFlags,
+  progress: Progress,
+): Promise<boolean> {
+  progress.begin(`placing ${name}`);
+  let [seen, sinceMs] = ["", performance.now()];
+  for (;;) {
+    const { ensembles, moves = [], paused, health } = await client.status();
+    const ensemble = ensembles[name];
+    if (ensemble === undefined) throw new QuorateError("NO_SUCH_ENSEMBLE", `ensemble ${name} was deleted meanwhile`);
+    const { leader, views, peers } = ensemble;
+    if (leader !== null && views.length === 1 && views[0]?.length === replicas) return true;
+    if (paused === true && !moves.some((move) => move.ensemble === name)) return false;
+    // The moves of other ensembles count as progress, because this one may be waiting for its turn.
+    const now = JSON.stringify([moves, views, peers.map(({ trusted, size }) => trusted || size?.bytes)]);
+    if (now !== seen && givenTimeout === undefined) [seen, sinceMs] = [now, performance.now()];
+    if (performance.now() - sinceMs >= timeout) {
+      const problems = health?.problems ?? [];
+      const cause = problems.find((problem) => problem.ensemble === name) ?? problems[0];
+      const message = `${name} is placed, but does not have ${replicas} replicas yet; the cluster goes on trying`;
+      throw new QuorateError("TIMEOUT", cause === undefined ? message : `${message} (${cause.message})`);
+    }
+    progress.show(copiedShare(ensemble));
+    await sleep(pollMs);
+  }
+}
+
+function moveRow({ ensemble, add, remove, reason }: MoveStatus): string[] {
+  return [ensemble, remove ?? "-", add ?? "-", reason];
+}
+
+function showPlan({ paused, running, moves, handovers, more, down }: ClusterPlan): string {
+  const rows = [
+    ...running.map((move) => [...moveRow(move), "running"]),
+    ...moves.map((move) => [...moveRow(move), ""]),
+    ...handovers.map(({ ensemble, from, to }) => [ensemble, from, to, "leader", ""]),
+  ];
+  const notes = [
+    ...(rows.length === 0 ? ["Nothing can or needs to move now."] : []),
+    ...(more > 0 ? [`${more} more are planned.`] : []),
+    ...down.map(({ node, replaceInMs }) =>
+      replaceInMs > 0
+        ? `${node} is down. It may be replaced in ${Math.ceil(replaceInMs / 1000)} s.`
+        : `${node} is down. It is replaced where a node is free, unless half of the nodes are down.`,
+    ),
+    ...(paused ? ["No move starts until quorate cluster resume."] : []),
+  ];
+  const head = rows.length === 0 ? "" : table([["ENSEMBLE", "FROM", "TO", "REASON", ""], ...rows]);
+  return head + notes.map((note) => `${note}\n`).join("");
+}
+
+/** Shows the nodes with their loads, and the running moves. A cluster with pinned ensembles and no zones has neither. */
+export function showPlacement(status: ClusterStatus): string {
+  const { ensembles, zones, moves = [] } = status;
+  const placed = Object.values(ensembles).filter((ensemble) => ensemble.placed === true);
+  // The root ensemble is always placed.
+  if (zones === undefined && placed.length < 2) return "";
+  const loads = nodeLoads(status).map(({ node, zone, replicas, leaders }) => [
+    node,
+    zone || "-",
+    `${replicas}`,
+    `${leaders}`,
+  ]);
+  const rows = moves.map((move) => [
+    ...moveRow(move),
+    move.copied === undefined ? "-" : `${Math.floor(move.copied * 100)} %`,
+  ]);
+  const moving = rows.length === 0 ? "" : `\n${table([["MOVING", "FROM", "TO", "REASON", "COPIED"], ...rows])}`;
+  return `\n${table([["NODE", "ZONE", "REPLICAS", "LEADERS"], ...loads])}${moving}`;
+}

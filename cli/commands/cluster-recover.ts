@@ -1,0 +1,122 @@
+/** `quorate cluster recover`: makes one member's data the truth, in one ensemble or in all that have lost their majority. */
+import { UsageError } from "#common/coded-error";
+import { QuorateError } from "#common/errors";
+import { messageOf } from "#common/realms";
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { formatList } from "#machines/protocol/cluster/root-operations";
+import { nodeOf } from "#machines/protocol/identifiers";
+import { planRecoveries, type Recovery } from "#services/client/recovery-plan";
+import { showText } from "#services/rpc/values/value-text";
+import type { QuorateClient } from "#services/types/public-types";
+import { within } from "../input/target.ts";
+import { confirm } from "../terminal/confirm.ts";
+import { type Terminal, table } from "../terminal/output.ts";
+import { Progress } from "../terminal/progress-bar.ts";
+import { type ClusterCommand, type ClusterFlags, done, type Printed } from "./cluster-command.ts";
+
+/** How many ensembles are recovered at the same time. */
+const recoveriesAtOnce = 16;
+
+export const recoverCommand: ClusterCommand = {
+  name: "recover",
+  does: "when most members are gone for good: make one node's data the truth. Writes can be lost",
+  takes: [["[ensemble]", "its name"]],
+  shape: (command) =>
+    command
+      .option("--node <node>", "the node whose data stays; with --all by default the newest copy of each ensemble")
+      .option("--all", "recover every ensemble that has lost its majority, root first")
+      .option("-y, --yes", "the warning was read: do it"),
+  isLong: true,
+  example: "quorate cluster recover accounts --node n2 --yes",
+  check: ([ensemble], { all, node }) => {
+    if ((ensemble === undefined) === (all === undefined)) throw new UsageError("name one ensemble, or give --all");
+    if (all === undefined && node === undefined) throw new UsageError("required option '--node <node>' not specified");
+  },
+  run: (client, [ensemble], options, terminal) =>
+    ensemble === undefined ? recoverAll(client, options, terminal) : recover(client, ensemble, options, terminal),
+};
+
+/** What an operator must know before the data of one node becomes the truth. */
+async function recover(
+  client: QuorateClient,
+  ensemble: string,
+  { node = "", yes, timeout }: ClusterFlags,
+  terminal: Terminal,
+): Promise<Printed> {
+  const { ensembles } = await client.status(within(timeout));
+  const { views = [], peers = [] } = ensembles[ensemble] ?? {};
+  const present = peers.filter(({ state }) => state !== "offline").map((peer) => peer.node);
+  if (present.length > 0 && !present.includes(node))
+    throw new UsageError(`${node} holds no data of ${ensemble}. Nodes that do: ${present.join(", ")}`);
+  const others = [...new Set(views.flat().map(nodeOf))].filter((other) => other !== node).sort();
+  const warning =
+    `this makes ${node} the only member of ${ensemble}, with the data that it has. ` +
+    `Writes that only ${others.join(", ") || "others"} held are lost, and deleted keys can return. ` +
+    "Do it only when those members are gone for good.";
+  if (yes !== true) await warn(terminal, warning);
+  await client.admin.recover(ensemble, node, within(timeout));
+  const next =
+    ensemble === rootEnsemble
+      ? "others join it by themselves"
+      : "unless it is placed, add others with quorate cluster members";
+  return done(`${node} is the only member of ${ensemble} now; ${next}`);
+}
+
+async function warn(terminal: Terminal, warning: string): Promise<void> {
+  if (terminal.ask === undefined) throw new UsageError(`${warning} To go on, add --yes`);
+  await confirm(terminal, {}, `warning: ${showText(warning)} Go on?`);
+}
+
+async function recoverAll(client: QuorateClient, options: ClusterFlags, terminal: Terminal): Promise<Printed> {
+  const { node, yes, timeout } = options;
+  const status = await client.status(within(timeout));
+  if (node !== undefined && !status.nodes.includes(node))
+    throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster: ${status.nodes.join(", ")} are`);
+  const { recoveries, withoutCopy } = planRecoveries(status, node);
+  if (recoveries.length + withoutCopy.length === 0)
+    throw new QuorateError("INVALID_ARGUMENT", "no ensemble has lost its majority: there is nothing to recover");
+  const warning =
+    `this makes one node the only member of ${formatList(recoveries.map(({ ensemble }) => ensemble))}, with the data that it has. ` +
+    "Writes that only the other members held are lost, and deleted keys can return. Do it only when those are gone for good.";
+  if (yes !== true && recoveries.length > 0) await warn(terminal, warning);
+  const failures = await recoverEach(client, recoveries, options, new Progress(terminal, options));
+  const left = [...failures.keys(), ...withoutCopy];
+  if (left.length > 0) {
+    const [cause = `no copy answers${node === undefined ? "" : ` on ${node}`}`] = failures.values();
+    const count = `${recoveries.length - failures.size} of ${recoveries.length + withoutCopy.length} ensembles were recovered`;
+    throw new QuorateError(
+      failures.size > 0 ? "UNKNOWN_OUTCOME" : "UNAVAILABLE",
+      `${count}, but not ${formatList(left)}: ${cause}`,
+    );
+  }
+  const rows = recoveries.map((one) => [one.ensemble, one.node]);
+  const next = "Placed ensembles get their replicas back by themselves. quorate cluster health names the pinned ones.";
+  return { data: recoveries, words: `${table([["RECOVERED", "ON"], ...rows])}${next}\n` };
+}
+
+/** @returns the message of each failure, by ensemble. */
+async function recoverEach(
+  client: QuorateClient,
+  recoveries: readonly Recovery[],
+  { timeout }: ClusterFlags,
+  progress: Progress,
+): Promise<ReadonlyMap<string, string>> {
+  const failures = new Map<string, string>();
+  let ended = 0;
+  const work = async (queue: Iterable<Recovery>): Promise<void> => {
+    for (const { ensemble, node } of queue) {
+      await client.admin
+        .recover(ensemble, node, within(timeout))
+        .catch((error: unknown) => failures.set(ensemble, messageOf(error)));
+      ended += 1;
+      progress.show(ended / recoveries.length);
+    }
+  };
+  progress.begin(`recovering ${recoveries.length} ensembles`);
+  await progress.during(async () => {
+    await work(recoveries.filter(({ ensemble }) => ensemble === rootEnsemble));
+    const others = recoveries.filter(({ ensemble }) => ensemble !== rootEnsemble).values();
+    await Promise.all(Array.from({ length: recoveriesAtOnce }, () => work(others)));
+  });
+  return failures;
+}

@@ -1,0 +1,71 @@
+/** Reads from the cluster state what the ensembles want, and the layout that the planner works on. */
+import { type NodeName, nodeOf } from "../identifiers.ts";
+import {
+  type ClusterMember,
+  type ClusterState,
+  type EnsembleInfo,
+  ensemblesIn,
+  find,
+  isFenced,
+  membersIn,
+  rootEnsemble,
+  viewsAhead,
+} from "./cluster-state.ts";
+import { noPlacement, type Placement, placementFeature, type Want } from "./placement.ts";
+import type { Layout, NodeCondition, PlanEnsemble } from "./planner.ts";
+
+export function usesPlacement({ features }: Pick<ClusterState, "features">): boolean {
+  return features.includes(placementFeature);
+}
+
+export function placementOf({ placement }: ClusterState): Placement {
+  return placement ?? noPlacement;
+}
+
+/** The nodes that are not being removed. */
+export function stayingNodes(state: ClusterState): readonly ClusterMember[] {
+  return membersIn(state).filter(({ leaving }) => !leaving);
+}
+
+/** Returns the stored zone of a node, or "". */
+export function zoneOf(state: ClusterState, node: NodeName): string {
+  return find(placementOf(state).zones, node)?.zone ?? "";
+}
+
+/** Until the cluster uses placement, every ensemble is pinned, and wants the members that it has. */
+export function wantOf(state: ClusterState, { name, views, created }: EnsembleInfo, rootPeers: number): Want {
+  if (!usesPlacement(state)) return { name, replicas: views[0]?.length ?? 0, isPlaced: false };
+  if (name === rootEnsemble) return { name, replicas: Math.min(rootPeers, stayingNodes(state).length), isPlaced: true };
+  return find(placementOf(state).wants, name) ?? { name, replicas: created.length, isPlaced: false };
+}
+
+/**
+ * Returns the layout as far as the cluster state tells it. It assumes that every member on a running node is complete,
+ * so it can say that there is work, but no move may start without asking the nodes.
+ */
+export function storedLayout(
+  state: ClusterState,
+  rootPeers: number,
+  conditionOf: (node: NodeName) => NodeCondition,
+): Layout {
+  const nodes = membersIn(state).map(({ name, leaving }) => ({
+    ...{ name, zone: zoneOf(state, name) },
+    ...{ condition: conditionOf(name), isLeaving: leaving },
+  }));
+  const up = new Set(
+    nodes.flatMap(({ name, condition }) => (condition === "down" || condition === "lost" ? [] : name)),
+  );
+  const ensembles = ensemblesIn(state).map((info): PlanEnsemble => {
+    const [view = []] = info.views;
+    const complete = view.filter((peer) => up.has(nodeOf(peer)) && !isFenced(state, peer));
+    return {
+      ...wantOf(state, info, rootPeers),
+      members: view.map(nodeOf),
+      complete: complete.map(nodeOf),
+      leader: complete.includes(info.leader) ? nodeOf(info.leader) : null,
+      isChanging: viewsAhead(state, info).length > 1,
+      leftOut: [],
+    };
+  });
+  return { nodes, ensembles };
+}

@@ -1,0 +1,211 @@
+/**
+ * The placement driver carries out the planner's moves and handovers while this node leads the root ensemble. See
+ * docs/internals/decisions/0036-placement.md.
+ *
+ * At each gossip interval it plans on what it knows already. Only if that finds work does it run a round: it surveys
+ * the nodes, plans again, and writes the moves that have ended and begun to the root ensemble. So a balanced cluster
+ * sends and writes nothing for it.
+ */
+import { QuorateError } from "#common/errors";
+import { type ClusterState, find, membersIn } from "#machines/protocol/cluster/cluster-state";
+import { placementOf, storedLayout, usesPlacement } from "#machines/protocol/cluster/layout";
+import { planHandovers } from "#machines/protocol/cluster/leader-planner";
+import { maxMoves, type Move } from "#machines/protocol/cluster/placement";
+import { planMoves } from "#machines/protocol/cluster/planner";
+import type { RootCommand } from "#machines/protocol/cluster/root-operations";
+import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
+import type { Bus } from "#machines/protocol/ports";
+import type { Settings } from "#machines/protocol/settings";
+import type { SurveyReplies } from "../../rpc/discovery/discovery.ts";
+import { handOver } from "./handovers.ts";
+import { MoveHost, type MovePorts } from "./move-host.ts";
+import { NodeWatch } from "./node-watch.ts";
+import { type ClusterPlan, planFor } from "./plan.ts";
+import { SurveyedLayout } from "./surveyed-layout.ts";
+
+export interface DriverPorts extends MovePorts {
+  readonly bus: Bus;
+  settings(): Settings;
+  /** Returns null unless this node is a member of a cluster. */
+  state(): ClusterState | null;
+  /** Returns the epoch in which this node serves the root ensemble, or null. */
+  rootEpoch(): number | null;
+  /** Surveys all ensembles. */
+  survey(): Promise<SurveyReplies>;
+  change(command: RootCommand): Promise<void>;
+}
+
+/** What the driver knows during one leadership of the root ensemble. */
+interface Term {
+  readonly epoch: number;
+  readonly watch: NodeWatch;
+  readonly moves: Map<EnsembleName, MoveHost>;
+  /** The result of the last plan on stored knowledge, and the number of intervals for which that has not changed. */
+  stored: {
+    readonly state: ClusterState;
+    readonly conditions: string;
+    readonly hasWork: boolean;
+    ticks: number;
+  } | null;
+  isInRound: boolean;
+  /** Whether another round follows the running one at once. */
+  isRoundDue: boolean;
+}
+
+/** Work that no round could start in this many intervals, such as a move to a full disk, is tried only that rarely. */
+const blockedTicks = 10;
+
+export class PlacementDriver {
+  readonly #ports: DriverPorts;
+  #term: Term | null = null;
+  #nextHandoverId = 1;
+
+  constructor(ports: DriverPorts) {
+    this.#ports = ports;
+  }
+
+  /** Called for each gossip message of another node. */
+  heard(node: NodeName, boot: string): void {
+    this.#term?.watch.heard(node, boot);
+  }
+
+  onGossipTick(): void {
+    const [term, state] = [this.#currentTerm(), this.#ports.state()];
+    if (term === null || state === null) return;
+    term.watch.heard(this.#ports.self);
+    if (this.#hasWork(term, state)) this.#run(term);
+  }
+
+  /** Returns what the driver would do now. @throws QuorateError UNAVAILABLE unless this node leads the root ensemble. */
+  async plan(): Promise<ClusterPlan> {
+    const term = this.#currentTerm();
+    const surveyed = term === null ? null : await this.#survey(term);
+    if (term !== null && surveyed !== null) return planFor(surveyed.state, surveyed.layout, term.watch);
+    throw new QuorateError("UNAVAILABLE", `${this.#ports.self} does not lead the root ensemble; ask again`);
+  }
+
+  /** Ends the current term. The driver starts another one if this node still leads at the next gossip interval. */
+  stop(): void {
+    for (const host of this.#term?.moves.values() ?? []) host.stop();
+    this.#term = null;
+  }
+
+  #currentTerm(): Term | null {
+    const { clock, settings, state, rootEpoch } = this.#ports;
+    const known = state();
+    const epoch = known !== null && usesPlacement(known) ? rootEpoch() : null;
+    if (epoch === (this.#term?.epoch ?? null)) return this.#term;
+    this.stop();
+    if (epoch === null) return null;
+    const watch = new NodeWatch(clock, settings);
+    this.#term = { epoch, watch, moves: new Map(), stored: null, isInRound: false, isRoundDue: false };
+    return this.#term;
+  }
+
+  #hasWork(term: Term, state: ClusterState): boolean {
+    const { moves, isPaused } = placementOf(state);
+    const nodes = membersIn(state).map(({ name }) => name);
+    term.watch.keep(nodes);
+    const conditions = nodes.map((node) => term.watch.conditionOf(node)).join();
+    if (moves.length > 0 || term.moves.size > 0) return true;
+    if (isPaused) return false;
+    let { stored } = term;
+    if (stored?.state !== state || stored.conditions !== conditions) {
+      const layout = storedLayout(state, this.#ports.settings().rootPeers, (node) => term.watch.conditionOf(node));
+      const hasWork = planMoves(layout, { atOnce: 1 }).length > 0 || planHandovers(layout, 1).length > 0;
+      stored = { state, conditions, hasWork, ticks: 0 };
+      Object.assign(term, { stored });
+    }
+    stored.ticks += 1;
+    return stored.hasWork && (stored.ticks < blockedTicks || stored.ticks % blockedTicks === 0);
+  }
+
+  #run(term: Term): void {
+    if (term !== this.#term) return;
+    if (term.isInRound) return void Object.assign(term, { isRoundDue: true });
+    Object.assign(term, { isInRound: true, isRoundDue: false });
+    void this.#round(term)
+      .catch((error: unknown) =>
+        this.#ports.log.write("info", "the moves could not be stored; it is tried again", { error: String(error) }),
+      )
+      .finally(() => {
+        Object.assign(term, { isInRound: false });
+        if (term.isRoundDue) this.#runSoon(term);
+      });
+  }
+
+  /** The pause lets the other moves of a round end too, and bounds the share of this node's time that rounds take. */
+  #runSoon(term: Term): void {
+    const { clock, settings, state } = this.#ports;
+    const pauseMs = Math.min(settings().gossipMs, settings().tickMs / 2 + (state()?.ensembles.length ?? 0) / 4);
+    clock.setTimer(() => this.#run(term), pauseMs);
+  }
+
+  async #round(term: Term): Promise<void> {
+    // A survey may predate a move that ends while it runs. Such a move counts as running until the next round.
+    const endedBefore = [...term.moves.values()].filter(({ hasEnded }) => hasEnded);
+    const surveyed = await this.#survey(term);
+    if (surveyed === null) return;
+    const { state, layout } = surveyed;
+    const { isPaused } = placementOf(state);
+    const [running, ended]: [Move[], EnsembleName[]] = [[], []];
+    for (const host of this.#hostMoves(term, state)) {
+      const endedMeanwhile = host.hasEnded && !endedBefore.includes(host);
+      host.surveyed(layout.stageOf(host.move));
+      if (host.hasEnded && !endedMeanwhile) ended.push(host.move.name);
+      else running.push(host.move);
+    }
+    const atOnce = isPaused ? 0 : maxMoves - running.length;
+    const ahead = layout.after(running);
+    const begun = atOnce > 0 ? planMoves(ahead, { atOnce }).map((move) => layout.moveOf(move)) : [];
+    if (ended.length + begun.length > 0) {
+      await this.#ports.change({ type: "setMoves", ended, begun });
+      const after = this.#ports.state();
+      if (after === null || this.#currentTerm() !== term) return;
+      for (const name of ended) this.#drop(term, name);
+      for (const host of this.#hostMoves(term, after))
+        if (begun.some((move) => isSameMove(move, host.move))) host.surveyed("due");
+    }
+    const handovers = begun.length === 0 && atOnce > 0 ? planHandovers(ahead, atOnce) : [];
+    if (handovers.length === 0) return;
+    const firstId = this.#nextHandoverId;
+    this.#nextHandoverId += handovers.length;
+    const hasSucceeded = await handOver(this.#ports, handovers, firstId, this.#ports.settings().requestTimeoutMs);
+    Object.assign(term, { isRoundDue: hasSucceeded });
+  }
+
+  /** @returns null if the term has ended meanwhile. */
+  async #survey(term: Term): Promise<{ readonly state: ClusterState; readonly layout: SurveyedLayout } | null> {
+    const replies = await this.#ports.survey();
+    const state = this.#ports.state();
+    if (state === null || this.#currentTerm() !== term) return null;
+    for (const [node, { membership }] of replies) if (membership !== null) term.watch.heard(node);
+    const { rootPeers } = this.#ports.settings();
+    return { state, layout: new SurveyedLayout(state, rootPeers, replies, (node) => term.watch.conditionOf(node)) };
+  }
+
+  /** Makes the actors match the moves of the cluster state, also those that an earlier leader has begun. */
+  #hostMoves(term: Term, state: ClusterState): readonly MoveHost[] {
+    const { moves } = placementOf(state);
+    for (const [name, host] of term.moves) if (!isSameMove(host.move, find(moves, name))) this.#drop(term, name);
+    for (const move of moves) {
+      if (term.moves.has(move.name)) continue;
+      const ended = (isDone: boolean): void => {
+        // After a failure the next round waits for the gossip interval, so that a refused move is not repeated at once.
+        if (isDone) this.#runSoon(term);
+        else if (move.add !== "") term.watch.failed(nodeOf(move.add));
+      };
+      term.moves.set(move.name, new MoveHost(this.#ports, move, ended));
+    }
+    return [...term.moves.values()];
+  }
+
+  #drop(term: Term, name: EnsembleName): void {
+    term.moves.get(name)?.stop();
+    term.moves.delete(name);
+  }
+}
+
+function isSameMove(one: Move, other: Move | undefined): boolean {
+  return one.name === other?.name && one.add === other.add && one.remove === other.remove;
+}

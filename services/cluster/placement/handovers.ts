@@ -1,0 +1,32 @@
+/** Asks the leader of an ensemble to hand over to another member, with the command that an operator would send. */
+import type { PlannedHandover } from "#machines/protocol/cluster/leader-planner";
+import { adminRequest } from "#machines/protocol/messages";
+import type { Bus, Clock } from "#machines/protocol/ports";
+
+/** @returns whether each handover has succeeded within `timeoutMs`. A failed one is not repeated, but planned again. */
+export function handOver(
+  { bus, clock }: { readonly bus: Bus; readonly clock: Clock },
+  handovers: readonly PlannedHandover[],
+  firstId: number,
+  timeoutMs: number,
+): Promise<boolean> {
+  return new Promise((resolve) => {
+    const open = new Set(handovers.map((_, at) => firstId + at));
+    let hasFailed = false;
+    const end = (): void => {
+      subscription.close();
+      clock.clearTimer(timer);
+      resolve(open.size === 0 && !hasFailed);
+    };
+    const timer = clock.setTimer(end, timeoutMs);
+    const subscription = bus.subscribe({ kind: "reply", id: bus.address }, ({ messages }) => {
+      for (const message of messages)
+        if (message.type === "adminDone" && open.delete(message.id)) hasFailed ||= message.code !== "ok";
+      if (open.size === 0) end();
+    });
+    for (const [at, { ensemble, from, to }] of handovers.entries()) {
+      const parts = { command: "stepDown", ensemble, options: JSON.stringify({ to, isForBalance: true }) } as const;
+      bus.publish({ kind: "admin", node: from }, [adminRequest(firstId + at, parts, timeoutMs)]);
+    }
+  });
+}
