@@ -23,6 +23,7 @@ export interface Violation {
     | "watches"
     | "expiry"
     | "versions"
+    | "placement"
     | "crash";
   readonly what: string;
   /** Virtual time, milliseconds. */

@@ -31,6 +31,11 @@ export class EntryHistory {
     return this.#expected.size;
   }
 
+  /** The keys that certainly exist. */
+  get present(): readonly string[] {
+    return [...this.#expected].flatMap(([key, exists]) => (exists ? key : []));
+  }
+
   create(count: number): void {
     for (let left = count; left > 0; left -= 1) {
       const key = `k${(this.#keys += 1)}`;

@@ -159,12 +159,15 @@ export class PlacementDriver {
     const ahead = layout.after(running);
     const begun = atOnce > 0 ? planMoves(ahead, { atOnce }).map((move) => layout.moveOf(move)) : [];
     if (ended.length + begun.length > 0) {
+      const surveyedAtMs = this.#ports.clock.now();
       await this.#ports.change({ type: "setMoves", ended, begun });
       const after = this.#ports.state();
       if (after === null || this.#currentTerm() !== term) return;
       for (const name of ended) this.#drop(term, name);
+      // After a slow write the survey is outdated, so the moves wait for the next one (M2).
+      const isFresh = this.#ports.clock.now() - surveyedAtMs <= this.#ports.settings().gossipMs;
       for (const host of this.#hostMoves(term, after))
-        if (begun.some((move) => isSameMove(move, host.move))) host.surveyed("due");
+        if (isFresh && begun.some((move) => isSameMove(move, host.move))) host.surveyed("due");
     }
     const handovers = begun.length === 0 && atOnce > 0 ? planHandovers(ahead, atOnce) : [];
     if (handovers.length === 0) return;

@@ -1,0 +1,62 @@
+/** docs/operations/PLACEMENT.md in the simulator: seeds without a violation, and planted bugs that its checker must find. */
+import { afterEach, expect, it, vi } from "vitest";
+import type * as Members from "#machines/peer/members";
+import type * as Surveyed from "#services/cluster/placement/surveyed-layout";
+import type * as Watch from "#services/cluster/placement/node-watch";
+import { simulatePlacement } from "#simulation/placement/run";
+import { sized } from "#test/support/short-run";
+
+const planted = vi.hoisted(() => ({ rule: "" }));
+
+// M1: the views become joint as soon as the new member has accepted the proposal, without its copy.
+vi.mock("#machines/peer/members", async (original) => {
+  const members = await original<typeof Members>();
+  const isProposalTaken: typeof members.isProposalTaken = (context) => {
+    const copied = Object.fromEntries(context.fact.pending.views.flat().map((peer) => [peer, 1]));
+    const blind = { ...context, leadership: { ...context.leadership, copied } };
+    return members.isProposalTaken(planted.rule === "M1" ? blind : context);
+  };
+  return { ...members, isProposalTaken };
+});
+
+// M2: every node counts as a target, whether or not it runs.
+vi.mock("#services/cluster/placement/surveyed-layout", async (original) => {
+  const surveyed = await original<typeof Surveyed>();
+  class SurveyedLayout extends surveyed.SurveyedLayout {
+    constructor(...args: ConstructorParameters<typeof surveyed.SurveyedLayout>) {
+      super(...args);
+      if (planted.rule === "M2") for (const node of this.nodes) Object.assign(node, { condition: "steady" });
+    }
+  }
+  return { ...surveyed, SurveyedLayout };
+});
+
+// M3: a node is replaced as soon as it is down.
+vi.mock("#services/cluster/placement/node-watch", async (original) => {
+  const watch = await original<typeof Watch>();
+  class NodeWatch extends watch.NodeWatch {
+    override msUntilLost(node: string): number {
+      return planted.rule === "M3" ? 0 : super.msUntilLost(node);
+    }
+  }
+  return { NodeWatch };
+});
+
+afterEach(() => void (planted.rule = ""));
+
+it.each(Array.from({ length: sized(4, 100) }, (_, index) => index + 1))("seed %i ends whole", async (seed) => {
+  const { violations, counts } = await simulatePlacement({ seed });
+  expect(violations).toEqual([]);
+  expect(Math.min(counts["moves"] ?? 0, counts["entries"] ?? 0)).toBeGreaterThanOrEqual(3);
+});
+
+it.each(["M1", "M2", "M3"])("a bug that breaks %s is caught, in a seed that passes without it", async (rule) => {
+  const isCaught = async (seed: number): Promise<boolean> =>
+    (await simulatePlacement({ seed })).violations.some(({ what }) => what.startsWith(`${rule}:`));
+  planted.rule = rule;
+  let seed = 1;
+  while (seed <= 60 && !(await isCaught(seed))) seed += 1;
+  expect(seed).toBeLessThanOrEqual(60);
+  planted.rule = "";
+  expect((await simulatePlacement({ seed })).violations).toEqual([]);
+});
