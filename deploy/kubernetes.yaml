@@ -1,5 +1,6 @@
 # Three nodes in Kubernetes. Set NATS_URL below, and apply it with: kubectl apply -f deploy/kubernetes.yaml
 # A later change reaches the pods only through: sh deploy/kubernetes-update.sh NAMESPACE
+# Create ensembles with "quorate cluster create-ensemble NAME --replicas 3". They spread over the pods by themselves.
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,6 +30,7 @@ metadata:
   name: quorate
 spec:
   serviceName: quorate
+  # To grow the cluster, raise this and leave QUORATE_MEMBERS as it is. Before you lower it, call "quorate cluster remove".
   replicas: 3
   # No node is ready without a quorum, so ordered starts would block the first start, and each start after a full outage.
   podManagementPolicy: Parallel

@@ -208,8 +208,13 @@ async function serves(client: QuorateClient, members: readonly string[], signal:
 /** Creates the ensemble, and retries until it exists, whichever call has created it. */
 async function haveEnsemble(client: QuorateClient, members: readonly string[], signal: AbortSignal): Promise<void> {
   if ((await client.ensembles({ timeoutMs: 2000, signal })).includes(ensemble)) return;
+  const call = { timeoutMs: 2000, signal };
   try {
-    await client.admin.createEnsemble(ensemble, { members }, { timeoutMs: 2000, signal });
+    await client.admin.createEnsemble(ensemble, { replicas: members.length }, call).catch((error: unknown) => {
+      // The data may be that of an earlier release, or the cluster may have more nodes than a placed ensemble can use.
+      if (!(error instanceof QuorateError) || error.code !== "INVALID_ARGUMENT") throw error;
+      return client.admin.createEnsemble(ensemble, { members }, call);
+    });
   } catch (error) {
     if (!(error instanceof QuorateError) || error.code !== "ENSEMBLE_EXISTS") throw error;
   }

@@ -1,8 +1,9 @@
 /** The upgrade from 5ade1a5 and its rollback, as docs/operations/UPGRADING.md prints them. That release stores only entries and the ring. */
 import { existsSync } from "node:fs";
 import { expect, it } from "vitest";
+import { pinnedStart } from "../support/first-start.ts";
 import { allKinds } from "../support/kinds.ts";
-import { commandsOf, operations, upgrading } from "../support/pages.ts";
+import { commandsOf, upgrading } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectFinalized, expectNodesOf, installRelease } from "../support/upgrades.ts";
 
@@ -11,7 +12,7 @@ const procedure = proceduresOn(
     await installRelease(site, "5ade1a5");
     const start = commandsOf(upgrading, "Rolling back")[1]?.lines ?? [];
     await site.runLines(start.filter((line) => !line.includes("clients")));
-    await site.run(commandsOf(operations, "First start")[1]);
+    await site.run(pinnedStart()[1]);
     await site.startClients();
   }),
 );
