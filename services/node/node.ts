@@ -229,7 +229,8 @@ class Node implements RunningNode {
     const state = this.#manager?.state ?? null;
     if (state === null || !usesPlacement(state)) return undefined;
     const led = this.#placements().map(({ ensemble }) => ensemble);
-    return this.#calls.placement.report(state, led, this.#obsolete?.leftOut() ?? []);
+    const leftOut = this.#obsolete?.leftOut((id) => this.#peers.withId(id) !== undefined) ?? [];
+    return this.#calls.placement.report(state, led, leftOut);
   }
 
   #makeSupervisor(): Supervisor {

@@ -8,7 +8,7 @@ import { type EnsembleId, ensembleNameOf } from "#machines/protocol/cluster/ense
 import { QuorateError } from "#common/errors";
 import type { Fact } from "#machines/protocol/consensus/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { isDeletedEnsemble, isLeftOut, isRemovedMember, parseLabel } from "#machines/protocol/cluster/obsolete-copy";
+import { isDeletedEnsemble, isRemovedMember, mayBeLeftOut, parseLabel } from "#machines/protocol/cluster/obsolete-copy";
 import type { Clock, Log, Storage, TimerHandle } from "#machines/protocol/ports";
 import type { NodeRecord } from "../cluster/identity/node-record.ts";
 import type { Outbox } from "../runtime/outbox.ts";
@@ -65,14 +65,14 @@ export class ObsoleteCopies {
     void this.#deleteAll(labels);
   }
 
-  /** Returns the ensembles of which this node keeps data that a recovery has left out. */
-  leftOut(): EnsembleName[] {
-    const { storage, record: node, isSupervised, isFixed } = this.#ports;
+  /** Returns the ensembles of which this node keeps data that a recovery may have left out. */
+  leftOut(isRunning: (id: EnsembleId) => boolean): EnsembleName[] {
+    const { storage, record: node, isFixed } = this.#ports;
     const known = { state: node.manager?.state ?? null, forgotten: node.forgotten };
     return storage.labels().flatMap((label) => {
       const { id, peer } = parseLabel(label);
-      const record = isSupervised(id) || isFixed(id) ? undefined : storage.record(label);
-      const isKept = record !== undefined && isLeftOut(known, { id, peer, record });
+      const record = isRunning(id) || isFixed(id) ? undefined : storage.record(label);
+      const isKept = record !== undefined && mayBeLeftOut(known, { id, peer, record });
       return isKept && storage.topHash(id).some((byte) => byte !== 0) ? ensembleNameOf(id) : [];
     });
   }

@@ -72,9 +72,14 @@ export function isRemovedMember(
   return isNewer(info.vsn) && !placesOf(state, info).includes(peer);
 }
 
-/** Whether the ensemble was recovered without this peer, which may therefore hold the only copy of acknowledged writes. */
-export function isLeftOut(known: ClusterKnowledge, stored: StoredPeer): boolean {
-  const info = find(known.state?.ensembles ?? [], ensembleNameOf(stored.id));
-  if (info === undefined || info.deleted || ensembleIdOf(info) !== stored.id) return false;
-  return isRecoveredSince(stored.record, info.vsn.epoch) && !isRemovedMember(known, stored);
+/**
+ * Whether the ensemble may have been recovered without this peer, which does not run. It may then hold the only copy of
+ * acknowledged writes. A cluster state that still lists the peer proves nothing, because it can predate the recovery.
+ */
+export function mayBeLeftOut(known: ClusterKnowledge, stored: StoredPeer): boolean {
+  const { state } = known;
+  const info = find(state?.ensembles ?? [], ensembleNameOf(stored.id));
+  if (state === null || info === undefined || info.deleted || ensembleIdOf(info) !== stored.id) return false;
+  const isListed = placesOf(state, info).includes(stored.peer);
+  return (isListed || isRecoveredSince(stored.record, info.vsn.epoch)) && !isRemovedMember(known, stored);
 }

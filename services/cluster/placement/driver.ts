@@ -14,7 +14,7 @@ import { maxMoves, type Move } from "#machines/protocol/cluster/placement";
 import { planMoves } from "#machines/protocol/cluster/planner";
 import type { RootCommand } from "#machines/protocol/cluster/root-operations";
 import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
-import type { Bus } from "#machines/protocol/ports";
+import type { Bus, TimerHandle } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { SurveyReplies } from "../../rpc/discovery/discovery.ts";
 import { handOver } from "./handovers.ts";
@@ -47,6 +47,10 @@ interface Term {
     readonly hasWork: boolean;
     ticks: number;
   } | null;
+  /** Aborts at the end of the term, so that no wait outlasts a stopped node. */
+  readonly end: AbortController;
+  /** The timer of the next round, if one is set. */
+  timer: TimerHandle | null;
   isInRound: boolean;
   /** Whether another round follows the running one at once. */
   isRoundDue: boolean;
@@ -86,8 +90,12 @@ export class PlacementDriver {
 
   /** Ends the current term. The driver starts another one if this node still leads at the next gossip interval. */
   stop(): void {
-    for (const host of this.#term?.moves.values() ?? []) host.stop();
+    const term = this.#term;
+    if (term === null) return;
     this.#term = null;
+    for (const host of term.moves.values()) host.stop();
+    if (term.timer !== null) this.#ports.clock.clearTimer(term.timer);
+    term.end.abort();
   }
 
   #currentTerm(): Term | null {
@@ -98,7 +106,8 @@ export class PlacementDriver {
     this.stop();
     if (epoch === null) return null;
     const watch = new NodeWatch(clock, settings);
-    this.#term = { epoch, watch, moves: new Map(), stored: null, isInRound: false, isRoundDue: false };
+    const rounds = { end: new AbortController(), timer: null, isInRound: false, isRoundDue: false };
+    this.#term = { epoch, watch, moves: new Map(), stored: null, ...rounds };
     return this.#term;
   }
 
@@ -136,9 +145,11 @@ export class PlacementDriver {
 
   /** The pause lets the other moves of a round end too, and bounds the share of this node's time that rounds take. */
   #runSoon(term: Term): void {
+    if (term !== this.#term || term.timer !== null) return;
     const { clock, settings, state } = this.#ports;
     const pauseMs = Math.min(settings().gossipMs, settings().tickMs / 2 + (state()?.ensembles.length ?? 0) / 4);
-    clock.setTimer(() => this.#run(term), pauseMs);
+    const run = (): void => this.#run(Object.assign(term, { timer: null }));
+    Object.assign(term, { timer: clock.setTimer(run, pauseMs) });
   }
 
   async #round(term: Term): Promise<void> {
@@ -173,8 +184,8 @@ export class PlacementDriver {
     if (handovers.length === 0) return;
     const firstId = this.#nextHandoverId;
     this.#nextHandoverId += handovers.length;
-    const hasSucceeded = await handOver(this.#ports, handovers, firstId, this.#ports.settings().requestTimeoutMs);
-    Object.assign(term, { isRoundDue: hasSucceeded });
+    const limit = { timeoutMs: this.#ports.settings().changeTimeoutMs, signal: term.end.signal };
+    if (await handOver(this.#ports, handovers, firstId, limit)) this.#runSoon(term);
   }
 
   /** @returns null if the term has ended meanwhile. */

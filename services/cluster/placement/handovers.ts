@@ -2,23 +2,26 @@
 import type { PlannedHandover } from "#machines/protocol/cluster/leader-planner";
 import { adminRequest } from "#machines/protocol/messages";
 import type { Bus, Clock } from "#machines/protocol/ports";
+import { onAbort } from "../../rpc/abort.ts";
 
 /** @returns whether each handover has succeeded within `timeoutMs`. A failed one is not repeated, but planned again. */
 export function handOver(
   { bus, clock }: { readonly bus: Bus; readonly clock: Clock },
   handovers: readonly PlannedHandover[],
   firstId: number,
-  timeoutMs: number,
+  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal },
 ): Promise<boolean> {
   return new Promise((resolve) => {
     const open = new Set(handovers.map((_, at) => firstId + at));
     let hasFailed = false;
     const end = (): void => {
       subscription.close();
+      forgetSignal();
       clock.clearTimer(timer);
       resolve(open.size === 0 && !hasFailed);
     };
     const timer = clock.setTimer(end, timeoutMs);
+    const forgetSignal = onAbort(signal, end);
     const subscription = bus.subscribe({ kind: "reply", id: bus.address }, ({ messages }) => {
       for (const message of messages)
         if (message.type === "adminDone" && open.delete(message.id)) hasFailed ||= message.code !== "ok";

@@ -11,6 +11,7 @@ import {
   type PlanEnsemble,
   type PlannedMove,
 } from "#machines/protocol/cluster/planner";
+import { isRecoveredBetween } from "#machines/protocol/consensus/recovery";
 import type { ViewChange } from "#machines/protocol/consensus/views";
 import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Located, PeerStatus } from "#machines/protocol/messages";
@@ -48,7 +49,10 @@ export class SurveyedLayout implements Layout {
     this.ensembles = stored.ensembles.map((ensemble) => ({
       ...ensemble,
       ...this.#surveyed(ensemble, statuses.get(ensemble.name) ?? []),
-      leftOut: leftOut.flatMap(({ node, ensembles }) => (ensembles.has(ensemble.name) ? node : [])),
+      leftOut: [
+        ...leftOut.flatMap(({ node, ensembles }) => (ensembles.has(ensemble.name) ? node : [])),
+        ...unawareOfRecovery(statuses.get(ensemble.name) ?? []),
+      ],
     }));
   }
 
@@ -99,6 +103,14 @@ export class SurveyedLayout implements Layout {
       isChanging: newest.isChanging ?? newest.views.length > 1,
     };
   }
+}
+
+/** Returns the nodes that still run a member from before a recovery, because they have not heard of it. */
+function unawareOfRecovery(statuses: readonly PeerStatus[]): NodeName[] {
+  const newest = Math.max(...statuses.map(({ epoch }) => epoch));
+  return statuses.flatMap(({ peer, epoch, views }) =>
+    isRecoveredBetween(epoch, newest) && views.some((view) => view.includes(peer)) ? nodeOf(peer) : [],
+  );
 }
 
 /**

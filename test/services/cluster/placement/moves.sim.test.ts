@@ -1,6 +1,10 @@
 /** Whole nodes in virtual time follow the rules M1 to M9 of docs/operations/PLACEMENT.md. */
+import { PassThrough, Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { maxMoves } from "#machines/protocol/cluster/placement";
+import { anyUser } from "#machines/protocol/identifiers";
 import { planRecoveries } from "#services/client/recovery-plan";
 import { gossipMs, PlacedCluster, replaceAfterMs, three } from "./placed-cluster.ts";
 
@@ -16,6 +20,15 @@ function stallCopies(cluster: PlacedCluster, node: string): () => void {
       channel.kind === "peer" && channel.node === node && messages.some(carriesObjects)) satisfies typeof cluster.loses,
   });
   return () => void Object.assign(cluster, { loses: () => false });
+}
+
+/** Waits for a call that also uses real files and streams. */
+async function inRealAndVirtualTime<T>(cluster: PlacedCluster, call: Promise<T>): Promise<T> {
+  const state = { isOver: false };
+  const over = (): void => void (state.isOver = true);
+  call.then(over, over);
+  while (!state.isOver) await cluster.clock.advance(1).then(() => nextTurn());
+  return call;
 }
 
 async function runningMove(cluster: PlacedCluster, ensemble: string): Promise<void> {
@@ -209,7 +222,10 @@ it("a removal moves pinned replicas only to nodes that run", async () => {
 
 it("M9: after a recovery new directories get replicas, and a copy that was left out is kept", async () => {
   const cluster = await new PlacedCluster().begin(2);
-  for (const name of ["n1", "n2"]) cluster.crash(name);
+  const old = cluster.member("n2");
+  const resume = cluster.pause(old);
+  cluster.loses = (channel, { sender }) => sender === "n2" || (channel.kind === "peer" && channel.node === "n2");
+  cluster.crash("n1");
   await cluster.clock.advance(2 * replaceAfterMs);
   const { recoveries } = planRecoveries(await cluster.status());
   expect(recoveries).toEqual(["e0", "e1", "root"].map((ensemble) => ({ ensemble, node: "n3" })));
@@ -217,12 +233,37 @@ it("M9: after a recovery new directories get replicas, and a copy that was left 
   cluster.disks.delete("n1");
   cluster.start(["n1"]);
   await cluster.eventually(async () => (await cluster.view("e1")) === "n1#2,n3");
-  const [old] = cluster.start(["n2"]);
-  await cluster.clock.advance(10_000);
-  expect([await cluster.view("e0"), old?.storage.read("e0", "k").kind]).toEqual(["n1#2,n3", "found"]);
+  // At first the node does not hear of the recovery, and takes its old peers for members.
+  cluster.loses = (channel, { messages }) =>
+    channel.kind === "peer" && channel.node === "n2" && messages.some(({ type }) => type === "gossip");
+  resume();
+  await cluster.clock.advance(5000);
+  cluster.loses = () => false;
+  await cluster.clock.advance(5000);
+  expect([await cluster.view("e0"), old.storage.read("e0", "k").kind]).toEqual(["n1#2,n3", "found"]);
   expect((await cluster.problems())[0]).toMatch(/left out the copy on n2: .* quorate cluster members e0 --add n2$/);
   for (const name of ["e0", "e1", "root"]) await cluster.result(cluster.app.admin.updateMembers(name, [{ add: "n2" }]));
   await cluster.eventually(async () => (await cluster.problems()).length === 0);
+});
+
+it("replicas move under access rules and during a backup, and a restore keeps an ensemble placed", async () => {
+  const cluster = await new PlacedCluster().begin(4);
+  const { app } = cluster;
+  await cluster.result(app.admin.setAccess(anyUser, { write: ["e0/*", "copy/*"] }));
+  cluster.start(["n4"]);
+  await cluster.until(() => cluster.moves() > 0);
+  const file = new PassThrough();
+  const [, bytes] = await inRealAndVirtualTime(
+    cluster,
+    Promise.all([app.backup(file, { ensembles: ["e0"] }), buffer(file)]),
+  );
+  await cluster.result(app.admin.ensureEnsemble("copy", { replicas: 3 }));
+  await inRealAndVirtualTime(cluster, app.restore(Readable.from([bytes]), { as: { e0: "copy" } }));
+  await cluster.settled();
+  expect((await cluster.status()).ensembles["copy"]).toMatchObject({ placed: true, replicas: 3 });
+  expect(spread(await cluster.loads())).toBeLessThanOrEqual(1);
+  expect((await cluster.result(app.ensemble("copy").get("k")))?.value).toBe("e0");
+  expect(await cluster.end(app.ensemble("e1").get("k"))).toBe("FORBIDDEN");
 });
 
 it("the leader of root hears from every node of a cluster that is larger than a sample of gossip", async () => {
