@@ -15,6 +15,7 @@ import { workbenchCommand } from "#visualizer/workbench/page-protocol";
 import { Workbench } from "#visualizer/workbench/workbench";
 import type { InspectOptions } from "./options.ts";
 import { healthCommands, kvCommands, stepDownCommand } from "./inspector-commands.ts";
+import { placementCommands } from "./placement-command.ts";
 import { type Terminal, toJson } from "../terminal/output.ts";
 import { maxDocumentBytes, openInput, readInput, textOf } from "#common/input/input-files";
 import { makeLog } from "#api/wiring/log";
@@ -181,6 +182,7 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
     log,
     commands: {
       ...healthCommands(client),
+      ...placementCommands(client),
       ...kvCommands(client),
       ...stepDownCommand(bus, systemClock),
       ...options.commands,

@@ -434,7 +434,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     ] as const) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize({ width, height: 900 });
-      for (const view of ["cluster", "chart", "sequence", "log", "why", "keys", "locks", "controls"]) {
+      for (const view of ["cluster", "nodes", "chart", "sequence", "log", "why", "keys", "locks", "controls"]) {
         await show(view);
         await counted('.chart-pane:not([data-layout="final"])', 0);
         // axe takes several turns, and may meet a pane that changes: a fault counts when it is there twice.

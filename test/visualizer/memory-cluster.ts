@@ -4,6 +4,7 @@ import { ClusterClock } from "#api/test-cluster/clocks";
 import { NodeProcess } from "#api/test-cluster/node-process";
 import { assembleClient } from "#api/wiring/assemble-client";
 import { kvCommands } from "#cli/inspect/inspector-commands";
+import { placementCommands } from "#cli/inspect/placement-command";
 import { catalogue } from "#machines/catalogue";
 import { defaultSettings } from "#machines/protocol/settings";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
@@ -43,7 +44,7 @@ export async function startInspectedCluster() {
   const inspector = await startInspector({
     ...{ bus: network.bus("inspector", "b1"), random, port: 0, machines: catalogue, cluster: "test" },
     clock: { ...systemClock, now: () => systemClock.now() + skippedMs },
-    commands: kvCommands(client),
+    commands: { ...kvCommands(client), ...placementCommands(client) },
     log: { write: () => {} },
   });
   onTestFinished(async () => {

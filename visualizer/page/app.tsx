@@ -14,6 +14,7 @@ import { hello, isLive, hasNoNodes, link, nodes, phase } from "./model.ts";
 import { chart, cluster, isProgram } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { PeerList } from "./peer-list.tsx";
+import { PlacementPanes } from "./placement-panes.tsx";
 import { go, route, type PageView, views } from "./route.ts";
 import { SequencePane } from "./sequence-pane.tsx";
 import { tests } from "./tests.ts";
@@ -157,6 +158,7 @@ function Title() {
 
 const viewNames: Readonly<Record<PageView, string>> = {
   cluster: "Cluster",
+  nodes: "Nodes",
   chart: "Chart",
   sequence: "Sequence",
   log: "Log",
@@ -180,6 +182,12 @@ function viewOf(view: PageView): ComponentChildren {
             <LogPane />
           </Side>
         </>
+      );
+    case "nodes":
+      return (
+        <Later>
+          <PlacementPanes />
+        </Later>
       );
     case "chart":
       return (

@@ -1,36 +1,15 @@
 /** The card that shows the cluster's verdict, as `quorate cluster health` gives it. The page derives no verdict from traces. */
-import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
 import type { ClusterHealth, Finding } from "#machines/protocol/cluster/health";
 import { healthCommand } from "../stream.ts";
-import { command } from "./connection.ts";
-import { hello, isLive, phase } from "./model.ts";
+import { type Polled, usePolled } from "./polled.ts";
 
-const pauseMs = 1000;
 const maxNamed = 3;
 
 /** The card's tone, its headline, and the sentence below it. */
 type Shown = readonly [tone: "good" | "weak" | "bad" | "unknown", headline: string, detail: string];
 
 export function HealthCard() {
-  const answer = useSignal<Shown | null>(null);
-  const hasVerdict = isLive.value && hello.value.commands.includes(healthCommand);
-  const isOpen = phase.value === "open";
-  useEffect(() => {
-    let isWanted = hasVerdict && isOpen;
-    const ask = async (): Promise<void> => {
-      if (!isWanted) return;
-      const { ok, result, message } = await command(healthCommand, {});
-      if (!isWanted) return;
-      answer.value = ok ? describe(result as unknown as ClusterHealth) : ["bad", "Not known", message];
-      setTimeout(() => void ask(), pauseMs);
-    };
-    answer.value = null;
-    void ask();
-    return () => void (isWanted = false);
-  }, [hasVerdict, isOpen]);
-  const why = hasVerdict ? "The nodes have not answered yet." : "Health is checked only in the live view of a cluster.";
-  const [tone, headline, detail] = answer.value ?? ["unknown", "Not known", why];
+  const [tone, headline, detail] = show(usePolled<ClusterHealth>(healthCommand));
   return (
     <section class={`pane card ${tone}`} aria-label="Health" data-health={tone}>
       <h2>Health</h2>
@@ -41,6 +20,19 @@ export function HealthCard() {
       <p>{detail}</p>
     </section>
   );
+}
+
+function show(polled: Polled<ClusterHealth>): Shown {
+  switch (polled.kind) {
+    case "answered":
+      return describe(polled.result);
+    case "failed":
+      return ["bad", "Not known", polled.message];
+    case "waiting":
+      return ["unknown", "Not known", "The nodes have not answered yet."];
+    case "unavailable":
+      return ["unknown", "Not known", "Health is checked only in the live view of a cluster."];
+  }
 }
 
 function describe({ healthy, problems, warnings }: ClusterHealth): Shown {

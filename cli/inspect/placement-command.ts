@@ -1,0 +1,28 @@
+/** Answers the page's question for the nodes by zone, and for the running moves. */
+import type { Json } from "#machines/protocol/trace";
+import { nodeLoads } from "#services/client/placement-status";
+import type { ClusterStatus, QuorateClient } from "#services/types/public-types";
+import type { CommandPort } from "#visualizer/commands";
+import { type PlacedNode, placementCommand, type PlacementView } from "#visualizer/placement-view";
+
+const timeoutMs = 2000;
+
+export function placementViewOf(status: ClusterStatus): PlacementView {
+  const { versions, leaving = [], moves = [], paused = false } = status;
+  const stateOf = (node: string): PlacedNode["state"] => {
+    if (!Object.hasOwn(versions, node)) return "down";
+    return leaving.includes(node) ? "leaving" : "running";
+  };
+  const zones = new Map<string, PlacedNode[]>();
+  for (const { zone, ...load } of nodeLoads(status))
+    zones.set(zone, [...(zones.get(zone) ?? []), { ...load, state: stateOf(load.node) }]);
+  return { zones: Array.from(zones, ([zone, nodes]) => ({ zone, nodes })), moves, isPaused: paused };
+}
+
+/** Pages that ask at the same time share one survey. */
+export function placementCommands(client: QuorateClient): Readonly<Record<string, CommandPort>> {
+  let running: Promise<unknown> | undefined;
+  const survey = async (): Promise<PlacementView> => placementViewOf(await client.status({ timeoutMs }));
+  const run = (): Promise<Json> => (running ??= survey().finally(() => (running = undefined))) as Promise<Json>;
+  return { [placementCommand]: { changes: false, args: [], run } };
+}

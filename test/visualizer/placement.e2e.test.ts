@@ -1,0 +1,68 @@
+/** The view of nodes, zones and moves, in a real browser. */
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { placementViewOf } from "#cli/inspect/placement-command";
+import { catalogue } from "#machines/catalogue";
+import type { ClusterStatus } from "#services/types/public-types";
+import { placementCommand } from "#visualizer/placement-view";
+import { startInspector } from "#visualizer/server";
+import { launchChromium, type TestBrowser } from "#test/support/chromium";
+import { startInspectedCluster } from "./memory-cluster.ts";
+import { clock, random, ScriptedBus } from "./support.ts";
+import { showView } from "./views.ts";
+
+let browser: TestBrowser;
+let page: Page;
+beforeAll(async () => {
+  browser = await launchChromium();
+  page = await browser.context.newPage();
+});
+afterAll(() => browser.close());
+
+it("follows the replicas and leaders of a cluster, and shows a node that is down", async () => {
+  const { nodes, client, inspector } = await startInspectedCluster();
+  await page.goto(inspector.url);
+  await showView(page, "nodes");
+  await page.locator('[data-placed-node="n3"][data-state="running"][data-replicas="2"]').waitFor();
+  await client.admin.ensureEnsemble("solo", { members: ["n1"] }, { timeoutMs: 300_000 });
+  await page.locator('[data-placed-node="n1"][data-replicas="3"]:not([data-leaders="0"])').waitFor();
+  nodes.get("n3")!.kill();
+  await page.locator('[data-placed-node="n3"][data-state="down"][data-leaders="0"]').waitFor();
+  expect(await page.getByRole("region", { name: "Moves" }).innerText()).toContain("No replica is moving.");
+});
+
+it("groups the nodes by zone, and shows each move with its progress", async () => {
+  const ensemble = { leader: "n1", epoch: 1, views: [["n1", "n2", "n3"]], peers: [] };
+  const status: ClusterStatus = {
+    ...{ cluster: "shop", enabled: true, nodes: ["n1", "n2", "n3", "n4"], heldBack: [], leaderChanges: [] },
+    ensembles: { orders: ensemble, users: ensemble },
+    versions: { n1: null, n2: null, n4: null },
+    zones: { n1: "east", n2: "west", n3: "east" },
+    leaving: ["n2"],
+    paused: true,
+    moves: [
+      { ensemble: "orders", add: "n4", remove: "n3", reason: "lost", copied: 0.426 },
+      { ensemble: "users", add: null, remove: "n2", reason: "<b>new</b>" },
+    ],
+  };
+  const run = async () => JSON.parse(JSON.stringify(placementViewOf(status)));
+  const inspector = await startInspector({
+    ...{ bus: new ScriptedBus(), clock, random, port: 0, machines: catalogue, cluster: "shop" },
+    commands: { [placementCommand]: { changes: false, args: [], run } },
+    log: { write: () => {} },
+  });
+  onTestFinished(() => inspector.close());
+  await page.goto(inspector.url);
+  await showView(page, "nodes");
+  await page.locator("[data-paused]").waitFor();
+  const texts = async (selector: string) =>
+    (await page.locator(selector).allInnerTexts()).map((text) => text.replaceAll(/\s+/g, " ").trim());
+  expect(await texts('[data-zone="east"] tbody tr')).toEqual(["n1 running 2 2", "n3 down 2 0"]);
+  expect(await texts('[data-zone="west"] tbody tr')).toEqual(["n2 leaving 2 0"]);
+  expect(await texts('[data-zone=""] tbody tr')).toEqual(["n4 running 0 0"]);
+  expect(await texts("[data-move]")).toEqual([
+    "orders from n3 to n4 its node is lost, 42 % copied",
+    "users from n2 <b>new</b>",
+  ]);
+  expect(await page.getByRole("progressbar", { name: "Copy of orders" }).getAttribute("value")).toBe("0.426");
+});
