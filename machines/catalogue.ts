@@ -12,6 +12,7 @@ import { peerMachine } from "./peer/machine.ts";
 import { requestMachine } from "./request/machine.ts";
 import { sessionMachine } from "./session/machine.ts";
 import { supervisorMachine } from "./supervisor/machine.ts";
+import { workerMachine } from "./worker/machine.ts";
 
 export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   peer: peerMachine,
@@ -26,4 +27,5 @@ export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   lock: lockMachine,
   candidate: candidateMachine,
   transaction: transactionMachine,
+  worker: workerMachine,
 };

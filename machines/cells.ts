@@ -15,6 +15,7 @@ import { peerEmptyCells, peerFallThrough } from "./peer/cells.ts";
 import { requestEmptyCells, requestFallThrough } from "./request/cells.ts";
 import { sessionEmptyCells } from "./session/cells.ts";
 import { supervisorEmptyCells } from "./supervisor/cells.ts";
+import { workerEmptyCells } from "./worker/cells.ts";
 
 /** By machine and event. Each is typed by its machine's own events and configurations. */
 export const emptyCells: Readonly<Record<string, Readonly<Record<string, readonly EmptyCells[]>>>> = {
@@ -30,6 +31,7 @@ export const emptyCells: Readonly<Record<string, Readonly<Record<string, readonl
   lock: lockEmptyCells,
   candidate: candidateEmptyCells,
   transaction: transactionEmptyCells,
+  worker: workerEmptyCells,
 };
 
 /** Events whose transitions are all guarded, or all but the last: what it means that no guard holds. */

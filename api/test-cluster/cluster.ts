@@ -13,6 +13,7 @@ import { assembleClient } from "../wiring/assemble-client.ts";
 import { userOf } from "../wiring/nats-target.ts";
 import { makeId, systemRandom } from "../wiring/system-ports.ts";
 import { testClusters, testClusterScheme } from "../wiring/test-clusters.ts";
+import { type TestTime, testTime, type TimedWorker } from "../wiring/test-time.ts";
 import { ClusterClock } from "./clocks.ts";
 import { findLeader } from "./leader.ts";
 import { type Host, NodeProcess } from "./node-process.ts";
@@ -42,6 +43,8 @@ export class InProcessCluster {
   readonly #openClients = new Set<QuorateClient>();
   /** The partition of each isolated node or client, by the name of its bus. All others share one partition. */
   readonly #partitions = new Map<string, symbol>();
+  /** The running workers of durable actors, for each open client. */
+  readonly #workers = new Map<ClientLink, Set<TimedWorker>>();
   #skippedMs = 0;
   #stopping: Promise<void> | undefined;
 
@@ -113,8 +116,35 @@ export class InProcessCluster {
       throw invalid(`advance takes milliseconds from 0 to ${Math.floor(maxMs)}, not ${formatNumber(ms)}`);
     // An entry that has no stamp yet would miss the skip if its leader were replaced now.
     await this.#catchUp();
-    this.#skippedMs = Math.min(maxSkippedMs, this.#skippedMs + ms);
-    await this.#catchUp();
+    // An isolated worker may never reach a leader, so it is not waited for.
+    const all = [...this.#workers].flatMap(([{ name }, set]) => [...set].map((worker) => ({ name, worker })));
+    const workers = all.filter(({ name }) => this.#reachesMajority(name)).map(({ worker }) => worker);
+    try {
+      await Promise.all(workers.map((worker) => worker.hold()));
+      for (const worker of workers) await worker.catchUp();
+      this.#skippedMs = Math.min(maxSkippedMs, this.#skippedMs + ms);
+      await this.#catchUp();
+      for (const worker of workers) await worker.catchUp();
+    } finally {
+      // The others begin their search again, because the time for which they had set their timers has moved.
+      for (const { worker } of all) if (!workers.includes(worker)) void worker.hold();
+      for (const { worker } of all) worker.release();
+    }
+  }
+
+  #reachesMajority(name: string): boolean {
+    return 2 * [...this.#nodes.keys()].filter((node) => this.#canReach(name, node)).length > this.#nodes.size;
+  }
+
+  /** Gives each ensemble of a client the time of this cluster, for durable actors. */
+  #shareTime(client: QuorateClient, link: ClientLink): void {
+    const { now, wall, setTimer, clearTimer, defer } = this.#clock;
+    const clock = { now, wall: () => wall() + Math.floor(this.#skippedMs), setTimer, clearTimer, defer };
+    const time: TestTime = { clock, workers: new Set() };
+    const { ensemble } = client;
+    client.ensemble = <T>(name: EnsembleName) => Object.assign(ensemble<T>(name), { [testTime]: time });
+    this.#workers.set(link, time.workers);
+    link.bus.listen({ status: (status) => void (status === "closed" && this.#workers.delete(link)) });
   }
 
   /** Waits until each ensemble has a leader, each entry that is due is deleted, and each other one has its stamp. */
@@ -195,6 +225,7 @@ export class InProcessCluster {
     const client = await assembleClient(options, makeBus, this.#clock);
     this.#clientLinks.set(client, link);
     this.#openClients.add(client);
+    this.#shareTime(client, link);
     link.bus.listen({ status: (status) => void (status === "closed" && this.#openClients.delete(client)) });
     // The cluster may have been stopped while the client was assembled.
     if (this.#stopping !== undefined) await client.close();

@@ -40,8 +40,9 @@ export interface TestCluster extends AsyncDisposable {
   /** Ends all partitions. */
   heal(): void;
   /**
-   * Moves the time of TTLs forward, by at most 99 years in all. It causes no election, ends no session, and does not move `Date.now()`. Resolves when
-   * each entry that has fallen due is deleted.
+   * Moves the time of TTLs and of durable actors' timers forward, by at most 99 years in all. It causes no election,
+   * ends no session, and does not move `Date.now()`. Resolves when each entry that has fallen due is deleted, and the
+   * running workers have stored the steps of all timers that have fallen due.
    * @throws QuorateError UNAVAILABLE if an ensemble has no leader. The time then stays as it is.
    */
   advance(ms: number): Promise<void>;

@@ -18,6 +18,7 @@ const sources = [
   "visualizer",
   "coverage",
   "simulation",
+  "actors",
   "api",
   "cli",
   "bench",

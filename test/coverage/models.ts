@@ -4,6 +4,7 @@ import type { AnyStateMachine } from "xstate";
 import type { Model } from "#coverage/coverage";
 import { candidateModel } from "./models/candidate.ts";
 import { transactionModel } from "./models/transaction.ts";
+import { workerModel } from "./models/worker.ts";
 import { exchangeModel } from "./models/exchange.ts";
 import { handoffModel } from "./models/handoff.ts";
 import { leaseModel } from "./models/lease.ts";
@@ -29,6 +30,7 @@ export const models: Readonly<Record<string, Model>> = Object.fromEntries(
     lockModel,
     candidateModel,
     transactionModel,
+    workerModel,
   ].map((model) => [model.name, model as unknown as Model<AnyStateMachine>]),
 );
 

@@ -90,6 +90,7 @@ describe("linter", () => {
       "visualizer",
       "coverage",
       "simulation",
+      "actors",
       "api",
       "cli",
       "test",

@@ -1,0 +1,66 @@
+/** The deadline and the signal of one call, which may take several requests. */
+import { QuorateError } from "#common/errors";
+import type { Clock } from "#machines/protocol/ports";
+import type { CallOptions } from "#services/types/public-types";
+
+/** Without `timeoutMs`, each request has the client's timeout, and the call as a whole has this one. */
+const defaultTimeoutMs = 60_000;
+
+export class Call {
+  readonly signal: AbortSignal | undefined;
+  readonly hasTimeout: boolean;
+  readonly #clock: Clock;
+  readonly #deadline: number;
+
+  constructor(clock: Clock, options?: CallOptions) {
+    this.#clock = clock;
+    this.signal = options?.signal;
+    this.hasTimeout = options?.timeoutMs !== undefined;
+    this.#deadline = clock.now() + (options?.timeoutMs ?? defaultTimeoutMs);
+  }
+
+  get leftMs(): number {
+    return this.#deadline - this.#clock.now();
+  }
+
+  /**
+   * Returns the options of the next request.
+   * @throws QuorateError TIMEOUT if no time is left for it.
+   */
+  next(): CallOptions {
+    const { leftMs, signal } = this;
+    if (leftMs <= 0) throw notInTime();
+    return { ...(this.hasTimeout && { timeoutMs: leftMs }), ...(signal !== undefined && { signal }) };
+  }
+
+  /**
+   * Waits for `promise`, which does not reject.
+   * @throws QuorateError TIMEOUT, CANCELLED.
+   */
+  async wait(promise: Promise<unknown>): Promise<void> {
+    const { signal } = this;
+    const isInTime = await within(this.#clock, this.leftMs, signal, promise);
+    if (signal?.aborted === true) throw new QuorateError("CANCELLED", "the call was cancelled before it was sent");
+    if (!isInTime) throw notInTime();
+  }
+}
+
+function notInTime(): QuorateError {
+  return new QuorateError("TIMEOUT", "the call has waited for other steps of its actor until its timeout: not applied");
+}
+
+/** Waits for `ms`, or until `signal` aborts or `promise` resolves. Returns whether `promise` was first. */
+export function within(clock: Clock, ms: number, signal?: AbortSignal, promise?: Promise<unknown>): Promise<boolean> {
+  if (signal?.aborted === true) return Promise.resolve(false);
+  return new Promise((resolve) => {
+    const end = (isResolved: boolean): void => {
+      clock.clearTimer(timer);
+      signal?.removeEventListener("abort", giveUp);
+      resolve(isResolved);
+    };
+    const giveUp = (): void => end(false);
+    const timer = clock.setTimer(giveUp, ms);
+    signal?.addEventListener("abort", giveUp);
+    void promise?.then(() => end(true));
+  });
+}

@@ -1,0 +1,62 @@
+/** The errors of durable actors, and what a worker does about each. */
+import { QuorateError } from "#common/errors";
+import { messageOf } from "#common/realms";
+import { formatArgument } from "#services/rpc/arguments";
+import { type Address, idOf } from "./keys.ts";
+import { type ActorRecord, stateText } from "./record.ts";
+
+export function describeActor(address: Address): string {
+  return `${address.includes("/") ? "a child of the" : "the"} actor ${formatArgument(idOf(address))}`;
+}
+
+export function noSuchActor(address: Address): QuorateError {
+  return new QuorateError("NO_SUCH_ACTOR", `${describeActor(address)} was never started, or is not kept any more`);
+}
+
+export function actorFinished(address: Address, { status, value }: ActorRecord): QuorateError {
+  const where = `in the state ${formatArgument(stateText(value))} with the status ${status}`;
+  return new QuorateError("ACTOR_FINISHED", `${describeActor(address)} has finished ${where}`);
+}
+
+export function mismatch(address: Address, { value }: ActorRecord, why: string, cause?: unknown): QuorateError {
+  const message = `${describeActor(address)} in the state ${formatArgument(stateText(value))} does not fit the machine`;
+  return new QuorateError("ACTOR_MISMATCH", `${message}: ${why}`, cause === undefined ? undefined : { cause });
+}
+
+/** A worker leaves such an actor to the others, and does not mark its jobs as failing (A9). */
+export class NewerActorError extends QuorateError {
+  constructor(address: Address, { value }: ActorRecord, why: string) {
+    super("ACTOR_MISMATCH", `${describeActor(address)} in the state ${formatArgument(stateText(value))} ${why}`);
+  }
+}
+
+export function stepFailed(address: Address, state: string, eventType: string, cause: unknown): QuorateError {
+  const where = state === "" ? "" : ` in the state ${formatArgument(state)}`;
+  const message = `${describeActor(address)} has thrown${where} on ${formatArgument(eventType)}, so nothing was stored`;
+  return new QuorateError("STEP_FAILED", `${message}: ${messageOf(cause)}`, { cause });
+}
+
+/** Refuses what needs a live process (A7). */
+export function notDurable(state: string, what: string): QuorateError {
+  const where = state === "" ? "the machine" : `the state ${formatArgument(state)}`;
+  return new QuorateError("INVALID_ARGUMENT", `${where} ${what}, which a durable actor cannot do`);
+}
+
+export function hasCode(error: unknown, ...codes: readonly string[]): error is QuorateError {
+  return error instanceof QuorateError && codes.includes(error.code);
+}
+
+/** Whether the job itself has failed, as opposed to the way to the store. */
+export function isJobFailure(error: unknown): boolean {
+  return hasCode(error, "STEP_FAILED", "ACTOR_MISMATCH", "INVALID_ARGUMENT") && !(error instanceof NewerActorError);
+}
+
+/** Whether the same request may succeed later without anybody's help. */
+export function isTransient(error: unknown): boolean {
+  return hasCode(error, "UNAVAILABLE", "TIMEOUT", "UNKNOWN_OUTCOME", "PRECONDITION_FAILED", "LOCK_LOST");
+}
+
+/** Whether a worker cannot go on. */
+export function isFatal(error: unknown): boolean {
+  return hasCode(error, "CLOSED", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "SPLIT_CLUSTER");
+}

@@ -1,0 +1,126 @@
+/**
+ * Names the keys of one kind of actor. They are a released format, which docs/internals/ACTORS.md describes. All keys
+ * of an actor contain its address as their only `{tag}`.
+ */
+import { createHash } from "node:crypto";
+
+/** The escaped id of an actor that was started by a caller, followed by one segment for each level of children. */
+export type Address = string;
+
+/** Workers take timers and events from the lane `steps`, and promises and named actions from the lane `effects`. */
+export type LaneName = "steps" | "effects";
+
+export const keyPrefix = "actors/";
+const timeDigits = 15;
+/** The latest time that fits into a key, in the year 33658. */
+export const latestTime = 10 ** timeDigits - 1;
+const claimSuffix = "!";
+
+/** Escapes the characters that structure a key, and the lone surrogates that UTF-8 cannot carry. */
+export function escapeName(name: string): string {
+  return name.replaceAll(/[%/{}]|\p{Surrogate}/gu, (found) => {
+    const code = found.charCodeAt(0).toString(16).toUpperCase();
+    return code.length === 2 ? `%${code}` : `%u${code}`;
+  });
+}
+
+export function unescapeName(escaped: string): string {
+  return escaped.replaceAll(/%(?:u(\w{4})|(\w{2}))/g, (_, long?: string, short?: string) =>
+    String.fromCharCode(Number.parseInt(long ?? short ?? "", 16)),
+  );
+}
+
+export function parentOf(address: Address): Address | undefined {
+  const end = address.lastIndexOf("/");
+  return end === -1 ? undefined : address.slice(0, end);
+}
+
+/** The first segment has the family's `life`, so that an id which is used again gets other children. */
+export function childAddress(parent: Address, life: string, seq: number): Address {
+  return parent.includes("/") ? `${parent}/${seq}` : `${parent}/${life}.${seq}`;
+}
+
+/** Returns the id that the caller gave to this actor, or to its first ancestor. */
+export function idOf(address: Address): string {
+  return unescapeName(address.split("/", 1)[0] ?? "");
+}
+
+export function addressIn(key: string): Address {
+  return key.slice(key.indexOf("{") + 1, key.indexOf("}"));
+}
+
+/** A key that wakes a worker. `seq` is the number of an effect's job, and 0 in the lane `steps`. */
+export interface Wake {
+  readonly key: string;
+  readonly due: number;
+  readonly address: Address;
+  readonly seq: number;
+}
+
+export function readWake(key: string): Wake {
+  const tag = key.indexOf("{");
+  const due = Number(key.slice(tag - timeDigits - 1, tag - 1));
+  return { key, due, address: addressIn(key), seq: Number.parseInt(key.slice(key.indexOf("}") + 2), 10) || 0 };
+}
+
+/** A claim stands next to its wake key, so that one list or watch shows both. */
+export function claimOf(wakeKey: string): string {
+  return wakeKey + claimSuffix;
+}
+
+/** Returns the wake key that a claim belongs to, or undefined if `key` is no claim. */
+export function claimedBy(key: string): string | undefined {
+  return key.endsWith(claimSuffix) ? key.slice(0, -claimSuffix.length) : undefined;
+}
+
+export class Keys {
+  readonly prefix: string;
+  readonly chart: string;
+  readonly roots: string;
+  readonly children: string;
+  readonly failures: string;
+
+  constructor(name: string) {
+    this.prefix = `${keyPrefix}${escapeName(name)}/`;
+    this.chart = `${this.prefix}chart`;
+    this.roots = `${this.prefix}actor/`;
+    this.children = `${this.prefix}child/`;
+    this.failures = `${this.prefix}failing/`;
+  }
+
+  actor(address: Address): string {
+    return `${address.includes("/") ? this.children : this.roots}{${address}}`;
+  }
+
+  /** The prefix of the records of all descendants. */
+  descendants(address: Address): string {
+    return `${this.children}{${address}/`;
+  }
+
+  /** Without `slot`, the prefix of all entries of the actor's history. */
+  history(address: Address, slot: number | "" = ""): string {
+    return `${this.prefix}history/{${address}}/${slot}`;
+  }
+
+  action(address: Address, seq: number): string {
+    return `${this.prefix}action/{${address}}/${seq}`;
+  }
+
+  receipt(address: Address, once: string): string {
+    const hash = createHash("sha256").update(once, "utf16le").digest("base64url");
+    return `${this.prefix}once/{${address}}/${hash}`;
+  }
+
+  failing(address: Address): string {
+    return `${this.failures}{${address}}`;
+  }
+
+  /** The bound below all wake keys that are due at `time` or later. */
+  dueAt(lane: LaneName, time: number): string {
+    return `${this.prefix}${lane}/${String(Math.min(time, latestTime)).padStart(timeDigits, "0")}/`;
+  }
+
+  wake(lane: LaneName, due: number, address: Address, seq = 0): string {
+    return `${this.dueAt(lane, due)}{${address}}/${seq}`;
+  }
+}

@@ -1,0 +1,350 @@
+/**
+ * Computes one step of an actor without side effects (A1). XState computes the next snapshot in an actor scope that
+ * turns its timers, messages, children and actions into jobs of the record.
+ */
+import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from "xstate";
+import { formatArgument, invalid } from "#services/rpc/arguments";
+import { describeActor, hasCode, notDurable, stepFailed } from "./errors.ts";
+import { type Address, childAddress } from "./keys.ts";
+import { checkChild, type ChildOptions, isMachine, logicNamed } from "./logic.ts";
+import {
+  type ActionPayload,
+  type ActorRecord,
+  addJob,
+  type Child,
+  endActor,
+  type HistoryRecord,
+  type Job,
+  maxJobs,
+  type Outcome,
+  stateText,
+  type StateValue,
+  stopChild,
+} from "./record.ts";
+import { type Ref, Refs } from "./refs.ts";
+import { activeNodes, type Code, machineOf, restore } from "./restore.ts";
+import { addressOf, pack } from "./values.ts";
+
+/** A step with more microsteps counts as endless. The count includes the events that the actor sends to itself. */
+export const maxMicrosteps = 10_000;
+
+/** What the references of an actor do after its step. */
+export interface Surroundings {
+  /** Stores an event that an effect, an inline action or the holder of a snapshot has sent through a reference. */
+  post(to: Address, life: string, event: AnyEventObject): void;
+  /** Runs an action that has no name, after the commit. */
+  runInline(machine: AnyStateMachine, address: Address, action: ExecutableAction, state: string): void;
+  log(...values: unknown[]): void;
+}
+
+export interface ExecutableAction {
+  readonly type: string;
+  readonly info: { readonly context: unknown; readonly event: unknown };
+  readonly params: unknown;
+  readonly exec: ((info: unknown, params: unknown) => unknown) | undefined;
+}
+
+/** The actor that XState constructs for a child, before it has a snapshot. */
+interface NewActor {
+  readonly id: string;
+  readonly options: ChildOptions & { readonly input?: unknown };
+}
+
+interface Inspection {
+  readonly type: string;
+  readonly actorRef: NewActor;
+  readonly snapshot: AnyMachineSnapshot;
+}
+
+/** A child's logic is replaced by this one, because the child makes its first step in a commit of its own. */
+const inertLogic = { getInitialSnapshot: () => ({ status: "active" }) };
+
+export class Step {
+  readonly record: ActorRecord;
+  readonly refs: Refs;
+  readonly machine: AnyStateMachine;
+  /** The payloads of the named actions, by the numbers of their jobs. */
+  readonly payloads = new Map<number, ActionPayload>();
+  /** The time of the step, by the wall clock of this process. */
+  readonly now: number;
+  history: HistoryRecord | undefined;
+  snapshot!: AnyMachineSnapshot;
+  readonly #code: Code;
+  readonly #around: Surroundings;
+  readonly #address: Address;
+  readonly #jobsBefore: number;
+  /** The time of the step's cause, which its messages carry. For a timer it is the deadline. */
+  #causedAt: number;
+  readonly #mailbox: AnyEventObject[] = [];
+  readonly #deferred: (() => void)[] = [];
+  readonly #afterCommit: (() => void)[] = [];
+  /** The inputs of the children that XState has constructed, but not yet started. */
+  readonly #unstarted = new Map<Child, unknown>();
+  /** The named actions of the microstep that is under way, which do not know their state yet. */
+  readonly #actions: ExecutableAction[] = [];
+  /** Names the children that were spawned since the last microstep, once the state that they belong to is known. */
+  readonly #spawned: ChildOptions[] = [];
+  #value: StateValue;
+  #microsteps = 0;
+  #isComputing = false;
+
+  /**
+   * Restores the actor, unless the record is new. The step changes `record`.
+   * @throws QuorateError ACTOR_MISMATCH
+   */
+  constructor(code: Code, around: Surroundings, address: Address, record: ActorRecord, now: number) {
+    this.#code = code;
+    this.#around = around;
+    this.#address = address;
+    this.record = record;
+    this.now = this.#causedAt = now;
+    this.#jobsBefore = countJobs(record);
+    this.#value = record.value;
+    this.machine = machineOf(code, address, record);
+    this.refs = new Refs(address, record, this.#send, () => this.snapshot);
+    if (record.steps === 0) return;
+    const invoke = (id: string, src: string, input: unknown): void => {
+      const child = this.#addChild(id, src, input);
+      child.key = id;
+      this.#startChild(child);
+    };
+    this.snapshot = restore({ code, machine: this.machine, address, record, refs: this.refs, invoke });
+    this.#value = this.snapshot.value as StateValue;
+  }
+
+  /** @throws QuorateError like `apply`. */
+  begin(input: unknown, causedAt: number): this {
+    return this.#compute({ type: "xstate.init", input }, causedAt, (scope) => {
+      const snapshot = this.machine.getInitialSnapshot(scope, input) as AnyMachineSnapshot;
+      // XState catches what the first step throws, and returns it in the snapshot.
+      if (snapshot.status === "error") throw snapshot.error;
+      return snapshot;
+    });
+  }
+
+  /** @throws QuorateError STEP_FAILED; INVALID_ARGUMENT if the step needs a live process, or exceeds a limit. */
+  apply(event: AnyEventObject, causedAt: number): this {
+    return this.#compute(event, causedAt, (scope) => this.machine.transition(this.snapshot, event, scope));
+  }
+
+  /** Takes the outcome of a child. It is dropped if the child was stopped before. */
+  endChild(seq: number, status: Outcome["status"], value: unknown, causedAt: number): this {
+    const child = this.record.children.find((one) => one.seq === seq);
+    const wasRunning = child?.state === "running";
+    if (child !== undefined) child.state = "ended";
+    if (!wasRunning || status === "stopped") return this.save();
+    const type = `xstate.${status}.actor.${child.id}`;
+    return this.apply({ type, [status === "done" ? "output" : "error"]: value, actorId: child.id }, causedAt);
+  }
+
+  /** Writes the snapshot into the record. */
+  save(): this {
+    const { record, snapshot } = this;
+    const nodes = activeNodes(snapshot);
+    const remembered = Object.entries(snapshot.historyValue as Record<string, AnyStateNode[]>);
+    record.version = this.#code.version;
+    record.keepMs = this.#code.keepMs;
+    record.value = snapshot.value as StateValue;
+    record.context = pack(snapshot.context);
+    record.remembered = remembered.map(([history, states]) => [history, states.map(({ id }) => id)]);
+    record.order = nodes.some(({ type }) => type === "parallel") ? nodes.map(({ id }) => id) : undefined;
+    if (record.children.length > 0) this.#saveChildren(nodes);
+    if (record.status === "active" && snapshot.status !== "active") {
+      const value = pack(snapshot.status === "error" ? snapshot.error : snapshot.output);
+      endActor(record, this.#address, { status: snapshot.status, value }, this.#causedAt);
+    }
+    checkJobs(this.#address, record, this.#jobsBefore);
+    return this;
+  }
+
+  /** Runs the inline actions and `log`. Only the process that has stored the step calls it (A6). */
+  readonly committed = (): void => {
+    for (const run of this.#afterCommit) run();
+  };
+
+  #saveChildren(nodes: readonly AnyStateNode[]): void {
+    const named = Object.entries(this.snapshot.children as Record<string, Ref | undefined>);
+    const keys = new Map(named.map(([key, ref]) => [ref?.[addressOf], key]));
+    const invoked = new Set(nodes.flatMap((node) => node.invoke.map(({ id }) => id)));
+    for (const child of this.record.children) {
+      child.key = keys.get(this.#addressOf(child));
+      child.isInvoked = child.key !== undefined && invoked.has(child.key);
+    }
+    this.record.children = this.record.children.filter(({ key, state }) => key !== undefined || state !== "ended");
+  }
+
+  #compute(event: AnyEventObject, causedAt: number, first: (scope: never) => AnyMachineSnapshot): this {
+    const { record } = this;
+    const scope = this.#scope() as never;
+    this.#causedAt = causedAt;
+    this.#isComputing = true;
+    try {
+      this.#settle(first(scope));
+      // XState takes the events that an actor sends to itself before any other, so they belong to this step.
+      for (const next of this.#mailbox)
+        if (this.snapshot.status === "active") this.#settle(this.machine.transition(this.snapshot, next, scope));
+    } catch (cause) {
+      if (hasCode(cause, "INVALID_ARGUMENT")) throw cause;
+      throw stepFailed(this.#address, stateText(this.#value), event.type, cause);
+    } finally {
+      this.#isComputing = false;
+    }
+    record.steps += 1;
+    record.at = this.now;
+    const value = this.snapshot.value as StateValue;
+    this.history = { life: record.life, step: record.steps, at: this.now, event: pack(event), value };
+    return this.save();
+  }
+
+  #settle(snapshot: AnyMachineSnapshot): void {
+    this.snapshot = snapshot;
+    this.#reach(snapshot);
+    for (const run of this.#deferred) run();
+    this.#deferred.length = 0;
+  }
+
+  /** Handles the actions and children of a microstep, now that the state to which it has led is known. */
+  #reach(snapshot: AnyMachineSnapshot): void {
+    const value = (this.#value = snapshot.value as StateValue);
+    for (const options of this.#spawned.splice(0)) checkChild(this.machine, stateText(value), options);
+    for (const action of this.#actions.splice(0)) {
+      const { type: name, info, params, exec } = action;
+      if (exec !== this.machine.implementations.actions[name]) {
+        this.#afterCommit.push(() => this.#around.runInline(this.machine, this.#address, action, stateText(value)));
+        continue;
+      }
+      const packed = { context: pack(info.context), event: pack(info.event), params: pack(params) };
+      const seq = addJob(this.record, this.now, { kind: "action", name });
+      this.payloads.set(seq, { version: this.#code.version, value, ...packed });
+    }
+  }
+
+  #scope(): object {
+    const { record, refs } = this;
+    const ignore = (): void => undefined;
+    const system = Object.assign(refs.system, {
+      _bookId: () => `x:${record.seq + 1}`,
+      _set: ignore,
+      _unregister: ignore,
+      _relay: (_source: unknown, to: unknown, event: AnyEventObject) => this.#send(this.#targetOf(to), event),
+      _sendInspectionEvent: this.#inspect,
+      scheduler: { schedule: this.#schedule, cancel: this.#cancel },
+    });
+    return {
+      self: refs.self,
+      id: record.id,
+      sessionId: this.#address,
+      system,
+      emit: ignore,
+      logger: (...values: unknown[]) => this.#afterCommit.push(() => this.#around.log(...values)),
+      defer: (run: () => void) => this.#deferred.push(run),
+      stopChild: this.#stop,
+      actionExecutor: this.#execute,
+    };
+  }
+
+  readonly #execute = (action: ExecutableAction): void => {
+    const { type, info, params, exec } = action;
+    if (exec === undefined) return;
+    const isBuiltIn = type.startsWith("xstate.") && exec !== this.machine.implementations.actions[type];
+    if (!isBuiltIn) return void this.#actions.push(action);
+    this.refs.isBuiltIn = true;
+    exec(info, params);
+    this.refs.isBuiltIn = false;
+  };
+
+  readonly #inspect = ({ type, actorRef, snapshot }: Inspection): void => {
+    if (type === "@xstate.actor") return this.#construct(actorRef);
+    if (type !== "@xstate.microstep") return;
+    this.#reach(snapshot);
+    this.#microsteps += 1;
+    if (this.#microsteps > maxMicrosteps)
+      throw new Error(
+        `it has not come to rest within ${maxMicrosteps} microsteps: look for an endless always or raise`,
+      );
+  };
+
+  /** XState announces a child before it runs any of the child's logic, so the child can still become a reference. */
+  #construct(actor: NewActor): void {
+    const { src, input } = actor.options;
+    this.#spawned.push(actor.options);
+    const child = this.#addChild(actor.id, typeof src === "string" ? src : "", input);
+    Object.assign(actor, { logic: inertLogic, start: () => this.#startChild(child) });
+    this.refs.adopt(this.#addressOf(child), actor);
+  }
+
+  #addChild(id: string, src: string, input: unknown): Child {
+    const seq = (this.record.seq += 1);
+    const logic = logicNamed(this.machine, src);
+    const child: Child = { seq, id, src, isMachine: isMachine(logic), isInvoked: false, state: "running", heard: 0 };
+    this.record.children.push(child);
+    this.#unstarted.set(child, input);
+    return child;
+  }
+
+  #startChild(child: Child): void {
+    const { record } = this;
+    const input = pack(this.#unstarted.get(child));
+    if (!this.#unstarted.delete(child)) return;
+    if (!child.isMachine) return void addJob(record, this.now, { kind: "promise", child: child.seq, input });
+    const message = { type: "start", src: [...record.src, child.src], id: child.id, input } as const;
+    addJob(record, this.#causedAt, { kind: "message", to: this.#addressOf(child), message });
+  }
+
+  readonly #stop = (ref: Ref): void => {
+    const child = this.#childAt(this.#targetOf(ref));
+    if (child === undefined) throw new Error(`it cannot stop ${formatArgument(ref.id)}, which is not its child`);
+    if (this.#unstarted.delete(child)) child.state = "ended";
+    else stopChild(this.record, this.#address, child, this.#causedAt);
+  };
+
+  readonly #send = (to: Address, event: AnyEventObject): void => {
+    if (!this.#isComputing) return this.#around.post(to, this.record.life, event);
+    if (to === this.#address) return void this.#mailbox.push(event);
+    const child = this.#childAt(to);
+    if (child !== undefined && (child.state !== "running" || !child.isMachine)) return;
+    // An entry action can send to a child that its state starts afterwards.
+    if (child !== undefined) this.#startChild(child);
+    addJob(this.record, this.#causedAt, { kind: "message", to, message: { type: "event", event: pack(event) } });
+  };
+
+  readonly #schedule = (_source: unknown, target: unknown, event: unknown, delayMs: number, id?: string): void => {
+    const to = this.#targetOf(target);
+    const timer = { kind: "timer", id, event: pack(event), ...(to !== this.#address && { to }) } as const;
+    addJob(this.record, this.now + (delayMs > 0 ? delayMs : 0), timer);
+  };
+
+  readonly #cancel = (_source: unknown, id: string): void => {
+    const { record } = this;
+    record.jobs = record.jobs.filter((job) => job.kind !== "timer" || job.id === undefined || job.id !== id);
+    record.spent = record.spent.filter((spent) => spent !== id);
+  };
+
+  #targetOf(ref: unknown): Address {
+    const address = (ref as Partial<Ref> | undefined)?.[addressOf];
+    if (address === undefined) throw notDurable(stateText(this.#value), "addresses an actor that is not durable");
+    return address;
+  }
+
+  #addressOf({ seq }: Child): Address {
+    return childAddress(this.#address, this.record.life, seq);
+  }
+
+  #childAt(address: Address): Child | undefined {
+    return this.record.children.find((child) => this.#addressOf(child) === address);
+  }
+}
+
+/** The messages that end actors do not count, so that an actor at the limit can still finish. */
+export function countJobs({ jobs }: ActorRecord): number {
+  const isEnding = (job: Job): boolean => job.kind === "message" && ["stop", "end"].includes(job.message.type);
+  return jobs.filter((job) => !isEnding(job)).length;
+}
+
+/** @throws QuorateError INVALID_ARGUMENT if a change has taken the actor's jobs past their limit (A10). */
+export function checkJobs(address: Address, record: ActorRecord, before: number): void {
+  if (record.jobs.length > maxJobs && countJobs(record) > Math.max(maxJobs, before))
+    throw invalid(
+      `${describeActor(address)} would have more than ${maxJobs} pending jobs: run a worker, or resolve its failing job`,
+    );
+}

@@ -1,0 +1,105 @@
+/** The public types of `quorate/actors`. docs/guides/ACTORS.md is the manual, and has the rules A1 to A10. */
+import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from "xstate";
+import type { CallOptions, EnsembleClient } from "#services/types/public-types";
+
+/**
+ * Returns the state value and the context that an actor of an earlier version has in this one. It must have no side
+ * effects. `child` is the name of a child machine, whose actors come here only if their state does not exist any more.
+ */
+export type Migrate = (
+  stored: { value: unknown; context: unknown; child?: string },
+  fromVersion: number,
+) => { value: unknown; context: unknown };
+
+// oxlint-disable-next-line no-unused-vars
+export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
+  /** The ensemble that holds the actors, under keys that begin with `actors/`. */
+  readonly store: Omit<EnsembleClient<unknown>, "snapshot">;
+  /** Default: the machine's id. Several kinds of actors, and other data, can share a store. */
+  readonly name?: string;
+  /** Default: 1. An actor that was stored under a lower version passes through `migrate` before its next step. */
+  readonly version?: number;
+  readonly migrate?: Migrate;
+  /** How long a finished actor and its history are kept after its last job, in milliseconds. Default: 7 days. */
+  readonly keepMs?: number;
+  /**
+   * Receives each error that no call can reject with, such as a failed attempt of a job. `actor` is the id of the actor
+   * or of its first ancestor, and is empty if the error concerns none. Default: a process warning.
+   */
+  readonly onError?: (error: unknown, where: { actor: string }) => void;
+}
+
+export interface SendOptions extends CallOptions {
+  /** An idempotency key. Within 24 hours, events for one actor with the same key take effect once. */
+  readonly once?: string;
+}
+
+export interface WorkOptions {
+  /** Stops the worker. Effects that are running get 5 seconds to end. */
+  readonly signal: AbortSignal;
+  /** The number of promises and named actions that this worker runs at a time, from 1 to 1,000. Default: 64. */
+  readonly concurrency?: number;
+  /** How long the effects of a dead worker wait for another, in milliseconds. Default: 10,000. The minimum is 3,000. */
+  readonly sessionTtlMs?: number;
+}
+
+/** An attempt of an invoked promise or of a named action. */
+export interface Effect {
+  /** Is the same in every attempt, and differs from that of every other effect. It has letters, digits and dots. */
+  readonly id: string;
+  /** Counts from 1. An attempt that a crash has prevented counts too. */
+  readonly attempt: number;
+  /** The id of the actor, or of its first ancestor if it is a child. */
+  readonly actor: string;
+}
+
+/**
+ * The actors of one machine. An id is any string of 1 to 256 bytes of UTF-8.
+ *
+ * Without `timeoutMs`, each request of a call has the client's timeout, and the call as a whole has 60,000 ms. Besides
+ * the errors of the store, each call that reads an actor can fail with ACTOR_MISMATCH.
+ */
+export interface DurableActors<M extends AnyStateMachine> {
+  /**
+   * Starts an actor, unless it exists. Resolves with its snapshot in both cases.
+   * @throws QuorateError STEP_FAILED; INVALID_ARGUMENT if the step cannot be stored.
+   */
+  start(id: string, options?: CallOptions & { input?: InputFrom<M> }): Promise<SnapshotFrom<M>>;
+  /**
+   * Resolves with the snapshot after the event, when that is durable. A repeated `once` gives the current snapshot.
+   * @throws QuorateError NO_SUCH_ACTOR, ACTOR_FINISHED, STEP_FAILED; INVALID_ARGUMENT if the step cannot be stored;
+   *   UNKNOWN_OUTCOME at the timeout (repeat the call with the same `once`).
+   */
+  send(id: string, event: EventFromLogic<M>, options?: SendOptions): Promise<SnapshotFrom<M>>;
+  /** Returns the stored snapshot, or `undefined` if there is no such actor. */
+  get(id: string, options?: CallOptions): Promise<SnapshotFrom<M> | undefined>;
+  /**
+   * Resolves with the first stored snapshot that meets the condition. Without `timeoutMs`, it has no time limit.
+   * @throws QuorateError NO_SUCH_ACTOR, TIMEOUT; ACTOR_FINISHED if the last snapshot does not meet the condition.
+   */
+  waitFor(
+    id: string,
+    condition: (snapshot: SnapshotFrom<M>) => boolean,
+    options?: CallOptions,
+  ): Promise<SnapshotFrom<M>>;
+  /** Reads all actors but children, and yields the selected ones. `state` is a path such as `paid.packing`. */
+  list(selector?: {
+    state?: string;
+    status?: "active" | "done" | "error";
+  }): AsyncIterable<{ id: string; snapshot: SnapshotFrom<M> }>;
+  /**
+   * Yields the last 100 steps, oldest first, each with its event and the state value that it has led to.
+   * @throws QuorateError NO_SUCH_ACTOR
+   */
+  history(id: string): AsyncIterable<{ at: Date; event: { type: string }; value: unknown }>;
+  /** Deletes an actor with its jobs, its history and its children. It also succeeds if the actor does not exist. */
+  delete(id: string, options?: CallOptions): Promise<void>;
+  /**
+   * Fires timers, runs effects and delivers events, until `signal` aborts or the client is closed. Any number of
+   * processes may call it. It waits while the cluster is unavailable.
+   * @throws QuorateError FORBIDDEN, NO_SUCH_ENSEMBLE, SPLIT_CLUSTER.
+   */
+  work(options: WorkOptions): Promise<void>;
+  /** Reads the due and the failing jobs of this kind from the store, and returns them in the Prometheus text format. */
+  metrics(options?: CallOptions): Promise<string>;
+}

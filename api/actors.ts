@@ -1,0 +1,57 @@
+/** The entry `quorate/actors`: runs XState machines as actors whose state lives in an ensemble. See docs/guides/ACTORS.md. */
+/* oxlint-disable layers/imports -- The table of layers has no row for actors/ yet. */
+import "./wiring/text-globals.ts";
+import process from "node:process";
+import type { AnyStateMachine } from "xstate";
+import { checkDurable, createDurable } from "#actors/durable";
+import type { Reporter } from "#actors/runtime";
+import type { DurableActors, DurableOptions } from "#actors/types";
+import { isError } from "#common/realms";
+import { redact } from "#common/secrets";
+import { formatArgument } from "#services/rpc/arguments";
+import { chartDefinition } from "#visualizer/chart/definition";
+import { systemClock, systemRandom } from "./wiring/system-ports.ts";
+import { testTimeOf } from "./wiring/test-time.ts";
+
+export { currentEffect } from "#actors/effects";
+export type { DurableActors, DurableOptions, Effect, Migrate, SendOptions, WorkOptions } from "#actors/types";
+
+/**
+ * Returns the calls for the actors of a machine, without sending a request.
+ * @throws QuorateError INVALID_ARGUMENT for a bad option, a machine of an XState before 5.31, or one that needs a live
+ *   process.
+ * @example
+ * const orders = durable(orderMachine, { store: client.ensemble("orders") });
+ * void orders.work({ signal });
+ * await orders.start("4711", { input: { total: 30 } });
+ * await orders.send("4711", { type: "PAY" }, { once: paymentId });
+ */
+export function durable<M extends AnyStateMachine>(machine: M, options: DurableOptions<M>): DurableActors<M> {
+  checkDurable(machine, options);
+  const time = testTimeOf(options.store);
+  return createDurable(machine, options, {
+    clock: time?.clock ?? systemClock,
+    random: systemRandom,
+    reporter: reporterOf(options),
+    describe: chartDefinition,
+    workers: time?.workers,
+  }) as unknown as DurableActors<M>;
+}
+
+function reporterOf({ onError }: DurableOptions): Reporter {
+  const warn = (message: string): void => process.emitWarning(redact(message), "QuorateWarning");
+  const warnOf = (error: unknown, actor: string): void => {
+    const subject = actor === "" ? "a worker" : `a job of the actor ${formatArgument(actor)}`;
+    warn(`${subject} has failed: ${isError(error) ? JSON.stringify(error.message) : formatArgument(error)}`);
+  };
+  return {
+    warn,
+    error: (error, actor) => {
+      if (onError === undefined) return warnOf(error, actor);
+      // An exception or a rejection of the application's handler must not stop the worker.
+      new Promise((resolve) => resolve(onError(error, { actor }))).catch(() => warnOf(error, actor));
+    },
+    // oxlint-disable-next-line no-console -- XState's action `log` writes there.
+    log: (...values) => console.log(...values),
+  };
+}

@@ -1,0 +1,24 @@
+/** Lets durable actors follow the time of a cluster of `quorate/testing`. Neither of the two imports the other. */
+import type { Clock } from "#machines/protocol/ports";
+
+/** What `advance` needs of a worker. */
+export interface TimedWorker {
+  /** Resolves when the worker makes no step by itself any more. */
+  hold(): Promise<void>;
+  /** Resolves when all that is due has been stored. */
+  catchUp(): Promise<void>;
+  release(): void;
+}
+
+export interface TestTime {
+  /** Its wall time includes what `advance` has skipped. */
+  readonly clock: Clock;
+  readonly workers: Set<TimedWorker>;
+}
+
+/** The ensembles of a test cluster's clients have this property. The symbol is the same in all copies of the package. */
+export const testTime = Symbol.for("quorate.testTime");
+
+export function testTimeOf(store: object): TestTime | undefined {
+  return (store as { readonly [testTime]?: TestTime })[testTime];
+}

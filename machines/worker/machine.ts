@@ -1,0 +1,48 @@
+/** A worker of durable actors, from its start to its stop. It runs in the application (actors/worker.ts). */
+import { setup } from "xstate";
+
+export type WorkerEvent =
+  /** It has a session, which owns its claims on effects. */
+  | { readonly type: "opened" }
+  /** This attempt to open a session has failed, and the next one may succeed. */
+  | { readonly type: "failed" }
+  | { readonly type: "sessionLost" }
+  /** All jobs that it had begun have ended. */
+  | { readonly type: "drained" }
+  | { readonly type: "stop" };
+
+export const workerMachine = setup({
+  types: { events: {} as WorkerEvent },
+  delays: { retryPause: 500, grace: 5000 },
+  actions: {
+    // The worker carries out these effects.
+    openSession: () => {},
+    takeJobs: () => {},
+    takeNoJobs: () => {},
+    awaitJobs: () => {},
+    abortEffects: () => {},
+  },
+}).createMachine({
+  id: "worker",
+  initial: "opening",
+  states: {
+    opening: {
+      entry: ["openSession"],
+      on: { opened: { target: "working" }, failed: { target: "pausing" }, stop: { target: "stopped" } },
+    },
+    pausing: { after: { retryPause: { target: "opening" } }, on: { stop: { target: "stopped" } } },
+    working: {
+      entry: ["takeJobs"],
+      exit: ["takeNoJobs"],
+      on: { sessionLost: { target: "opening", actions: ["abortEffects"] }, stop: { target: "draining" } },
+    },
+    draining: {
+      description: "lets its effects end, so that no other worker repeats them",
+      entry: ["awaitJobs"],
+      exit: ["abortEffects"],
+      after: { grace: { target: "stopped" } },
+      on: { drained: { target: "stopped" }, sessionLost: { target: "stopped" } },
+    },
+    stopped: { type: "final" },
+  },
+});

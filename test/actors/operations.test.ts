@@ -1,0 +1,80 @@
+/** Durable actors with backups and access rules, as "Rights and backups" in docs/guides/ACTORS.md describes them. */
+import { PassThrough, Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { expect, it } from "vitest";
+import { fromPromise, setup } from "xstate";
+import { currentEffect, durable } from "#api/actors";
+import { connect } from "#api/client";
+import { codeOf, useTestCluster } from "#test/support/test-cluster";
+import { all, day, ensemble, processOf, until } from "./support.ts";
+
+const cluster = useTestCluster(ensemble);
+
+function loan(check: () => Promise<unknown>) {
+  return setup({ actors: { check: fromPromise(check) } }).createMachine({
+    id: "loan",
+    initial: "open",
+    states: {
+      open: { on: { APPLY: "checking" }, after: { [3 * day]: "expired" } },
+      checking: { invoke: { src: "check", onDone: "granted" } },
+      granted: { on: { APPLY: "open" } },
+      expired: {},
+    },
+  });
+}
+
+it("a restored backup has the timers, the receipts and the effect that was running, without its claim", async () => {
+  const ids: unknown[] = [];
+  const machine = loan(() => new Promise((resolve) => ids.push(currentEffect()?.id) > 1 && resolve(1)));
+  const { actors, client, name, work } = await processOf(cluster(), machine);
+  work();
+  for (const id of ["asleep", "busy"]) await actors.start(id);
+  await actors.send("busy", { type: "APPLY" }, { once: "k" });
+  await until(() => ids.length === 1);
+  await cluster().advance(day / 2);
+  const out = new PassThrough();
+  const [bytes] = await Promise.all([buffer(out), client.backup(out, { ensembles: [ensemble] })]);
+  await client.restore(Readable.from([bytes]), { as: { [ensemble]: "restored" } });
+
+  const restored = durable(machine, { store: client.ensemble("restored"), name });
+  const working = restored.work({ signal: new AbortController().signal });
+  await restored.waitFor("busy", ({ value }) => value === "granted");
+  expect([ids[1], (await restored.send("busy", { type: "APPLY" }, { once: "k" })).value]).toEqual([ids[0], "granted"]);
+  await cluster().advance(2 * day);
+  expect((await restored.get("asleep"))?.value).toBe("open");
+  await cluster().advance(day / 2);
+  expect((await restored.get("asleep"))?.value).toBe("expired");
+  await client.close();
+  await working;
+});
+
+it("the right to one kind's prefix is enough, and the right to read changes nothing", async () => {
+  const { admin } = await cluster().connect();
+  const prefix = [`${ensemble}/actors/loan/`];
+  await admin.setAccess("service", { write: prefix });
+  await admin.setAccess("viewer", { read: prefix });
+  const as = async (user: string, name = "loan") =>
+    durable(
+      loan(async () => 1),
+      { store: (await connect({ ...cluster().clientOptions, user })).ensemble(ensemble), name },
+    );
+  const [service, viewer, other] = [await as("service"), await as("viewer"), await as("service", "other")];
+  await until(async () => (await codeOf(other.get("a"))) === "FORBIDDEN" && (await codeOf(viewer.get("a"))) === "ok");
+  const stop = new AbortController();
+  const working = service.work({ signal: stop.signal });
+  await service.start("a");
+  await service.send("a", { type: "APPLY" }, { once: "k" });
+  await viewer.waitFor("a", ({ value }) => value === "granted");
+  expect([(await all(viewer.list())).length, (await all(viewer.history("a"))).length]).toEqual([1, 3]);
+  expect(await viewer.metrics()).toContain("quorate_actors_failing");
+  const refused = [
+    viewer.send("a", { type: "APPLY" }),
+    viewer.delete("a"),
+    other.start("a"),
+    other.work({ signal: stop.signal }),
+  ];
+  expect(await Promise.all(refused.map((call) => codeOf(call)))).toEqual(refused.map(() => "FORBIDDEN"));
+  await service.delete("a");
+  stop.abort();
+  await working;
+});

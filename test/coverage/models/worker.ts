@@ -1,0 +1,5 @@
+/** What happens to a worker of durable actors. */
+import { defineModel } from "#coverage/coverage";
+import { workerMachine } from "#machines/worker/machine";
+
+export const workerModel = defineModel(workerMachine, { name: "worker" });
