@@ -4,7 +4,7 @@ import type { AnyEventObject } from "xstate";
 import { formatArgument } from "#services/rpc/arguments";
 import type { Atomic, Session } from "#services/types/public-types";
 import { within } from "./call.ts";
-import { hasCode, isJobFailure, isTransient, mismatch } from "./errors.ts";
+import { hasCode, isJobFailure, isTransient, mismatch, NewerActorError } from "./errors.ts";
 import { type Address, childAddress, claimOf, idOf, type Wake } from "./keys.ts";
 import { logicNamed, type PromiseLogic } from "./logic.ts";
 import {
@@ -119,6 +119,8 @@ export class EffectRun {
           : { status: job.outcome.status, value: step.refs.unpack(job.outcome.value) };
       if (outcome !== undefined) await this.#deliver(job, outcome);
     } catch (error) {
+      // The actor was migrated while the promise ran, so a worker with the new code takes the outcome from here.
+      if (error instanceof NewerActorError && outcome !== undefined) return this.#keep(job, outcome);
       if (!isJobFailure(error)) throw error;
       // The outcome is kept if it can be stored, so that the promise need not run again when the code is fixed.
       const kept = outcome === undefined ? undefined : { status: outcome.status, value: pack(outcome.value) };
@@ -219,6 +221,13 @@ export class EffectRun {
       if (overdue !== undefined) return overdue;
       removeJob(record, job);
       return changeOf(step.endChild(job.child, status, value, endedAt));
+    });
+  }
+
+  #keep(job: EffectJob, { status, value }: Outcome): Promise<void> {
+    return this.#finish(job, (record, current) => {
+      Object.assign(current, { outcome: { status, value: pack(value) } });
+      return { record };
     });
   }
 

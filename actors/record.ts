@@ -41,7 +41,7 @@ type JobBody =
   | { readonly kind: "message"; readonly to: Address; readonly message: Message }
   /** Its `ActionPayload` has a key of its own, so that waiting actions do not enlarge each step. */
   | { readonly kind: "action"; readonly name: string }
-  /** `outcome` is stored only if the step that takes it has failed. */
+  /** `outcome` is stored only if the worker that has it cannot make the step that takes it. */
   | { readonly kind: "promise"; readonly child: number; readonly input: Packed; outcome?: Outcome };
 
 export type Job = JobBody & {

@@ -150,7 +150,9 @@ const parts: Record<string, (cluster: BenchCluster) => Promise<void>> = {
     const actors = actorsOf(cluster, "sleeping");
     let started = 0;
     for (const count of isQuick ? [200, 1000] : [100_000, 1_000_000]) {
-      await forEachOf(started, count, 256, (n) => actors.start(String(n), { input: 30 * day, timeoutMs: 120_000 }));
+      await forEachOf(started, count - started, 256, (n) =>
+        actors.start(String(n), { input: 30 * day, timeoutMs: 120_000 }),
+      );
       started = count;
       if (!isQuick) await untilQuiet(cluster.pids);
       await withWorker(cluster, "sleeping", async (worker) => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type AnyStateMachine, createMachine, fromPromise, setup } from "xstate";
 import type { Migrate } from "#api/actors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
-import { all, day, ensemble, processOf, until, untilIdle } from "./support.ts";
+import { all, day, deferred, ensemble, processOf, until, untilIdle } from "./support.ts";
 
 const cluster = useTestCluster(ensemble);
 
@@ -150,6 +150,22 @@ describe("A9: a rolling deployment", () => {
     await untilIdle(next);
     expect([(await next.actors.get("a"))?.value, runs.length]).toEqual(["paid", 2]);
     expect(runs).toContainEqual({ cents: 300 });
+  });
+
+  it("a promise that an old worker runs while its actor is migrated does not run again", async () => {
+    const result = deferred<number>();
+    let runs = 0;
+    const state = { invoke: { src: fromPromise(() => ((runs += 1), result.promise)), onDone: "paid" } };
+    const old = await processOf(cluster(), order("waiting", state));
+    old.work();
+    await old.actors.start("a");
+    await until(() => runs === 1);
+    const next = await processOf(cluster(), order("unpaid", state), { name: old.name, ...second });
+    await next.actors.send("a", { type: "TOUCH" });
+    next.work();
+    result.resolve(1);
+    await next.actors.waitFor("a", ({ value }) => value === "paid");
+    expect([runs, old.errors]).toEqual([1, []]);
   });
 
   it("a new version starts what the state invokes now, and stops what it invoked before", async () => {
