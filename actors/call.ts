@@ -6,6 +6,12 @@ import type { CallOptions } from "#services/types/public-types";
 /** Without `timeoutMs`, each request has the client's timeout, and the call as a whole has this one. */
 const defaultTimeoutMs = 60_000;
 
+/**
+ * The timeout of a worker's calls, which it repeats. A client sends a read again only after a third of its timeout, so
+ * with a long one a dead leader would hold up the jobs.
+ */
+export const workerTimeoutMs = 6000;
+
 export class Call {
   readonly signal: AbortSignal | undefined;
   readonly hasTimeout: boolean;

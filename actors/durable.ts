@@ -166,7 +166,7 @@ async function* list(runtime: Runtime, { state, status }: Selector): ReturnType<
 
 async function* history(runtime: Runtime, address: Address): ReturnType<Actors["history"]> {
   const { records } = runtime;
-  const record = existing(records, address, await records.read(address, runtime.newCall()));
+  const record = existing(records, address, await records.read(address, new Call(records.clock)));
   const refs = new Refs(
     address,
     record,

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { AnyEventObject } from "xstate";
 import { formatArgument } from "#services/rpc/arguments";
 import type { Atomic, Session } from "#services/types/public-types";
-import { within } from "./call.ts";
+import { within, workerTimeoutMs } from "./call.ts";
 import { hasCode, isJobFailure, isTransient, mismatch, NewerActorError } from "./errors.ts";
 import { type Address, childAddress, claimOf, idOf, type Wake } from "./keys.ts";
 import { logicNamed, type PromiseLogic } from "./logic.ts";
@@ -78,7 +78,7 @@ export class EffectRun {
   async #take(): Promise<{ readonly record: ActorRecord; readonly job: EffectJob } | undefined> {
     const runtime = this.#runtime;
     const { store } = runtime.records;
-    const call = runtime.newCall();
+    const call = runtime.workerCall();
     let claimed: { readonly record: ActorRecord; readonly job: EffectJob } | undefined;
     let isStray = false;
     await runtime.records.update(this.#address, call, async (record) => {
@@ -145,7 +145,7 @@ export class EffectRun {
     const action: unknown = machineOf(code, this.#address, record).implementations.actions[job.name];
     if (typeof action !== "function" || "resolve" in action)
       throw mismatch(this.#address, record, `there is no action ${formatArgument(job.name)}`);
-    const entry = await records.store.get(records.keys.action(this.#address, job.seq));
+    const entry = await records.store.get(records.keys.action(this.#address, job.seq), { timeoutMs: workerTimeoutMs });
     if (entry === undefined) throw mismatch(this.#address, record, "the arguments of its action were deleted");
     const payload = entry.value as ActionPayload;
     const refs = this.#refs(record);
@@ -244,7 +244,7 @@ export class EffectRun {
   async #finish(job: EffectJob, decide: (record: ActorRecord, job: EffectJob) => Change | undefined): Promise<void> {
     const runtime = this.#runtime;
     await this.#persist(() =>
-      runtime.updateJob(this.#address, this.#life, job, runtime.newCall(), (record, current) => {
+      runtime.updateJob(this.#address, this.#life, job, runtime.workerCall(), (record, current) => {
         const change = decide(record, current);
         if (change === undefined || change.again === true) return change;
         const committed = (): void => {
@@ -258,7 +258,7 @@ export class EffectRun {
 
   async #release(): Promise<void> {
     const { store } = this.#runtime.records;
-    const claim = await store.settle(this.#claim);
+    const claim = await store.settle(this.#claim, { timeoutMs: workerTimeoutMs });
     if (claim?.value === this.#session.id) await store.safeDelete(this.#claim, claim.version);
   }
 

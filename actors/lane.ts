@@ -3,7 +3,7 @@
  * backlog page by page, and otherwise watches the keys that are due soon. So sleeping actors cost it nothing (A10).
  */
 import type { TimerHandle } from "#machines/protocol/ports";
-import { within } from "./call.ts";
+import { within, workerTimeoutMs } from "./call.ts";
 import { NewerActorError } from "./errors.ts";
 import { claimedBy, claimOf, type LaneName, readWake, type Wake } from "./keys.ts";
 import type { Records } from "./records.ts";
@@ -80,7 +80,9 @@ export class Lane {
     const horizon = beganAt + horizonMs;
     for (let start = keys.dueAt(name, 0); ;) {
       const range = { start, end: keys.dueAt(name, horizon) };
-      const page = await store.list(range, { limit: pageSize, values: false, signal }).toArray();
+      const page = await store
+        .list(range, { limit: pageSize, values: false, signal, timeoutMs: workerTimeoutMs })
+        .toArray();
       signal.throwIfAborted();
       const last = page[pageSize - 1]?.key;
       const isBacklog = last !== undefined && readWake(last).due <= beganAt;

@@ -2,7 +2,7 @@
 import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { messageOf } from "#common/realms";
 import { formatArgument } from "#services/rpc/arguments";
-import { Call } from "./call.ts";
+import { Call, workerTimeoutMs } from "./call.ts";
 import { actorFinished, hasCode, isJobFailure, NewerActorError } from "./errors.ts";
 import { type Address, childAddress, idOf, parentOf, type Wake } from "./keys.ts";
 import { stateOfAction } from "./logic.ts";
@@ -53,8 +53,8 @@ export class Runtime implements Surroundings {
     return this.records.clock.wall();
   }
 
-  newCall(): Call {
-    return new Call(this.records.clock);
+  workerCall(): Call {
+    return new Call(this.records.clock, { timeoutMs: workerTimeoutMs });
   }
 
   open(address: Address, record: ActorRecord): Step {
@@ -117,7 +117,7 @@ export class Runtime implements Surroundings {
   async serve(wake: Wake, until: number): Promise<boolean> {
     const { address } = wake;
     for (let done = 0; done < jobsPerTurn; done += 1) {
-      const call = this.newCall();
+      const call = this.workerCall();
       const record = await this.records.read(address, call);
       if (record !== undefined) checkNotNewer(this.code, address, record);
       const job = record === undefined ? undefined : nextStepJob(record);
@@ -269,7 +269,7 @@ export class Runtime implements Surroundings {
 
   /** As in XState, an event for an actor that has ended is dropped. */
   async postEvent(to: Address, life: string, event: AnyEventObject): Promise<void> {
-    const call = this.newCall();
+    const call = new Call(this.records.clock);
     const tryPost = (): Promise<unknown> => post(this.records, to, event, call, { life });
     try {
       await tryPost().catch(async (error: unknown) => {

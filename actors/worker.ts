@@ -4,6 +4,7 @@ import { type Actor, createActor } from "xstate";
 import type { TimerHandle } from "#machines/protocol/ports";
 import { workerMachine } from "#machines/worker/machine";
 import type { Session } from "#services/types/public-types";
+import { workerTimeoutMs } from "./call.ts";
 import { EffectRun } from "./effects.ts";
 import { hasCode, isFatal, isTransient } from "./errors.ts";
 import { readWake, type Wake } from "./keys.ts";
@@ -31,6 +32,7 @@ export class Worker {
   #term: { readonly session: Session; readonly givenUp: AbortController } | undefined;
   #fatal: unknown;
   #holds = 0;
+  #isStopping = false;
 
   constructor(runtime: Runtime, options: WorkerOptions) {
     this.#runtime = runtime;
@@ -44,7 +46,7 @@ export class Worker {
     const actions = {
       openSession: () => void this.#openSession(),
       takeJobs: () => this.#startLanes(),
-      takeNoJobs: () => void stopLanes(),
+      takeNoEffects: () => void this.#effects.stop(),
       awaitJobs: () => void stopLanes().then(() => this.#tell("drained")),
       abortEffects: () => this.#term?.givenUp.abort(),
     };
@@ -67,6 +69,7 @@ export class Worker {
     });
     signal.removeEventListener("abort", stop);
     this.#stopped.abort();
+    void this.#steps.stop();
     await this.#term?.session.end().catch(() => undefined);
     if (this.#fatal !== undefined && !hasCode(this.#fatal, "CLOSED")) throw this.#fatal as Error;
   }
@@ -80,7 +83,7 @@ export class Worker {
 
   release(): void {
     this.#holds -= 1;
-    if (this.#chart.getSnapshot().matches("working")) this.#startLanes();
+    this.#startLanes();
   }
 
   /** Does all timers, events and messages that are due, one at a time and in the order of their times. */
@@ -112,16 +115,18 @@ export class Worker {
   }
 
   #startLanes(): void {
-    if (this.#holds > 0) return;
-    this.#steps.start();
-    this.#effects.start();
+    if (this.#holds > 0 || this.#isStopping) return;
+    // Timers and events need no session, so they go on while a lost one is replaced.
+    if (this.#term !== undefined) this.#steps.start();
+    if (this.#term?.givenUp.signal.aborted === false) this.#effects.start();
   }
 
   async #openSession(): Promise<void> {
     const { sessionTtlMs: ttlMs } = this.#options;
     const { signal } = this.#stopped;
     try {
-      const session = await this.#runtime.records.store.session({ signal, ...(ttlMs !== undefined && { ttlMs }) });
+      const options = { signal, timeoutMs: workerTimeoutMs, ...(ttlMs !== undefined && { ttlMs }) };
+      const session = await this.#runtime.records.store.session(options);
       if (signal.aborted) return await session.end();
       const givenUp = new AbortController();
       setMaxListeners(0, givenUp.signal);
@@ -149,6 +154,7 @@ export class Worker {
   };
 
   #tell(type: "opened" | "failed" | "sessionLost" | "drained" | "stop"): void {
+    this.#isStopping ||= type === "stop";
     if (this.#chart.getSnapshot().status === "active") this.#chart.send({ type });
   }
 }

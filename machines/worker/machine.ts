@@ -18,7 +18,7 @@ export const workerMachine = setup({
     // The worker carries out these effects.
     openSession: () => {},
     takeJobs: () => {},
-    takeNoJobs: () => {},
+    takeNoEffects: () => {},
     awaitJobs: () => {},
     abortEffects: () => {},
   },
@@ -33,7 +33,7 @@ export const workerMachine = setup({
     pausing: { after: { retryPause: { target: "opening" } }, on: { stop: { target: "stopped" } } },
     working: {
       entry: ["takeJobs"],
-      exit: ["takeNoJobs"],
+      exit: ["takeNoEffects"],
       on: { sessionLost: { target: "opening", actions: ["abortEffects"] }, stop: { target: "draining" } },
     },
     draining: {

@@ -48,16 +48,20 @@ test.skipIf(findNatsServer() === undefined)(
     onTestFinished(() => cluster.stop());
     const [workerLink, nodeLink] = [await openLink(cluster.url), await openLink(cluster.url)];
     const ledger = new Ledger();
+    let onCharge: (worker: number) => void = () => undefined;
     const spawnWorker = (index: number): SourceChild => {
       const args = [index === 2 ? workerLink.url : cluster.url, cluster.name];
-      const child = spawnSource(join(import.meta.dirname, "../actors/orders.ts"), "runWorker", args, ledger.record);
+      const child = spawnSource(join(import.meta.dirname, "../actors/orders.ts"), "runWorker", args, (line) => {
+        ledger.record(line);
+        if (line.includes(" charge ")) onCharge(index);
+      });
       void child.ended.then((end) => end === "SIGKILL" || ledger.record(`error a worker has ended with ${end}`));
       return child;
     };
     const workers = [0, 1, 2].map(spawnWorker);
     const kill = async (child: SourceChild | undefined) => (child?.process.kill("SIGKILL"), child?.ended);
     onTestFinished(async () => void (await Promise.all(workers.map(kill))));
-    const store = (await cluster.client(60_000)).ensemble("demo");
+    const store = (await cluster.client(20_000)).ensemble("demo");
     const orders = durable(orderMachine(ledger.record), { store });
 
     /** Each fault returns its repair. */
@@ -79,7 +83,8 @@ test.skipIf(findNatsServer() === undefined)(
       async () => (nodeLink.cut(true), () => nodeLink.cut(false)),
     ];
 
-    // Each fault begins in the middle of a batch of orders, and lasts until the other processes have finished that batch.
+    // Each fault begins while its worker runs a charge, if that one gets any. It lasts until the others have finished a
+    // batch of orders.
     const batch = total / (faults.length + 1);
     let next = 0;
     for (const [index, fault] of [undefined, ...faults].entries()) {
@@ -89,15 +94,22 @@ test.skipIf(findNatsServer() === undefined)(
           while (next < end) await ledger.place(orders, String(next++));
         }),
       );
-      await eventually("half of the batch is placed", () => ledger.placed >= end - batch / 2, 300_000);
+      const finished = placing.then(() =>
+        eventually("no job is left", async () => !(await hasJobs(store, "order", Date.now()).catch(() => true))),
+      );
+      const victim = Math.floor((index - 1) / 2);
+      if (fault !== undefined)
+        await Promise.race([
+          finished,
+          new Promise((resolve) => (onCharge = (worker) => worker === victim && resolve(worker))),
+        ]);
       const repair = await fault?.();
-      await placing;
-      await eventually("no job is left", async () => !(await hasJobs(store, "order", Date.now())), 300_000);
+      await finished;
       repair?.();
       await cluster.allInPlace();
+      console.log("orders:", ledger.placed, "effects that ran again:", ledger.repeated);
     }
 
-    console.log("orders:", ledger.placed, "effects that ran again:", ledger.repeated);
     expect([ledger.placed, await ledger.judge(orders), cluster.crashed]).toEqual([total, [], []]);
   },
 );

@@ -197,7 +197,10 @@ describe("A2: an acknowledged event is applied once", () => {
     const numbers = Array.from({ length: 30 }, (_, index) => index);
     for (const id of ids) await actors.start(id);
     const leader = await cluster().leader(ensemble);
-    const sends = ids.flatMap((id) => numbers.map((item) => actors.send(id, { type: "ADD", item })));
+    // A read that the dead leader has taken is sent again after a third of the timeout.
+    const sends = ids.flatMap((id) =>
+      numbers.map((item) => actors.send(id, { type: "ADD", item }, { timeoutMs: 60_000 })),
+    );
     await sends[5];
     await cluster().kill(leader);
     await Promise.all(sends);

@@ -144,3 +144,15 @@ it("the command quorate coverage needs no NATS and no LevelDB either", () => {
   expect(packagesOf(loaded)).toEqual(["acorn", "commander", "xstate"]);
   expect(loaded.some((url) => /\/dist\/(simulation|transport|services\/(kv|storage|node))\//.test(url))).toBe(false);
 });
+
+it("only the entry quorate/actors loads durable actors", () => {
+  const loadsActors = (...entries: string[]): boolean => {
+    const program = entries.map((entry) => `import "${entry}";`).join("");
+    return loadedByNode("--input-type=module", "--eval", program).some((url) => url.includes("/dist/actors/"));
+  };
+  expect([loadsActors("quorate", "quorate/client", "quorate/testing"), loadsActors("quorate/actors")]).toEqual([
+    false,
+    true,
+  ]);
+  expect(readFileSync(join(root, "dist/api/testing.js"), "utf8")).not.toContain("quorate.currentEffect");
+});
