@@ -54,7 +54,7 @@ const portFiles = [
   "services/storage/database/abstract-level-adapter.ts", // implements the port Database
   "services/backup/{file-format,sorted-spool}.ts", // give temporary files unique names, and a backup its date
   "services/transfer/tagged-json.ts", // converts dates that are users' values, and reads no clock
-  "actors/durable.ts", // gives the steps of a history their dates, and reads no clock
+  "actors/{durable,overview}.ts", // turn stored times into dates, and read no clock
   "services/rpc/values/value-text.ts", // draws a mark that no user's text can contain
   "test/**",
   "bench/**",

@@ -92,9 +92,9 @@ export class Keys {
     return `${address.includes("/") ? this.children : this.roots}{${address}}`;
   }
 
-  /** The prefix of the records of all descendants. */
-  descendants(address: Address): string {
-    return `${this.children}{${address}/`;
+  /** The prefix of the records of all descendants of an actor that is no child. */
+  descendants(address: Address, life: string): string {
+    return `${this.children}{${address}/${life}.`;
   }
 
   /** Without `slot`, the prefix of all entries of the actor's history. */

@@ -143,7 +143,7 @@ export async function deleteActor(records: Records, address: Address, call: Call
     return { record };
   });
   if (stopped === undefined) return existed;
-  const prefix = `${records.keys.descendants(address)}${stopped.life}.`;
+  const prefix = records.keys.descendants(address, stopped.life);
   // A child can start another one until it is deleted itself.
   for (let isEmpty = false; !isEmpty;) {
     isEmpty = true;

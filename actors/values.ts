@@ -101,3 +101,12 @@ export function unpack(packed: Packed, refOf: (address: Address, id: string) => 
   };
   return visit(packed);
 }
+
+/** Like `unpack`, for display: an error becomes `{ name, message, code, cause }`, and a reference `{ actor }`. */
+export function plain(packed: Packed): unknown {
+  if (typeof packed !== "object" || packed === null) return packed;
+  const { [tag]: type, ...fields } = Object.hasOwn(packed, tag) ? (packed as Fields) : ({} as Fields);
+  if (type === "actor") return { actor: fields["id"] };
+  if (type === "object") return Object.fromEntries(plain(fields["fields"]) as [string, unknown][]);
+  return mapParts(type === "error" ? fields : packed, plain);
+}

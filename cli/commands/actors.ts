@@ -1,0 +1,279 @@
+/** `quorate actors`: shows durable actors, sends them events, and resolves their failing jobs. */
+/* oxlint-disable layers/imports -- The table of layers has no row for actors/ yet. */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import type { Command } from "commander";
+import type { AnyStateMachine } from "xstate";
+import { Call } from "#actors/call";
+import { checkActors } from "#actors/check";
+import { noSuchActor } from "#actors/errors";
+import { idOf } from "#actors/keys";
+import { checkMachine, isMachine } from "#actors/logic";
+import { type JobFigures, measureJobs, metricsText } from "#actors/metrics";
+import { checkedAddress, checkKindName, deleteActor, existing, post, resolveFailing } from "#actors/operations";
+import {
+  type ActorDetails,
+  actorsOf,
+  detailsOf,
+  failingAddresses,
+  historyOf,
+  kindsIn,
+  summaryOf,
+} from "#actors/overview";
+import { statePaths } from "#actors/record";
+import { Records } from "#actors/records";
+import type { Migrate } from "#actors/types";
+import { systemClock, systemRandom } from "#api/wiring/system-ports";
+import { UsageError } from "#common/coded-error";
+import { QuorateError } from "#common/errors";
+import { messageOf } from "#common/realms";
+import { importModule } from "#coverage/project/loader/modules";
+import { parseJsonValue, showText, showValue, valueJson } from "#services/rpc/values/value-text";
+import type { EnsembleClient } from "#services/types/public-types";
+import { withUserCode } from "../charts/user-code.ts";
+import { oneOf, wholeNumber } from "../input/parse.ts";
+import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
+import { confirm, type ConfirmOptions, withYesFlag } from "../terminal/confirm.ts";
+import { table, type Terminal } from "../terminal/output.ts";
+
+interface Flags extends TargetOptions, ConfirmOptions {
+  readonly ensemble: string;
+  readonly state?: string;
+  readonly status?: string;
+  readonly failing?: true;
+  readonly limit?: number;
+  readonly once?: string;
+  readonly job?: number;
+  readonly kind?: string;
+}
+
+/** What each subcommand works with. */
+interface Context {
+  readonly store: EnsembleClient;
+  readonly flags: Flags;
+  readonly terminal: Terminal;
+}
+
+const help = `
+Examples:
+  quorate actors list
+  quorate actors list order --state waiting
+  quorate actors get order 4711
+  quorate actors send order 4711 '{"type":"PAY"}' --once click-1
+  quorate actors check src/order.ts
+`;
+
+export function addActorsCommand(program: Command, terminal: Terminal, connect: Connect): void {
+  const group = program.command("actors").description("show and operate durable actors").addHelpText("after", help);
+  const add = (usage: string, description: string, run: (context: Context, ...args: string[]) => Promise<void>) => {
+    const command = withTargetOptions(group.command(usage)).description(description);
+    return command.option("--ensemble <name>", "where the actors are kept", "demo").action(() => {
+      const flags = command.opts<Flags>();
+      return withClient(connect, flags, terminal.env, (client) =>
+        run({ store: client.ensemble(flags.ensemble), flags, terminal }, ...command.args),
+      );
+    });
+  };
+  const jobFlag = ["--job <number>", "only this job", wholeNumber(1, Number.MAX_SAFE_INTEGER)] as const;
+  add("list [kind]", "list the actors of a kind, or else the kinds", list)
+    .option("--state <path>", "only those in this state, such as paid.packing")
+    .option("--status <status>", "only those that are active, done or error", oneOf(["active", "done", "error"]))
+    .option("--failing", "only those that have a failing job, or a child with one")
+    .option("--limit <count>", "at most this many", wholeNumber(1, Number.MAX_SAFE_INTEGER));
+  add("get <kind> <id>", "show an actor's state, context, jobs and children", get);
+  add("history <kind> <id>", "show an actor's last steps", history);
+  add("send <kind> <id> <event>", "store an event, as a type or as JSON, for a worker to apply", send).option(
+    "--once <key>",
+    "an idempotency key",
+  );
+  add("retry <kind> <id>", "make the failing jobs of an actor and its children due now", resolver("retry")).option(
+    ...jobFlag,
+  );
+  withYesFlag(add("skip <kind> <id>", "drop the failing jobs of an actor and its children", resolver("skip"))).option(
+    ...jobFlag,
+  );
+  withYesFlag(add("delete <kind> <id>", "delete an actor with its jobs, history and children", remove));
+  add(
+    "check <file>",
+    "name the stored actors that the machine of FILE or FILE#EXPORT could not continue",
+    check,
+  ).option("--kind <name>", "the kind to check (else: the machine's id)");
+  add("metrics", "print the due and the failing jobs of all kinds, in the Prometheus text format", metrics);
+}
+
+function recordsOf({ store }: Context, kind: string | undefined): Records {
+  checkKindName(kind);
+  return new Records(store, kind, systemClock, systemRandom);
+}
+
+function callOf({ flags }: Context): Call {
+  return new Call(systemClock, within(flags.timeout));
+}
+
+/** Prints the result as JSON, or else as text. */
+function print({ flags, terminal }: Context, result: unknown, text: string): void {
+  terminal.out(flags.json === true ? `${valueJson(result)}\n` : text);
+}
+
+async function figuresOfKinds(context: Context): Promise<Map<string, JobFigures>> {
+  const figures = new Map<string, JobFigures>();
+  for (const kind of await kindsIn(context.store, callOf(context)))
+    figures.set(kind, await measureJobs(recordsOf(context, kind), callOf(context)));
+  return figures;
+}
+
+async function metrics(context: Context): Promise<void> {
+  const figures = await figuresOfKinds(context);
+  const kinds = Array.from(figures, ([kind, one]) => ({ kind, ...one }));
+  print(context, kinds, metricsText(context.store.name, figures));
+}
+
+async function listKinds(context: Context): Promise<void> {
+  const { flags, terminal } = context;
+  if ([flags.state, flags.status, flags.failing, flags.limit].some((flag) => flag !== undefined))
+    throw new UsageError("--state, --status, --failing and --limit need a kind: quorate actors list KIND");
+  const figures = [...(await figuresOfKinds(context))];
+  if (flags.json === true) for (const [kind, one] of figures) print(context, { kind, ...one }, "");
+  else if (figures.length === 0) terminal.err(`ensemble ${flags.ensemble} has no durable actors\n`);
+  else {
+    const rows = figures.map(([kind, { due, failing }]) => [showText(kind), String(due), String(failing)]);
+    terminal.out(table([["KIND", "DUE JOBS", "FAILING"], ...rows]));
+  }
+}
+
+/** @throws QuorateError NO_SUCH_ACTOR, so that a mistyped kind does not look like one without matches. */
+async function requireKind(context: Context, { store, keys }: Records, kind: string): Promise<void> {
+  const options = { ...callOf(context).next(), limit: 1, values: false };
+  if ((await store.list({ prefix: keys.prefix }, options).toArray()).length === 0)
+    throw new QuorateError(
+      "NO_SUCH_ACTOR",
+      `ensemble ${context.flags.ensemble} has no actors of the kind ${showValue(kind)}`,
+    );
+}
+
+async function list(context: Context, kind?: string): Promise<void> {
+  if (kind === undefined) return listKinds(context);
+  const { flags, terminal } = context;
+  const records = recordsOf(context, kind);
+  await requireKind(context, records, kind);
+  const failing = flags.failing === true ? new Set((await failingAddresses(records)).map(idOf)) : undefined;
+  const rows = [["ID", "STATUS", "STATE", "LAST STEP", "JOBS", "FAILING"]];
+  let count = 0;
+  for await (const { id, record } of actorsOf(records)) {
+    if (failing?.has(id) === false || (flags.status ?? record.status) !== record.status) continue;
+    if (flags.state !== undefined && !statePaths(record.value).includes(flags.state)) continue;
+    const one = summaryOf(id, record);
+    if (flags.json === true) print(context, one, "");
+    else rows.push([showText(id), one.status, showText(one.state), one.at, String(one.jobs), String(one.failing)]);
+    if ((count += 1) === flags.limit) break;
+  }
+  if (flags.json !== true) terminal.out(table(rows));
+}
+
+function detailsText(title: string, actor: Omit<ActorDetails, "children">): string {
+  const { id, status, state, version, at, context, result, jobs } = actor;
+  const jobRows = jobs.map(({ number, kind, name, due, failure }) => [
+    `job ${number}`,
+    `${kind} ${showText(name)}, due ${due}${failure === undefined ? "" : `, failed ${failure.count}×: ${showText(failure.message)}`}`,
+  ]);
+  return table([
+    [title, showText(id)],
+    ["state", `${showText(state)} (${status}, version ${version}, last step ${at})`],
+    ["context", showValue(context ?? null)],
+    ...(result === undefined ? [] : [[status === "error" ? "error" : "output", showValue(result)]]),
+    ...jobRows,
+  ]);
+}
+
+async function get(context: Context, kind?: string, id?: string): Promise<void> {
+  const actor = await detailsOf(recordsOf(context, kind), checkedAddress(id), callOf(context));
+  const texts = [detailsText("actor", actor), ...actor.children.map((child) => detailsText("child", child))];
+  print(context, actor, texts.join("\n"));
+}
+
+async function history(context: Context, kind?: string, id?: string): Promise<void> {
+  const steps = await historyOf(recordsOf(context, kind), checkedAddress(id), callOf(context));
+  if (context.flags.json === true)
+    for (const { step, at, event, value } of steps) print(context, { step, at, event, value }, "");
+  else {
+    const rows = steps.map(({ step, at, state, event }) => [String(step), at, showText(state), showValue(event)]);
+    context.terminal.out(table([["STEP", "AT", "STATE", "EVENT"], ...rows]));
+  }
+}
+
+async function send(context: Context, kind?: string, id?: string, text = ""): Promise<void> {
+  const event = /^\s*[{["']/.test(text) ? parseJsonValue(text) : { type: text };
+  if (event === undefined) throw new UsageError(`the event is no valid JSON: write '{"type":"PAY"}', or only PAY`);
+  const { once } = context.flags;
+  const stored = await post(recordsOf(context, kind), checkedAddress(id), event, callOf(context), { once });
+  print(
+    context,
+    { stored },
+    stored ? "stored: a worker applies the event\n" : "not stored: this key was used before\n",
+  );
+}
+
+function resolver(how: "retry" | "skip") {
+  return async (context: Context, kind?: string, id?: string): Promise<void> => {
+    const { flags, terminal } = context;
+    const [records, address] = [recordsOf(context, kind), checkedAddress(id)];
+    existing(records, address, await records.read(address, callOf(context)));
+    const family = (await failingAddresses(records)).filter((one) => one === address || one.startsWith(`${address}/`));
+    if (how === "skip" && family.length > 0) await confirm(terminal, flags, "A skipped job never runs. Skip?");
+    let jobs = 0;
+    for (const one of family) jobs += (await resolveFailing(records, one, how, callOf(context), flags.job)).length;
+    if (jobs === 0)
+      throw new QuorateError(
+        "PRECONDITION_FAILED",
+        `the actor has no failing job${flags.job === undefined ? "" : ` ${flags.job}`}`,
+      );
+    print(context, { jobs }, `${how === "skip" ? "skipped" : "due now"}: ${jobs} ${jobs === 1 ? "job" : "jobs"}\n`);
+  };
+}
+
+async function remove(context: Context, kind?: string, id?: string): Promise<void> {
+  const [records, address] = [recordsOf(context, kind), checkedAddress(id)];
+  await confirm(context.terminal, context.flags, `Delete the actor ${showValue(id)}, with its jobs and children?`);
+  if (!(await deleteActor(records, address, callOf(context)))) throw noSuchActor(address);
+  print(context, { deleted: true }, "deleted\n");
+}
+
+/** Returns the machine of a file that belongs to a stored kind, with the file's exports `version` and `migrate`. */
+async function loadCode(context: Context, target: string) {
+  const [, file = target, name] = /^(.+)#([^#]*)$/s.exec(target) ?? [];
+  if (!existsSync(file)) throw new UsageError(`there is no file ${showValue(file)}`);
+  const exported = await withUserCode(target, context.terminal, () =>
+    importModule(resolve(file), { mode: "production" }).catch((cause: unknown) => {
+      throw new QuorateError("CONFIG", `${showValue(file)} cannot be loaded: ${messageOf(cause)}`, { cause });
+    }),
+  );
+  const all = [...new Set((name === undefined ? Object.values(exported) : [exported[name]]).filter(isMachine))];
+  const { kind } = context.flags;
+  const kinds = all.length < 2 ? [] : kind === undefined ? await kindsIn(context.store, callOf(context)) : [kind];
+  const [machine, ...others]: AnyStateMachine[] = all.length < 2 ? all : all.filter(({ id }) => kinds.includes(id));
+  if (all.length === 0) throw new UsageError(`${showValue(target)} exports no machine`);
+  if (machine === undefined || others.length > 0)
+    throw new UsageError("select one machine of the file with FILE#EXPORT");
+  checkMachine(machine);
+  const { version, migrate } = exported;
+  if (version === undefined ? migrate !== undefined : !Number.isSafeInteger(version))
+    throw new UsageError(`${showValue(file)} must export version as a whole number`);
+  return { machine, version: version as number | undefined, migrate: migrate as Migrate | undefined };
+}
+
+async function check(context: Context, target = ""): Promise<void> {
+  const code = await loadCode(context, target);
+  const { kind = code.machine.id } = context.flags;
+  const records = recordsOf(context, kind);
+  await requireKind(context, records, kind);
+  let [checked, misfits] = [0, 0];
+  for await (const { id, problem } of checkActors(records, code)) {
+    checked += 1;
+    if (problem === undefined) continue;
+    misfits += 1;
+    print(context, { id, problem }, table([[problem]]));
+  }
+  if (misfits > 0)
+    throw new QuorateError("ACTOR_MISMATCH", `${misfits} of ${checked} stored actors could not continue`);
+  if (context.flags.json !== true) context.terminal.out(`all ${checked} stored actors can continue\n`);
+}
