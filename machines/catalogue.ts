@@ -13,6 +13,7 @@ import { peerMachine } from "./peer/machine.ts";
 import { requestMachine } from "./request/machine.ts";
 import { sessionMachine } from "./session/machine.ts";
 import { supervisorMachine } from "./supervisor/machine.ts";
+import { workerMachine } from "./worker/machine.ts";
 
 export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   peer: peerMachine,
@@ -28,4 +29,5 @@ export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   candidate: candidateMachine,
   transaction: transactionMachine,
   move: moveMachine,
+  worker: workerMachine,
 };
