@@ -150,10 +150,26 @@ export const layerTable = [
     layers: ["#machines/", "#services/", "#transport/memory-bus"],
     packages: ["xstate", "node:crypto", "node:path", "node:buffer"],
   },
+  // Durable actors use a client only through its public calls, and share its checks of arguments.
+  {
+    name: "actors",
+    path: /^actors\//,
+    layers: ["#machines/worker/", "#machines/protocol/ports", "#services/types/", "#services/rpc/arguments"],
+    packages: ["xstate", "node:async_hooks", "node:crypto", "node:events"],
+  },
   {
     name: "api",
     path: /^api\//,
-    layers: ["#common/", "#machines/", "#services/", "#transport/", "#visualizer/", "#coverage/", "#simulation/"],
+    layers: [
+      "#common/",
+      "#machines/",
+      "#services/",
+      "#transport/",
+      "#visualizer/",
+      "#coverage/",
+      "#simulation/",
+      "#actors/",
+    ],
     packages: "any",
   },
   {
@@ -168,6 +184,7 @@ export const layerTable = [
       "#visualizer/",
       "#coverage/",
       "#simulation/",
+      "#actors/",
     ],
     packages: "any",
   },
@@ -284,7 +301,7 @@ const imports = {
       ExportNamedDeclaration: (node) => check(node.source),
       ExportAllDeclaration: (node) => {
         check(node.source);
-        if (/^(common|machines|services|transport|coverage|simulation|api|cli|visualizer)\//.test(path))
+        if (/^(common|machines|services|transport|coverage|simulation|actors|api|cli|visualizer)\//.test(path))
           context.report({ node, message: "no barrels: name what is exported" });
       },
       ImportExpression: (node) => check(node.source),

@@ -1,5 +1,4 @@
 /** The entry `quorate/actors`: runs XState machines as actors whose state lives in an ensemble. See docs/guides/ACTORS.md. */
-/* oxlint-disable layers/imports -- The table of layers has no row for actors/ yet. */
 import "./wiring/text-globals.ts";
 import process from "node:process";
 import type { AnyStateMachine } from "xstate";

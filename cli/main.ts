@@ -4,7 +4,7 @@ import process from "node:process";
 import { withCommandFirst } from "./input/leading-options.ts";
 
 /** These load parts that are not in the bundle. The parts must share the modules of command.ts. */
-const unbundled = ["up", "inspect", "simulate", "completion"];
+const unbundled = ["up", "inspect", "simulate", "completion", "actors"];
 
 const [name] = withCommandFirst(process.argv.slice(2));
 if (name === "coverage") await import("./coverage/main.ts");

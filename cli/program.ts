@@ -74,12 +74,15 @@ export async function runCli(
     addVerifyCommand(program, terminal);
     addNatsConfigCommand(program, terminal);
     addCompletionCommand(program, terminal);
-    if (!withoutTools.has(args[0] ?? "")) await addTools(program, terminal, version);
+    if (withoutTools.has(args[0] ?? "")) return;
+    (await import("./commands/actors.ts")).addActorsCommand(program, terminal, actions.connect);
+    if (args[0] !== "actors") await addTools(program, terminal, version);
   });
 }
 
 /**
- * These commands do not load the simulator and coverage, which take longer to load than a node takes to open its store.
+ * These commands do not load the simulator, coverage and durable actors, which take longer to load than a node takes to
+ * open its store.
  */
 const withoutTools = new Set([
   "up",

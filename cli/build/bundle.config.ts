@@ -49,7 +49,8 @@ export default defineConfig({
     sourcemap: true,
     rolldownOptions: {
       // See cli/main.ts.
-      external: /^\.\/(?:up\/up|inspect\/inspect|commands\/simulate|commands\/coverage|commands\/draw)\.js$/,
+      external:
+        /^\.\/(?:up\/up|inspect\/inspect|commands\/simulate|commands\/coverage|commands\/draw|commands\/actors)\.js$/,
       output: {
         entryFileNames: "bundled-command.js",
         chunkFileNames: "bundled/[name].js",

@@ -1,5 +1,4 @@
 /** `quorate actors`: shows durable actors, sends them events, and resolves their failing jobs. */
-/* oxlint-disable layers/imports -- The table of layers has no row for actors/ yet. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Command } from "commander";

@@ -1,5 +1,4 @@
 /** What the inspector's tab "Actors" may ask for. All of it is read from the store, so it needs no application's code. */
-/* oxlint-disable layers/imports -- The table of layers has no row for actors/ yet. */
 import { Call, within } from "#actors/call";
 import type { StoredChart } from "#actors/durable";
 import { idOf } from "#actors/keys";

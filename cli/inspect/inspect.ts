@@ -13,6 +13,7 @@ import { readRecording } from "#visualizer/recording";
 import { forApplications, type Inspector, startInspector } from "#visualizer/server";
 import { workbenchCommand } from "#visualizer/workbench/page-protocol";
 import { Workbench } from "#visualizer/workbench/workbench";
+import { actorCommands } from "./actor-commands.ts";
 import type { InspectOptions } from "./options.ts";
 import { healthCommands, kvCommands, stepDownCommand } from "./inspector-commands.ts";
 import { placementCommands } from "./placement-command.ts";
@@ -171,6 +172,8 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
   undo.push(() => bus.close());
   const client: QuorateClient = await assembleClient({ cluster }, makeBus);
   undo.push(() => client.close());
+  const actors = actorCommands(client);
+  undo.push(async () => actors.close());
   const inspector = await startInspector({
     bus,
     clock: systemClock,
@@ -184,6 +187,7 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
       ...healthCommands(client),
       ...placementCommands(client),
       ...kvCommands(client),
+      ...actors.commands,
       ...stepDownCommand(bus, systemClock),
       ...options.commands,
     },

@@ -5,6 +5,7 @@ import { ActorList, ContextPane, Failures, NoActors, SendPane } from "./actor-pa
 import { ChartPane } from "./chart-pane.tsx";
 import { ControlsPane } from "./controls-pane.tsx";
 import { DetailPane } from "./detail-pane.tsx";
+import { DurablePane } from "./durable-pane.tsx";
 import { Overview } from "./overview.tsx";
 import { GridPane } from "./grid-pane.tsx";
 import { KeysPane } from "./keys-pane.tsx";
@@ -89,13 +90,18 @@ function Views({ names }: { readonly names: readonly PageView[] }) {
           type="button"
           aria-current={view === current ? "page" : undefined}
           data-view={view}
-          onClick={() => go(route.value.view === "locks" ? { view, machine: null, node: null } : { view })}
+          onClick={() => go(keepsSubject(route.value.view, view) ? { view } : { view, machine: null, node: null })}
         >
           {viewNames[view]}
         </button>
       ))}
     </nav>
   );
+}
+
+/** In the views of locks and actors, the machine and the node of the route mean something else. */
+function keepsSubject(from: PageView, to: PageView): boolean {
+  return from !== "locks" && from !== "actors" && to !== "actors";
 }
 
 function Application() {
@@ -165,6 +171,7 @@ const viewNames: Readonly<Record<PageView, string>> = {
   why: "Why",
   keys: "Keys",
   locks: "Locks",
+  actors: "Actors",
   controls: "Controls",
 };
 
@@ -219,6 +226,8 @@ function viewOf(view: PageView): ComponentChildren {
           <LockList />
         </>
       );
+    case "actors":
+      return <DurablePane />;
     case "controls":
       return (
         <>

@@ -4,7 +4,18 @@
  */
 import { signal } from "@preact/signals";
 
-export const views = ["cluster", "nodes", "chart", "sequence", "log", "why", "keys", "locks", "controls"] as const;
+export const views = [
+  "cluster",
+  "nodes",
+  "chart",
+  "sequence",
+  "log",
+  "why",
+  "keys",
+  "locks",
+  "actors",
+  "controls",
+] as const;
 export type PageView = (typeof views)[number];
 
 export interface Route {

@@ -1,0 +1,89 @@
+/** The inspector's tab "Actors" (docs/guides/ACTORS.md), in a browser beside `quorate up`. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { fromPromise, setup } from "xstate";
+import { durable } from "#api/actors";
+import { connect } from "#api/client";
+import { forEachOf } from "#cli/bench/load";
+import type { UpFile } from "#cli/input/up-file";
+import { findNatsServer } from "#cli/up/nats-server";
+import { findChromium, launchChromium } from "#test/support/chromium";
+import { eventually } from "#test/support/cluster";
+import { longTimeouts } from "#test/support/long-timeouts";
+import { faultsOf } from "./faults.ts";
+import { command } from "./inspect-process.ts";
+import { showView } from "./views.ts";
+
+const canRun = (await findNatsServer()) !== null && findChromium() !== undefined;
+const markup = "<img src=x onerror=alert(1)>";
+
+const order = setup({
+  types: { input: {} as { note: string }, context: {} as { note: string } },
+  actors: { charge: fromPromise(async () => 1) },
+  actions: { mail: () => Promise.reject(new Error(markup)) },
+}).createMachine({
+  id: "order",
+  context: ({ input }) => input,
+  initial: "waiting",
+  states: {
+    waiting: { on: { PAY: "charging" }, after: { 86_400_000: "expired" } },
+    charging: { invoke: { src: "charge", onDone: "paid" } },
+    paid: { entry: "mail", initial: "packing", states: { packing: {} } },
+    expired: { type: "final" },
+  },
+});
+
+it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one, with its texts as text", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-actors-"));
+  const set = longTimeouts.split(" ").flatMap((setting) => ["--set", setting]);
+  const up = spawn(process.execPath, [command, "up", "--data", directory, "--port", "0", "--show-values", ...set], {
+    stdio: ["ignore", "pipe", "ignore"],
+    env: { ...process.env, NATS_URL: "" },
+  });
+  const ended = once(up, "close");
+  onTestFinished(() => (up.kill("SIGTERM"), ended.then(() => rmSync(directory, { recursive: true }))));
+  let out = "";
+  up.stdout.on("data", (chunk: Buffer) => (out += chunk.toString()));
+  await eventually("up is ready", () => /^ready$/m.test(out));
+  const file = JSON.parse(readFileSync(join(directory, "up.json"), "utf8")) as UpFile;
+  const client = await connect({ cluster: file.cluster, servers: file.nats.url ?? "", timeoutMs: 60_000 });
+  onTestFinished(() => client.close());
+  const browser = await launchChromium();
+  onTestFinished(() => browser.close());
+  const page = await browser.context.newPage();
+  const problems: string[] = [];
+  page.on("pageerror", (error) => problems.push(String(error)));
+  await page.goto(file.inspector?.url ?? "");
+  await page.locator("[data-live]").waitFor();
+  await showView(page, "actors");
+  await page.getByText("This ensemble has no durable actors").waitFor();
+
+  const orders = durable(order, { store: client.ensemble("demo"), onError: () => undefined });
+  void orders.work({ signal: new AbortController().signal });
+  await forEachOf(0, 120, 16, (n) => orders.start(`order-${n}`, { input: { note: "" } }));
+  await orders.start(markup, { input: { note: markup } });
+  await orders.send(markup, { type: "PAY" });
+  await page.locator('[data-count="waiting"]', { hasText: /^120$/ }).waitFor();
+  await page.locator('[data-count="paid.packing"]', { hasText: /^1$/ }).waitFor();
+  await page.locator('[data-state="waiting"]').click();
+  await page.getByText("In waiting: 120").waitFor();
+  await page.getByRole("button", { name: "order-1", exact: true }).click();
+  await page.locator('[data-job="timer"]').waitFor();
+
+  await page.getByRole("button", { name: "1 failing" }).click();
+  await page.getByRole("button", { name: markup }).click();
+  await page.locator('[data-job="action"] .problem', { hasText: markup }).waitFor();
+  expect(await page.locator("[data-context]").textContent()).toContain(markup);
+  await page.locator('.on[data-state="paid.packing"]').waitFor();
+  await page.locator('[data-step="2"] button').click();
+  await page.locator('.on[data-state="charging"]').waitFor();
+  for (const colorScheme of ["light", "dark"] as const) {
+    await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+    expect(await faultsOf(page)).toEqual([]);
+  }
+  expect([await page.locator("img").count(), problems]).toEqual([0, []]);
+});
