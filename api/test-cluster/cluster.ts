@@ -142,7 +142,8 @@ export class InProcessCluster {
     const clock = { now, wall: () => wall() + Math.floor(this.#skippedMs), setTimer, clearTimer, defer };
     const time: TestTime = { clock, workers: new Set() };
     const { ensemble } = client;
-    client.ensemble = <T>(name: EnsembleName) => Object.assign(ensemble<T>(name), { [testTime]: time });
+    client.ensemble = <T>(...args: Parameters<typeof ensemble>) =>
+      Object.assign(ensemble<T>(...args), { [testTime]: time });
     this.#workers.set(link, time.workers);
     link.bus.listen({ status: (status) => void (status === "closed" && this.#workers.delete(link)) });
   }

@@ -24,7 +24,11 @@ const markup = "<img src=x onerror=alert(1)>";
 const order = setup({
   types: { input: {} as { note: string }, context: {} as { note: string } },
   actors: { charge: fromPromise(async () => 1) },
-  actions: { mail: () => Promise.reject(new Error(markup)) },
+  actions: {
+    mail: () => {
+      throw new Error(markup);
+    },
+  },
 }).createMachine({
   id: "order",
   context: ({ input }) => input,
