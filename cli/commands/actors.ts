@@ -53,19 +53,30 @@ interface Context {
   readonly terminal: Terminal;
 }
 
-const help = `
-Examples:
-  quorate actors list
-  quorate actors list order --state waiting
-  quorate actors get order 4711
-  quorate actors send order 4711 '{"type":"PAY"}' --once click-1
-  quorate actors check src/order.ts
-`;
+/** The arguments of each subcommand's examples. */
+const examples: Readonly<Record<string, readonly string[]>> = {
+  list: ["", " order --state waiting"],
+  get: [" order 4711"],
+  history: [" order 4711"],
+  send: [` order 4711 '{"type":"PAY"}' --once click-1`],
+  retry: [" order 4711"],
+  skip: [" order 4711 --yes"],
+  delete: [" order 4711 --yes"],
+  check: [" src/order.ts"],
+  metrics: [""],
+};
+
+function helpFor(names: readonly string[]): string {
+  const lines = names.flatMap((name) => examples[name]?.map((args) => `  quorate actors ${name}${args}\n`) ?? []);
+  return `\nExample${lines.length > 1 ? "s" : ""}:\n${lines.join("")}`;
+}
 
 export function addActorsCommand(program: Command, terminal: Terminal, connect: Connect): void {
-  const group = program.command("actors").description("show and operate durable actors").addHelpText("after", help);
+  const group = program.command("actors").description("show and operate durable actors");
+  group.addHelpText("after", helpFor(Object.keys(examples)));
   const add = (usage: string, description: string, run: (context: Context, ...args: string[]) => Promise<void>) => {
     const command = withTargetOptions(group.command(usage)).description(description);
+    command.addHelpText("after", helpFor([command.name()]));
     return command.option("--ensemble <name>", "where the actors are kept", "demo").action(() => {
       const flags = command.opts<Flags>();
       return withClient(connect, flags, terminal.env, (client) =>

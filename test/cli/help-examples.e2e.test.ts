@@ -7,6 +7,8 @@ import { dirname, join } from "node:path";
 import { Kvm } from "@nats-io/kv";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { createMachine } from "xstate";
+import { durable } from "#api/actors";
 import { connect, startNode } from "#api/quorate";
 import { runCli } from "#cli/program";
 import type { QuorateClient, QuorateNode } from "#services/types/public-types";
@@ -40,6 +42,12 @@ async function examplesOf(path: readonly string[]): Promise<[string, string[]][]
 const door = `import { createMachine } from "xstate";
 export const door = createMachine({ id: "door", initial: "closed", states: { closed: { on: { OPEN: "open" } }, open: { on: { CLOSE: "closed" } } } });`;
 
+const order = {
+  id: "order",
+  initial: "waiting",
+  states: { waiting: { entry: "mail", on: { PAY: "paid" } }, paid: {} },
+};
+
 /** The files that the examples name. */
 const files = {
   "package.json": '{"type":"module"}',
@@ -48,6 +56,7 @@ const files = {
   "people.csv": "id,name\n1,Ann\n",
   "commit.json": '{"writes":[{"key":"c","value":1}]}',
   ...{ "report.js": "", "scheduler.js": "", "src/door.js": door },
+  "src/order.ts": `import { createMachine } from "xstate"; export const order = createMachine(${JSON.stringify(order)}, { actions: { mail: () => {} } });`,
   "test/door.model.js": `import { defineModel } from "quorate/coverage"; import { door } from "../src/door.js"; export default defineModel(door, {});`,
 };
 
@@ -164,8 +173,37 @@ afterAll(async () => {
 });
 
 /** The examples of `quorate cluster` tell the life of one cluster, in this order. */
-const life = ["enable", "join", "create-ensemble", "members", "step-down", "delete-ensemble", "remove"];
+const life = ["enable", "join", "create-ensemble", "members", "place", "step-down", "delete-ensemble", "remove"];
 const rank = ([command]: [string, unknown]) => life.indexOf(command.replace("cluster ", ""));
+
+/** Starts the actor that the examples name, and lets its action fail. */
+async function startFailingOrder(): Promise<void> {
+  const store = demo.ensemble("demo");
+  const mail = (): void => {
+    throw new Error("the mail server is down");
+  };
+  const orders = durable(createMachine(order, { actions: { mail } }), { store, onError: () => undefined });
+  await store.clear({ prefix: "actors/" });
+  await orders.start("4711");
+  const stop = new AbortController();
+  const worker = orders.work({ signal: stop.signal });
+  await vi.waitUntil(
+    async () => (await store.list({ prefix: "actors/order/failing/" }).toArray()).length > 0,
+    patience,
+  );
+  stop.abort();
+  await worker;
+}
+
+/** The cluster has chosen three of its four nodes for `accounts`, and the example assumes the first three. */
+async function leaveN4Out(): Promise<void> {
+  const call = { timeoutMs: patience.timeout };
+  await shop.admin.ensureEnsemble("accounts", { replicas: 3 }, call);
+  const [members = []] = (await shop.status(call)).ensembles["accounts"]?.views ?? [];
+  const free = ["n1", "n2", "n3"].find((node) => !members.includes(node));
+  if (free !== undefined) await shop.admin.updateMembers("accounts", [{ add: free }, { remove: "n4" }], call);
+  for (const node of shopNodes.slice(0, 3)) await node.ready("accounts", call);
+}
 
 /** Brings a cluster into the state that an example assumes. @returns the cluster's name. */
 async function clusterFor(command: string, index: number): Promise<string> {
@@ -173,6 +211,7 @@ async function clusterFor(command: string, index: number): Promise<string> {
   if (command === "kv create" || command === "kv commit") await store.delete("alice");
   if (command === "kv touch") await store.put("alice", 1);
   if (command === "kv watch") await store.put("jobs/1", 1);
+  if (command.startsWith("actors ")) await startFailingOrder();
   if (command === "up") return `up${index}`;
   if (command === "node" && index === 0) await startNodes("nodes", ["n2", "n3"], ["n1", "n2", "n3"]);
   if (command === "restore") return startNodes(`restore${index}`, ["n1"], ["n1"]).then(() => `restore${index}`);
@@ -189,8 +228,7 @@ async function clusterFor(command: string, index: number): Promise<string> {
     shop = await clientOf("shop");
   }
   if (command === "cluster join") for (const node of ["n2", "n3"]) await shop.admin.join(node, "n1");
-  if (command === "cluster members")
-    for (const node of shopNodes.slice(0, 3)) await node.ready("accounts", { timeoutMs: patience.timeout });
+  if (command === "cluster members") await leaveN4Out();
   return rank([command, 0]) === -1 ? "demo" : "shop";
 }
 
