@@ -75,7 +75,10 @@ it("a removal shows the share of the replicas that have moved, then that of the 
   const print = (text: string) => void printed.push(text);
   let nowMs = 0;
   const progress = new Progress({ out: print, err: print, env: {}, isInteractive: true }, {}, () => (nowMs += 1000));
-  const [replicas, checks] = [[2, 1], [0, 100, 300]];
+  const [replicas, checks] = [
+    [2, 1],
+    [0, 100, 300],
+  ];
   let finish = (): void => undefined;
   const removed = new Promise<void>((resolve) => (finish = resolve));
   const status = async () => {
