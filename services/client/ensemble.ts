@@ -125,7 +125,14 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     ...transactionCalls<T>(name, ports),
     ...lockCalls(name, ports.locks, warn),
   };
-  return ensemble;
+  return Object.defineProperty(ensemble, portsKey, { value: ports });
+}
+
+const portsKey = Symbol.for("quorate.ensemblePorts");
+
+/** Returns the ports of an ensemble's client. The gateway needs them for locks and watches that keep no state in it. */
+export function portsOf(ensemble: EnsembleClient<unknown>): EnsemblePorts {
+  return Reflect.get(ensemble, portsKey) as EnsemblePorts;
 }
 
 /** Wraps a write in the operation `guarded` if it has the option `guard`. Unguarded writes therefore carry no field for a lock. */

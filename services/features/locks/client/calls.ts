@@ -47,10 +47,16 @@ export function loadLocks(): Promise<typeof import("./locks.ts")> {
 /** Holds a client's `ClientLocks`, which is created on first use. */
 export class LockAccess {
   readonly #ports: SessionPorts;
+  readonly #grantListeners = new Map<string, () => void>();
   #locks: Promise<ClientLocks> | undefined;
 
   constructor(ports: SessionPorts) {
     this.#ports = ports;
+  }
+
+  /** The name of this machine, or "". */
+  get host(): string {
+    return this.#ports.host ?? "";
   }
 
   get(): Promise<ClientLocks> {
@@ -58,7 +64,14 @@ export class LockAccess {
     return this.#locks;
   }
 
+  /** Listens to the grants of a session that this client does not keep (detached-locks.ts). @returns a function that ends that. */
+  onGrant(session: string, listener: () => void): () => void {
+    this.#grantListeners.set(session, listener);
+    return () => void this.#grantListeners.delete(session);
+  }
+
   receive(grant: LockGranted): void {
+    this.#grantListeners.get(grant.session)?.();
     void this.#locks?.then(({ sessions }) => sessions.receive(grant));
   }
 

@@ -3,7 +3,6 @@ import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
   fromJsonBytes,
-  lockKey,
   lockPermits,
   maxPublishedLength,
   maxSessionMs,
@@ -16,9 +15,8 @@ import {
   fencingTokenOf,
 } from "#machines/protocol/operations/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
-import { maxKeyBytes } from "#machines/protocol/consensus/object";
 import { onAbort } from "../../../rpc/abort.ts";
-import { checkKey, checkOptions, formatArgument, formatNumber, invalid, maxTimeoutMs } from "../../../rpc/arguments.ts";
+import { checkOptions, formatArgument, formatNumber, invalid, maxTimeoutMs } from "../../../rpc/arguments.ts";
 import { closed, isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions, Leader, Lock, LockOptions, RunOptions, Session, Term } from "../../../types/public-types.ts";
@@ -27,6 +25,7 @@ import type { CallTurn } from "./call-order.ts";
 import { type Candidacy, runCandidate } from "./candidate.ts";
 import { ClientClaim, type LockRequest } from "./claim.ts";
 import { registerLock } from "./guarded-write.ts";
+import { checkedLockKey } from "./lock-key.ts";
 import { defaultSessionMs, OpenSession, Sessions, type SessionPorts, type SessionSlot } from "./session.ts";
 import { optionsIn, Wait } from "./waits.ts";
 
@@ -70,7 +69,7 @@ export class ClientLocks {
     // applies.
     const limits = { ...(ifAvailable && { timeoutMs: this.#ports.timeoutMs }), ...callOptionsOf(options) };
     const wait = new Wait(this.#ports, ensemble, name, limits);
-    const fixed = { key: keyOf(kind, name), waits: !ifAvailable, value: encodePublished(value) };
+    const fixed = { key: checkedLockKey(kind, name), waits: !ifAvailable, value: encodePublished(value) };
     if ("turn" in size) await wait.until(size.turn.ready);
     // The shared session can expire while no leader responds. A caller that is still waiting holds no lock yet, so this loop retries with a new
     // session.
@@ -101,7 +100,7 @@ export class ClientLocks {
     options?: CallOptions,
     cursor = "",
   ): Promise<LockHolders> {
-    const command = commandOf(ensemble, "holders", keyOf(kind, name), { version: cursor });
+    const command = commandOf(ensemble, "holders", checkedLockKey(kind, name), { version: cursor });
     return this.#ports.requests.call(command, options, (response) => {
       throwFailure(response);
       return fromJsonBytes(response.value) as LockHolders;
@@ -109,14 +108,18 @@ export class ClientLocks {
   }
 
   async count(ensemble: EnsembleName, name: string, options?: CallOptions): Promise<number> {
-    return this.#ports.requests.call(commandOf(ensemble, "holders", keyOf("counter", name)), options, countIn);
+    return this.#ports.requests.call(commandOf(ensemble, "holders", checkedLockKey("counter", name)), options, countIn);
   }
 
   async add(ensemble: EnsembleName, name: string, by: number, once: string, options?: CallOptions): Promise<number> {
     if (!Number.isSafeInteger(by)) throw invalid(`a counter adds whole numbers, not ${formatNumber(by)}`);
     if (typeof once !== "string" || once.length > 256) throw invalid("once takes a string of at most 256 characters");
     const value = toJsonBytes({ do: "add", by, once });
-    return this.#ports.requests.call(commandOf(ensemble, "lock", keyOf("counter", name), { value }), options, countIn);
+    return this.#ports.requests.call(
+      commandOf(ensemble, "lock", checkedLockKey("counter", name), { value }),
+      options,
+      countIn,
+    );
   }
 
   async resize(
@@ -127,7 +130,7 @@ export class ClientLocks {
     options?: CallOptions,
   ): Promise<void> {
     const value = toJsonBytes({ do: "resize", permits });
-    const command = commandOf(ensemble, "lock", keyOf("semaphore", name), { value });
+    const command = commandOf(ensemble, "lock", checkedLockKey("semaphore", name), { value });
     const timeoutMs = checkOptions(options, this.#ports.timeoutMs);
     const deadlineMs = this.#ports.clock.now() + timeoutMs;
     await new Wait(this.#ports, ensemble, `the resize of ${name}`, {
@@ -292,15 +295,6 @@ export function sizeOf({ mode = "exclusive" }: LockOptions): { readonly permits:
   if (mode !== "exclusive" && mode !== "shared")
     throw invalid(`mode takes "exclusive" or "shared", not ${formatArgument(mode)}`);
   return { permits: lockPermits, weight: mode === "shared" ? 1 : lockPermits };
-}
-
-/** @throws QuorateError INVALID_ARGUMENT */
-function keyOf(kind: LockKind, name: string): string {
-  checkKey(name);
-  const key = lockKey(kind, name);
-  if (Buffer.byteLength(key) > maxKeyBytes)
-    throw invalid(`the name of a ${kind} takes at most ${maxKeyBytes - lockKey(kind, "").length} bytes`);
-  return key;
 }
 
 function countIn(response: ClientResponse): number {

@@ -1,0 +1,181 @@
+/**
+ * Locks whose holder is not this process. Each has a session of its own, which no timer renews, and any client that
+ * knows the claim can renew or release it. The gateway holds locks this way.
+ */
+import { QuorateError, requestError } from "#common/errors";
+import { coversKey } from "#machines/protocol/cluster/access";
+import { isRecoveredBetween } from "#machines/protocol/consensus/recovery";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import {
+  fencingTokenOf,
+  fromJsonBytes,
+  type LockCommand,
+  type LockHolders,
+  lockKey,
+  type LockOutcome,
+  lockPermits,
+  minSessionMs,
+  type Renewed,
+  toJsonBytes,
+  type Token,
+  writeRenewal,
+} from "#machines/protocol/operations/lock";
+import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
+import { formatArgument } from "../../../rpc/arguments.ts";
+import { type Command, commandOf, throwFailure } from "../../../rpc/command.ts";
+import { LongCall, type LongCallOptions } from "../../../rpc/timeouts/long-call.ts";
+import type { CallOptions, Lock } from "../../../types/public-types.ts";
+import type { LockAccess } from "./calls.ts";
+import { registerLock } from "./guarded-write.ts";
+import { checkedLockKey } from "./lock-key.ts";
+import type { SessionPorts } from "./session.ts";
+
+export interface DetachedLockPorts extends Pick<SessionPorts, "requests" | "clock" | "timeoutMs"> {
+  readonly locks: Pick<LockAccess, "onGrant" | "host">;
+}
+
+export interface DetachedClaim {
+  readonly name: string;
+  readonly ttlMs: number;
+  readonly session: string;
+  readonly id: string;
+  /** The holder publishes this Base64 text. It identifies the claim among the holders, whose ids a leader keeps secret. */
+  readonly mark: string;
+}
+
+export interface DetachedGrant extends DetachedClaim {
+  readonly token: Token;
+}
+
+const renewIntervalMs = minSessionMs / 3;
+/** How long a failed `acquire` tries to withdraw its claim. It can be short, because the leader also expires the session. */
+const withdrawTimeoutMs = 1000;
+/** After these errors of a renewal, no later renewal can succeed. */
+const finalCodes: readonly string[] = ["FORBIDDEN", "NO_SUCH_ENSEMBLE", "SPLIT_CLUSTER"];
+
+export class DetachedLocks {
+  readonly #ensemble: EnsembleName;
+  readonly #ports: DetachedLockPorts;
+
+  constructor(ensemble: EnsembleName, ports: DetachedLockPorts) {
+    this.#ensemble = ensemble;
+    this.#ports = ports;
+  }
+
+  /**
+   * Takes the lock, and renews the session while the claim waits in the queue.
+   * @returns the token, and the validity as counted from any moment before this call.
+   * @throws QuorateError TIMEOUT if the lock was not free within `waitMs`.
+   */
+  async acquire(claim: DetachedClaim, options: LongCallOptions): Promise<{ token: Token; validForMs: number }> {
+    const { name, session, id, ttlMs, mark: value } = claim;
+    checkedLockKey("lock", name);
+    const call = new LongCall(this.#ports, options);
+    const fixed = { session, id, ttlMs, value, permits: lockPermits, weight: lockPermits, waits: call.waitLeftMs > 0 };
+    let [renewedMs, ticket, isOpen, isGranted] = [0, 0, false, false];
+    const stopListening = this.#ports.locks.onGrant(session, () => {
+      isGranted = true;
+      call.wake();
+    });
+    // The leader answers a repeated command with the claim's state. So each round also mends a lost grant, a change of
+    // leader, and a session that expired while this process was paused.
+    const round = async (request: CallOptions): Promise<LockOutcome> => {
+      [renewedMs, isGranted] = [this.#ports.clock.now(), false];
+      await this.#renewSession(session, ttlMs, request);
+      isOpen = true;
+      return this.#command(name, { do: "acquire", ...fixed, ticket }, request);
+    };
+    try {
+      for (;;) {
+        const outcome = await call.request(round);
+        if (outcome.state === "granted")
+          return { token: outcome.token, validForMs: counted(renewedMs - call.startMs + ttlMs) };
+        if (outcome.state === "unknownSession") continue;
+        if (outcome.state !== "waiting" || call.waitLeftMs === 0)
+          throw requestError("TIMEOUT", `the lock ${formatArgument(name)} was not free in time`);
+        ticket = outcome.ticket;
+        if (!isGranted) await call.pause(Math.min(renewIntervalMs, call.waitLeftMs));
+      }
+    } catch (error) {
+      if (isOpen) await this.release(claim, { timeoutMs: withdrawTimeoutMs }).catch(() => undefined);
+      if (!(error instanceof QuorateError) || error.code !== "UNKNOWN_OUTCOME") throw error;
+      throw requestError("TIMEOUT", `waiting for ${formatArgument(name)} failed: the leader did not answer in time`);
+    } finally {
+      stopListening();
+    }
+  }
+
+  /**
+   * Renews the session, and confirms at the leader that the grant still holds.
+   * @returns the validity as counted from any moment before this call.
+   * @throws QuorateError LOCK_LOST
+   */
+  async renew(grant: DetachedGrant, options: CallOptions): Promise<number> {
+    const call = new LongCall(this.#ports, options);
+    try {
+      // A renewal reopens an expired session. The first check keeps that from reviving a lock whose record still names
+      // the holder, and the second one covers an expiry between the first check and the renewal.
+      await this.#confirm(grant, call);
+      const { writable } = await call.request((request) => this.#renewSession(grant.session, grant.ttlMs, request));
+      if (writable !== undefined && !coversKey(writable, grant.name))
+        throw lost(grant, "the right to write it was taken away");
+      await this.#confirm(grant, call);
+      return counted(grant.ttlMs);
+    } catch (error) {
+      throw error instanceof QuorateError && finalCodes.includes(error.code) ? lost(grant, error.message) : error;
+    }
+  }
+
+  /** Releases the lock if the claim has it, and ends the session. */
+  async release({ name, session, id }: DetachedClaim, options: CallOptions): Promise<void> {
+    try {
+      const command = { do: "release", session, id } as const;
+      await new LongCall(this.#ports, options).request((request) => this.#command(name, command, request));
+    } finally {
+      this.#renewSession(session, 0, { timeoutMs: withdrawTimeoutMs }).catch(() => undefined);
+    }
+  }
+
+  /** Returns an object for the option `guard`, and for no other use. Only the leader decides whether it is held. */
+  guardOf({ name, id, token }: DetachedGrant): Lock {
+    const lock = { name, fencingToken: fencingTokenOf(token), isHeld: true } as Lock;
+    registerLock(lock, { ensemble: this.#ensemble, key: checkedLockKey("lock", name), id });
+    return lock;
+  }
+
+  async #confirm(grant: DetachedGrant, call: LongCall): Promise<void> {
+    const command = commandOf(this.#ensemble, "holders", checkedLockKey("lock", grant.name));
+    const { epoch, holders } = await call.request((request) => this.#send<LockHolders>(command, request));
+    const [grantEpoch, seq] = grant.token;
+    // A recovery may have lost a later grant to another holder.
+    if (isRecoveredBetween(grantEpoch, epoch)) throw lost(grant, `ensemble ${this.#ensemble} was recovered`);
+    if (!holders.some(({ token, value }) => value === grant.mark && token[0] === grantEpoch && token[1] === seq))
+      throw lost(grant, "it has expired or was released, and others may hold it now");
+  }
+
+  #renewSession(session: string, ttlMs: number, options: CallOptions): Promise<Renewed> {
+    const value = writeRenewal({ ttlMs, knownGrants: [], host: this.#ports.locks.host });
+    return this.#send(commandOf(this.#ensemble, "renew", lockKey("session", session), { value }), options);
+  }
+
+  #command(name: string, command: LockCommand, options: CallOptions): Promise<LockOutcome> {
+    const value = toJsonBytes(command);
+    return this.#send(commandOf(this.#ensemble, "lock", checkedLockKey("lock", name), { value }), options);
+  }
+
+  #send<T>(command: Command, options: CallOptions): Promise<T & { readonly epoch: number }> {
+    return this.#ports.requests.call(command, options, (response) => {
+      throwFailure(response);
+      return { epoch: response.epoch, ...(fromJsonBytes(response.value) as T) };
+    });
+  }
+}
+
+/** Shortens a time by the drift between the holder's clock and the leader's. */
+function counted(ms: number): number {
+  return Math.floor(countedLeaseMs(ms, defaultSettings.clockDrift));
+}
+
+function lost({ name }: DetachedClaim, why: string): QuorateError {
+  return requestError("LOCK_LOST", `the lock ${formatArgument(name)} is lost: ${why}`);
+}
