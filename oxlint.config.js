@@ -55,6 +55,7 @@ const portFiles = [
   "services/backup/{file-format,sorted-spool}.ts", // give temporary files unique names, and a backup its date
   "services/transfer/tagged-json.ts", // converts dates that are users' values, and reads no clock
   "actors/{durable,overview}.ts", // turn stored times into dates, and read no clock
+  "gateway/discovery.ts", // formats the time of the port Clock
   "services/rpc/values/value-text.ts", // draws a mark that no user's text can contain
   "test/**",
   "bench/**",
@@ -65,8 +66,8 @@ const oneRealmFiles = [
   "{common/realms,machines/protocol/msgpack}.ts", // fall back to a check that holds across realms
   "services/rpc/values/value-walk.ts", // does the same
   "services/rpc/values/value-pack.ts", // checks what it has just decoded
-  "services/rpc/values/value-text.ts", // prints values only for the command line
-  "services/transfer/tagged-json.ts", // converts values only for the command line
+  "services/rpc/values/value-text.ts", // prints values that it has just decoded
+  "services/transfer/tagged-json.ts", // converts values that it has just decoded or parsed
   "visualizer/plain-data.ts", // uses it only in a browser
   "simulation/**", // checks only its own errors
   "coverage/**", // shares a realm with the machine under test
@@ -86,6 +87,7 @@ const layers = [
   "coverage",
   "simulation",
   "actors",
+  "gateway",
   "api",
   "cli",
   "test",

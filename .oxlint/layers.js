@@ -157,6 +157,25 @@ export const layerTable = [
     layers: ["#machines/worker/", "#machines/protocol/ports", "#services/types/", "#services/rpc/arguments"],
     packages: ["xstate", "node:async_hooks", "node:crypto", "node:events"],
   },
+  // The gateway is a client. It uses nothing of a node.
+  {
+    name: "gateway",
+    path: /^gateway\//,
+    layers: [
+      "#common/input/",
+      "#machines/protocol/",
+      "#services/client/",
+      "#services/features/locks/client/",
+      "#services/features/watches/client/",
+      "#services/rpc/",
+      "#services/runtime/draw-id",
+      "#services/transfer/records",
+      "#services/types/",
+      "#transport/",
+      "#actors/",
+    ],
+    packages: ["@nats-io/transport-node", "node:crypto"],
+  },
   {
     name: "api",
     path: /^api\//,
@@ -169,6 +188,7 @@ export const layerTable = [
       "#coverage/",
       "#simulation/",
       "#actors/",
+      "#gateway/",
     ],
     packages: "any",
   },
@@ -301,7 +321,7 @@ const imports = {
       ExportNamedDeclaration: (node) => check(node.source),
       ExportAllDeclaration: (node) => {
         check(node.source);
-        if (/^(common|machines|services|transport|coverage|simulation|actors|api|cli|visualizer)\//.test(path))
+        if (/^(common|machines|services|transport|coverage|simulation|actors|gateway|api|cli|visualizer)\//.test(path))
           context.report({ node, message: "no barrels: name what is exported" });
       },
       ImportExpression: (node) => check(node.source),

@@ -4,6 +4,7 @@ import { addBackupCommands } from "./commands/backup.ts";
 import { addBenchCommand } from "./commands/bench.ts";
 import { addClusterCommand } from "./commands/cluster.ts";
 import { addCompletionCommand } from "./commands/completion.ts";
+import { addGatewayCommand } from "./commands/gateway.ts";
 import { addInspectCommand, type Inspect } from "./commands/inspect.ts";
 import { addKvCommand } from "./commands/kv.ts";
 import { addLockCommands } from "./commands/lock.ts";
@@ -56,6 +57,7 @@ export async function runCli(
     program.addHelpText("after", examples);
     addUpCommand(program, terminal, actions.up);
     addNodeCommand(program, terminal, actions.startNode, actions.parent);
+    addGatewayCommand(program, terminal);
     addKvCommand(program, terminal, actions.connect);
     addBackupCommands(program, terminal, actions.connect);
     addLockCommands(program, terminal, actions.connect);
@@ -87,6 +89,7 @@ export async function runCli(
 const withoutTools = new Set([
   "up",
   "node",
+  "gateway",
   "kv",
   "lock",
   "locks",

@@ -1,4 +1,5 @@
 /** What the NATS server has to allow each role. It follows from the subjects (subjects.ts); docs/operations/ACCESS.md explains it. */
+import { ApiSubjects } from "./api-subjects.ts";
 import { checkName } from "./subjects.ts";
 
 /** A node, a client of keys and values, or somebody who also changes the cluster and sees traces. */
@@ -14,9 +15,10 @@ export function permissionsOf(role: Role, cluster: string, user: string): Permis
   const prefix = `quorate.${checkName("cluster", cluster)}`;
   checkName("user", user);
   if (role === "node") return { publish: [`${prefix}.>`], subscribe: [`${prefix}.>`] };
+  const api = new ApiSubjects(cluster);
   const client: Permissions = {
-    publish: [`${prefix}.client.*.${user}`, `${prefix}.discover.${user}`],
-    subscribe: [`${prefix}.reply.${user}.*`, `${prefix}.lost.${user}.>`],
+    publish: [`${prefix}.client.*.${user}`, `${prefix}.discover.${user}`, api.ofCall(user, "*")],
+    subscribe: [`${prefix}.reply.${user}.*`, `${prefix}.lost.${user}.>`, `${api.inboxPrefix(user)}.>`],
   };
   if (role === "client") return client;
   return {

@@ -1,5 +1,5 @@
 /**
- * Subject names: no other file knows them. The user is part of the subject, so that the permissions of the NATS server decide who may
+ * Subject names: no other file knows them, and api-subjects.ts has those of the gateway. The user is part of the subject, so that the permissions of the NATS server decide who may
  * speak as whom (docs/operations/ACCESS.md).
  *
  *   quorate.<cluster>.peer.<node>                  from nodes to one node

@@ -19,6 +19,7 @@ const sources = [
   "coverage",
   "simulation",
   "actors",
+  "gateway",
   "api",
   "cli",
   "bench",

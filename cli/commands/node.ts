@@ -1,6 +1,7 @@
 /** `quorate node`: one node in this process, until it is told to stop. */
 import { setTimeout as delay } from "node:timers/promises";
 import { type Command, Option } from "commander";
+import type { Gateway } from "#api/gateway";
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import type { Settings } from "#machines/protocol/settings";
@@ -8,7 +9,10 @@ import { type JoinMode, enterCluster, untilReady } from "#services/node/join-clu
 import type { EnsembleConfig, NodeOptions, QuorateNode } from "#services/types/public-types";
 import { type Health, serveHealth } from "../node/health.ts";
 import { completeOptions } from "../node/config.ts";
+import { startLoggingGateway } from "../node/gateway.ts";
 import type { NodeReport, Parent } from "../node/parent.ts";
+import { startWithNats } from "../node/start-with-nats.ts";
+import { whenStopRequested } from "../node/stop-request.ts";
 import { type Terminal, toJson } from "../terminal/output.ts";
 import { type Address, address, ensembleOption, name, nameList, oneOf, settingOption } from "../input/parse.ts";
 import { systemClock } from "#api/wiring/system-ports";
@@ -29,6 +33,7 @@ interface NodeCommandOptions extends NatsFlags {
   readonly backend: "level" | "memory";
   readonly logLevel: NonNullable<NodeOptions["logLevel"]>;
   readonly metrics?: Address;
+  readonly gateway?: true;
   readonly json?: true;
 }
 
@@ -67,6 +72,7 @@ export function addNodeCommand(
       "info",
     )
     .option("--metrics <[host:]port>", "answer /live, /ready and /metrics over HTTP, like 0.0.0.0:9464", address)
+    .option("--gateway", "also answer JSON requests over NATS, as quorate gateway does")
     .option("--json", "print JSON, errors too");
   command.addHelpText(
     "after",
@@ -113,7 +119,7 @@ async function serve(
   started: (node: QuorateNode) => void,
 ): Promise<void> {
   const ensembles = options.ensemble ?? {};
-  const starting = startWithNats(start, stopped, terminal, {
+  const nodeOptions: NodeOptions = {
     name: options.name,
     cluster: options.cluster,
     ...connectionOf(options),
@@ -124,12 +130,14 @@ async function serve(
     settings: (options.set ?? {}) as Partial<Settings>,
     backend: options.backend,
     logLevel: options.logLevel,
-  });
+  };
+  const starting = startWithNats(options.name, stopped, terminal, () => start(nodeOptions));
   const givenUp = stopped.then(() => delay(startAbortTimeoutMs, undefined, { ref: false }));
   const node = await Promise.race([starting, givenUp]);
   if (node === undefined) throw new QuorateError("CANCELLED", `${options.name} was told to stop while it started`);
   notify({ type: "started" });
   started(node);
+  const gateway = await gatewayBeside(node, options, terminal, stopped);
   const waiting = new AbortController();
   const ready = announce(node, Object.keys(ensembles), options, terminal, waiting.signal, notify);
   try {
@@ -141,32 +149,29 @@ async function serve(
     ]);
   } finally {
     waiting.abort();
+    // The gateway stops first, because its last calls may need this node.
+    await gateway?.stop();
     await node.stop();
   }
   await ready;
 }
 
-const natsPauseMs = 1000;
-
-/** A machine may start its node before its NATS server: the node waits for it, and says so once. */
-async function startWithNats(
-  start: StartNode,
-  stopped: Promise<void>,
+/** Starts the gateway of `--gateway`. If that fails, it stops the node. */
+async function gatewayBeside(
+  node: QuorateNode,
+  options: NodeCommandOptions,
   terminal: Terminal,
-  options: NodeOptions,
-): Promise<QuorateNode> {
-  let isStopped = false;
-  void stopped.then(() => {
-    isStopped = true;
-  });
-  for (let wasLogged = false; ; wasLogged = true) {
-    try {
-      return await start(options);
-    } catch (error) {
-      if (isStopped || !(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
-      if (!wasLogged) terminal.err(`${options.name} waits for its NATS server: ${error.message}\n`);
-    }
-    await Promise.race([stopped, delay(natsPauseMs)]);
+  stopped: Promise<void>,
+): Promise<Gateway | undefined> {
+  if (options.gateway !== true) return undefined;
+  const target = { cluster: options.cluster, ...connectionOf(options) };
+  try {
+    return await startWithNats(options.name, stopped, terminal, () =>
+      startLoggingGateway(target, options.logLevel, terminal.env),
+    );
+  } catch (error) {
+    await node.stop();
+    throw error;
   }
 }
 
@@ -198,13 +203,4 @@ function entranceOf({ enable, join, members }: NodeCommandOptions): JoinMode {
   if (members !== undefined) return { kind: "members" };
   if (enable === true) return { kind: "enable" };
   return join === undefined ? { kind: "stay" } : { kind: "join", nodes: join };
-}
-
-/** Resolves on SIGINT, SIGTERM or SIGHUP, or when the `quorate up` that started this process is gone. */
-function whenStopRequested(parent: Parent | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    // Listeners stay, so that an impatient second signal does not end the process in the middle of its last write.
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => resolve());
-    parent?.onGone(() => resolve());
-  });
 }

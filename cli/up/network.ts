@@ -29,6 +29,8 @@ export interface UpNetwork {
   /** The server's pid, if this process has started it. */
   readonly pid?: number;
   readonly makeBus: MakeBus;
+  /** How to reach the server. Absent without NATS. */
+  readonly connection?: ConnectionOptions;
   nodeStarted(pid: number): void;
   nodeEnded(pid: number): void;
   close(): Promise<void>;
@@ -49,7 +51,7 @@ export async function chooseNetwork(
     const url = natsTarget(connection, env).servers.join(",");
     reporter.nats(url, undefined, "as named");
     const environment = environmentOfNodes(connection, env);
-    return { ...unguarded, url, environment, makeBus: natsBus({ ...connection, cluster }, env) };
+    return { ...unguarded, url, environment, connection, makeBus: natsBus({ ...connection, cluster }, env) };
   }
   if (options.config !== undefined)
     reporter.progress("warning: --config names no servers, so a local one is started, which takes no credentials");
@@ -133,6 +135,7 @@ async function ownServer(bin: string, cluster: string, env: Environment, reporte
     pid: server.pid,
     environment: environmentOfNodes({ servers: server.url }, env),
     makeBus: natsBus({ cluster, servers: server.url }, env),
+    connection: { servers: server.url },
     nodeStarted: (pid) => notifyWatchdog(`+${pid}`),
     nodeEnded: (pid) => notifyWatchdog(`-${pid}`),
     close: async () => {

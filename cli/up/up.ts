@@ -7,6 +7,7 @@ import { makeSettings, type Settings } from "#machines/protocol/settings";
 import type { QuorateClient } from "#services/types/public-types";
 import { openInspector } from "../inspect/inspect.ts";
 import { localCommands } from "../inspect/inspector-commands.ts";
+import { startLoggingGateway } from "../node/gateway.ts";
 import type { Terminal } from "../terminal/output.ts";
 import type { UpOptions } from "./options.ts";
 import {
@@ -85,6 +86,11 @@ async function bringUp(options: UpOptions, around: UpContext): Promise<void> {
     logLevel: options.logLevel,
     changed: (list) => writeUpFile(directory, upFile(plan, network, list, inspector)),
   });
+  if (network.connection !== undefined) {
+    const target = { ...network.connection, cluster: plan.cluster };
+    const gateway = await startLoggingGateway(target, options.logLevel, around.terminal.env);
+    undo.push(() => gateway.stop());
+  }
   if (options.inspector) inspector = await showInspector(options, plan.cluster, network, nodes, undo);
   // up.json is removed before the first node stops, so that no command finds a cluster that is shutting down.
   undo.push(() => removeUpFile(directory));

@@ -93,7 +93,7 @@ async function adapted(example: string): Promise<string> {
 }
 
 /** These commands run until they are stopped. The pattern is what they print when they work. */
-const services = /quorate (?:up|node|inspect|kv watch)\b/;
+const services = /quorate (?:up|node|gateway|inspect|kv watch)\b/;
 const working = /ready$|http:\/\/\S+(?=\s*$)|^jobs\//m;
 
 async function run(line: string, cwd: string, cluster: string): Promise<void> {

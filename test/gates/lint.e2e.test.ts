@@ -91,6 +91,7 @@ describe("linter", () => {
       "coverage",
       "simulation",
       "actors",
+      "gateway",
       "api",
       "cli",
       "test",

@@ -11,7 +11,14 @@ export interface SubjectSubscription {
   drain(): Promise<unknown>;
 }
 
-interface Entry {
+export interface SubscribeOptions {
+  /** The queue group. The server gives each message to one of its members. */
+  readonly queue?: string;
+  /** Called when a server refuses the subscription. Returns whether to try again, which is the default. */
+  readonly onRefusal?: () => boolean;
+}
+
+interface Entry extends SubscribeOptions {
   readonly subject: string;
   readonly onMessage: (message: Msg) => void;
   readonly active: Map<NatsConnection, Subscription>;
@@ -27,8 +34,8 @@ export class Subscriptions {
     this.#clock = clock;
   }
 
-  add(subject: string, onMessage: (message: Msg) => void): SubjectSubscription {
-    const entry: Entry = { subject, onMessage, active: new Map(), retries: new Set() };
+  add(subject: string, onMessage: (message: Msg) => void, options: SubscribeOptions = {}): SubjectSubscription {
+    const entry: Entry = { ...options, subject, onMessage, active: new Map(), retries: new Set() };
     this.#entries.add(entry);
     for (const connection of this.#connections) this.#subscribe(entry, connection);
     return { close: () => this.#close(entry), drain: () => this.#drain(entry) };
@@ -75,11 +82,12 @@ export class Subscriptions {
     if (connection.isClosed() || connection.isDraining()) return;
     const callback = (error: Error | null, message: Msg): void =>
       error === null ? this.#deliver(entry, message) : this.#retry(entry, connection);
-    entry.active.set(connection, connection.subscribe(entry.subject, { callback }));
+    const { subject, queue } = entry;
+    entry.active.set(connection, connection.subscribe(subject, { callback, ...(queue !== undefined && { queue }) }));
   }
 
   #retry(entry: Entry, connection: NatsConnection): void {
-    if (!this.#entries.has(entry)) return;
+    if (!this.#entries.has(entry) || entry.onRefusal?.() === false) return;
     const timer = this.#clock.setTimer(() => {
       entry.retries.delete(timer);
       this.#subscribe(entry, connection);

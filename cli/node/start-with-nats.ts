@@ -1,0 +1,27 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { QuorateError } from "#common/errors";
+import type { Terminal } from "../terminal/output.ts";
+
+const natsPauseMs = 1000;
+
+/** A machine may start a node or a gateway before its NATS server. The start waits for it, and says so once. */
+export async function startWithNats<T>(
+  name: string,
+  stopped: Promise<void>,
+  terminal: Terminal,
+  start: () => Promise<T>,
+): Promise<T> {
+  let isStopped = false;
+  void stopped.then(() => {
+    isStopped = true;
+  });
+  for (let wasLogged = false; ; wasLogged = true) {
+    try {
+      return await start();
+    } catch (error) {
+      if (isStopped || !(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
+      if (!wasLogged) terminal.err(`${name} waits for its NATS server: ${error.message}\n`);
+    }
+    await Promise.race([stopped, delay(natsPauseMs)]);
+  }
+}

@@ -1,0 +1,28 @@
+// Adds 10 to a balance with a compare-and-swap.
+package main
+
+import "fmt"
+
+func main() {
+	nc := connect()
+	defer nc.Close()
+	for {
+		var read struct {
+			Entry *struct {
+				Value   int
+				Version string
+			}
+		}
+		must(call(nc, "get", Fields{"key": "balance"}, &read))
+		name, write := "create", Fields{"key": "balance", "value": 10}
+		if read.Entry != nil {
+			name, write["value"], write["version"] = "update", read.Entry.Value+10, read.Entry.Version
+		}
+		// Only PRECONDITION_FAILED starts over. After a timeout, the write may have been applied.
+		if err := call(nc, name, write, nil); !hasCode(err, "PRECONDITION_FAILED") {
+			must(err)
+			fmt.Println("balance", write["value"])
+			return
+		}
+	}
+}

@@ -1,0 +1,71 @@
+// The part that the three programs share. Run one with: go run quorate.go cas.go
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"log"
+	"os"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+var (
+	cluster = cmp.Or(os.Getenv("QUORATE_CLUSTER"), "demo")
+	user    = cmp.Or(os.Getenv("QUORATE_USER"), "any")
+)
+
+type Fields = map[string]any
+
+type Error struct{ Code, Message string }
+
+func (e *Error) Error() string { return e.Code + ": " + e.Message }
+
+func hasCode(err error, code string) bool {
+	var coded *Error
+	return errors.As(err, &coded) && coded.Code == code
+}
+
+// isTransient says whether a call that is safe to repeat may succeed later.
+func isTransient(err error) bool {
+	return errors.Is(err, nats.ErrTimeout) || errors.Is(err, nats.ErrNoResponders) ||
+		hasCode(err, "UNAVAILABLE") || hasCode(err, "TIMEOUT")
+}
+
+func connect() *nats.Conn {
+	inbox := nats.CustomInboxPrefix("quorate." + cluster + ".inbox." + user)
+	nc, err := nats.Connect(cmp.Or(os.Getenv("NATS_URL"), nats.DefaultURL), inbox)
+	must(err)
+	return nc
+}
+
+// call sends one request to the ensemble "demo", and decodes the reply into result.
+func call(nc *nats.Conn, name string, fields Fields, result any) error {
+	fields["ensemble"], fields["timeoutMs"] = "demo", 5000
+	body, err := json.Marshal(fields)
+	if err != nil {
+		return err
+	}
+	waitMs, _ := fields["waitMs"].(int)
+	timeout := time.Duration(waitMs+6000) * time.Millisecond
+	reply, err := nc.Request("quorate."+cluster+".api."+user+"."+name, body, timeout)
+	if err != nil {
+		return err
+	}
+	var failure struct{ Error *Error }
+	if err := json.Unmarshal(reply.Data, &failure); err != nil {
+		return err
+	}
+	if failure.Error != nil {
+		return failure.Error
+	}
+	return json.Unmarshal(reply.Data, &result)
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,238 @@
+/** Executes each validated request with the calls of the user's client, and returns the JSON text of its reply. */
+import { Call } from "#actors/call";
+import { checkedAddress, checkKindName, post } from "#actors/operations";
+import { detailsOf } from "#actors/overview";
+import type { Records } from "#actors/records";
+import { QuorateError } from "#common/errors";
+import { durationMsOf } from "#common/input/units";
+import { fencingTokenOf } from "#machines/protocol/operations/lock";
+import type { Clock, Random } from "#machines/protocol/ports";
+import { formatArgument, invalid } from "#services/rpc/arguments";
+import { valueJson } from "#services/rpc/values/value-text";
+import { drawId } from "#services/runtime/draw-id";
+import { valueOf } from "#services/transfer/records";
+import type { CallOptions, CommitOptions, WriteOptions } from "#services/types/public-types";
+import { claimOf, grantIn, lockText } from "./lock-text.ts";
+import { entryJson, Page, tooLarge } from "./replies.ts";
+import type { CallName } from "./schema.ts";
+import type { Store } from "./store.ts";
+
+export interface CallContext {
+  readonly user: string;
+  readonly store: Store;
+  /** The size limit of the reply. */
+  readonly maxBytes: number;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Aborts when the gateway stops. It ends waits, and no write. */
+  readonly stopping: AbortSignal;
+  recordsOf(kind: string): Records;
+}
+
+export interface Request {
+  readonly ensemble: string;
+  readonly timeoutMs?: number;
+  readonly waitMs?: number;
+}
+
+interface Guarded extends Request {
+  readonly guard?: string;
+}
+
+interface Write {
+  readonly key: string;
+  readonly value?: unknown;
+  readonly type?: string;
+  readonly ttlMs?: number | string;
+  readonly delete?: boolean;
+}
+
+interface Paged extends Request {
+  readonly prefix: string;
+  readonly cursor?: string | null;
+  readonly limit?: number;
+}
+
+interface Commit extends Guarded {
+  readonly checks?: readonly { readonly key: string; readonly version: string | null }[];
+  readonly writes?: readonly Write[];
+}
+
+interface ToActor extends Request {
+  readonly name: string;
+  readonly id: string;
+}
+
+/** Each function declares the request that the call's schema admits. */
+type Handler = (request: never, context: CallContext) => Promise<string>;
+
+export const handlers: Readonly<Record<CallName, Handler>> = {
+  get: async (request: Request & { readonly key: string }, { store, maxBytes }) => {
+    const entry = await store.data.get(request.key, timeoutOf(request));
+    const text = JSON.stringify({ entry: entry === undefined ? null : entryJson(entry) });
+    if (Buffer.byteLength(text) > maxBytes) throw tooLarge(`the entry ${formatArgument(request.key)}`, maxBytes);
+    return text;
+  },
+  put: async (request: Guarded & Write, context) =>
+    written(await context.store.data.put(request.key, valueIn(request), await writeOptions(request, context))),
+  create: async (request: Guarded & Write, context) =>
+    written(await context.store.data.create(request.key, valueIn(request), await writeOptions(request, context))),
+  update: async (request: Guarded & Write & { readonly version: string }, context) => {
+    const { key, version } = request;
+    return written(
+      await context.store.data.update(key, version, valueIn(request), await writeOptions(request, context)),
+    );
+  },
+  delete: remove,
+  list,
+  commit,
+  changes,
+  acquire,
+  renew: async (request: Request & { readonly lock: string }, { user, store }) => {
+    const grant = grantIn(request.lock, user, request.ensemble);
+    return JSON.stringify({ validForMs: await (await store.locksFor(grant.name)).renew(grant, timeoutOf(request)) });
+  },
+  release: async (request: Request & { readonly lock: string }, { user, store }) => {
+    const grant = grantIn(request.lock, user, request.ensemble);
+    await (await store.locksFor(grant.name)).release(grant, timeoutOf(request));
+    return "{}";
+  },
+  add: async (
+    request: Request & { readonly name: string; readonly amount?: number; readonly once?: string },
+    context,
+  ) => {
+    const { name, amount = 1, once } = request;
+    // The client takes an empty key for none, and would add at each repetition.
+    if (once === "") throw invalid('"once" must not be empty');
+    const options = { ...timeoutOf(request), ...(once !== undefined && { once }) };
+    return JSON.stringify({ total: await context.store.data.counter(name).add(amount, options) });
+  },
+  "actor-send": async (request: ToActor & { readonly event: unknown; readonly once?: string }, context) => {
+    const { name, id, event, once } = request;
+    checkKindName(name);
+    await post(context.recordsOf(name), checkedAddress(id), event, new Call(context.clock, timeoutOf(request)), {
+      once,
+    });
+    return "{}";
+  },
+  "actor-get": getActor,
+};
+
+function timeoutOf({ timeoutMs }: Request): CallOptions {
+  return timeoutMs === undefined ? {} : { timeoutMs };
+}
+
+function valueIn({ value, type = "json" }: Write): unknown {
+  return valueOf(value, type, false);
+}
+
+function written({ version }: { readonly version: string }): string {
+  return JSON.stringify({ version });
+}
+
+async function guardedOptions(request: Guarded, { user, store }: CallContext): Promise<CommitOptions> {
+  if (request.guard === undefined) return timeoutOf(request);
+  const grant = grantIn(request.guard, user, request.ensemble);
+  return { ...timeoutOf(request), guard: (await store.locksFor(grant.name)).guardOf(grant) };
+}
+
+async function writeOptions(request: Guarded & Write, context: CallContext): Promise<WriteOptions> {
+  return { ...(await guardedOptions(request, context)), ...expiryOf(request) };
+}
+
+function expiryOf({ ttlMs: given }: Write): { readonly ttlMs?: number } {
+  if (given === undefined) return {};
+  const ttlMs = typeof given === "number" ? given : given.length > 64 ? undefined : durationMsOf(given);
+  if (typeof ttlMs === "number") return { ttlMs };
+  throw invalid(`"ttlMs" takes milliseconds, or a duration such as "30s", not ${formatArgument(given)}`);
+}
+
+async function remove(
+  request: Guarded & { readonly key: string; readonly version?: string },
+  context: CallContext,
+): Promise<string> {
+  const { key, version, guard } = request;
+  const { data } = context.store;
+  const options = await guardedOptions(request, context);
+  if (version === undefined) await data.delete(key, options);
+  else if (guard === undefined) await data.safeDelete(key, version, options);
+  // `safeDelete` takes no guard.
+  else await data.atomic().check(key, version).delete(key).commit(options);
+  return "{}";
+}
+
+async function list(request: Paged, { store, maxBytes }: CallContext): Promise<string> {
+  const { prefix, limit = 1000, cursor = null } = request;
+  // One entry more shows whether the page is the last.
+  const options = { ...timeoutOf(request), limit: limit + 1, ...(cursor !== null && { cursor }) };
+  const listing = store.data.list({ prefix }, options);
+  const page = new Page("entries", maxBytes);
+  for await (const entry of listing)
+    if (page.size === limit || !page.add(entryJson(entry), entry.key, listing.cursor)) return page.text(page.cursor);
+  return page.text(null);
+}
+
+/** The most bytes that a reply needs for a version, with its punctuation. */
+const versionBytes = 24;
+
+async function commit(request: Commit, context: CallContext): Promise<string> {
+  const { checks = [], writes = [] } = request;
+  const atomic = context.store.data.atomic();
+  let replyBytes = versionBytes;
+  for (const { key, version } of checks) atomic.check(key, version ?? undefined);
+  for (const [index, write] of writes.entries()) {
+    const { key, value, type, ttlMs, delete: isDelete = false } = write;
+    if (isDelete ? [value, type, ttlMs].some((field) => field !== undefined) : value === undefined)
+      throw invalid(`"writes[${index}]" needs either a "value", which may have a "ttlMs", or "delete": true`);
+    if (isDelete) atomic.delete(key);
+    else {
+      atomic.put(key, valueIn(write), expiryOf(write));
+      replyBytes += Buffer.byteLength(JSON.stringify(key)) + versionBytes;
+    }
+  }
+  // This is checked first, because an error after the commit would say that it was not applied.
+  if (replyBytes > context.maxBytes) throw tooLarge("the list of the commit's versions", context.maxBytes);
+  const { versions } = await atomic.commit(await guardedOptions(request, context));
+  return JSON.stringify({ versions: Object.fromEntries(versions) });
+}
+
+async function changes(request: Paged, { store, maxBytes, stopping }: CallContext): Promise<string> {
+  const options = { ...timeoutOf(request), waitMs: request.waitMs ?? 0, signal: stopping };
+  const { steps, cursor } = await store.changes(request.prefix, request.cursor ?? undefined, options);
+  const page = new Page("events", maxBytes);
+  for (const step of steps) {
+    const event = step.event();
+    const [json, key] =
+      event.type === "put"
+        ? [{ ...event, entry: entryJson(event.entry) }, event.entry.key]
+        : [event, "key" in event ? event.key : ""];
+    if (!page.add(json, key, step.cursor())) return page.text(page.cursor);
+  }
+  return page.text(cursor);
+}
+
+async function acquire(
+  request: Request & { readonly name: string; readonly ttlMs: number },
+  { user, store, random, stopping }: CallContext,
+): Promise<string> {
+  const { ensemble, name, ttlMs, waitMs = 0 } = request;
+  const origin = { user, ensemble, name, ttlMs, secret: drawId(random, 25) };
+  const locks = await store.locksFor(name);
+  const { token, validForMs } = await locks.acquire(claimOf(origin), {
+    ...timeoutOf(request),
+    waitMs,
+    signal: stopping,
+  });
+  return JSON.stringify({ lock: lockText(origin, token), token: String(fencingTokenOf(token)), validForMs });
+}
+
+async function getActor(request: ToActor, context: CallContext): Promise<string> {
+  checkKindName(request.name);
+  const call = new Call(context.clock, timeoutOf(request));
+  try {
+    return valueJson({ actor: await detailsOf(context.recordsOf(request.name), checkedAddress(request.id), call) });
+  } catch (error) {
+    if (error instanceof QuorateError && error.code === "NO_SUCH_ACTOR") return '{"actor":null}';
+    throw error;
+  }
+}

@@ -1,0 +1,104 @@
+/** Writes entries, pages and errors as JSON that fits the server's `max_payload`. */
+import { type ErrorCode, QuorateError } from "#common/errors";
+import { formatArgument, invalid } from "#services/rpc/arguments";
+import { recordOf } from "#services/transfer/records";
+import type { Entry } from "#services/types/public-types";
+
+export interface Reply {
+  readonly body: string;
+  /** The values of the two error headers of NATS services. */
+  readonly error?: { readonly status: number; readonly text: string };
+}
+
+/** The header `Nats-Service-Error-Code` must be a number. These are the closest statuses of HTTP; the default is 500. */
+export const statuses: { readonly [Code in ErrorCode]?: number } = {
+  INVALID_ARGUMENT: 400,
+  FORBIDDEN: 403,
+  NO_SUCH_ENSEMBLE: 404,
+  NO_SUCH_ACTOR: 404,
+  LOCK_LOST: 409,
+  ACTOR_FINISHED: 409,
+  PRECONDITION_FAILED: 412,
+  UNAVAILABLE: 503,
+  TIMEOUT: 504,
+  NO_SPACE: 507,
+};
+
+const maxHeaderLength = 200;
+/** The room for both headers, which the server counts towards `max_payload`. */
+const headerBytes = maxHeaderLength + 100;
+
+/** The form of `quorate kv export`, with the version. */
+export function entryJson(entry: Entry<unknown>): object {
+  return { ...recordOf(entry), version: entry.version };
+}
+
+export function tooLarge(what: string, maxBytes: number): QuorateError {
+  return invalid(`${what} does not fit into a reply of ${maxBytes} bytes, which the server's max_payload limits`);
+}
+
+/** Collects the items of a reply `{ FIELD: [...], cursor }` for as long as they fit. */
+export class Page {
+  readonly #field: string;
+  readonly #maxBytes: number;
+  readonly #items: string[] = [];
+  #bytes: number;
+  #cursor = "";
+
+  constructor(field: string, maxBytes: number) {
+    this.#field = field;
+    this.#maxBytes = maxBytes;
+    this.#bytes = `{"${field}":[],"cursor":null}`.length;
+  }
+
+  get size(): number {
+    return this.#items.length;
+  }
+
+  /** The cursor after the last item. */
+  get cursor(): string {
+    return this.#cursor;
+  }
+
+  /**
+   * @param cursor continues after this item. It is ASCII.
+   * @returns false if the page is full.
+   * @throws QuorateError INVALID_ARGUMENT, with `cursor`, if the item fits into no page.
+   */
+  add(item: object, key: string, cursor: string): boolean {
+    const json = JSON.stringify(item);
+    const bytes = this.#bytes + Buffer.byteLength(json) + 1;
+    if (bytes + cursor.length > this.#maxBytes) {
+      if (this.size > 0) return false;
+      throw Object.assign(tooLarge(`the entry ${formatArgument(key)}`, this.#maxBytes), { cursor });
+    }
+    this.#items.push(json);
+    [this.#bytes, this.#cursor] = [bytes, cursor];
+    return true;
+  }
+
+  /** @param cursor is replaced by that of the last item if it does not fit. */
+  text(cursor: string | null): string {
+    const fits = this.size === 0 || this.#bytes + (cursor?.length ?? 0) <= this.#maxBytes;
+    return `{"${this.#field}":[${this.#items.join(",")}],"cursor":${JSON.stringify(fits ? cursor : this.#cursor)}}`;
+  }
+}
+
+export function errorReply(error: QuorateError, maxBytes: number): Reply {
+  // To a caller, a gateway that stops is one that is not available. A write in flight has the code UNKNOWN_OUTCOME.
+  const { code, message: full, keys } = error.code === "CLOSED" || error.code === "CANCELLED" ? stopping() : error;
+  // The client's advice names a call that the gateway does not have.
+  const message = full.replace(/: settle the key before you write again.*/, "").toWellFormed();
+  const { cursor } = error as { readonly cursor?: string };
+  const text = `${code}: ${message}`.slice(0, maxHeaderLength).replaceAll(/[^ -~]/g, "?");
+  const body = JSON.stringify({ error: { code, message, keys, cursor } });
+  const fits = Buffer.byteLength(body) + headerBytes <= maxBytes;
+  return {
+    body: fits ? body : JSON.stringify({ error: { code, message: text.slice(code.length + 2) } }),
+    error: { status: statuses[code] ?? 500, text },
+  };
+}
+
+export function stopping(): QuorateError {
+  return new QuorateError("UNAVAILABLE", "this gateway is stopping, and the call was not applied: ask again");
+}

@@ -1,0 +1,254 @@
+/**
+ * The calls of the gateway, in JSON Schema. This table validates the requests, and `npm run docs:gateway` makes the
+ * reference page and the AsyncAPI file of it. It is a released interface: add, but do not rename or remove.
+ */
+import { maxSessionMs, minSessionMs } from "#machines/protocol/operations/lock";
+import { maxListLimit, maxWaitMs } from "./limits.ts";
+
+/** The version of the interface, which service discovery and the AsyncAPI file report. */
+export const interfaceVersion = "1.0.0";
+
+export type JsonType = "object" | "array" | "string" | "integer" | "boolean" | "null";
+
+/** The keywords that validate.ts knows. A schema without `type` admits any value. */
+export interface Schema {
+  readonly description?: string;
+  readonly type?: JsonType | readonly JsonType[];
+  readonly enum?: readonly (string | boolean)[];
+  readonly minimum?: number;
+  readonly maximum?: number;
+  readonly default?: number;
+  readonly items?: Schema;
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly required?: readonly string[];
+  readonly additionalProperties?: false;
+}
+
+type Properties = NonNullable<Schema["properties"]>;
+
+const text = (description: string): Schema => ({ type: "string", description });
+const integer = (description: string, more: Schema = {}): Schema => ({ type: "integer", description, ...more });
+const arrayOf = (items: Schema, description: string): Schema => ({ type: "array", items, description });
+
+/** An object of a reply. A later release may add fields to it. */
+function open(required: Properties, optional: Properties = {}): Schema {
+  return { type: "object", properties: { ...required, ...optional }, required: Object.keys(required) };
+}
+
+/** An object of a request. */
+function closed(required: Properties, optional: Properties = {}): Schema {
+  return { ...open(required, optional), additionalProperties: false };
+}
+
+export const commonFields = {
+  ensemble: text("The name of the ensemble."),
+  timeoutMs: integer("How long the gateway tries, beyond `waitMs`. Default: the nodes' `requestTimeoutMs`.", {
+    minimum: 1,
+    maximum: maxWaitMs,
+  }),
+};
+
+function request(required: Properties, optional: Properties = {}): Schema {
+  return closed({ ensemble: commonFields.ensemble, ...required }, { ...optional, timeoutMs: commonFields.timeoutMs });
+}
+
+const key = text("The key.");
+const value: Schema = { description: "The value." };
+const type: Schema = {
+  type: "string",
+  enum: ["json", "text", "bytes", "tagged"],
+  description: "How `value` is written. Default: `json`.",
+};
+const ttlMs = integer("The entry expires after this time.", { minimum: 1 });
+const guard = text("A `lock` of `acquire`. The write fails with `LOCK_LOST` unless the lock is held.");
+const prefix = text('The keys that begin with this text. `""` selects all.');
+const cursor: Schema = { type: ["string", "null"], description: "The `cursor` of the previous reply." };
+const once = text("An idempotency key. Within 24 hours, calls with the same one take effect once.");
+const lock = text("The `lock` of `acquire`.");
+const validForMs = integer("How long the lock is yours, counted from the moment when you sent the request.");
+const actor = { name: text("The kind of actor: the `name` of `durable`, or the machine's id."), id: text("Its id.") };
+const waitMs = (description: string): Schema => integer(description, { minimum: 0, maximum: maxWaitMs, default: 0 });
+const written = open({ version: text("The entry's new version.") });
+
+export const entrySchema = open(
+  { key, value, version: text("It changes with each write. Compare it only for equality.") },
+  {
+    type: { type: "string", enum: ["bytes", "tagged"], description: "Absent if `value` is plain JSON." },
+    ttlMs: integer("The time until the entry expires. Absent if it does not."),
+  },
+);
+
+const check = closed({
+  key,
+  version: {
+    type: ["string", "null"],
+    description: "The version that the key must have, or null if it must be absent.",
+  },
+});
+
+const write = closed(
+  { key },
+  {
+    value,
+    type,
+    ttlMs: { type: ["integer", "string"], description: 'The entry expires after this time, such as 500 or `"30s"`.' },
+    delete: { type: "boolean", description: "Deletes the key. It takes the place of `value`." },
+  },
+);
+
+const event = open(
+  { type: { type: "string", enum: ["put", "delete", "synced", "reset"], description: "What has happened." } },
+  {
+    entry: { ...entrySchema, description: "With `put`: the new entry." },
+    key: text("With `delete`: the key."),
+    reason: { type: "string", enum: ["deleted", "expired"], description: "With `delete`: why the key is gone." },
+  },
+);
+
+export const errorSchema = open({
+  error: {
+    description: "It takes the place of all other fields.",
+    ...open(
+      { code: text("Quorate's error code."), message: text("The cause, for people.") },
+      {
+        keys: arrayOf({ type: "string" }, "From `commit`: the keys whose checks have failed."),
+        cursor: text("From `list` and `changes`: the cursor that skips an entry which is too large for a reply."),
+      },
+    ),
+  },
+});
+
+export interface CallSchema {
+  readonly summary: string;
+  readonly request: Schema;
+  readonly reply: Schema;
+}
+
+export const callSchemas = {
+  get: {
+    summary: "Reads a key. The read is linearizable.",
+    request: request({ key }),
+    reply: open({ entry: { ...entrySchema, type: ["object", "null"], description: "Null if the key is absent." } }),
+  },
+  put: {
+    summary: "Writes a key.",
+    request: request({ key, value }, { type, ttlMs, guard }),
+    reply: written,
+  },
+  create: {
+    summary: "Writes a key if it is absent, and else fails with `PRECONDITION_FAILED`.",
+    request: request({ key, value }, { type, ttlMs, guard }),
+    reply: written,
+  },
+  update: {
+    summary: "Writes a key if it has this version, and else fails with `PRECONDITION_FAILED`.",
+    request: request({ key, value, version: text("The version that the key must have.") }, { type, ttlMs, guard }),
+    reply: written,
+  },
+  delete: {
+    summary: "Deletes a key. Without `version`, an absent key is no error.",
+    request: request({ key }, { version: text("The call fails with `PRECONDITION_FAILED` for any other."), guard }),
+    reply: open({}),
+  },
+  list: {
+    summary: "Reads a page of entries, in the order of their keys. Pages are from different moments.",
+    request: request(
+      { prefix },
+      { limit: integer("The most entries in the page.", { minimum: 1, maximum: maxListLimit, default: 1000 }), cursor },
+    ),
+    reply: open({
+      entries: arrayOf(entrySchema, "A page may be shorter than `limit` before the end."),
+      cursor: { type: ["string", "null"], description: "Null at the end." },
+    }),
+  },
+  commit: {
+    summary: "Applies all writes if all checks hold, and else fails with `PRECONDITION_FAILED`.",
+    request: request({}, { checks: arrayOf(check, "The conditions."), writes: arrayOf(write, "The writes."), guard }),
+    reply: open({ versions: { type: "object", description: "The new version of each key that was put." } }),
+  },
+  changes: {
+    summary: "Follows a prefix: first the present entries, then `synced`, then the changes.",
+    request: request({ prefix }, { cursor, waitMs: waitMs("How long to wait for an event.") }),
+    reply: open({
+      events: arrayOf(event, "Empty if there was none within `waitMs`."),
+      cursor: text("For the next call, also after a reply without events."),
+    }),
+  },
+  acquire: {
+    summary: "Takes an exclusive lock, or fails with `TIMEOUT` if it is not free within `waitMs`.",
+    request: request(
+      {
+        name: text("The name of the lock."),
+        ttlMs: integer("The lock expires this long after its last renewal.", {
+          minimum: minSessionMs,
+          maximum: maxSessionMs,
+        }),
+      },
+      { waitMs: waitMs("How long to wait in the lock's queue.") },
+    ),
+    reply: open({
+      lock: text("For `renew`, `release` and `guard`. It works only for the same user."),
+      token: text("The fencing token: a 63-bit integer in decimal, which is higher for each later grant."),
+      validForMs,
+    }),
+  },
+  renew: {
+    summary: "Extends a lock, or fails with `LOCK_LOST`.",
+    request: request({ lock }),
+    reply: open({ validForMs }),
+  },
+  release: {
+    summary: "Releases a lock. One that is lost or released is no error.",
+    request: request({ lock }),
+    reply: open({}),
+  },
+  add: {
+    summary: "Adds to a counter, which starts at 0.",
+    request: request(
+      { name: text("The name of the counter.") },
+      { amount: integer("It may be negative, or 0.", { default: 1 }), once },
+    ),
+    reply: open({ total: integer("The counter's value.") }),
+  },
+  "actor-send": {
+    summary: "Stores an event for a durable actor. A worker applies it later.",
+    request: request(
+      {
+        ...actor,
+        event: { ...open({ type: text("The type of the event.") }), description: "It may have any other fields." },
+      },
+      { once },
+    ),
+    reply: open({}),
+  },
+  "actor-get": {
+    summary: "Reads a durable actor.",
+    request: request(actor),
+    reply: open({
+      actor: {
+        ...open(
+          {
+            id: actor.id,
+            status: text("`active`, `done`, `error` or `stopped`."),
+            state: text("The state, such as `paid.packing`."),
+            value: { description: "The state as XState has it." },
+          },
+          {
+            context: { description: "The context." },
+            result: { description: "The output or the error of a finished actor." },
+          },
+        ),
+        type: ["object", "null"],
+        description: "The object of `quorate actors get --json`, or null if there is no such actor.",
+      },
+    }),
+  },
+} as const satisfies Record<string, CallSchema>;
+
+export type CallName = keyof typeof callSchemas;
+
+export const callNames = Object.keys(callSchemas) as readonly CallName[];
+
+export function isCallName(name: string): name is CallName {
+  return Object.hasOwn(callSchemas, name);
+}

@@ -1,0 +1,25 @@
+/** Turns the `ensemble` of a request into the store that the calls work on. No other file of the gateway does that. */
+import type { ActorStore } from "#actors/records";
+import { portsOf } from "#services/client/ensemble";
+import { DetachedLocks } from "#services/features/locks/client/detached-locks";
+import { type FeedPage, readChanges } from "#services/features/watches/client/change-feed";
+import type { LongCallOptions } from "#services/rpc/timeouts/long-call";
+import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
+
+export interface Store {
+  /** The ordinary calls of the client. */
+  readonly data: ActorStore & Pick<EnsembleClient, "create" | "update" | "delete" | "counter">;
+  /** Returns the locks of the ensemble that has the lock of this name. */
+  locksFor(name: string): Promise<DetachedLocks>;
+  changes(prefix: string, cursor: string | undefined, options: LongCallOptions): Promise<FeedPage>;
+}
+
+/** @throws QuorateError INVALID_ARGUMENT if `name` is not a name. */
+export async function openStore(client: QuorateClient, name: string): Promise<Store> {
+  const data = client.ensemble(name);
+  return {
+    data,
+    locksFor: async () => new DetachedLocks(name, portsOf(data)),
+    changes: (prefix, cursor, options) => readChanges(portsOf(data), name, prefix, cursor, options),
+  };
+}
