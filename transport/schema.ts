@@ -164,6 +164,8 @@ const ensembleInfo = f.tuple<EnsembleInfo & LegacyBackend>({
   deleted: f.bool,
   generation,
   deletions: f.optional(f.uint),
+  shards: f.optional(f.uint),
+  keyspace: f.optional(f.name),
 });
 const clusterRing = f.tuple<ClusterRing>({
   version: f.uint,
@@ -289,6 +291,7 @@ const shapes = {
         features: f.since(names, []),
         ensembles: f.since(f.list(f.name, maxListed), []),
         generation,
+        shards: f.optional(f.uint),
       }),
     ),
     versions: f.since(f.orNull(versions), null),

@@ -136,14 +136,16 @@ export class InProcessCluster {
     return 2 * [...this.#nodes.keys()].filter((node) => this.#canReach(name, node)).length > this.#nodes.size;
   }
 
-  /** Gives each ensemble of a client the time of this cluster, for durable actors. */
+  /** Gives each ensemble and keyspace of a client the time of this cluster, for durable actors. */
   #shareTime(client: QuorateClient, link: ClientLink): void {
     const { now, wall, setTimer, clearTimer, defer } = this.#clock;
     const clock = { now, wall: () => wall() + Math.floor(this.#skippedMs), setTimer, clearTimer, defer };
     const time: TestTime = { clock, workers: new Set() };
-    const { ensemble } = client;
+    const { ensemble, keyspace } = client;
     client.ensemble = <T>(...args: Parameters<typeof ensemble>) =>
       Object.assign(ensemble<T>(...args), { [testTime]: time });
+    client.keyspace = <T>(...args: Parameters<typeof keyspace>) =>
+      Object.assign(keyspace<T>(...args), { [testTime]: time });
     this.#workers.set(link, time.workers);
     link.bus.listen({ status: (status) => void (status === "closed" && this.#workers.delete(link)) });
   }

@@ -117,6 +117,9 @@ class ThreadNode implements QuorateNode {
   ensureEnsemble: QuorateNode["ensureEnsemble"] = (...[ensemble, config, options]) =>
     this.#call("ensureEnsemble", [ensemble, config], options);
   deleteEnsemble = (ensemble: string, options?: CallOptions) => this.#call("deleteEnsemble", [ensemble], options);
+  ensureKeyspace: QuorateNode["ensureKeyspace"] = (...[name, config, options]) =>
+    this.#call("ensureKeyspace", [name, config], options);
+  deleteKeyspace = (name: string, options?: CallOptions) => this.#call("deleteKeyspace", [name], options);
   place: QuorateNode["place"] = (...[ensemble, count, options]) => this.#call("place", [ensemble, count], options);
   updateMembers: QuorateNode["updateMembers"] = (...[ensemble, changes, options]) =>
     this.#call("updateMembers", [ensemble, changes], options);

@@ -373,6 +373,8 @@ export interface Membership {
   readonly ensembles: readonly EnsembleName[];
   /** In the reply about one ensemble: its generation, if it has one (ensemble-id.ts). */
   readonly generation?: number;
+  /** In the reply about the name of a keyspace: its number of shards. */
+  readonly shards?: number;
 }
 
 export const adminCommands = [
@@ -397,6 +399,9 @@ export const adminCommands = [
   "resume",
   /** Returns the plan of the root ensemble's leader, to which it must be sent. */
   "plan",
+  /** Creates the keyspace `ensemble` unless it exists. `options` has a `NewKeyspace`. */
+  "ensureKeyspace",
+  "deleteKeyspace",
 ] as const;
 export type AdminCommand = (typeof adminCommands)[number];
 
@@ -430,8 +435,8 @@ type AdminWith<Command extends AdminCommand, Field extends keyof AdminRequest = 
 export type AdminParts =
   | AdminWith<"enable" | "pause" | "resume" | "plan">
   | AdminWith<"join" | "remove", "node">
-  | AdminWith<"stepDown" | "deleteEnsemble" | "recover" | "accept", "ensemble">
-  | AdminWith<"stepDown" | "place", "ensemble" | "options">
+  | AdminWith<"stepDown" | "deleteEnsemble" | "deleteKeyspace" | "recover" | "accept", "ensemble">
+  | AdminWith<"stepDown" | "place" | "ensureKeyspace", "ensemble" | "options">
   | AdminWith<"createEnsemble", "ensemble" | "add" | "options">
   | AdminWith<"updateMembers", "ensemble" | "add" | "remove">
   | AdminWith<"access", "options">

@@ -4,6 +4,7 @@
  */
 import { type AccessRule, patternOf } from "#machines/protocol/cluster/access";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { keyspacesFeature, keyspacesNotFinalized, storeNameOf } from "#machines/protocol/cluster/keyspace";
 import { usesPlacement } from "#machines/protocol/cluster/layout";
 import { placementNotFinalized } from "#machines/protocol/cluster/placement-operations";
 import { type ErrorCode, QuorateError } from "#common/errors";
@@ -30,9 +31,16 @@ import type { ClusterPlan } from "../cluster/placement/plan.ts";
 import { ensemblesOn, isCopying } from "./removal-progress.ts";
 import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
+import { ensureKeyspace } from "../cluster/ensure-keyspace.ts";
 import * as callErrors from "../rpc/call-errors.ts";
 import { PendingCalls } from "../rpc/pending-calls.ts";
-import { commonFeatures, membershipIn, type Discovery, type SurveyReplies } from "../rpc/discovery/discovery.ts";
+import {
+  commonFeatures,
+  membershipIn,
+  statusesOf,
+  type Discovery,
+  type SurveyReplies,
+} from "../rpc/discovery/discovery.ts";
 
 /** `finalize` needs the reply of every node, so it gives a busy one this long. The survey ends as soon as all have replied. */
 const finalizeSurveyMs = 3000;
@@ -105,6 +113,19 @@ export class Admin {
     deleteEnsemble: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
       await this.#requestViaMember({ command: "deleteEnsemble", ensemble }, options);
+    },
+    ensureKeyspace: (name, config, options) => {
+      const { clock, discovery } = this.#ports;
+      const create = async (call: CallOptions): Promise<void> =>
+        void (await this.#requestViaMember(
+          { command: "ensureKeyspace", ensemble: name, options: JSON.stringify(config ?? {}) },
+          call,
+        ));
+      return ensureKeyspace({ clock, discovery, create }, name, config, options);
+    },
+    deleteKeyspace: async (name, options) => {
+      checkName("the keyspace", name);
+      await this.#requestViaMember({ command: "deleteKeyspace", ensemble: name }, options);
     },
     updateMembers: async (ensemble, changes, options) => {
       checkName("the ensemble", ensemble);
@@ -275,16 +296,22 @@ export class Admin {
     const beganMs = clock.now();
     // A survey of all ensembles lists every peer, which is expensive. Only `remove` needs it, because only that survey also waits for the replies of
     // nodes that have no peer of the root ensemble.
-    const deleted = parts.command === "deleteEnsemble" ? parts.ensemble : undefined;
+    const deleted =
+      parts.command === "deleteEnsemble" || parts.command === "deleteKeyspace" ? parts.ensemble : undefined;
     const replies = await discovery.survey(parts.command, deleted ?? (except === "" ? rootEnsemble : null), options);
     // Read the timeout only now, because the replies may have changed its default.
     const deadline = beganMs + this.#timeout(options);
     const membership = membershipOf(replies);
     if (needsPlacement(parts)) checkPlacement(membership);
+    if (parts.command.endsWith("Keyspace") && !membership.features.includes(keyspacesFeature))
+      throw invalid(keyspacesNotFinalized);
     const node = membership.nodes.filter((one) => one !== except && replies.has(one)).sort()[0];
     if (node === undefined)
       throw new QuorateError("UNAVAILABLE", "no other member of the cluster answered: nothing was done");
-    const command = deleted === undefined ? parts : { ...parts, options: JSON.stringify(sightingIn(replies)) };
+    // Only a survey of all ensembles has the epochs of a keyspace's shards.
+    const peers = parts.command === "deleteKeyspace" ? await discovery.survey(parts.command, null, options) : replies;
+    const command =
+      deleted === undefined ? parts : { ...parts, options: JSON.stringify(sightingIn(deleted, replies, peers)) };
     return this.#request(node, command, Math.max(1, deadline - clock.now()), options);
   }
 
@@ -328,12 +355,16 @@ function checkPlacement(membership: Membership): void {
   if (!usesPlacement(membership)) throw invalid(placementNotFinalized);
 }
 
-/** @param replies those of a survey of one ensemble. */
-function sightingIn(replies: SurveyReplies): Sighting {
+/**
+ * @param replies those of a survey of this name.
+ * @param peers replies that list the peers of the ensemble, or of the keyspace's shards.
+ */
+function sightingIn(name: string, replies: SurveyReplies, peers: SurveyReplies): Sighting {
   const located = [...replies.values()];
+  const own = [...statusesOf(peers)].filter(({ ensemble }) => ensemble === name || storeNameOf(ensemble) === name);
   return {
     generation: Math.max(0, ...located.map(({ membership }) => membership?.generation ?? 0)),
-    epoch: Math.max(0, ...located.flatMap(({ peers }) => peers.map(({ epoch }) => epoch))),
+    epoch: Math.max(0, ...own.map(({ epoch }) => epoch)),
   };
 }
 

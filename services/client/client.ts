@@ -16,6 +16,8 @@ import { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { DefaultTimeout } from "../rpc/timeouts/default-timeout.ts";
 import { OpenClaims } from "../features/transactions/client/open-claims.ts";
 import { type EnsemblePorts, makeEnsemble } from "./ensemble.ts";
+import { Keyspaces } from "./keyspace/keyspaces.ts";
+import { isKeyspaceKey, type StoreLookup } from "./stores.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { Locator } from "../rpc/discovery/locator.ts";
 import { LockAccess } from "../features/locks/client/calls.ts";
@@ -83,6 +85,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const warn = warnOnce(options.warnings ?? log);
   const features = { locks, watches, claims };
   const ports: EnsemblePorts = timeout.addTo({ ...features, log, warn, requests, clock, random, maxValueBytes });
+  const keyspaces = new Keyspaces(timeout.addTo({ ...ports, locks, discovery, locator }));
   const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));
   const handlers = { requests, locator, discovery, admin, rings, locks, watches, failures };
 
@@ -110,29 +113,26 @@ export function createClient(options: ClientPorts): QuorateClient {
       ending.abort();
       await Promise.all([locks.close(), claims.close()]);
       [requests, admin, rings.requests].forEach((part) => part.close());
-      for (const part of [watch, connection, watches, discovery, locator, deadlines, inbox, events]) part.close();
+      for (const part of [keyspaces, watch, connection, watches, discovery, locator, deadlines, inbox, events])
+        part.close();
       await bus.close();
     })();
     return closing;
   };
 
-  const client: QuorateClient = {
+  const client: QuorateClient & StoreLookup = {
     ensemble: (name, ...surplus: unknown[]) => openEnsemble(name, surplus, ports),
+    keyspace: (name, ...surplus: unknown[]) => keyspaces.open(name, surplus),
+    [isKeyspaceKey]: (name, call) => keyspaces.directory.isKeyspace(name, call),
     ring: rings.ring,
     ensembles: (call) => ensembleNames(discovery, call),
-    leader: async (ensemble, call) => {
-      checkName("the ensemble", ensemble);
-      return currentLeader(discovery, ensemble, call);
-    },
+    leader: async (ensemble, call) => currentLeader(discovery, checkedEnsemble(ensemble), call),
     ...quorumCalls(requests, discovery),
     admin: admin.calls,
     status: (call) => clusterStatus({ cluster, discovery, failures }, call),
     health: (call) => clusterHealth({ cluster, discovery, failures }, call),
     ...backupCalls(() => client, { cluster, clock, log, closing: ending.signal }),
-    watchLeader: (ensemble: EnsembleName, listener) => {
-      checkName("the ensemble", ensemble);
-      return watch.add(ensemble, listener);
-    },
+    watchLeader: (ensemble, listener) => watch.add(checkedEnsemble(ensemble), listener),
     watchConnection: (listener) => connection.add(listener),
     metrics: async () => metrics.format(),
     close,
@@ -144,6 +144,11 @@ function checkPorts(options: ClientPorts): void {
   checkName("the cluster", options.cluster);
   checkName("the client id", options.id);
   if (options.timeoutMs !== undefined) checkTimeout(options.timeoutMs);
+}
+
+function checkedEnsemble(name: EnsembleName): EnsembleName {
+  checkName("the ensemble", name);
+  return name;
 }
 
 function openEnsemble<T>(name: EnsembleName, surplus: unknown[], ports: EnsemblePorts): EnsembleClient<T> {

@@ -1,5 +1,6 @@
 /** Derives the cluster's status and its leaders from a survey, in which each node reports only its own peers. */
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { ensemblesOf, storeNamesOf } from "#machines/protocol/cluster/keyspace";
 import { QuorateError } from "#common/errors";
 import { membersOf } from "#machines/protocol/consensus/fact";
 import type { ClusterHealth } from "#machines/protocol/cluster/health";
@@ -85,6 +86,8 @@ export async function currentLeader(
 /** Returns NO_SUCH_ENSEMBLE if nodes have replied and none of them knows the ensemble, and otherwise null. */
 export function unknownEnsemble(replies: SurveyReplies, ensemble: EnsembleName): QuorateError | null {
   if (replies.size === 0 || ensembleNamesIn(replies).includes(ensemble)) return null;
+  if ([...replies.values()].some(({ membership }) => membership?.shards !== undefined))
+    return new QuorateError("NO_SUCH_ENSEMBLE", `${ensemble} is a keyspace, not an ensemble: name one of its shards`);
   const nodes = [...replies.keys()].join(", ");
   return new QuorateError(
     "NO_SUCH_ENSEMBLE",
@@ -121,7 +124,11 @@ export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   const heldBack = membership === null ? [] : [...known].filter((one) => !membership.features.includes(one)).sort();
   const rings = [...replies].flatMap(([node, { ring }]) => (ring === undefined ? [] : [[node, ring] as const]));
   const leaving = [...replies].flatMap(([node, located]) => (located.leaving === true ? node : [])).sort();
+  const keyspaces = storeNamesOf(names)
+    .filter((name) => !names.includes(name))
+    .map((name) => [name, { shards: ensemblesOf(name, names) }] as const);
   const status = {
+    ...(keyspaces.length > 0 && { keyspaces: Object.fromEntries(keyspaces) }),
     ...(leaving.length > 0 && { leaving }),
     ...(rings.length > 0 && { ring: Object.fromEntries(rings.toSorted(([a], [b]) => (a < b ? -1 : 1))) }),
     ...{ cluster, enabled, nodes: [...nodes].sort(), ensembles: Object.fromEntries(ensembles) },

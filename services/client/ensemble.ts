@@ -18,12 +18,12 @@ import {
 } from "../rpc/arguments.ts";
 import * as callErrors from "../rpc/call-errors.ts";
 import type { OpenWatches } from "../features/watches/client/open-watches.ts";
-import { lockCalls, type LockAccess } from "../features/locks/client/calls.ts";
+import { lockCalls, type LockAccess, type LockSource } from "../features/locks/client/calls.ts";
 import { transactionCalls } from "../features/transactions/client/calls.ts";
 import type { OpenClaims } from "../features/transactions/client/open-claims.ts";
 import { guardOf } from "../features/locks/client/guarded-write.ts";
 import { type Command, commandOf, formatCommand, throwFailure } from "../rpc/command.ts";
-import type { Requests } from "../rpc/requests.ts";
+import type { RequestSender } from "../rpc/requests.ts";
 import { entryOf } from "../rpc/values/entry.ts";
 import { ttlBytes, withOptions } from "../features/expiry/client/expiry.ts";
 import { ignoredByKeyWrites } from "../rpc/shared-options.ts";
@@ -40,12 +40,12 @@ const notGuardedWarning =
   "a write has the option guard: undefined, so it is not guarded by any lock. With ifAvailable, check that you have got the lock";
 
 export interface EnsemblePorts {
-  readonly requests: Requests;
+  readonly requests: RequestSender;
   readonly clock: Clock;
   readonly random: Random;
   readonly timeoutMs: number;
   readonly maxValueBytes: number;
-  readonly locks: LockAccess;
+  readonly locks: LockSource;
   readonly watches: OpenWatches;
   readonly claims: OpenClaims;
   readonly log?: Log | undefined;
@@ -131,8 +131,8 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
 const portsKey = Symbol.for("quorate.ensemblePorts");
 
 /** Returns the ports of an ensemble's client. The gateway needs them for locks and watches that keep no state in it. */
-export function portsOf(ensemble: EnsembleClient<unknown>): EnsemblePorts {
-  return Reflect.get(ensemble, portsKey) as EnsemblePorts;
+export function portsOf(ensemble: EnsembleClient<unknown>): EnsemblePorts & { readonly locks: LockAccess } {
+  return Reflect.get(ensemble, portsKey) as EnsemblePorts & { readonly locks: LockAccess };
 }
 
 /** Wraps a write in the operation `guarded` if it has the option `guard`. Unguarded writes therefore carry no field for a lock. */

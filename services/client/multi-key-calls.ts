@@ -2,7 +2,7 @@
 import type { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
-import type { CallOptions, EnsembleClient, Entry } from "../types/public-types.ts";
+import type { CallOptions, EnsembleClient, Entry, Selector } from "../types/public-types.ts";
 import { readClaimedLocks } from "../features/lists/client/claimed-locks.ts";
 import { listingOf } from "../features/lists/client/list.ts";
 import { readOccupancy } from "../features/lists/client/occupancy.ts";
@@ -15,7 +15,7 @@ import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
 import { type BulkCalls, bulkCallsKey } from "../features/bulk-calls.ts";
 
 /** The default timeout of `snapshot` and `mirror`. */
-const copyTimeoutMs = 60_000;
+export const copyTimeoutMs = 60_000;
 /** A backup starts an ensemble over this many times, however long the interrupted attempts took. */
 const lateRestarts = 3;
 
@@ -29,6 +29,14 @@ const deleteBatchSize = 200;
 type MultiKeyPorts = ClientWatchPorts & { readonly log?: Log | undefined; readonly warn: Warn };
 type MultiKeyCalls = "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror";
 
+/** @throws QuorateError INVALID_ARGUMENT */
+export function checkClearArguments(selector: Selector | undefined, options: CallOptions | undefined): void {
+  checkOptions(options, 1);
+  if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
+  if (Object.values<unknown>(selector ?? {}).includes(undefined))
+    throw invalid("a field of the selector is undefined: for an open range, leave it out");
+}
+
 export function multiKeyCalls<T>(
   name: EnsembleName,
   ports: MultiKeyPorts,
@@ -36,10 +44,7 @@ export function multiKeyCalls<T>(
   remove: (key: string, options?: CallOptions) => Promise<void>,
 ): Pick<EnsembleClient<T>, MultiKeyCalls> & { readonly [bulkCallsKey]: BulkCalls } {
   const clear: BulkCalls["clear"] = async (selector, options, onDeleted) => {
-    checkOptions(options, 1);
-    if (selector === undefined) throw invalid('clear takes a selector; { prefix: "" } selects all keys');
-    if (Object.values<unknown>(selector ?? {}).includes(undefined))
-      throw invalid("a field of the selector is undefined: for an open range, leave it out");
+    checkClearArguments(selector, options);
     let count = 0;
     const keys: string[] = [];
     // Wait for all deletes of a batch before throwing an error, so that no delete is sent after `clear` has rejected.

@@ -4,12 +4,27 @@
  */
 import { maxScopeLength, type Rights, scopeOf } from "#machines/protocol/cluster/access";
 import type { NodeName } from "#machines/protocol/identifiers";
-import { maxOptionsLength } from "#machines/protocol/cluster/cluster-state";
+import { maxOptionsLength, rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import {
+  defaultShardReplicas,
+  isShardCount,
+  maxKeyspaceNameLength,
+  maxShards,
+  parseShard,
+  reservedName,
+} from "#machines/protocol/cluster/keyspace";
 import { maxReplicas } from "#machines/protocol/cluster/placement";
 import { maxMembers } from "#machines/protocol/consensus/quorum";
 import { isFirstEpoch, maxFirstEpoch } from "#machines/protocol/consensus/recovery";
-import type { MemberChange, NewEnsemble, NewPlacedEnsemble, ReplicaCount, UserRights } from "../types/public-types.ts";
-import { checkName, invalid, formatArgument } from "../rpc/arguments.ts";
+import type {
+  MemberChange,
+  NewEnsemble,
+  NewKeyspace,
+  NewPlacedEnsemble,
+  ReplicaCount,
+  UserRights,
+} from "../types/public-types.ts";
+import { checkName, invalid, formatArgument, formatNumber } from "../rpc/arguments.ts";
 import { givenNames } from "../rpc/shared-options.ts";
 
 /**
@@ -38,6 +53,30 @@ export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
   checkBackendOptions(options);
   const optional = { ...(replicas !== undefined && { replicas }), ...(reuseName && { reuseName }) };
   return { members: members ?? [], options: JSON.stringify({ firstEpoch }), ...optional };
+}
+
+/**
+ * Checks the arguments of `ensureKeyspace`.
+ * @returns `shards` if it is given, and the parts of `checkNewEnsemble` for each shard.
+ */
+export function checkNewKeyspace(
+  name: string,
+  config: NewKeyspace = {},
+): { shards?: number; replicas: number; options: string; reuseName?: true } {
+  checkName("the keyspace", name);
+  if (name.length > maxKeyspaceNameLength)
+    throw invalid(`the name of a keyspace has at most ${maxKeyspaceNameLength} characters, not ${name.length}`);
+  if (name === rootEnsemble) throw invalid(`the name ${rootEnsemble} is the cluster's own`);
+  if (parseShard(name) !== undefined) throw invalid(reservedName(name));
+  const usage = "ensureKeyspace takes { shards?, replicas?, firstEpoch?, reuseName? }";
+  if (typeof config !== "object" || config === null || Array.isArray(config)) throw invalid(usage);
+  const { shards, replicas = defaultShardReplicas, firstEpoch = 0, reuseName = false, ...others } = config;
+  const [unknown] = givenNames(others);
+  if (unknown !== undefined) throw invalid(`${usage}, not ${formatArgument(unknown)}`);
+  if (shards !== undefined && !isShardCount(shards))
+    throw invalid(`shards takes a whole number from 1 to ${maxShards}, not ${formatNumber(shards)}`);
+  const { options } = checkNewEnsemble({ replicas, reuseName, ...(firstEpoch !== 0 && { firstEpoch }) });
+  return { replicas, options, ...(shards !== undefined && { shards }), ...(reuseName && { reuseName }) };
 }
 
 /** Checks the argument of `place`. @returns the number of replicas. */

@@ -6,6 +6,7 @@ import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
+import { parseShard, reservedName } from "#machines/protocol/cluster/keyspace";
 import { tooFewNodes } from "#machines/protocol/cluster/placement-operations";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
@@ -23,7 +24,7 @@ export interface EnsurePorts {
 /** The default timeout is long, because the call is typically made at startup, when other nodes may still be starting. */
 const defaultTimeoutMs = 60_000;
 /** The timeout of one attempt to create the ensemble. If the response is lost, the attempt is repeated. */
-const attemptMs = 5000;
+export const attemptMs = 5000;
 const pauseMs = 100;
 
 /** See `AdminClient.ensureEnsemble`. */
@@ -36,22 +37,39 @@ export async function ensureEnsemble(
   checkName("the ensemble", ensemble);
   if (ensemble === rootEnsemble) throw invalid(`the ensemble name ${rootEnsemble} is the cluster's own`);
   checkNewEnsemble(config);
-  const { clock, discovery } = ports;
+  if (parseShard(ensemble) !== undefined) throw invalid(reservedName(ensemble));
+  let exists = false;
+  await untilServing(ports, `ensemble ${ensemble}`, options, async (within) => {
+    // Look the ensemble up first, which needs neither the root ensemble nor operator rights.
+    const replies = await ports.discovery.survey(`ensemble ${ensemble}`, ensemble, within(Infinity));
+    if (servingPeer(replies, ensemble) !== undefined) return null;
+    exists ||= isListed(replies, ensemble) || (await createIfMissing(ports, within(attemptMs)));
+    return "it exists, but has no leader: check that a majority of its nodes runs";
+  });
+}
+
+/**
+ * Repeats `attempt` while the cluster forms, until it returns null.
+ * @param attempt returns what is still missing. `within` gives the options of a step that takes at most `maxMs`.
+ */
+export async function untilServing(
+  { clock }: EnsurePorts,
+  what: string,
+  options: CallOptions | undefined,
+  attempt: (within: (maxMs: number) => CallOptions) => Promise<string | null>,
+): Promise<void> {
   const timeoutMs = checkOptions(options, defaultTimeoutMs);
   const deadlineMs = clock.now() + timeoutMs;
   const within = (maxMs: number): CallOptions => ({
     ...(options?.signal && { signal: options.signal }),
     timeoutMs: Math.max(1, Math.min(maxMs, deadlineMs - clock.now())),
   });
-  let exists = false;
   let lastProblem = "";
   do {
     try {
-      // Look the ensemble up first, which needs neither the root ensemble nor operator rights.
-      const replies = await discovery.survey(`ensemble ${ensemble}`, ensemble, within(Infinity));
-      if (servingPeer(replies, ensemble) !== undefined) return;
-      exists ||= isListed(replies, ensemble) || (await createIfMissing(ports, within(attemptMs)));
-      lastProblem = "it exists, but has no leader: check that a majority of its nodes runs";
+      const missing = await attempt(within);
+      if (missing === null) return;
+      lastProblem = missing;
     } catch (error) {
       // A retry is safe, because a second creation is rejected.
       if (!isRetryableWhileForming(error) && !lacksNodes(error)) throw error;
@@ -60,7 +78,7 @@ export async function ensureEnsemble(
     }
     await new Promise<void>((resolve) => clock.setTimer(resolve, Math.min(pauseMs, deadlineMs - clock.now())));
   } while (clock.now() < deadlineMs);
-  throw new QuorateError("TIMEOUT", `ensemble ${ensemble} did not serve within ${timeoutMs} ms: ${lastProblem}`);
+  throw new QuorateError("TIMEOUT", `${what} did not serve within ${timeoutMs} ms: ${lastProblem}`);
 }
 
 function lacksNodes(error: unknown): error is QuorateError {
@@ -76,9 +94,9 @@ async function createIfMissing(ports: EnsurePorts, options: CallOptions): Promis
   try {
     await ports.create(options);
   } catch (error) {
-    // The name of a deleted ensemble is also rejected with ENSEMBLE_EXISTS, but that ensemble will never serve.
+    // The name of a keyspace or a deleted ensemble is also rejected with ENSEMBLE_EXISTS, but no such ensemble will serve.
     const isDuplicate = error instanceof QuorateError && error.code === "ENSEMBLE_EXISTS";
-    if (!isDuplicate || error.message.includes(deletedName)) throw error;
+    if (!isDuplicate || error.message.includes(deletedName) || error.message.startsWith("a keyspace ")) throw error;
   }
   return true;
 }

@@ -16,6 +16,7 @@ import {
   ringKeyScope,
   ringScope,
 } from "#machines/protocol/cluster/access";
+import { storeNameOf } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { readListRequest } from "#machines/protocol/operations/list";
 import { isLockKey, nameOfLock, readLockCommand } from "#machines/protocol/operations/lock";
@@ -103,12 +104,14 @@ export class AccessControl {
   /** Returns the reason why the user may not make this request, or null if it is allowed. */
   forbids(user: string, request: ClientRequest): string | null {
     const { rules } = this;
-    const { ensemble, op, key, value } = request;
+    const { op, key, value } = request;
     const { access } = operations[op];
     // Requests about sessions, and lock releases, are checked by the leader, because only the leader knows which locks and entries a session holds
     // (services/features/locks/session-rights.ts).
     if (rules.length === 0 || access === "session" || access === "none") return null;
-    if (operations[op].owner === "transactions") return forbiddenInCommit(rules, user, request);
+    // The rules name a keyspace, and never its shards.
+    const ensemble = storeNameOf(request.ensemble);
+    if (operations[op].owner === "transactions") return forbiddenInCommit(rules, user, { ensemble, value });
     const page = op === "list" ? readListRequest(value) : null;
     const right = page?.clears === true ? "write" : access;
     const forbidden = forbiddenBy(
@@ -141,7 +144,7 @@ export class AccessControl {
 
   /** Returns a function that gives the key prefixes which the user may write, under the rules at the time of each call. */
   writable(user: string, ensemble: EnsembleName): () => Prefixes {
-    return this.#following((rules) => prefixesOf(rules, user, "write", ensemble));
+    return this.#following((rules) => prefixesOf(rules, user, "write", storeNameOf(ensemble)));
   }
 
   /** Returns a function that says whether the request is allowed, under the rules at the time of each call. */
@@ -196,7 +199,7 @@ export class AccessControl {
 function forbiddenInCommit(
   rules: readonly AccessRule[],
   user: string,
-  { ensemble, value }: ClientRequest,
+  { ensemble, value }: Pick<ClientRequest, "ensemble" | "value">,
 ): string | null {
   const { checks = [], writes = [] } = decodeCommit(value) ?? {};
   for (const [right, parts] of [

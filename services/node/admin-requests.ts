@@ -143,10 +143,13 @@ export class AdminRequests {
       case "plan":
         calls.placement.check();
         return JSON.stringify(await driver.plan());
+      case "ensureKeyspace":
+        return calls.createKeyspace(ensemble, objectIn(options), call);
+      case "deleteKeyspace":
       case "deleteEnsemble": {
         const { generation, epoch } = objectIn(options);
         const isStamped = typeof generation === "number" && typeof epoch === "number";
-        return calls.deleteEnsemble(ensemble, call, isStamped ? { generation, epoch } : {});
+        return calls[command](ensemble, call, isStamped ? { generation, epoch } : {});
       }
       case "access": {
         const { user, rights } = objectIn(options) as { user?: string; rights?: Rights | null };

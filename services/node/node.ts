@@ -46,6 +46,7 @@ import type {
   CallOptions,
   MemberChange,
   NewEnsemble,
+  NewKeyspace,
   NewPlacedEnsemble,
   NodeStatus,
   ReplicaCount,
@@ -408,6 +409,14 @@ class Node implements RunningNode {
 
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {
     return this.#calls.deleteEnsemble(ensemble, options);
+  }
+
+  ensureKeyspace(name: string, config?: NewKeyspace, options?: CallOptions): Promise<void> {
+    return this.#calls.ensureKeyspace(name, config, options);
+  }
+
+  deleteKeyspace(name: string, options?: CallOptions): Promise<void> {
+    return this.#calls.deleteKeyspace(name, options);
   }
 
   updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void> {

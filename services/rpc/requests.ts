@@ -86,6 +86,9 @@ interface RequestBatch {
   bytes: number;
 }
 
+/** What the calls of an ensemble need of `Requests`. A keyspace puts its router in between. */
+export type RequestSender = Pick<Requests, "call">;
+
 export class Requests {
   readonly #ports: RequestPorts;
   /** The requests in flight, by request id. */
@@ -132,8 +135,7 @@ export class Requests {
     result: (response: ClientResponse, leader: KnownLeader) => T,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const ignored = isWriteOp(command.op) ? ignoredByKeyWrites : ignoredByKeyReads;
-      const timeoutMs = checkOptions(options, this.#ports.timeoutMs, operations[command.op].options, ignored);
+      const timeoutMs = checkCallOptions(command, options, this.#ports.timeoutMs);
       const signal = options?.signal;
       if (this.#closed) throw callErrors.closed();
       if (signal?.aborted === true) throw callErrors.cancelled(command, "not-sent");
@@ -605,6 +607,12 @@ export class Requests {
     this.#ready = [];
     this.#readyFrom = 0;
   }
+}
+
+/** Checks the options of a command. @returns its timeout. @throws QuorateError INVALID_ARGUMENT */
+export function checkCallOptions({ op }: Command, options: CallOptions | undefined, defaultTimeoutMs: number): number {
+  const ignored = isWriteOp(op) ? ignoredByKeyWrites : ignoredByKeyReads;
+  return checkOptions(options, defaultTimeoutMs, operations[op].options, ignored);
 }
 
 /** The placeholder for a request that has an id but is not published yet. */

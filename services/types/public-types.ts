@@ -62,6 +62,14 @@ export interface ReplicaCount {
 /** The options of a new placed ensemble. */
 export interface NewPlacedEnsemble extends ReplicaCount, Omit<NewEnsemble, "members"> {}
 
+/** The options of a new keyspace (docs/guides/KEYSPACES.md). `firstEpoch` and `reuseName` are those of an ensemble. */
+export interface NewKeyspace extends Pick<NewEnsemble, "firstEpoch" | "reuseName"> {
+  /** The number of shards, from 1 to 256. It never changes. Default: that of the existing keyspace, or else 16. */
+  readonly shards?: number;
+  /** The number of replicas of each shard, from 1 to 15 and at most the number of nodes. Default: 3. */
+  readonly replicas?: number;
+}
+
 /** The options of `stepDown`. */
 export interface StepDownOptions extends CallOptions {
   /** The node whose member is to lead. The call then resolves when it leads. Default: the leader chooses. */
@@ -311,6 +319,10 @@ export interface QuorateNode {
    * @throws QuorateError NOT_ENABLED, NO_SUCH_ENSEMBLE, UNAVAILABLE, UNKNOWN_OUTCOME.
    */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
+  /** Creates the keyspace unless it exists, and resolves when all its shards serve. See `AdminClient.ensureKeyspace`. */
+  ensureKeyspace(name: string, config?: NewKeyspace, options?: CallOptions): Promise<void>;
+  /** Deletes a keyspace with all its shards. See `AdminClient.deleteKeyspace` for details and errors. */
+  deleteKeyspace(name: string, options?: CallOptions): Promise<void>;
   /**
    * Adds and removes replicas of an ensemble. Resolves when each running new member has the data. See
    * `AdminClient.updateMembers` for details.
@@ -935,6 +947,19 @@ export interface EnsembleClient<T = unknown> extends Transactions<T> {
   counter(name: string): Counter;
 }
 
+/**
+ * The calls for the data of one keyspace, which spreads its keys over many ensembles, its shards. They are those of an
+ * ensemble. All keys of a commit or a transaction, and the lock of a `guard`, must have the same `{tag}`, or the call
+ * fails with INVALID_ARGUMENT. Calls over many keys have no common point in time. See docs/guides/KEYSPACES.md.
+ */
+export interface Keyspace<T = unknown> extends Omit<EnsembleClient<T>, "snapshot"> {
+  /**
+   * Returns the name of the ensemble that holds this key, or the lock or counter of this name.
+   * @throws QuorateError NO_SUCH_ENSEMBLE; UNAVAILABLE if no node responds.
+   */
+  shardOf(key: string, options?: CallOptions): Promise<string>;
+}
+
 export interface ConnectionEvent {
   readonly connected: boolean;
 }
@@ -971,6 +996,11 @@ export interface EnsembleStatus {
   readonly placed?: boolean;
 }
 
+export interface KeyspaceStatus {
+  /** The names of its shards, in the order of their numbers. `ClusterStatus.ensembles` describes each. */
+  readonly shards: readonly EnsembleName[];
+}
+
 /** A change of a placed ensemble's members that the cluster has begun. */
 export interface MoveStatus {
   readonly ensemble: EnsembleName;
@@ -989,6 +1019,8 @@ export interface ClusterStatus {
   readonly enabled: boolean;
   readonly nodes: readonly NodeName[];
   readonly ensembles: Readonly<Record<EnsembleName, EnsembleStatus>>;
+  /** The keyspaces. Absent if there is none. */
+  readonly keyspaces?: Readonly<Record<string, KeyspaceStatus>>;
   /** The protocol versions of the nodes that responded. Null for a node that is too old to report them. */
   readonly versions: Readonly<Record<NodeName, Versions | null>>;
   /** The features that some node supports, but the cluster does not use until `admin.finalize` is called. */
@@ -1161,6 +1193,21 @@ export interface AdminClient {
    */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   /**
+   * Creates the keyspace unless it exists, and resolves when all its shards serve requests. An existing keyspace keeps
+   * its number of replicas. Like `ensureEnsemble`, it may be called by many processes at once and at every start, and
+   * waits for the cluster by default for 60,000 ms. The name has at most 48 characters.
+   * @throws QuorateError INVALID_ARGUMENT if the keyspace has another number of shards, and until `finalize`;
+   *   ENSEMBLE_EXISTS (an ensemble's name, or a deleted name without `reuseName`); TIMEOUT.
+   * @example
+   * await client.admin.ensureKeyspace("orders", { shards: 32 });
+   */
+  ensureKeyspace(name: string, config?: NewKeyspace, options?: CallOptions): Promise<void>;
+  /**
+   * Deletes a keyspace with all its shards, by the rules of `deleteEnsemble`. It is safe to repeat the call.
+   * @throws QuorateError NO_SUCH_ENSEMBLE; INVALID_ARGUMENT if the name is an ensemble's.
+   */
+  deleteKeyspace(name: string, options?: CallOptions): Promise<void>;
+  /**
    * Adds and removes replicas of an ensemble. No replica is removed before the new ones have a full copy. Resolves when
    * each running new member has the data. Without `timeoutMs`, it waits as long as the copy takes. A placed ensemble
    * is pinned afterwards.
@@ -1318,6 +1365,13 @@ export interface QuorateClient {
    */
   ensemble<T = unknown>(name: EnsembleName): EnsembleClient<T>;
   /**
+   * Returns the calls for one keyspace, without sending a request. `admin.ensureKeyspace` creates it.
+   * @throws QuorateError INVALID_ARGUMENT
+   * @example
+   * const orders = client.keyspace<Order>("orders");
+   */
+  keyspace<T = unknown>(name: string): Keyspace<T>;
+  /**
    * Returns the calls for one bucket of the eventually consistent ring (docs/guides/RING.md). `options` are the
    * defaults of these calls.
    * @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION.
@@ -1325,6 +1379,7 @@ export interface QuorateClient {
   ring<T = unknown>(bucket: RingTerm, options?: RingOptions): RingClient<T>;
   /**
    * Returns the sorted names of the ensembles that the responding nodes know, without the cluster's own root ensemble.
+   * The shards of keyspaces are among them.
    * @throws QuorateError UNAVAILABLE if no node responds.
    */
   ensembles(options?: CallOptions): Promise<EnsembleName[]>;

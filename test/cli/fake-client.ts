@@ -2,6 +2,7 @@
 import { onlySingleKeys } from "#test/support/single-keys";
 import { QuorateError } from "#common/errors";
 import { ownVersions } from "#machines/protocol/cluster/features";
+import { isKeyspaceKey } from "#services/client/stores";
 import type { ClientOptions, ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/types/public-types";
 
 export interface FakeCluster {
@@ -43,6 +44,10 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
     cluster.connected = options;
     return {
       ensemble: <T>(name: string) => fakeEnsemble(cluster, name) as EnsembleClient<T>,
+      keyspace: () => {
+        throw new Error("no keyspace here");
+      },
+      [isKeyspaceKey]: async () => false,
       ring: () => {
         throw new Error("no ring here");
       },
@@ -65,6 +70,8 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
         ensureEnsemble: async (name) => note(cluster, "ensureEnsemble", name),
         place: async (name, count) => note(cluster, "place", `${name} ${count.replicas}`),
         deleteEnsemble: async (name) => note(cluster, "deleteEnsemble", name),
+        ensureKeyspace: async (name) => note(cluster, "ensureKeyspace", name),
+        deleteKeyspace: async (name) => note(cluster, "deleteKeyspace", name),
         updateMembers: async (name, changes) => note(cluster, "updateMembers", `${name} ${JSON.stringify(changes)}`),
         access: async () => ({}),
         finalize: async () => ["expiry"],

@@ -29,6 +29,7 @@ import {
 } from "../identifiers.ts";
 import { maxMembers } from "../consensus/quorum.ts";
 import { ownVersions } from "./features.ts";
+import { isShardCount, parseShard, storeNameOf } from "./keyspace.ts";
 import { type Placement, validatePlacement } from "./placement.ts";
 import { defaultPartitions, emptyRing, isPartitionCount, maxPartitions, type Ring } from "../ring/ring.ts";
 
@@ -75,6 +76,13 @@ export interface EnsembleInfo {
    * is 0.
    */
   readonly deletions?: number;
+  /**
+   * Marks the entry as the record of a keyspace with this many shards. A record has no views and no peers. It stands in
+   * this list so that ensembles and keyspaces share their names, and the rules for deleted names.
+   */
+  readonly shards?: number;
+  /** The keyspace of which this ensemble is a shard. The shard has its generation, and its entry ends with it. */
+  readonly keyspace?: string;
 }
 
 /**
@@ -266,11 +274,26 @@ export function isFenced(state: ClusterState, peer: PeerId): boolean {
 
 export function ensembleNamed(state: ClusterState, name: EnsembleName): EnsembleInfo | undefined {
   const info = find(state.ensembles, name);
-  return info === undefined || info.deleted ? undefined : info;
+  return info !== undefined && isEnsemble(info) ? info : undefined;
+}
+
+function isEnsemble({ deleted, shards }: EnsembleInfo): boolean {
+  return !deleted && shards === undefined;
+}
+
+/** Returns the record of a keyspace that exists. */
+export function keyspaceNamed(state: ClusterState, name: string): EnsembleInfo | undefined {
+  const info = find(state.ensembles, name);
+  return info?.shards === undefined || info.deleted ? undefined : info;
+}
+
+/** Whether the state remembers the deletion of this ensemble, or of the keyspace of which it was a shard. */
+export function isDeletedName(state: ClusterState, name: EnsembleName): boolean {
+  return (find(state.ensembles, name) ?? find(state.ensembles, storeNameOf(name)))?.deleted === true;
 }
 
 export function ensemblesIn(state: ClusterState): readonly EnsembleInfo[] {
-  return state.ensembles.filter(({ deleted }) => !deleted);
+  return state.ensembles.filter(isEnsemble);
 }
 
 /** The current and the pending views of an ensemble. */
@@ -332,7 +355,8 @@ export function mergeStates(a: ClusterState, b: ClusterState): ClusterState {
   const horizon = newer(a.horizon, b.horizon, compareHorizons);
   const own = horizon === a.horizon ? a.ensembles : notForgotten(a.ensembles, horizon);
   const offered = horizon === b.horizon ? b.ensembles : notForgotten(b.ensembles, horizon);
-  const ensembles = mergeLists(own, offered, compareEnsembles);
+  // Stale shards are dropped before the merge, so that `a` is returned itself if `b` has only those.
+  const ensembles = mergeLists(withoutEndedShards(own, offered), withoutEndedShards(offered, own), compareEnsembles);
   const pending = mergeLists(
     pendingIn(ensembles, a.pending, horizon),
     pendingIn(ensembles, b.pending, horizon),
@@ -368,14 +392,37 @@ function notForgotten(ensembles: readonly EnsembleInfo[], horizon: Horizon | und
   );
 }
 
-/** Drops the pending views of forgotten ensembles. Returns `pending` itself if it has none. */
+/**
+ * Drops the shards of keyspaces that `others` knows to be deleted or replaced. A shard leaves no entry behind, because
+ * the record of its keyspace keeps it out. Returns `ensembles` itself if it has no such shard.
+ */
+function withoutEndedShards(
+  ensembles: readonly EnsembleInfo[],
+  others: readonly EnsembleInfo[],
+): readonly EnsembleInfo[] {
+  const isCurrent = (info: EnsembleInfo): boolean =>
+    info.keyspace === undefined || !hasEnded(info, info.keyspace, others);
+  return ensembles.every(isCurrent) ? ensembles : ensembles.filter(isCurrent);
+}
+
+function hasEnded({ generation = 0 }: EntryVersion, keyspace: string, ensembles: readonly EnsembleInfo[]): boolean {
+  const record = find(ensembles, keyspace);
+  return record !== undefined && ((record.generation ?? 0) - generation || Number(record.deleted)) > 0;
+}
+
+/** Drops the pending views of forgotten ensembles and of ended shards. Returns `pending` itself if it has none. */
 function pendingIn(
   ensembles: readonly EnsembleInfo[],
   pending: readonly PendingViews[],
   horizon: Horizon | undefined,
 ): readonly PendingViews[] {
-  const hasEntry = ({ name }: PendingViews): boolean => find(ensembles, name) !== undefined;
-  return horizon === undefined || pending.every(hasEntry) ? pending : pending.filter(hasEntry);
+  const isCurrent = (views: PendingViews): boolean => {
+    const entry = find(ensembles, views.name);
+    if (entry === undefined && horizon !== undefined) return false;
+    const keyspace = entry === undefined ? parseShard(views.name)?.keyspace : entry.keyspace;
+    return keyspace === undefined || !hasEnded(views, keyspace, ensembles);
+  };
+  return pending.every(isCurrent) ? pending : pending.filter(isCurrent);
 }
 
 /** Returns the sorted union of two feature lists, or `known` itself if `more` adds nothing. */
@@ -471,14 +518,16 @@ function isSameInfo(a: EnsembleInfo, b: EnsembleInfo): boolean {
   return (
     a.leader === b.leader &&
     a.options === b.options &&
+    a.shards === b.shards &&
+    a.keyspace === b.keyspace &&
     isSameView(a.created, b.created) &&
     a.views.length === b.views.length &&
     a.views.every((view, at) => isSameView(view, b.views[at]))
   );
 }
 
-function infoText({ leader, views, created, options }: EnsembleInfo): unknown {
-  return [leader, views, created, options];
+function infoText({ leader, views, created, options, shards, keyspace }: EnsembleInfo): unknown {
+  return [leader, views, created, options, shards, keyspace];
 }
 
 function comparePending(a: PendingViews, b: PendingViews): number {
@@ -708,6 +757,9 @@ function validateEnsemble(info: EnsembleInfo): string | null {
   if (!isIncarnation(deletions)) return `the deletions before ${name} are no count`;
   if (leader !== "" && !isPeerId(leader)) return `the leader of ${name} is no peer`;
   if (typeof options !== "string" || options.length > maxOptionsLength) return `the options of ${name} are too long`;
+  if (info.keyspace !== undefined && (info.keyspace === name || info.keyspace !== storeNameOf(name)))
+    return `${name} is no shard of its keyspace`;
+  if (info.shards !== undefined) return isShardCount(info.shards) ? null : `the shards of ${name} are no count`;
   return deleted ? null : (validateViews(name, views) ?? validateViews(name, [created]));
 }
 

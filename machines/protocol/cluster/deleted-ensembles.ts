@@ -2,7 +2,7 @@
  * How the cluster state numbers deletions, forgets the older ones, and gives a name to a new generation. See
  * docs/internals/decisions/0031-deletion.md.
  */
-import { type ClusterState, type EnsembleInfo, ensemblesIn, withHorizon } from "./cluster-state.ts";
+import { type ClusterState, type EnsembleInfo, withHorizon } from "./cluster-state.ts";
 import { ensembleIdOf } from "./ensemble-id.ts";
 import { firstEpochIn } from "../consensus/recovery.ts";
 
@@ -57,6 +57,6 @@ export function forgetOldDeletions(state: ClusterState): ClusterState {
   return withHorizon(state, {
     deletions: oldestKept,
     epoch: forgotten.reduce((epoch, info) => Math.max(epoch, lastEpochOf(info)), state.horizon?.epoch ?? 0),
-    survivors: ensemblesIn(state).filter(isOlder).map(ensembleIdOf),
+    survivors: state.ensembles.filter((info) => !info.deleted && isOlder(info)).map(ensembleIdOf),
   });
 }

@@ -26,6 +26,7 @@ export const expiryClockFeature = "expiry-clock";
  * - `exact-copies`: a follower that copies its leader discards writes of earlier epochs that the leader does not have.
  * - `expiry`: entries that expire, by time or with a session.
  * - `expiry-clock`: TTLs count on a replicated clock, and so go on through a change of leader (decision 0020).
+ * - `keyspaces`: the cluster state has keyspaces and their shards (decision 0039).
  * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
  * - `parts`: messages larger than a frame.
  * - `placement`: the cluster state has wanted replicas, zones and moves, and the cluster moves replicas (decision 0036).
@@ -44,6 +45,7 @@ export const ownVersions: Versions = {
     "exact-copies",
     "expiry",
     "expiry-clock",
+    "keyspaces",
     "nul-keys",
     "parts",
     "placement",

@@ -13,6 +13,7 @@ import {
   fenceOf,
   find,
   isFenced,
+  keyspaceNamed,
   maxOptionsLength,
   memberNamed,
   mergeStates,
@@ -30,6 +31,17 @@ import {
 } from "./cluster-state.ts";
 import { countDeletions, forgetOldDeletions, lastEpochOf, maxGeneration, nextGeneration } from "./deleted-ensembles.ts";
 import { ensembleIdsFeature } from "./ensemble-id.ts";
+import {
+  defaultShards,
+  isShardCount,
+  keyspacesFeature,
+  keyspacesNotFinalized,
+  maxShards,
+  otherShardCount,
+  parseShard,
+  reservedName,
+  shardNames,
+} from "./keyspace.ts";
 import { usesPlacement } from "./layout.ts";
 import * as placement from "./placement-operations.ts";
 import { andThen, done, refused, type RootOutcome } from "./root-outcome.ts";
@@ -79,6 +91,18 @@ export type RootCommand =
       readonly placed?: { readonly replicas: number; readonly ready: readonly NodeName[] };
     }
   | ({ readonly type: "deleteEnsemble"; readonly name: EnsembleName } & Sighting)
+  /** Creates a keyspace with all its shards. It changes nothing if the keyspace exists. */
+  | {
+      readonly type: "ensureKeyspace";
+      readonly name: string;
+      /** If it is absent, an existing keyspace may have any number. */
+      readonly shards?: number;
+      /** These three apply to each shard, as in `createEnsemble`. */
+      readonly options: string;
+      readonly reuseName?: boolean;
+      readonly placed: { readonly replicas: number; readonly ready: readonly NodeName[] };
+    }
+  | ({ readonly type: "deleteKeyspace"; readonly name: string } & Sighting)
   /** Replaces a user's rights. Null removes the user's rule. */
   | { readonly type: "setAccess"; readonly user: string; readonly rights: Rights | null }
   /**
@@ -107,11 +131,13 @@ export function applyRootCommand(state: ClusterState, command: RootCommand, vsn:
     case "remove":
       return remove(mergeStates(state, command.known), command.node, vsn);
     case "createEnsemble":
-      return create(state, command, vsn);
+      return refuseName(state, command) ?? create(state, command, generationFor(state, command.name), vsn);
     case "deleteEnsemble":
-      return andThen(destroy(state, command.name, command), (next) =>
-        placement.forgetEnsemble(next, command.name, vsn),
-      );
+      return deleteEnsemble(state, command.name, command, vsn);
+    case "ensureKeyspace":
+      return ensureKeyspace(state, command, vsn);
+    case "deleteKeyspace":
+      return deleteKeyspace(state, command.name, command, vsn);
     case "setAccess":
       return setAccess(state, command.user, command.rights, vsn);
     case "ringMoved":
@@ -268,26 +294,43 @@ function remove(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
   return placement.setZone({ ...outcome.state, removed: upsertByName(state.removed, fenceFor(member)) }, node, "", vsn);
 }
 
-function create(
+type CommandOf<Type> = Omit<Extract<RootCommand, { type: Type }>, "type">;
+
+function generationFor(state: ClusterState, name: string): number | undefined {
+  return nextGeneration(state, find(state.ensembles, name));
+}
+
+/** Returns why a new ensemble or keyspace cannot have this name, or null. */
+function refuseName(
   state: ClusterState,
-  command: Extract<RootCommand, { type: "createEnsemble" }>,
-  vsn: Ballot,
-): RootOutcome {
-  const { name, options, reuseName = false, placed } = command;
+  { name, reuseName = false }: Pick<CommandOf<"createEnsemble">, "name" | "reuseName">,
+): RootOutcome | null {
   const present = find(state.ensembles, name);
-  if (present?.deleted === false) return refused("ENSEMBLE_EXISTS", `an ensemble ${name} exists: choose another name`);
+  const kind = present?.shards === undefined ? "an ensemble" : "a keyspace";
+  if (parseShard(name) !== undefined) return refused("INVALID_ARGUMENT", reservedName(name));
+  if (present?.deleted === false) return refused("ENSEMBLE_EXISTS", `${kind} ${name} exists: choose another name`);
   if (present !== undefined && !(reuseName && state.features.includes(ensembleIdsFeature))) {
     const remedy = reuseName
       ? "until every node runs this version. Then call: quorate cluster finalize"
       : "without reuseName (--reuse-name): set that option, or choose another name";
-    return refused("ENSEMBLE_EXISTS", `an ensemble ${name} ${deletedName} ${remedy}`);
+    return refused("ENSEMBLE_EXISTS", `${kind} ${name} ${deletedName} ${remedy}`);
   }
-  const generation = nextGeneration(state, present);
+  const generation = generationFor(state, name);
   if (generation !== undefined && generation > maxGeneration)
     return refused(
       "INVALID_ARGUMENT",
       `an ensemble ${name} would have to start above epoch ${maxGeneration}, which is the limit`,
     );
+  return null;
+}
+
+function create(
+  state: ClusterState,
+  command: CommandOf<"createEnsemble">,
+  generation: number | undefined,
+  vsn: Ballot,
+): RootOutcome {
+  const { name, options, placed } = command;
   const refusal = placed === undefined ? null : placement.refuseReplicas(state, placed.replicas);
   if (refusal !== null) return refusal;
   const members = placed === undefined ? command.members : placement.firstMembers(state, placed.replicas, placed.ready);
@@ -304,33 +347,84 @@ function create(
   if (foreign.length > 0)
     return refused("NOT_IN_CLUSTER", `${formatList(foreign)}: no such node in the cluster, or it is being removed`);
   const view = nodes.flatMap((member) => (member === undefined ? [] : [peerOf(member)]));
-  const deletions = countDeletions(state);
-  const info: EnsembleInfo = {
-    name,
-    vsn: { epoch: 0, seq: 0 },
-    leader: "",
-    views: [view],
-    created: view,
-    options,
-    deleted: false,
-    ...(generation !== undefined && { generation }),
-    ...(deletions > 0 && { deletions }),
-  };
+  const info: EnsembleInfo = { ...newEntry(state, name, options, generation), views: [view], created: view };
   const next = { ...state, ensembles: upsertByName(state.ensembles, info) };
   return placed === undefined
     ? done(next)
     : placement.setWant(next, { name, replicas: placed.replicas, isPlaced: true }, vsn);
 }
 
-function destroy(state: ClusterState, name: EnsembleName, { generation = Infinity, epoch = 0 }: Sighting): RootOutcome {
+function newEntry(state: ClusterState, name: string, options: string, generation: number | undefined): EnsembleInfo {
+  const deletions = countDeletions(state);
+  return {
+    ...{ name, vsn: { epoch: 0, seq: 0 }, leader: "", views: [], created: [], options, deleted: false },
+    ...(generation !== undefined && { generation }),
+    ...(deletions > 0 && { deletions }),
+  };
+}
+
+/** One write creates the record and all shards, so no failure leaves a part of a keyspace behind. */
+function ensureKeyspace(state: ClusterState, command: CommandOf<"ensureKeyspace">, vsn: Ballot): RootOutcome {
+  if (!state.features.includes(keyspacesFeature)) return refused("INVALID_ARGUMENT", keyspacesNotFinalized);
+  const { name, options, placed } = command;
+  const present = keyspaceNamed(state, name)?.shards;
+  const { shards = present ?? defaultShards } = command;
+  if (present !== undefined)
+    return present === shards ? done(state) : refused("INVALID_ARGUMENT", otherShardCount(name, present, shards));
+  if (!isShardCount(shards)) return refused("INVALID_ARGUMENT", `shards takes a whole number from 1 to ${maxShards}`);
+  const refusal = refuseName(state, command);
+  if (refusal !== null) return refusal;
+  const names = shardNames(name, shards);
+  // An earlier release may have let a user take such a name.
+  const taken = names.find((shard) => find(state.ensembles, shard) !== undefined);
+  if (taken !== undefined) return refused("ENSEMBLE_EXISTS", `an ensemble has the name of the shard ${taken}`);
+  const generation = generationFor(state, name);
+  const record = { ...newEntry(state, name, options, generation), shards };
+  const addShard = (before: ClusterState, shard: string): RootOutcome =>
+    andThen(create(before, { name: shard, members: [], options, placed }, generation, vsn), (next) => {
+      const info = { ...(find(next.ensembles, shard) as EnsembleInfo), keyspace: name };
+      return done({ ...next, ensembles: upsertByName(next.ensembles, info) });
+    });
+  return names.reduce(
+    (outcome, shard) => andThen(outcome, (next) => addShard(next, shard)),
+    done({ ...state, ensembles: upsertByName(state.ensembles, record) }),
+  );
+}
+
+function deleteKeyspace(state: ClusterState, name: string, seen: Sighting, vsn: Ballot): RootOutcome {
+  const record = find(state.ensembles, name);
+  if (record?.deleted === false && record.shards === undefined)
+    return refused("INVALID_ARGUMENT", `${name} is an ensemble, not a keyspace: delete it with deleteEnsemble`);
+  if (record?.shards === undefined) return refused("NO_SUCH_ENSEMBLE", `there is no keyspace ${name}`);
+  const shards = state.ensembles.filter(({ keyspace }) => keyspace === name);
+  const isKept = (entry: { readonly name: string }): boolean => find(shards, entry.name) === undefined;
+  const rest = { ...state, ensembles: state.ensembles.filter(isKept), pending: state.pending.filter(isKept) };
+  const epoch = Math.max(seen.epoch ?? 0, ...shards.map(lastEpochOf));
+  return shards.reduce(
+    (outcome, shard) => andThen(outcome, (next) => placement.forgetEnsemble(next, shard.name, vsn)),
+    destroy(record.deleted ? state : rest, record, { ...seen, epoch }),
+  );
+}
+
+function deleteEnsemble(state: ClusterState, name: EnsembleName, seen: Sighting, vsn: Ballot): RootOutcome {
   if (name === rootEnsemble) return refused("INVALID_ARGUMENT", "the root ensemble keeps the cluster: it stays");
   const info = find(state.ensembles, name);
   if (info === undefined) return refused("NO_SUCH_ENSEMBLE", `there is no ensemble ${name}`);
+  const advice = "with deleteKeyspace (quorate cluster delete-keyspace)";
+  if (info.keyspace !== undefined)
+    return refused("INVALID_ARGUMENT", `${name} is a shard: delete the whole keyspace ${info.keyspace} ${advice}`);
+  if (keyspaceNamed(state, name) !== undefined)
+    return refused("INVALID_ARGUMENT", `${name} is a keyspace: delete it ${advice}`);
+  return andThen(destroy(state, info, seen), (next) => placement.forgetEnsemble(next, name, vsn));
+}
+
+/** Marks the entry of an ensemble or a keyspace as deleted. */
+function destroy(state: ClusterState, info: EnsembleInfo, { generation = Infinity, epoch = 0 }: Sighting): RootOutcome {
   if (info.deleted) return done(state);
   if ((info.generation ?? 0) > generation)
     return refused(
       "UNAVAILABLE",
-      `ensemble ${name} was created again after this deletion was requested: nothing was deleted`,
+      `${info.shards === undefined ? "ensemble" : "keyspace"} ${info.name} was created again after this deletion was requested: nothing was deleted`,
     );
   // The entry keeps the last epoch in its version, because a later ensemble of this name starts above it.
   const vsn = { ...info.vsn, epoch: Math.max(lastEpochOf(info), epoch) };

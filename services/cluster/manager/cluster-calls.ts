@@ -5,7 +5,13 @@
  */
 import type { AccessRule, Rights } from "#machines/protocol/cluster/access";
 import type { Ballot } from "#machines/protocol/consensus/ballot";
-import { ensembleNamed, rootEnsemble, type ClusterState } from "#machines/protocol/cluster/cluster-state";
+import {
+  ensembleNamed,
+  keyspaceNamed,
+  rootEnsemble,
+  type ClusterState,
+} from "#machines/protocol/cluster/cluster-state";
+import { keyspacesFeature, keyspacesNotFinalized } from "#machines/protocol/cluster/keyspace";
 import { stayingNodes, usesPlacement } from "#machines/protocol/cluster/layout";
 import { QuorateError } from "#common/errors";
 import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
@@ -15,13 +21,20 @@ import type { Settings } from "#machines/protocol/settings";
 import { onAbort } from "../../rpc/abort.ts";
 import { checkName, checkOptions, invalid } from "../../rpc/arguments.ts";
 import { changeMembers } from "../change-members.ts";
-import { checkChanges, checkNewEnsemble, moveTimeoutMs } from "../cluster-arguments.ts";
+import { checkChanges, checkNewEnsemble, checkNewKeyspace, moveTimeoutMs } from "../cluster-arguments.ts";
 import { type FullNodes, majorityOf } from "../../storage/space/full-nodes.ts";
 import { ensureEnsemble } from "../ensure-ensemble.ts";
+import { ensureKeyspace } from "../ensure-keyspace.ts";
 import { PlacementCalls } from "../placement/placement-calls.ts";
 import { SurveyedLayout } from "../placement/surveyed-layout.ts";
 import type { SurveyReplies } from "../../rpc/discovery/discovery.ts";
-import type { CallOptions, MemberChange, NewEnsemble, NewPlacedEnsemble } from "../../types/public-types.ts";
+import type {
+  CallOptions,
+  MemberChange,
+  NewEnsemble,
+  NewKeyspace,
+  NewPlacedEnsemble,
+} from "../../types/public-types.ts";
 import type { Manager } from "./manager.ts";
 import {
   peerChanges,
@@ -127,6 +140,36 @@ export class ClusterCalls {
     checkName("the ensemble", ensemble);
     const epoch = Math.max(seen.epoch ?? 0, ensembleNamed(this.#member().state, ensemble)?.vsn.epoch ?? 0);
     await this.#changeInBatch({ type: "deleteEnsemble", name: ensemble, ...seen, epoch }, options);
+  }
+
+  /** Creates the keyspace unless it exists, without waiting for its shards. */
+  async createKeyspace(name: string, config: NewKeyspace | undefined, options: CallOptions): Promise<void> {
+    const { replicas, ...parts } = checkNewKeyspace(name, config);
+    const state = this.#stateWithKeyspaces();
+    const nodes = stayingNodes(state).map((node) => node.name);
+    if (keyspaceNamed(state, name) === undefined) this.#checkRoom(nodes, majorityOf(nodes.slice(0, replicas)));
+    const placed = { replicas, ready: await this.placement.readyNodes() };
+    await this.change({ type: "ensureKeyspace", name, ...parts, placed }, options);
+  }
+
+  ensureKeyspace(name: string, config?: NewKeyspace, options?: CallOptions): Promise<void> {
+    const { clock, root } = this.#ports;
+    const create = (call: CallOptions): Promise<void> => this.createKeyspace(name, config, call);
+    return ensureKeyspace({ clock, discovery: root.discovery, create }, name, config, options);
+  }
+
+  async deleteKeyspace(name: string, options?: CallOptions, seen: Sighting = {}): Promise<void> {
+    checkName("the keyspace", name);
+    const shards = this.#stateWithKeyspaces().ensembles.filter(({ keyspace }) => keyspace === name);
+    const epoch = Math.max(seen.epoch ?? 0, ...shards.map(({ vsn }) => vsn.epoch));
+    await this.change({ type: "deleteKeyspace", name, ...seen, epoch }, options);
+  }
+
+  /** @throws QuorateError INVALID_ARGUMENT until the cluster uses keyspaces. An older leader of `root` would not say why. */
+  #stateWithKeyspaces(): ClusterState {
+    const { state } = this.#member();
+    if (!state.features.includes(keyspacesFeature)) throw invalid(keyspacesNotFinalized);
+    return state;
   }
 
   /** @param rights null removes the user's rule. */

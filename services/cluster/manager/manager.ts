@@ -24,6 +24,8 @@ import {
   ensemblesIn,
   find,
   generationOf,
+  isDeletedName,
+  keyspaceNamed,
   isFenced,
   memberNamed,
   membersIn,
@@ -212,7 +214,8 @@ export class Manager {
   }
 
   isDeleted(ensemble: EnsembleName): boolean {
-    return find(this.state?.ensembles ?? [], ensemble)?.deleted === true;
+    const { state } = this;
+    return state !== null && isDeletedName(state, ensemble);
   }
 
   status(): MembershipStatus {
@@ -238,6 +241,7 @@ export class Manager {
     const infos = ensemble === null ? ensemblesIn(state) : [ensembleNamed(state, ensemble)];
     const ensembles = infos.flatMap((info) => info?.name ?? []);
     const nodes = membersIn(state).map(({ name }) => name);
+    const shards = keyspaceNamed(state, ensemble ?? "")?.shards;
     return {
       cluster: id,
       vsn: members.vsn,
@@ -245,6 +249,7 @@ export class Manager {
       features,
       ensembles,
       ...generationOf(find(state.ensembles, ensemble ?? "") ?? {}),
+      ...(shards !== undefined && { shards }),
     };
   }
 

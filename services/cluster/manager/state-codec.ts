@@ -28,11 +28,12 @@ const ensembleTexts = new WeakMap<EnsembleInfo, string>();
 function ensembleText(info: EnsembleInfo): string {
   let text = ensembleTexts.get(info);
   if (text === undefined) {
-    const { name, leader, views, created, options, deleted, generation, deletions } = info;
+    const { name, leader, views, created, options, deleted, generation, deletions, shards, keyspace } = info;
     const vsn = { epoch: info.vsn.epoch, seq: info.vsn.seq };
     const backend = legacyBackend;
     // JSON omits the absent properties, so a state that uses no newer feature has the same bytes in every version.
-    text = JSON.stringify({ name, vsn, leader, views, created, backend, options, deleted, generation, deletions });
+    const optional = { generation, deletions, shards, keyspace };
+    text = JSON.stringify({ name, vsn, leader, views, created, backend, options, deleted, ...optional });
     ensembleTexts.set(info, text);
   }
   return text;

@@ -24,6 +24,7 @@ interface Survey {
   readonly ensemble: EnsembleName | null;
   readonly replies: Map<NodeName, Located>;
   readonly awaited: readonly NodeName[];
+  readonly isEnough: ((reply: Located) => boolean) | undefined;
   readonly end: () => void;
   /** Sets the survey's duration to its initial duration plus `ms`, but to no more than its maximum. */
   readonly extend: (ms: number) => void;
@@ -54,12 +55,14 @@ export class Discovery {
    * Runs one survey, whose result may be empty. The survey ends when all expected nodes have replied, or after `windowMs`. A reply that lists more
    * than 100 peers extends the wait, up to a total of `maxMs`.
    * @param awaited the nodes that are expected in addition to the members of the ensemble.
+   * @param isEnough whether this reply ends the survey at once.
    */
   surveyOnce(
     ensemble: EnsembleName | null,
     windowMs: number,
     maxMs = windowMs,
     awaited: readonly NodeName[] = [],
+    isEnough?: (reply: Located) => boolean,
   ): Promise<SurveyReplies> {
     const { bus, clock, deadlines } = this.#ports;
     return new Promise((resolve) => {
@@ -75,7 +78,7 @@ export class Discovery {
         deadlines.cancel(window);
         window = deadlines.set(beganMs + Math.min(maxMs, windowMs + ms), end);
       };
-      this.#open.set(id, { ensemble, replies, awaited, end, extend });
+      this.#open.set(id, { ensemble, replies, awaited, isEnough, end, extend });
       let window = deadlines.set(beganMs + windowMs, end);
       if (this.#closed) end();
       else bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble }]);
@@ -92,6 +95,7 @@ export class Discovery {
     ensemble: EnsembleName | null,
     options: CallOptions | undefined,
     windowMs = surveyMs,
+    isEnough?: (reply: Located) => boolean,
   ): Promise<SurveyReplies> {
     const { clock, cluster } = this.#ports;
     const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs, [], ignoredByKeyReads);
@@ -104,7 +108,7 @@ export class Discovery {
         const why = this.#ports.failures.describe() ?? `no node of cluster ${cluster} answered: ${advice}`;
         throw new QuorateError("UNAVAILABLE", `${what}: ${why}`);
       }
-      const replies = await this.surveyOnce(ensemble, Math.min(windowMs, leftMs), leftMs);
+      const replies = await this.surveyOnce(ensemble, Math.min(windowMs, leftMs), leftMs, [], isEnough);
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
       if (replies.size > 0) return replies;
@@ -115,7 +119,7 @@ export class Discovery {
     const survey = this.#open.get(located.id);
     if (survey === undefined) return;
     survey.replies.set(located.node, located);
-    if (isComplete(survey)) survey.end();
+    if (survey.isEnough?.(located) === true || isComplete(survey)) survey.end();
     // Nodes with hundreds of peers take longer to answer.
     else if (located.peers.length > 100) survey.extend(located.peers.length);
   }

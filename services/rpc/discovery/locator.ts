@@ -81,6 +81,8 @@ interface LeaderSearch {
   readonly peerStates: Map<NodeName, string>;
   readonly repliedIds: Set<number>;
   firstReplyAtMs: number;
+  /** Whether a node has said that the name is a keyspace's. */
+  isKeyspace: boolean;
 }
 
 export interface LocatorPorts {
@@ -190,6 +192,7 @@ export class Locator {
       }
       if (search.repliedIds.size === 0) search.firstReplyAtMs = this.#ports.clock.now();
       search.repliedIds.add(located.id);
+      search.isKeyspace ||= located.membership?.shards !== undefined;
       if (!search.peerStates.has(located.node)) search.peerStates.set(located.node, "");
     }
   }
@@ -255,6 +258,7 @@ export class Locator {
       peerStates: new Map(),
       repliedIds: new Set(),
       firstReplyAtMs: 0,
+      isKeyspace: false,
     };
     entry.search = search;
     this.#searching.add(entry);
@@ -285,7 +289,9 @@ export class Locator {
     const isUnknown = !entry.isKnownToExist && this.#ports.failures.describe() === null;
     if (isUnknown && search.repliedIds.size >= unknownAfterRounds && waitedMs >= unknownAfterMs) {
       const nodes = [...search.peerStates.keys()].join(", ");
-      const message = `no node that answered (${nodes}) knows an ensemble named ${entry.ensemble}: check the name, or create it`;
+      const message = search.isKeyspace
+        ? `${entry.ensemble} is a keyspace, not an ensemble: use client.keyspace("${entry.ensemble}")`
+        : `no node that answered (${nodes}) knows an ensemble named ${entry.ensemble}: check the name, or create it`;
       const waiters = this.#takeWaiters(entry);
       this.#entries.delete(entry.ensemble);
       for (const waiter of waiters) waiter.noSuchEnsemble(new QuorateError("NO_SUCH_ENSEMBLE", message));

@@ -62,6 +62,10 @@ const kinds = {
       { members: ["n1"], options: [] },
     ],
   },
+  shards: {
+    good: { shards: 2 },
+    bad: [7, null, "x", [], { shards: 0 }, { shards: 257 }, { replicas: 16 }, { shard: 2 }],
+  },
   changes: {
     good: [{ add: "n2" }],
     bad: [
@@ -111,9 +115,35 @@ const kinds = {
 } as const;
 type Kind = keyof typeof kinds;
 
-const calls: Readonly<Record<"client" | "admin" | "ensemble" | "node", Readonly<Record<string, readonly Kind[]>>>> = {
+const storeCalls: Readonly<Record<string, readonly Kind[]>> = {
+  get: ["key", "options"],
+  put: ["key", "value", "options"],
+  create: ["key", "value", "options"],
+  update: ["key", "version", "value", "options"],
+  modify: ["key", "change", "options"],
+  modifyWith: ["key", "name"],
+  touch: ["key", "ttlMs", "options"],
+  delete: ["key", "options"],
+  safeDelete: ["key", "version", "options"],
+  settle: ["key", "options"],
+  session: ["options"],
+  acquire: ["key", "options"],
+  list: ["selector", "options"],
+  clear: ["selector", "options"],
+  watch: ["selector", "options"],
+  mirror: ["selector", "options"],
+  getMany: ["keys", "options"],
+  transaction: ["change", "options"],
+  election: ["key"],
+  counter: ["key"],
+};
+
+const calls: Readonly<
+  Record<"client" | "admin" | "ensemble" | "keyspace" | "node", Readonly<Record<string, readonly Kind[]>>>
+> = {
   client: {
     ensemble: ["name"],
+    keyspace: ["name"],
     ensembles: ["options"],
     leader: ["name", "options"],
     pingQuorum: ["name", "options"],
@@ -133,6 +163,8 @@ const calls: Readonly<Record<"client" | "admin" | "ensemble" | "node", Readonly<
     ensureEnsemble: ["name", "config", "options"],
     place: ["name", "config", "options"],
     deleteEnsemble: ["name", "options"],
+    ensureKeyspace: ["name", "shards", "options"],
+    deleteKeyspace: ["name", "options"],
     updateMembers: ["name", "changes", "options"],
     stepDown: ["name", "options"],
     recover: ["name", "name", "options"],
@@ -140,29 +172,8 @@ const calls: Readonly<Record<"client" | "admin" | "ensemble" | "node", Readonly<
     finalize: ["options"],
     setAccess: ["name", "rights", "options"],
   },
-  ensemble: {
-    get: ["key", "options"],
-    put: ["key", "value", "options"],
-    create: ["key", "value", "options"],
-    update: ["key", "version", "value", "options"],
-    modify: ["key", "change", "options"],
-    modifyWith: ["key", "name"],
-    touch: ["key", "ttlMs", "options"],
-    delete: ["key", "options"],
-    safeDelete: ["key", "version", "options"],
-    settle: ["key", "options"],
-    session: ["options"],
-    acquire: ["key", "options"],
-    list: ["selector", "options"],
-    snapshot: ["options"],
-    clear: ["selector", "options"],
-    watch: ["selector", "options"],
-    mirror: ["selector", "options"],
-    getMany: ["keys", "options"],
-    transaction: ["change", "options"],
-    election: ["key"],
-    counter: ["key"],
-  },
+  ensemble: { ...storeCalls, snapshot: ["options"] },
+  keyspace: { ...storeCalls, shardOf: ["key", "options"] },
   node: {
     enable: ["options"],
     join: ["name", "options"],
@@ -171,6 +182,8 @@ const calls: Readonly<Record<"client" | "admin" | "ensemble" | "node", Readonly<
     ensureEnsemble: ["name", "config", "options"],
     place: ["name", "config", "options"],
     deleteEnsemble: ["name", "options"],
+    ensureKeyspace: ["name", "shards", "options"],
+    deleteKeyspace: ["name", "options"],
     updateMembers: ["name", "changes", "options"],
     whenJoined: ["options"],
     ready: ["name", "options"],
@@ -181,6 +194,7 @@ const others = {
   client: ["admin", "backup", "close", "metrics", "restore", "ring"],
   admin: [],
   ensemble: ["name", "lock", "semaphore", "atomic"],
+  keyspace: ["name", "lock", "semaphore", "atomic"],
   node: ["name", "status", "metrics", "whenRemoved", "stop"],
 } as const;
 
@@ -205,6 +219,7 @@ const holders = (): Record<keyof typeof calls, object> => ({
   client,
   admin: client.admin,
   ensemble: client.ensemble("a"),
+  keyspace: client.keyspace("a"),
   node,
 });
 

@@ -7,7 +7,7 @@ import { maxKeyBytes } from "#machines/protocol/consensus/object";
 import type { CallOptions } from "../../../types/public-types.ts";
 import { checkKey } from "../../../rpc/arguments.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
-import type { Requests } from "../../../rpc/requests.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
 import { readPage } from "./list.ts";
 import { lockRange } from "./occupancy.ts";
 
@@ -27,7 +27,7 @@ const batchSize = 50;
  * @throws QuorateError CONFIG if the leader runs an older release.
  */
 export async function* readClaimedLocks(
-  requests: Requests,
+  requests: RequestSender,
   ensemble: EnsembleName,
   name: string | undefined,
   call: CallOptions,

@@ -16,7 +16,7 @@ import { checkOptions, formatNumber, invalid } from "../../../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../../../rpc/shared-options.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions, Entry, Listing, ListOptions, Selector } from "../../../types/public-types.ts";
-import type { Requests } from "../../../rpc/requests.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
 import { entryOf } from "../../../rpc/values/entry.ts";
 import { bufferHeadBytes } from "../../../rpc/values/values.ts";
 import { type Warn, warnOfSurplus } from "../../../rpc/warnings.ts";
@@ -24,7 +24,7 @@ import { type Range, rangeOf, startOf } from "./selector.ts";
 
 type CursorFields = readonly [format: 1, after: string, prefix: string, start: string, end: string, reverse: boolean];
 
-function encodeCursor(after: string, { prefix, start, end }: Range, reverse: boolean): string {
+export function encodeCursor(after: string, { prefix, start, end }: Range, reverse: boolean): string {
   const fields: CursorFields = [1, after, prefix, start, end, reverse];
   return Buffer.from(toJsonBytes(fields)).toString("base64url");
 }
@@ -68,7 +68,7 @@ export async function readPage(...args: Parameters<typeof requestPage>): Promise
 }
 
 async function requestPage(
-  requests: Requests,
+  requests: RequestSender,
   ensemble: EnsembleName,
   range: Range,
   options: PageOptions,
@@ -86,17 +86,16 @@ async function requestPage(
   });
 }
 
-/**
- * Creates a listing, which sends no request until it is read.
- * @param purpose extra fields for each page request. `clear` sets `clears`, so that the node checks the right to write before any key is deleted.
- */
-export function listingOf<T>(
-  { requests, clock, warn }: { readonly requests: Requests; readonly clock: Clock; readonly warn: Warn },
-  ensemble: EnsembleName,
-  selector: Selector | undefined,
-  options: ListOptions = {},
-  purpose: Pick<PageOptions, "clears"> = {},
-): Listing<T> {
+export interface ListArguments extends Required<Pick<ListOptions, "limit" | "reverse" | "values">> {
+  readonly range: Range;
+  /** The stored key after which the list begins, or "". */
+  readonly first: string;
+  /** The options of each page's request. */
+  readonly call: CallOptions;
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function checkListArguments(selector: Selector | undefined, options: ListOptions = {}): ListArguments {
   checkOptions(options, 1, ["limit", "reverse", "cursor", "values"], ignoredByRangeReads);
   const range = rangeOf(selector);
   const { limit = Infinity, reverse = false, values = true, cursor, timeoutMs, signal } = options;
@@ -106,6 +105,21 @@ export function listingOf<T>(
     throw invalid("reverse and values take true or false");
   const call = { ...(timeoutMs === undefined ? {} : { timeoutMs }), ...(signal === undefined ? {} : { signal }) };
   const first = cursor === undefined ? "" : decodeCursor(cursor, range, reverse);
+  return { range, first, limit, reverse, values, call };
+}
+
+/**
+ * Creates a listing, which sends no request until it is read.
+ * @param purpose extra fields for each page request. `clear` sets `clears`, so that the node checks the right to write before any key is deleted.
+ */
+export function listingOf<T>(
+  { requests, clock, warn }: { readonly requests: RequestSender; readonly clock: Clock; readonly warn: Warn },
+  ensemble: EnsembleName,
+  selector: Selector | undefined,
+  options: ListOptions = {},
+  purpose: Pick<PageOptions, "clears"> = {},
+): Listing<T> {
+  const { range, first, limit, reverse, values, call } = checkListArguments(selector, options);
   let after = first;
   let pageCount = 0;
 

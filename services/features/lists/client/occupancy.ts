@@ -5,7 +5,7 @@ import { countersStart, fromJsonBytes, type LockHolders, lockKey } from "#machin
 import type { CallOptions } from "../../../types/public-types.ts";
 import { afterInternalKeys } from "#machines/protocol/operations/stored-key";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
-import type { Requests } from "../../../rpc/requests.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
 import { type PageOptions, readPage } from "./list.ts";
 import type { Range } from "./selector.ts";
 
@@ -22,7 +22,7 @@ export const lockRange: Range = { prefix: "", start: lockKey("election", ""), en
 
 /** @param ignored a stored key that does not count. */
 export async function readOccupancy(
-  requests: Requests,
+  requests: RequestSender,
   ensemble: EnsembleName,
   ignored: string,
   call: CallOptions,

@@ -34,6 +34,16 @@ export type LockCalls = Pick<EnsembleClient, "session" | "lock" | "acquire" | "e
 type CampaignOptions = LockOptions & { readonly value?: unknown };
 type Work<R> = (lock: Lock | undefined) => Promise<R>;
 
+/** What the public calls need of `ClientLocks`. A keyspace has its own, which routes by name. */
+export type LockBackend = Pick<
+  ClientLocks,
+  "session" | "acquire" | "holders" | "count" | "add" | "resize" | "run" | "pause"
+>;
+
+export interface LockSource {
+  get(): Promise<LockBackend>;
+}
+
 let loaded: Promise<typeof import("./locks.ts")> | undefined;
 
 /**
@@ -81,7 +91,7 @@ export class LockAccess {
   }
 }
 
-export function lockCalls(ensemble: EnsembleName, locks: LockAccess, warn: Warn): LockCalls {
+export function lockCalls(ensemble: EnsembleName, locks: LockSource, warn: Warn): LockCalls {
   const acquire = async (name: string, options: LockOptions = {}, surplus?: unknown): Promise<Lock | undefined> => {
     refuseWork("acquire", [options, surplus], "use lock(name, options, work)");
     checkKey(name);
@@ -125,7 +135,7 @@ function refuseWork(call: string, args: readonly unknown[], advice: string): voi
   if (args.some((argument) => typeof argument === "function")) throw invalid(`${call} runs no function: ${advice}`);
 }
 
-function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, warn: Warn): Election {
+function electionOf(ensemble: EnsembleName, name: string, locks: LockSource, warn: Warn): Election {
   checkKey(name);
   const check = (options: CampaignOptions, ...more: string[]): void => {
     checkOptions(options, maxTimeoutMs, [...lockOptions, "value", ...more]);
@@ -165,7 +175,7 @@ function electionOf(ensemble: EnsembleName, name: string, locks: LockAccess, war
 async function* observe(
   ensemble: EnsembleName,
   name: string,
-  locks: LockAccess,
+  locks: LockSource,
   options: CallOptions,
 ): AsyncGenerator<Leader | undefined, void> {
   checkOptions(options, maxTimeoutMs, [], ignoredByRangeReads);
@@ -193,7 +203,7 @@ function checkPermits(permits: number): number {
   throw invalid(`permits takes a whole number from 1 to ${lockPermits - 1}, not ${formatNumber(permits)}`);
 }
 
-function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, locks: LockAccess, warn: Warn): Semaphore {
+function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, locks: LockSource, warn: Warn): Semaphore {
   checkKey(name);
   let permits = checkPermits(initial);
   const order = new CallOrder();
@@ -234,7 +244,7 @@ function semaphoreOf(ensemble: EnsembleName, name: string, initial: number, lock
   };
 }
 
-function counterOf(ensemble: EnsembleName, name: string, locks: LockAccess): Counter {
+function counterOf(ensemble: EnsembleName, name: string, locks: LockSource): Counter {
   checkKey(name);
   return {
     add: async (by = 1, options = {}) => {

@@ -23,6 +23,7 @@ import {
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { formatArgument } from "../../../rpc/arguments.ts";
 import { type Command, commandOf, throwFailure } from "../../../rpc/command.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
 import { LongCall, type LongCallOptions } from "../../../rpc/timeouts/long-call.ts";
 import type { CallOptions, Lock } from "../../../types/public-types.ts";
 import type { LockAccess } from "./calls.ts";
@@ -30,7 +31,8 @@ import { registerLock } from "./guarded-write.ts";
 import { checkedLockKey } from "./lock-key.ts";
 import type { SessionPorts } from "./session.ts";
 
-export interface DetachedLockPorts extends Pick<SessionPorts, "requests" | "clock" | "timeoutMs"> {
+export interface DetachedLockPorts extends Pick<SessionPorts, "clock" | "timeoutMs"> {
+  readonly requests: RequestSender;
   readonly locks: Pick<LockAccess, "onGrant" | "host">;
 }
 

@@ -1,5 +1,6 @@
 /** Maps a user's `Lock` object to its claim at the leader, which a guarded write has to name. */
 import { QuorateError } from "#common/errors";
+import { storeNameOf } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { invalid } from "../../../rpc/arguments.ts";
 import type { Lock } from "../../../types/public-types.ts";
@@ -20,10 +21,14 @@ export function registerLock(lock: Lock, claim: HeldLock): void {
   Object.defineProperty(lock, claimKey, { value: claim, configurable: true });
 }
 
-/** @throws QuorateError INVALID_ARGUMENT, LOCK_LOST (the write is not sent). */
+/**
+ * @param ensemble the name of the ensemble or the keyspace that is written to.
+ * @throws QuorateError INVALID_ARGUMENT, LOCK_LOST (the write is not sent).
+ */
 export function guardOf(lock: Lock, ensemble: EnsembleName): HeldLock {
   const claim = (lock as { readonly [claimKey]?: HeldLock } | null)?.[claimKey];
-  if (claim?.ensemble !== ensemble) throw invalid("guard takes a lock of the same ensemble, as acquire() returned it");
+  if (claim === undefined || (claim.ensemble !== ensemble && storeNameOf(claim.ensemble) !== ensemble))
+    throw invalid("guard takes a lock of the same ensemble, as acquire() returned it");
   if (!lock.isHeld)
     throw new QuorateError("LOCK_LOST", `the lock ${lock.name} is not held any more: nothing was written`);
   return claim;

@@ -50,9 +50,7 @@ export class ClientLocks {
   }
 
   session(ensemble: EnsembleName, options: CallOptions & { readonly ttlMs?: number } = {}): Promise<Session> {
-    checkOptions(options, maxTimeoutMs, ["ttlMs"]);
-    const { ttlMs = defaultSessionMs } = options;
-    return this.sessions.open(ensemble, checkSessionTtl(ttlMs), callOptionsOf(options));
+    return this.sessions.open(ensemble, sessionTtlOf(options), callOptionsOf(options));
   }
 
   async acquire(
@@ -248,6 +246,13 @@ export class ClientLocks {
 }
 
 const claims = new WeakMap<Lock, ClientClaim>();
+
+/** Checks the options of `session`. @returns the session's lifetime. @throws QuorateError INVALID_ARGUMENT */
+export function sessionTtlOf(options: CallOptions & { readonly ttlMs?: number } = {}): number {
+  checkOptions(options, maxTimeoutMs, ["ttlMs"]);
+  const { ttlMs = defaultSessionMs } = options;
+  return checkSessionTtl(ttlMs);
+}
 
 /** @throws QuorateError INVALID_ARGUMENT */
 function checkSessionTtl(ttlMs: number): number {

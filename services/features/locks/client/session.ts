@@ -8,6 +8,7 @@
 import type { Actor } from "xstate";
 import { sessionMachine } from "#machines/session/machine";
 import { coversKey } from "#machines/protocol/cluster/access";
+import { storeNameOf } from "#machines/protocol/cluster/keyspace";
 import { isRecoveredBetween } from "#machines/protocol/consensus/recovery";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -76,8 +77,8 @@ export class OpenSession implements Session {
   #ensembleId: string | undefined;
   #refusal: QuorateError | null = null;
 
-  constructor(ensemble: EnsembleName, ttlMs: number, ports: SessionPorts) {
-    this.id = drawId(ports.random, 16);
+  constructor(ensemble: EnsembleName, ttlMs: number, ports: SessionPorts, id = drawId(ports.random, 16)) {
+    this.id = id;
     this.ensemble = ensemble;
     this.ttlMs = ttlMs;
     this.#ports = ports;
@@ -180,7 +181,7 @@ export class OpenSession implements Session {
     this.#actor.send({ type: "renewed", leftMs });
     const { granted, writable, oversized = [] } = renewed;
     for (const claim of writable === undefined ? [] : claims.filter(({ name }) => !coversKey(writable, name))) {
-      const why = `the right to write ${JSON.stringify(`${this.ensemble}/${claim.name}`)} was taken away`;
+      const why = `the right to write ${JSON.stringify(`${storeNameOf(this.ensemble)}/${claim.name}`)} was taken away`;
       claim.revoked(new QuorateError("FORBIDDEN", why), this.#graceMs);
     }
     for (const { id, token } of granted) this.granted(id, token);
@@ -279,6 +280,7 @@ export interface SessionSlot {
 
 export class Sessions {
   readonly #ports: SessionPorts;
+  /** The sessions by ensemble and id, because the session of a keyspace has the same id in several shards. */
   readonly #open = new Map<string, OpenSession>();
   /** The sessions of locks without the option `session`: one for each ensemble, and one for each `election.run` with `ttlMs`. */
   readonly #shared = new Map<EnsembleName | SessionSlot, Promise<OpenSession>>();
@@ -293,15 +295,15 @@ export class Sessions {
     return this.#isClosed;
   }
 
-  async open(ensemble: EnsembleName, ttlMs: number, options: CallOptions): Promise<OpenSession> {
+  async open(ensemble: EnsembleName, ttlMs: number, options: CallOptions, id?: string): Promise<OpenSession> {
     if (this.#isClosed) throw closed();
-    const session = new OpenSession(ensemble, ttlMs, this.#ports);
+    const session = new OpenSession(ensemble, ttlMs, this.#ports, id);
     await session.open(options);
     if (this.#isClosed) {
       await session.end({ timeoutMs: endTimeoutMs });
       throw closed();
     }
-    this.#open.set(session.id, session);
+    this.#open.set(`${ensemble}/${session.id}`, session);
     this.#arm();
     return session;
   }
@@ -329,8 +331,8 @@ export class Sessions {
     );
   }
 
-  receive({ session: name, id, epoch, seq }: LockGranted): void {
-    this.#open.get(name)?.granted(id, [epoch, seq]);
+  receive({ ensemble, session: name, id, epoch, seq }: LockGranted): void {
+    this.#open.get(`${ensemble}/${name}`)?.granted(id, [epoch, seq]);
   }
 
   /** Stops the renewals, and ends all sessions. If a leader cannot be reached, its sessions expire. */
@@ -345,8 +347,8 @@ export class Sessions {
     this.#timer = this.#ports.clock.setTimer(() => {
       this.#timer = null;
       // After a transient error, the renewal is retried in the next interval, until the session expires. Any other error has ended the session.
-      for (const session of this.#open.values()) {
-        if (session.isOver) this.#open.delete(session.id);
+      for (const [key, session] of this.#open) {
+        if (session.isOver) this.#open.delete(key);
         else session.renew().catch(() => undefined);
       }
       this.#arm();

@@ -16,7 +16,7 @@ import type { Atomic, CommitOptions, EntryOptions } from "../../../types/public-
 import { userKeyOf } from "#machines/protocol/operations/stored-key";
 import { checkedStoredKey, checkVersion, formatArgument, invalid } from "../../../rpc/arguments.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
-import type { Requests } from "../../../rpc/requests.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
 import { givenNames } from "../../../rpc/shared-options.ts";
 import { encodeValue } from "../../../rpc/values/values.ts";
 import { withOptions } from "../../expiry/client/expiry.ts";
@@ -24,7 +24,7 @@ import { guardOf } from "../../locks/client/guarded-write.ts";
 import type { OpenClaims } from "./open-claims.ts";
 
 export interface TransactionPorts {
-  readonly requests: Requests;
+  readonly requests: RequestSender;
   readonly claims: OpenClaims;
   readonly clock: Clock;
   readonly random: Random;

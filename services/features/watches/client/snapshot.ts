@@ -20,11 +20,11 @@ import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import { entryOf } from "../../../rpc/values/entry.ts";
 import { DamagedKey, readPage } from "../../lists/client/list.ts";
 import type { CallOptions, Entry, Snapshot } from "../../../types/public-types.ts";
-import type { Requests } from "../../../rpc/requests.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
 import type { OpenWatches } from "./open-watches.ts";
 
 export interface SnapshotPorts {
-  readonly requests: Requests;
+  readonly requests: RequestSender;
   readonly clock: Clock;
   readonly random: Random;
   readonly watches: OpenWatches;

@@ -11,6 +11,10 @@ export interface HistoryPlace {
   readonly position: number;
 }
 
+export function damagedCursor(): Error {
+  return invalid("the cursor is damaged, or belongs to another watch: use the same ensemble and the same selector");
+}
+
 export class WatchCursors {
   readonly #selectionChecksum: number;
   /** A counter that makes each cursor distinct, even while no key changes. */
@@ -29,8 +33,7 @@ export class WatchCursors {
   /** @throws QuorateError INVALID_ARGUMENT */
   placeOf(cursor: string): HistoryPlace | null {
     const [, text = "", history = "", position] = /^(([\w-]*)\.(\d{1,15})\.\d+)\.\w+$/.exec(cursor) ?? [];
-    if (position === undefined || this.#withChecksum(text) !== cursor)
-      throw invalid("the cursor is damaged, or belongs to another watch: use the same ensemble and the same selector");
+    if (position === undefined || this.#withChecksum(text) !== cursor) throw damagedCursor();
     return history === "" ? null : { history, position: Number(position) };
   }
 

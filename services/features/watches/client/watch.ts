@@ -31,14 +31,14 @@ import { type PageOptions, readPage } from "../../lists/client/list.ts";
 import { type Range, rangeOf, startOf } from "../../lists/client/selector.ts";
 import type { Renewal, OpenWatches } from "./open-watches.ts";
 import type { Selector, Watch, WatchEvent, WatchOptions } from "../../../types/public-types.ts";
-import type { Requests } from "../../../rpc/requests.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
 import { differencesTo } from "./watch-comparison.ts";
 import { type HistoryPlace, WatchCursors } from "./watch-cursor.ts";
 import { eventOf, type QueuedEvent, WatchQueue } from "./watch-queue.ts";
 import { KnownVersions } from "./watch-versions.ts";
 
 export interface ClientWatchPorts {
-  readonly requests: Requests;
+  readonly requests: RequestSender;
   readonly clock: Clock;
   readonly random: Random;
   readonly watches: OpenWatches;
@@ -62,6 +62,20 @@ const maxDoubtMs = splitMs + 4000;
 
 /** An entry that the reader knows, but a comparison has not found at the leader. */
 type MissingEntry = Pick<KeyChange, "key" | "version">;
+
+/** Returns the options with their defaults. @throws QuorateError INVALID_ARGUMENT */
+export function checkWatchOptions(
+  options: WatchOptions,
+): Required<Pick<WatchOptions, "from" | "values" | "changes">> & { readonly signal: AbortSignal | undefined } {
+  checkOptions(options, 1, ["from", "values", "changes"], ignoredByRangeReads);
+  const { from = "all", values = true, changes = "latest", signal } = options;
+  const isCursor = typeof from === "object" && from !== null && typeof from.cursor === "string";
+  if (from !== "all" && from !== "now" && !isCursor)
+    throw invalid('from takes "all", "now" or { cursor } with a text; if you have no cursor yet, use "all"');
+  if (changes !== "latest" && changes !== "every") throw invalid('changes takes "latest" or "every"');
+  if (typeof values !== "boolean") throw invalid("values takes true or false");
+  return { from, values, changes, signal };
+}
 
 export class OpenWatch<T> implements Watch<T> {
   readonly id: string;
@@ -132,13 +146,8 @@ export class OpenWatch<T> implements Watch<T> {
   readonly #removeAbortListener: () => void;
 
   constructor(ensemble: EnsembleName, selector: Selector | undefined, options: WatchOptions, ports: ClientWatchPorts) {
-    checkOptions(options, 1, ["from", "values", "changes"], ignoredByRangeReads);
-    const { from = "all", values = true, changes = "latest", signal } = options;
-    const isCursor = typeof from === "object" && from !== null && typeof from.cursor === "string";
-    if (from !== "all" && from !== "now" && !isCursor)
-      throw invalid('from takes "all", "now" or { cursor } with a text; if you have no cursor yet, use "all"');
-    if (changes !== "latest" && changes !== "every") throw invalid('changes takes "latest" or "every"');
-    if (typeof values !== "boolean") throw invalid("values takes true or false");
+    const { from, values, changes, signal } = checkWatchOptions(options);
+    const isCursor = typeof from === "object";
     this.#ports = ports;
     this.#ensemble = ensemble;
     this.#range = rangeOf(selector);
@@ -168,16 +177,9 @@ export class OpenWatch<T> implements Watch<T> {
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchEvent<T>, void> {
     try {
       for (;;) {
-        const first = this.#queue.shift();
-        if (first !== undefined) {
-          // The last queued event gets the watch's current position, which may be ahead of the event's own because keys outside the selection have
-          // changed.
-          const cursor = this.#queue.size === 0 ? this.#nextCursor() : this.#cursors.at(first.place);
-          const event = this.#decode(first, cursor);
-          this.#cursor = event.cursor;
-          yield event;
-        } else if (this.#error !== null) throw this.#error;
-        else if (this.#isClosed) return;
+        const event = this.#take();
+        if (event === "closed") return;
+        if (event !== undefined) yield event;
         else {
           const woken = new Promise<void>((resolve) => (this.#wake = resolve));
           if (this.#buffered === null && this.#count >= this.#wholeAtCount) this.onConsistent?.();
@@ -187,6 +189,16 @@ export class OpenWatch<T> implements Watch<T> {
     } finally {
       await this.close();
     }
+  }
+
+  /**
+   * Reads without waiting, in place of the iteration. If there is no event, `wake` is called once when there may be one.
+   * @throws the error that has ended the watch.
+   */
+  poll(wake: () => void): WatchEvent<T> | "closed" | undefined {
+    const event = this.#take();
+    if (event === undefined) this.#wake = wake;
+    return event;
   }
 
   async close(): Promise<void> {
@@ -230,6 +242,19 @@ export class OpenWatch<T> implements Watch<T> {
 
   get #isOver(): boolean {
     return this.#isClosed || this.#error !== null;
+  }
+
+  #take(): WatchEvent<T> | "closed" | undefined {
+    const first = this.#queue.shift();
+    if (first === undefined) {
+      if (this.#error !== null) throw this.#error;
+      return this.#isClosed ? "closed" : undefined;
+    }
+    // The last queued event gets the watch's current position, which may be ahead of the event's own because keys outside the selection have
+    // changed.
+    const event = this.#decode(first, this.#queue.size === 0 ? this.#nextCursor() : this.#cursors.at(first.place));
+    this.#cursor = event.cursor;
+    return event;
   }
 
   /** A value that cannot be decoded ends the watch. */

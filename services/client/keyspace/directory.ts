@@ -1,0 +1,97 @@
+/** Finds and caches the shards of each keyspace that a client uses. */
+import { QuorateError } from "#common/errors";
+import { shardNames } from "#machines/protocol/cluster/keyspace";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Located } from "#machines/protocol/messages";
+import type { Discovery } from "../../rpc/discovery/discovery.ts";
+import type { Locator } from "../../rpc/discovery/locator.ts";
+import type { CallOptions } from "../../types/public-types.ts";
+import { type AttemptPorts, SharedAttempts } from "./shared-attempt.ts";
+
+export type Shards = readonly EnsembleName[];
+
+export interface DirectoryPorts extends AttemptPorts {
+  readonly discovery: Discovery;
+  readonly locator: Locator;
+}
+
+/** A name counts as unknown after this many surveys, because a node may not have heard of a new keyspace yet. */
+const unknownAfterSurveys = 2;
+
+export class Directory {
+  readonly #ports: DirectoryPorts;
+  readonly #known = new Map<string, Shards>();
+  readonly #lookups: SharedAttempts<Shards>;
+
+  constructor(ports: DirectoryPorts) {
+    this.#ports = ports;
+    this.#lookups = new SharedAttempts(ports);
+  }
+
+  /**
+   * Runs `work` with the keyspace's shards, in this turn if they are known.
+   *
+   * A keyspace can be deleted, and created again with another number of shards. The name of a shard has that number,
+   * so `work` then fails with NO_SUCH_ENSEMBLE instead of using a wrong shard, and is run with the new shards.
+   */
+  use<T>(name: string, options: CallOptions | undefined, work: (shards: Shards) => Promise<T>): Promise<T> {
+    const known = this.#known.get(name);
+    if (known === undefined) return this.#lookUp(name, options).then(work);
+    return work(known).catch(async (error: unknown) => {
+      if (!this.forget(name, error)) throw error;
+      const shards = await this.#lookUp(name, options);
+      if (shards.length === known.length) throw error;
+      return work(shards);
+    });
+  }
+
+  knows(name: string): boolean {
+    return this.#known.has(name);
+  }
+
+  /** @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE */
+  shards(name: string, options: CallOptions | undefined): Promise<Shards> {
+    return this.use(name, options, (shards) => Promise.resolve(shards));
+  }
+
+  /** Drops the cached shards if `error` says that one of them does not exist. @returns whether it says so. */
+  forget(name: string, error: unknown): boolean {
+    const isGone = error instanceof QuorateError && error.code === "NO_SUCH_ENSEMBLE";
+    if (isGone) this.#known.delete(name);
+    return isGone;
+  }
+
+  /** Asks the nodes whether the name is a keyspace's. The answer is not cached, because the name can change its kind. */
+  async isKeyspace(name: string, options: CallOptions | undefined): Promise<boolean> {
+    return typeof (await this.#survey(name, options)) === "object";
+  }
+
+  #lookUp(name: string, options: CallOptions | undefined): Promise<Shards> {
+    const run = async (call: CallOptions): Promise<Shards> => {
+      const found = await this.#survey(name, call);
+      if (typeof found === "object") return found;
+      throw new QuorateError("NO_SUCH_ENSEMBLE", found);
+    };
+    const explain = (): string => this.#ports.locator.explain(name);
+    return this.#lookups.join(name, { what: `the keyspace ${name} was not found`, run, explain }, options);
+  }
+
+  /** Returns the shards, or why the name is no keyspace's. */
+  async #survey(name: string, options: CallOptions | undefined): Promise<Shards | string> {
+    const isEnsemble = ({ peers, membership }: Located): boolean =>
+      peers.length > 0 || membership?.ensembles.includes(name) === true;
+    const knowsName = (reply: Located): boolean => reply.membership?.shards !== undefined || isEnsemble(reply);
+    for (let survey = 1; ; survey += 1) {
+      const replies = await this.#ports.discovery.survey(`looking up ${name}`, name, options, undefined, knowsName);
+      const reply = [...replies.values()].find(knowsName);
+      if (reply?.membership?.shards !== undefined) {
+        const shards = shardNames(name, reply.membership.shards);
+        this.#known.set(name, shards);
+        return shards;
+      }
+      if (reply !== undefined) return `${name} is an ensemble, not a keyspace: use client.ensemble("${name}")`;
+      if (survey === unknownAfterSurveys)
+        return `no node that answered (${[...replies.keys()].join(", ")}) knows a keyspace named ${name}: check the name, or create it`;
+    }
+  }
+}

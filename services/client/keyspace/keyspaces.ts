@@ -1,0 +1,134 @@
+/**
+ * Builds the object that `client.keyspace(name)` returns. It is an ensemble's object whose requests pass through the
+ * router (router.ts). Only the calls that span shards are its own. See docs/guides/KEYSPACES.md.
+ */
+import type { QuorateError } from "#common/errors";
+import { type BulkCalls, bulkCallsKey, bulkCallsOf } from "../../features/bulk-calls.ts";
+import type { ClaimedLock } from "../../features/lists/client/claimed-locks.ts";
+import { checkListArguments } from "../../features/lists/client/list.ts";
+import { rangeOf } from "../../features/lists/client/selector.ts";
+import type { LockAccess } from "../../features/locks/client/calls.ts";
+import { compareKeys } from "#machines/protocol/operations/key-order";
+import { checkKey, checkName, checkOptions } from "../../rpc/arguments.ts";
+import { ignoredByKeyReads, ignoredByRangeReads } from "../../rpc/shared-options.ts";
+import { warnOfSurplus } from "../../rpc/warnings.ts";
+import type { CallOptions, Keyspace, Selector } from "../../types/public-types.ts";
+import { type EnsemblePorts, makeEnsemble } from "../ensemble.ts";
+import { checkClearArguments, copyTimeoutMs } from "../multi-key-calls.ts";
+import type { Store } from "../stores.ts";
+import { Directory, type DirectoryPorts } from "./directory.ts";
+import { mergedListing } from "./list.ts";
+import { keyspaceLocks } from "./locks.ts";
+import { mergedMirror } from "./mirror.ts";
+import { routerOf } from "./router.ts";
+import { KeyspaceSessions } from "./sessions.ts";
+import { explicitTagOf, shardIn } from "./tags.ts";
+import { MergedWatch } from "./watch.ts";
+
+export interface KeyspacePorts extends EnsemblePorts, DirectoryPorts {
+  readonly locks: LockAccess;
+}
+
+/** `clear` works on this many shards at a time. Each has up to 200 deletes in flight. */
+const clearedAtOnce = 4;
+
+/** The keyspaces of one client. */
+export class Keyspaces {
+  readonly directory: Directory;
+  readonly #ports: KeyspacePorts;
+  readonly #sessions: KeyspaceSessions;
+  readonly #locks: EnsemblePorts["locks"];
+
+  constructor(ports: KeyspacePorts) {
+    this.#ports = ports;
+    this.directory = new Directory(ports);
+    this.#sessions = new KeyspaceSessions(ports);
+    this.#locks = keyspaceLocks({ locks: ports.locks, directory: this.directory, sessions: this.#sessions });
+  }
+
+  open<T>(name: string, surplus: readonly unknown[]): Keyspace<T> {
+    const { directory } = this;
+    const { requests, warn, clock, random, watches } = this.#ports;
+    checkName("the keyspace", name);
+    warnOfSurplus(warn, "keyspace(name)", surplus, "pass options to connect(), or to each call");
+    const router = routerOf(name, { requests, directory, sessions: this.#sessions });
+    // The ports are inherited and not copied, because their `timeoutMs` is a getter.
+    const routed = Object.assign(Object.create(this.#ports) as EnsemblePorts, { requests: router, locks: this.#locks });
+    const base: Store<T> = makeEnsemble<T>(name, routed);
+    Reflect.deleteProperty(base, "snapshot");
+    const bulk = this.#bulkCalls(name, bulkCallsOf(base));
+    const keyspace: Keyspace<T> = {
+      ...base,
+      shardOf: async (key, options) => {
+        checkKey(key);
+        checkOptions(options, 1, [], ignoredByKeyReads);
+        return shardIn(await directory.shards(name, options), key);
+      },
+      list: (selector, options) =>
+        hasOneShard(selector)
+          ? base.list(selector, options)
+          : mergedListing<T>(name, checkListArguments(selector, options), { requests, directory, warn }),
+      clear: (selector, options) => bulk.clear(selector, options, () => undefined),
+      watch: (selector, options = {}, ...more: unknown[]) => {
+        warnOfSurplus(warn, "watch", more, "read its events with for await");
+        return hasOneShard(selector)
+          ? base.watch(selector, options)
+          : new MergedWatch<T>(name, selector, options, { requests, clock, random, watches, directory });
+      },
+      mirror: async (selector, options) => {
+        const timeoutMs = checkOptions(options, copyTimeoutMs, [], ignoredByRangeReads);
+        if (hasOneShard(selector)) return base.mirror(selector, options);
+        const open = (shard: string, signal: AbortSignal) =>
+          makeEnsemble<T>(shard, this.#ports).mirror(selector, { timeoutMs, signal });
+        return directory.use(name, { ...options, timeoutMs }, (shards) => mergedMirror(shards, open, options?.signal));
+      },
+    };
+    return Object.assign(keyspace, { [bulkCallsKey]: bulk });
+  }
+
+  close(): void {
+    this.#sessions.close();
+  }
+
+  /** A keyspace has no snapshot, and a restore checks each shard itself. */
+  #bulkCalls(name: string, routed: BulkCalls): Pick<BulkCalls, "clear" | "readClaimedLocks"> {
+    const { directory } = this;
+    const callsOf = (shard: string): BulkCalls => bulkCallsOf(makeEnsemble(shard, this.#ports));
+    return {
+      clear: async (selector, options, onDeleted) => {
+        checkClearArguments(selector, options);
+        if (hasOneShard(selector)) return routed.clear(selector, options, onDeleted);
+        return directory.use(name, options, (shards) =>
+          sumOver(shards, (shard) => callsOf(shard).clear(selector, options, onDeleted)),
+        );
+      },
+      async *readClaimedLocks(lock: string | undefined, options: CallOptions) {
+        if (lock !== undefined) checkKey(lock);
+        const shards = await directory.shards(name, options);
+        const claimed: ClaimedLock[] = [];
+        for (const shard of lock === undefined ? shards : [shardIn(shards, lock)])
+          for await (const one of callsOf(shard).readClaimedLocks(lock, options)) claimed.push(one);
+        yield* claimed.sort((a, b) => compareKeys(a.key, b.key));
+      },
+    };
+  }
+}
+
+/** Whether the selector is one key, or a prefix with a whole tag. @throws QuorateError INVALID_ARGUMENT */
+function hasOneShard(selector: Selector | undefined): boolean {
+  const { prefix } = rangeOf(selector);
+  return (selector !== undefined && Object.hasOwn(selector, "key")) || explicitTagOf(prefix) !== undefined;
+}
+
+/** Adds up the results for all shards. It rejects only when no call runs any more, and prefers UNKNOWN_OUTCOME. */
+async function sumOver(shards: readonly string[], count: (shard: string) => Promise<number>): Promise<number> {
+  let sum = 0;
+  for (let at = 0; at < shards.length; at += clearedAtOnce) {
+    const results = await Promise.allSettled(shards.slice(at, at + clearedAtOnce).map(count));
+    const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason as QuorateError] : []));
+    const error = errors.find(({ code }) => code === "UNKNOWN_OUTCOME") ?? errors[0];
+    if (error !== undefined) throw error;
+    for (const result of results) if (result.status === "fulfilled") sum += result.value;
+  }
+  return sum;
+}

@@ -1,0 +1,52 @@
+/**
+ * Implements `ensureKeyspace` for nodes and clients: creates a keyspace unless it exists, and waits until all its shards
+ * serve.
+ */
+import { QuorateError } from "#common/errors";
+import { otherShardCount, parseShard, shardNames } from "#machines/protocol/cluster/keyspace";
+import { formatList } from "#machines/protocol/cluster/root-operations";
+import { invalid } from "../rpc/arguments.ts";
+import { statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
+import type { CallOptions, NewKeyspace } from "../types/public-types.ts";
+import { checkNewKeyspace } from "./cluster-arguments.ts";
+import { attemptMs, type EnsurePorts, untilServing } from "./ensure-ensemble.ts";
+
+/** See `AdminClient.ensureKeyspace`. `ports.create` succeeds if the keyspace exists. */
+export async function ensureKeyspace(
+  ports: EnsurePorts,
+  name: string,
+  config: NewKeyspace | undefined,
+  options: CallOptions | undefined,
+): Promise<void> {
+  const { shards: wanted } = checkNewKeyspace(name, config);
+  await untilServing(ports, `keyspace ${name}`, options, async (within) => {
+    // Look the keyspace up first, which needs neither the root ensemble nor operator rights.
+    const replies = await ports.discovery.survey(`keyspace ${name}`, null, within(Infinity));
+    const shards = agreedShardCount(replies, name);
+    if (shards === undefined) {
+      await ports.create(within(attemptMs));
+      return "it exists, but not every node knows it yet";
+    }
+    if (wanted !== undefined && wanted !== shards) throw invalid(otherShardCount(name, shards, wanted));
+    const serving = new Set([...statusesOf(replies)].flatMap((peer) => (peer.serving ? peer.ensemble : [])));
+    const leaderless = shardNames(name, shards).filter((shard) => !serving.has(shard));
+    return leaderless.length === 0
+      ? null
+      : `it exists, but nobody leads ${formatList(leaderless)}: check that a majority of each shard's nodes runs`;
+  });
+}
+
+/**
+ * Returns the number of shards if most members that have replied list the keyspace with it, and none with another.
+ * Otherwise some of them are behind, and the root ensemble has to decide.
+ * @throws QuorateError ENSEMBLE_EXISTS if an ensemble with fixed members has the name, which the root ensemble cannot know.
+ */
+function agreedShardCount(replies: SurveyReplies, name: string): number | undefined {
+  const listed = [...replies.values()].flatMap(({ membership }) => (membership === null ? [] : [membership.ensembles]));
+  if (statusesOf(replies, name).next().done !== true && !listed.some((ensembles) => ensembles.includes(name)))
+    throw new QuorateError("ENSEMBLE_EXISTS", `an ensemble ${name} exists: choose another name`);
+  const counts = listed.flatMap(
+    (ensembles) => ensembles.map(parseShard).find((shard) => shard?.keyspace === name)?.shards ?? [],
+  );
+  return 2 * counts.length > listed.length && new Set(counts).size === 1 ? counts[0] : undefined;
+}
