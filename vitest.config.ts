@@ -16,13 +16,14 @@ const conditions = ["quorate-source", ...defaultServerConditions.filter((conditi
 const simulation = "test/**/*.sim.test.ts";
 const endToEnd = "test/**/*.e2e.test.ts";
 
-/** `npm test` runs these files of the two slow tiers: seeds, planted bugs, the three jobs, and a failover. */
+/** `npm test` runs these files of the two slow tiers: seeds, planted bugs, the three jobs, a failover, and the gateway. */
 const simulationSample = ["test/simulation/seeds.sim.test.ts", "test/planted/sample.sim.test.ts"];
 const endToEndSample = [
   "test/cli/readme.e2e.test.ts",
   "test/visualizer/example.e2e.test.ts",
   "test/coverage/light.e2e.test.ts",
   "test/acceptance/kill-leader.e2e.test.ts",
+  "test/gateway/service.e2e.test.ts",
 ];
 
 /** Tests that replace a module or a global provider, or watch every actor of their process. */
@@ -41,6 +42,7 @@ const releaseOnly = isFull
   : [
       "test/acceptance/five-nodes.e2e.test.ts",
       "test/acceptance/membership.e2e.test.ts",
+      "test/gateway/programs.e2e.test.ts",
       "test/planted/shrink.sim.test.ts",
     ];
 

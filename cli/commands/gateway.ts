@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { duration, name, oneOf } from "../input/parse.ts";
 import { findTarget, type TargetOptions, withNatsFlags } from "../input/target.ts";
 import { type LogLevel, startLoggingGateway } from "../node/gateway.ts";
+import { optimizeEarly } from "../node/optimize-early.ts";
 import { startWithNats } from "../node/start-with-nats.ts";
 import { whenStopRequested } from "../node/stop-request.ts";
 import { type Terminal, toJson } from "../terminal/output.ts";
@@ -42,6 +43,7 @@ Give it the login of the nodes. Several gateways share the requests. docs/guides
     const gateway = await startWithNats("the gateway", stopped, terminal, () =>
       startLoggingGateway(target, options.logLevel, terminal.env),
     );
+    optimizeEarly();
     terminal.out(
       options.json === true ? `${toJson({ event: "ready", cluster: target.cluster })}\n` : "gateway ready\n",
     );

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectNats, jwtAuthenticator, nkeys } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { startGateway } from "#api/gateway";
 import { connect, type NatsOptions, startNode } from "#api/quorate";
 import { natsConfig } from "#cli/commands/nats-config";
 import { startTestNats } from "#test/support/nats-server";
@@ -35,6 +36,12 @@ async function expectQuorateToWork(servers: string, directory: string, loginOf: 
   onTestFinished(() => client.close());
   await client.ensemble("e").put("k", 1);
   expect((await client.ensemble("e").get("k"))?.value).toBe(1);
+  const gateway = await startGateway({ cluster: "shop", servers, nats: loginOf("nodes"), timeoutMs: 120_000 });
+  onTestFinished(() => gateway.stop());
+  const caller = await connectNats({ servers, ...(loginOf("app") as object), inboxPrefix: "quorate.shop.inbox.app" });
+  onTestFinished(() => caller.close());
+  const reply = await caller.request("quorate.shop.api.app.get", '{"ensemble":"e","key":"k"}', patience);
+  expect(reply.json()).toMatchObject({ entry: { value: 1 } });
 }
 
 const old = { user: "old", pass: "pw" };

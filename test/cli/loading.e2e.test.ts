@@ -145,6 +145,15 @@ it("the command quorate coverage needs no NATS and no LevelDB either", () => {
   expect(loaded.some((url) => /\/dist\/(simulation|transport|services\/(kv|storage|node))\//.test(url))).toBe(false);
 });
 
+it("only the entry quorate/gateway loads the gateway", () => {
+  const loadsGateway = (...entries: string[]): boolean => {
+    const program = entries.map((entry) => `import "${entry}";`).join("");
+    const parts = /\/dist\/gateway\/|detached-locks|change-feed/;
+    return loadedByNode("--input-type=module", "--eval", program).some((url) => parts.test(url));
+  };
+  expect([loadsGateway("quorate", "quorate/client"), loadsGateway("quorate/gateway")]).toEqual([false, true]);
+});
+
 it("only the entry quorate/actors loads durable actors", () => {
   const loadsActors = (...entries: string[]): boolean => {
     const program = entries.map((entry) => `import "${entry}";`).join("");

@@ -68,6 +68,8 @@ export class ProcessCluster {
   readonly directory: string;
   /** What runs the nodes that are started from now on: the command of this build, or of another one. */
   build = command;
+  /** Further options of each `quorate node`. */
+  #nodeOptions: readonly string[] = [];
   readonly #port: number;
   readonly #natsServer: string;
   readonly #running = new Map<string, Running>();
@@ -91,8 +93,11 @@ export class ProcessCluster {
   }
 
   /** Resolves when the ensemble `demo` has a leader and every node's peer leads or follows. */
-  static start(nodes: readonly string[] = ["n1", "n2", "n3"]): Promise<ProcessCluster> {
-    return ProcessCluster.#start(nodes, false);
+  static start(
+    nodes: readonly string[] = ["n1", "n2", "n3"],
+    nodeOptions: readonly string[] = [],
+  ): Promise<ProcessCluster> {
+    return ProcessCluster.#start(nodes, false, command, nodeOptions);
   }
 
   /** No ensemble: the nodes have made a cluster when it resolves. */
@@ -100,13 +105,19 @@ export class ProcessCluster {
     return ProcessCluster.#start(nodes, true, build);
   }
 
-  static async #start(nodes: readonly string[], isFormed: boolean, build = command): Promise<ProcessCluster> {
+  static async #start(
+    nodes: readonly string[],
+    isFormed: boolean,
+    build = command,
+    nodeOptions: readonly string[] = [],
+  ): Promise<ProcessCluster> {
     if (natsServer === undefined)
       throw new Error("no nats-server: set NATS_SERVER_BIN, or install the package nats-server");
     if (!existsSync(command)) throw new Error(`${command} is missing: run "npm run build" first`);
     const directory = mkdtempSync(join(tmpdir(), "quorate-acceptance-"));
     const cluster = new ProcessCluster(natsServer, nodes, directory, await freePort(), isFormed);
     cluster.build = build;
+    cluster.#nodeOptions = nodeOptions;
     try {
       await cluster.startNats();
       for (const node of nodes) cluster.startNode(node);
@@ -136,6 +147,7 @@ export class ProcessCluster {
       node,
       node,
       ...(this.#isFormed ? ["--members", members] : ["--ensemble", `${this.ensemble}=${members}`]),
+      ...this.#nodeOptions,
     );
   }
 
@@ -144,6 +156,22 @@ export class ProcessCluster {
     const own = ["--name", node, "--nats", this.url, "--data", join(this.directory, name)];
     const cluster = options.includes("--cluster") ? [] : ["--cluster", this.name];
     this.#spawn(name, process.execPath, [...shortRunFlags, this.build, "node", ...own, ...cluster, ...options]);
+  }
+
+  /** Starts `quorate gateway`, and resolves when it takes requests. */
+  async startGateway(name: string): Promise<void> {
+    const starts = (): number => this.log(name).split("gateway ready").length;
+    const before = starts();
+    this.#spawn(name, process.execPath, [
+      ...shortRunFlags,
+      command,
+      "gateway",
+      "--nats",
+      this.url,
+      "--cluster",
+      this.name,
+    ]);
+    await eventually(`${name} is ready`, () => starts() > before);
   }
 
   /** Ends a process and waits until it is gone. */

@@ -10,6 +10,8 @@ export interface LoadOptions {
   readonly ensemble: EnsembleClient<string>;
   /** Processes, each with one call at a time. */
   readonly processes: number;
+  /** The number of the first one; default 1. Loads that share a history need different numbers. */
+  readonly firstProcess?: number;
   /** How many keys they share at a time. */
   readonly keys: number;
   /** Longest a call may take, milliseconds. */
@@ -23,7 +25,7 @@ export class Load {
   readonly #running: Promise<void>[];
   #stopped = false;
   #round = 0;
-  #values = 0;
+  #values: number;
   /** Writes that were acknowledged. */
   written = 0;
   reads = 0;
@@ -36,7 +38,9 @@ export class Load {
 
   constructor(options: LoadOptions) {
     this.#options = options;
-    this.#running = Array.from({ length: options.processes }, (_, index) => this.#work(index + 1));
+    const { firstProcess = 1 } = options;
+    this.#values = (firstProcess - 1) * 1e6;
+    this.#running = Array.from({ length: options.processes }, (_, index) => this.#work(index + firstProcess));
   }
 
   /** From now on the processes work on fresh keys. Histories of one key stay short that way. */

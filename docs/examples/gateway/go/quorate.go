@@ -2,7 +2,6 @@
 package main
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"log"
@@ -13,8 +12,8 @@ import (
 )
 
 var (
-	cluster = cmp.Or(os.Getenv("QUORATE_CLUSTER"), "demo")
-	user    = cmp.Or(os.Getenv("QUORATE_USER"), "any")
+	cluster = env("QUORATE_CLUSTER", "demo")
+	user    = env("QUORATE_USER", "any")
 )
 
 type Fields = map[string]any
@@ -36,7 +35,7 @@ func isTransient(err error) bool {
 
 func connect() *nats.Conn {
 	inbox := nats.CustomInboxPrefix("quorate." + cluster + ".inbox." + user)
-	nc, err := nats.Connect(cmp.Or(os.Getenv("NATS_URL"), nats.DefaultURL), inbox)
+	nc, err := nats.Connect(env("NATS_URL", nats.DefaultURL), inbox)
 	must(err)
 	return nc
 }
@@ -62,6 +61,13 @@ func call(nc *nats.Conn, name string, fields Fields, result any) error {
 		return failure.Error
 	}
 	return json.Unmarshal(reply.Data, &result)
+}
+
+func env(name, otherwise string) string {
+	if value := os.Getenv(name); value != "" {
+		return value
+	}
+	return otherwise
 }
 
 func must(err error) {
