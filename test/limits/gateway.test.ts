@@ -1,5 +1,6 @@
 /** The limits of a gateway. */
-import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
+import assert from "node:assert/strict";
+import { afterAll, beforeAll, onTestFinished } from "vitest";
 import type { Dispatcher } from "#gateway/dispatcher";
 import { askDirectly, dispatcherOf, type Json, orThrow } from "#test/gateway/support";
 import { useTestCluster } from "#test/support/test-cluster";
@@ -19,7 +20,7 @@ limit("request or reply of the gateway", async ({ figure, at, past }) => {
   await at(ask("get", get.padEnd(figure())));
   await past(ask("get", get.padEnd(figure() + 1)));
   for (let count = 0; count < 9; count += 1) await ask("put", { key: `big/${count}`, value: "x".repeat(500_000) });
-  expect((await ask("list", { prefix: "big/" })).entries).toHaveLength(Math.floor(figure() / 500_000));
+  assert.equal((await ask("list", { prefix: "big/" })).entries.length, Math.floor(figure() / 500_000));
 });
 
 limit("levels of JSON in a request", async ({ figure, at, past }) => {
@@ -53,7 +54,7 @@ limit("`limit` of the call `list`", async ({ figure, at, past }) => {
 
 limit("reply subject", async ({ figure, at }) => {
   const isAnswered = (length: number): boolean => new ApiSubjects("demo").isInbox("any", "_INBOX.".padEnd(length, "x"));
-  await at(() => expect([isAnswered(figure()), isAnswered(figure() + 1)]).toEqual([true, false]));
+  await at(() => assert.deepEqual([isAnswered(figure()), isAnswered(figure() + 1)], [true, false]));
 });
 
 /** Returns a gateway whose calls stay in progress until `open`, because its clients connect only then. */
