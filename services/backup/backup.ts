@@ -1,10 +1,12 @@
 /** Writes the ensembles, the ring and the access rules of a running cluster as a backup file. */
 import { QuorateError } from "#common/errors";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { ensemblesOf, storeNamesOf } from "#machines/protocol/cluster/keyspace";
 import type { BackupOptions, BackupReport, QuorateClient } from "../types/public-types.ts";
 import { allOmissions, type BackupLine, writeBackup } from "./file-format.ts";
 import { Gaps } from "./gaps.ts";
 import { type Job, step } from "./job.ts";
+import { refuseShard } from "./keyspaces.ts";
 import type { Output } from "./output-file.ts";
 import { ensembleLines } from "./read-ensemble.ts";
 import { type OpenedRing, openRing, surveyRing } from "./read-ring.ts";
@@ -35,7 +37,7 @@ export async function backup(
   const access = plan.access === true ? await step(job, (call) => client.admin.access(call)) : undefined;
   const { ensembles, ring } =
     wanted.length > 0
-      ? { ensembles: [...new Set(wanted)], ring: "omitted" as const }
+      ? { ensembles: await ensemblesNamed(client, wanted, job), ring: "omitted" as const }
       : await openCluster(client, plan, job, gaps);
   const omits = allOmissions.filter(
     (kind) => (kind !== "access" || !access) && (kind !== "ring" || ring === "omitted"),
@@ -59,7 +61,7 @@ export async function backup(
   try {
     const lines = await writeBackup(out, cluster, gaps.notingMarks(all()), scope, typeof ring !== "string", gaps.list);
     return {
-      ensembles,
+      ensembles: storeNamesOf(ensembles),
       entries: lines - ensembles.length - ringEntries,
       ...(ringEntries > 0 && { ringEntries }),
       ...(access && { accessRules: Object.keys(access) }),
@@ -71,6 +73,16 @@ export async function backup(
     // The ring's reader has read ahead, and may hold a temporary file.
     if (typeof ring !== "string") await ring.return?.();
   }
+}
+
+/** Replaces each keyspace by its shards. An unknown name stays, and fails when it is read. */
+async function ensemblesNamed(client: QuorateClient, names: readonly string[], job: Job): Promise<readonly string[]> {
+  for (const name of names) refuseShard(name);
+  const present = await step(job, (call) => client.ensembles(call));
+  return [...new Set(names)].flatMap((name) => {
+    const found = ensemblesOf(name, present);
+    return found.length > 0 ? found : name;
+  });
 }
 
 /**
@@ -91,10 +103,12 @@ async function openCluster(
   for (const node of survey.silent)
     gaps.add(`${node} did not answer, so the backup lacks any ensemble that only silent nodes know`);
   if (access !== true) await noteAccessRules(client, job, gaps);
+  const names = Object.keys(status.ensembles)
+    .filter((name) => name !== rootEnsemble)
+    .toSorted();
   return {
-    ensembles: Object.keys(status.ensembles)
-      .filter((name) => name !== rootEnsemble)
-      .toSorted(),
+    // A node that is catching up may list only some shards of a keyspace.
+    ensembles: storeNamesOf(names).flatMap((name) => ensemblesOf(name, names)),
     ring: ring ? await openRing(survey, { spoolDirectory, gaps }, job) : "omitted",
   };
 }

@@ -2,6 +2,7 @@
  * Collects what a backup or a dump lacks. Each gap is a warning now, a part of the report, and again a warning when the
  * file is restored.
  */
+import { storeNameOf } from "#machines/protocol/cluster/keyspace";
 import type { BackupReport } from "../types/public-types.ts";
 import type { BackupLine } from "./file-format.ts";
 import type { Job } from "./job.ts";
@@ -41,7 +42,7 @@ export class Gaps {
     let ensemble = "";
     for await (const line of lines) {
       if ("ensemble" in line) ({ ensemble } = line);
-      else if ("key" in line && isMark(line)) this.#unfinished.add(ensemble);
+      else if ("key" in line && isMark(line)) this.#unfinished.add(storeNameOf(ensemble));
       yield line;
     }
     for (const name of this.#unfinished)

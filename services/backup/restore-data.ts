@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import type { CallOptions, EnsembleClient } from "../types/public-types.ts";
+import type { CallOptions, EnsembleClient, Keyspace } from "../types/public-types.ts";
 import { decodeValue } from "../rpc/values/values.ts";
 import type { CounterLine, DataLine, EntryLine } from "./file-format.ts";
 import { repeat, type Timing } from "./job.ts";
@@ -15,7 +15,7 @@ import { repeat, type Timing } from "./job.ts";
  * @returns false if a client has written the key, so that it does not have the value of the backup.
  */
 export function restoreDataLine(
-  store: EnsembleClient,
+  store: EnsembleClient | Keyspace,
   line: DataLine,
   isContinued: boolean,
   timing: Timing,
@@ -31,7 +31,7 @@ export function restoreDataLine(
 }
 
 async function writeEntry(
-  store: EnsembleClient,
+  store: EnsembleClient | Keyspace,
   { key, value: text, ttlMs }: EntryLine,
   call: CallOptions,
 ): Promise<boolean> {
@@ -50,7 +50,7 @@ async function writeEntry(
 
 /** The saved count is added to whatever clients have added, so a counter never goes back. */
 async function writeCounter(
-  store: EnsembleClient,
+  store: EnsembleClient | Keyspace,
   { counter: name, count }: CounterLine,
   isContinued: boolean,
   call: CallOptions,

@@ -4,13 +4,14 @@
  * (docs/internals/decisions/0021-backups.md).
  */
 import { QuorateError } from "#common/errors";
+import { defaultShardReplicas } from "#machines/protocol/cluster/keyspace";
 import { describeKey } from "#machines/protocol/operations/lock";
 import type { NewEnsemble, QuorateClient } from "../types/public-types.ts";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
 import { bulkCallsOf, raiseEpoch } from "../features/bulk-calls.ts";
 import { showText } from "../rpc/values/value-text.ts";
-import type { EnsembleLine } from "./file-format.ts";
 import { type Job, repeat, step } from "./job.ts";
+import type { Target } from "./keyspaces.ts";
 import { olderUnfinishedKey, unfinishedKey } from "./restore-mark.ts";
 
 export interface TargetsOptions {
@@ -27,9 +28,9 @@ export interface TargetsOptions {
 const startOf2020 = 1_577_836_800_000;
 
 export class RestoreTargets {
-  /** The ensembles that an interrupted restore of this file has marked. */
+  /** The targets that an interrupted restore of this file has marked. */
   readonly continued = new Set<string>();
-  /** The ensembles that this restore has begun, and not finished. */
+  /** The targets that this restore has begun, and not finished. */
   readonly unfinished = new Set<string>();
   readonly #options: TargetsOptions;
   readonly #mark: string;
@@ -39,12 +40,17 @@ export class RestoreTargets {
     this.#mark = unfinishedKey(options.sha256);
   }
 
-  /** Checks the ensembles that exist, and changes nothing. @throws QuorateError ENSEMBLE_EXISTS */
-  async check(existing: readonly string[]): Promise<void> {
+  /** Checks the targets that exist, and changes nothing. @throws QuorateError ENSEMBLE_EXISTS */
+  async check(existing: readonly Target[]): Promise<void> {
     const { client, sha256, job, mayContinue } = this.#options;
-    for (const name of existing) {
+    const isMarked = async (name: string): Promise<boolean> => {
       const marks = await repeat(job, (call) => client.ensemble(name).getMany([this.#mark, olderUnfinishedKey], call));
-      if (!marks.some((mark) => mark?.value === sha256)) await this.#checkEmpty(name);
+      return marks.some((mark) => mark?.value === sha256);
+    };
+    for (const { name, ensembles } of existing) {
+      // All shards are marked before the first write, and unmarked after the last. So one mark speaks for all of them.
+      if (!(await Promise.all(ensembles.map(isMarked))).includes(true))
+        await Promise.all(ensembles.map((ensemble) => this.#checkEmpty(ensemble)));
       else if (mayContinue) this.continued.add(name);
       else
         throw new QuorateError(
@@ -56,44 +62,61 @@ export class RestoreTargets {
   }
 
   /**
-   * Makes every ensemble ready for the data, and marks it.
-   * @param saved the ensembles of the file, under their new names.
+   * Makes every target ready for the data, and marks it.
    * @throws QuorateError ENSEMBLE_EXISTS if a client has used one meanwhile.
    */
-  async begin(saved: readonly EnsembleLine[], existing: readonly string[]): Promise<void> {
+  async begin(targets: readonly Target[]): Promise<void> {
     const { client, sha256, job } = this.#options;
-    const fresh = saved
-      .filter(({ ensemble }) => !this.continued.has(ensemble))
-      .map(({ ensemble: name, members, epoch }) => ({
-        name,
-        members,
-        firstEpoch: firstEpochAbove(epoch, job.clock.wall()),
+    const fresh = targets
+      .filter(({ name }) => !this.continued.has(name))
+      .map((target) => ({
+        ...target,
+        firstEpoch: firstEpochAbove(Math.max(...target.sources.map(({ epoch }) => epoch)), job.clock.wall()),
       }));
-    for (const { name, members, firstEpoch } of fresh)
-      if (!existing.includes(name)) await this.#create(name, members, firstEpoch);
-    for (const { name, firstEpoch } of fresh) await this.#raise(name, firstEpoch);
-    for (const { ensemble: name } of saved) {
+    for (const target of fresh)
+      if (target.exists) continue;
+      else if (target.shards !== undefined) await this.#createKeyspace(target, target.shards, target.firstEpoch);
+      else await this.#create(target.name, target.sources[0]?.members ?? [], target.firstEpoch);
+    for (const { ensembles, firstEpoch } of fresh)
+      await Promise.all(ensembles.map((name) => this.#raise(name, firstEpoch)));
+    for (const { name, ensembles } of targets) {
       this.unfinished.add(name);
-      await repeat(job, (call) => client.ensemble(name).put(this.#mark, sha256, call));
+      await Promise.all(
+        ensembles.map((one) => repeat(job, (call) => client.ensemble(one).put(this.#mark, sha256, call))),
+      );
     }
     try {
       // Of two restores that run at once, at least one sees the other's mark here.
-      for (const { name } of fresh) await this.#checkEmpty(name);
+      for (const { ensembles } of fresh) await Promise.all(ensembles.map((name) => this.#checkEmpty(name)));
     } catch (error) {
-      await this.finish(fresh.map(({ name }) => name));
+      await this.finish(fresh);
       throw error;
     }
-    for (const name of this.continued) await this.#removeOlderMark(name);
+    for (const { name, shards } of targets)
+      if (shards === undefined && this.continued.has(name)) await this.#removeOlderMark(name);
   }
 
   /** Removes the marks. */
-  async finish(names: readonly string[]): Promise<void> {
+  async finish(targets: readonly Target[]): Promise<void> {
     const { client, job } = this.#options;
     await Promise.all(
-      names.map(async (name) => {
-        await repeat(job, (call) => client.ensemble(name).delete(this.#mark, call));
+      targets.map(async ({ name, ensembles }) => {
+        await Promise.all(ensembles.map((one) => repeat(job, (call) => client.ensemble(one).delete(this.#mark, call))));
         this.unfinished.delete(name);
       }),
+    );
+  }
+
+  /** The new keyspace gets as many replicas as most saved shards had, or one on each node if the cluster is smaller. */
+  async #createKeyspace({ name, sources }: Target, shards: number, firstEpoch: number): Promise<void> {
+    const { client, job } = this.#options;
+    const { nodes, leaving = [] } = await step(job, (call) => client.status(call));
+    const saved = sources.map(({ members }) => members.length).sort((a, b) => a - b)[sources.length >> 1] ?? 0;
+    const replicas = Math.min(saved || defaultShardReplicas, nodes.length - leaving.length);
+    if (replicas < saved)
+      job.warn(`${name} had ${saved} replicas, and gets ${replicas}: the cluster has no more nodes`);
+    await step(job, (call) =>
+      client.admin.ensureKeyspace(name, { shards, replicas, firstEpoch, reuseName: true }, call),
     );
   }
 

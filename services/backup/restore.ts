@@ -3,9 +3,10 @@
  */
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
+import { storeNameOf } from "#machines/protocol/cluster/keyspace";
 import { invalid } from "../rpc/arguments.ts";
 import { showText } from "../rpc/values/value-text.ts";
-import type { QuorateClient, RestoreOptions, RestoreReport } from "../types/public-types.ts";
+import type { EnsembleClient, Keyspace, QuorateClient, RestoreOptions, RestoreReport } from "../types/public-types.ts";
 import {
   type BackupLine,
   type BackupSource,
@@ -16,6 +17,7 @@ import {
   type RingLine,
 } from "./file-format.ts";
 import { type Job, repeat, step } from "./job.ts";
+import { type Target, targetsOf } from "./keyspaces.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
 import { restoreDataLine } from "./restore-data.ts";
 import { restoreRingLine } from "./restore-ring.ts";
@@ -67,7 +69,9 @@ function checkPlanFits(checked: CheckedBackup, file: string, plan: RestorePlan, 
   if (plan.ringOnly === true && checked.omits.includes("ring")) throw invalid(`${file} has no ring`);
   if (plan.ringOnly === true && renamed.length > 0)
     throw invalid(`${wording.as} renames an ensemble, but ${wording.ringOnly} restores none`);
-  const unknown = renamed.find((name) => !checked.ensembles.some(({ ensemble }) => ensemble === name));
+  const unknown = renamed.find(
+    (name) => !checked.ensembles.some(({ ensemble }) => ensemble === name || storeNameOf(ensemble) === name),
+  );
   if (unknown !== undefined) throw invalid(`${file} has no ensemble ${unknown}`);
   if (plan.access === true && checked.access === undefined)
     throw invalid(`${file} has no access rules: only ${wording.backupWithAccess} saves them`);
@@ -84,30 +88,29 @@ async function restoreFrom(
   const { wording } = job;
   const found = plan.ringOnly === true ? [] : checked.ensembles;
   const saved = plan.access === true ? checked.access : undefined;
-  const nameOf = (ensemble: string): string => new Map(Object.entries(names)).get(ensemble) ?? ensemble;
-  const targets = found.map(({ ensemble }) => nameOf(ensemble));
-  const twice = targets.find((name, at) => targets.indexOf(name) !== at);
-  if (twice !== undefined) throw invalid(`two ensembles would get the name ${twice}: nothing was written`);
-  const present = await step(job, (call) => client.ensembles(call));
-  const existing = targets.filter((name) => present.includes(name));
+  const renamed = new Map(Object.entries(names));
+  const nameOf = (ensemble: string): string => renamed.get(ensemble) ?? ensemble;
+  const targets = targetsOf(found, renamed, await step(job, (call) => client.ensembles(call)), wording);
+  const existing = targets.filter(({ exists }) => exists);
   const prepared = new RestoreTargets({ client, sha256, job, members, mayContinue: plan.continue === true });
   await prepared.check(existing);
-  for (const name of members === undefined ? [] : existing)
-    if (!prepared.continued.has(name)) job.warn(`${name} exists, and keeps its members despite ${wording.members}`);
+  for (const { name, exists, shards } of members === undefined ? [] : targets)
+    if (shards !== undefined)
+      job.warn(`${name} is a keyspace, whose members the cluster chooses despite ${wording.members}`);
+    else if (exists && !prepared.continued.has(name))
+      job.warn(`${name} exists, and keeps its members despite ${wording.members}`);
   const access = saved && planAccess(saved, await step(job, (call) => client.admin.access(call)), nameOf);
   const conflicts: string[] = [];
+  const stores = storesBySource(client, targets);
   const writeData = async (ensemble: string, line: DataLine): Promise<void> => {
-    const name = nameOf(ensemble);
-    if (await restoreDataLine(client.ensemble(name), line, prepared.continued.has(name), job)) return;
+    const { name, store } = stores.get(ensemble) as StoreOfTarget;
+    if (await restoreDataLine(store, line, prepared.continued.has(name), job)) return;
     const what = "key" in line ? `key ${JSON.stringify(line.key)}` : `counter ${JSON.stringify(line.counter)}`;
     conflicts.push(`the ${what} of ${name}`);
   };
   let written: Written;
   try {
-    await prepared.begin(
-      found.map((line) => ({ ...line, ensemble: nameOf(line.ensemble) })),
-      existing,
-    );
+    await prepared.begin(targets);
     written = await writeAll(client, checked.lines(), writeData, plan, job);
     await prepared.finish(targets);
   } catch (error) {
@@ -123,12 +126,26 @@ async function restoreFrom(
   if (conflicts.length > 0) throw writtenMeanwhile(conflicts, wording);
   const rules = access && { accessRules: access.added.map(([user]) => user) };
   return {
-    ensembles: targets,
+    ensembles: targets.map(({ name }) => name),
     ...written,
     ...rules,
     ...(lacks.length > 0 && { lacks }),
     notRestored: [...skippedBy(plan, checked, wording), ...notRestored(checked, access, wording)],
   };
+}
+
+interface StoreOfTarget {
+  readonly name: string;
+  readonly store: EnsembleClient | Keyspace;
+}
+
+/** Maps each saved ensemble to the ensemble or keyspace that gets its data. */
+function storesBySource(client: QuorateClient, targets: readonly Target[]): ReadonlyMap<string, StoreOfTarget> {
+  const entries = targets.flatMap(({ name, shards, sources }) => {
+    const store = shards === undefined ? client.ensemble(name) : client.keyspace(name);
+    return sources.map(({ ensemble }) => [ensemble, { name, store }] as const);
+  });
+  return new Map(entries);
 }
 
 /** Describes the parts of the file that the options leave out. */

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it, vi } from "vitest";
 import { systemClock } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
+import type { Target } from "#services/backup/keyspaces";
 import { olderUnfinishedKey, unfinishedKey } from "#services/backup/restore-mark";
 import { RestoreTargets, type TargetsOptions } from "#services/backup/restore-target";
 import { bulkCallsOf, type EpochCalls, raiseEpochKey } from "#services/features/bulk-calls";
@@ -16,7 +17,9 @@ const sha256 = "ab".repeat(32);
 const mark = unfinishedKey(sha256);
 /** On the job's clock it is 1,000 seconds after the start of 2020. */
 const clock = { ...systemClock, wall: () => Date.UTC(2020, 0, 1) + 1_000_000 };
-const saved = (ensemble: string, epoch = 1) => [{ ensemble, members: ["n1"], epoch }];
+const saved = (name: string, exists = true, epoch = 1): Target[] => [
+  { name, exists, shards: undefined, ensembles: [name], sources: [{ ensemble: name, members: ["n1"], epoch }] },
+];
 let client: QuorateClient;
 let store: EnsembleClient;
 
@@ -57,12 +60,12 @@ it.each([
   ["new", []],
 ])("the ensemble %s is marked until the end, and serves above the saved epochs", async (name, existing) => {
   const targets = targetsOf();
-  await targets.check(existing);
-  await targets.begin(saved(name), existing);
+  await targets.check(existing.flatMap((one) => saved(one)));
+  await targets.begin(saved(name, existing.includes(name)));
   const target = client.ensemble(name);
   expect([await contentsOf(target), [...targets.unfinished]]).toEqual([{ [mark]: sha256 }, [name]]);
   expect((await target.snapshot()).epoch).toBeGreaterThan(1000);
-  await targets.finish([name]);
+  await targets.finish(saved(name));
   expect([[...targets.unfinished], await contentsOf(target)]).toEqual([[], {}]);
 });
 
@@ -75,16 +78,14 @@ describe("an existing ensemble", () => {
     ],
   ])("with the epochs %j takes the steps %j", async (epochs, expected) => {
     const [steps, create] = [watched(...epochs), vi.spyOn(client.admin, "createEnsemble")];
-    await targetsOf().begin(saved("a"), ["a"]);
+    await targetsOf().begin(saved("a"));
     expect([steps.done, create.mock.calls]).toEqual([expected, []]);
   });
 
   it("is not marked if no leader gets above the saved epochs", async () => {
     const steps = watched(1000);
     const job = recordingJob({ clock: { ...clock, now: () => steps.done.length * 1e6 } });
-    await expect(targetsOf({ job }).begin(saved("a"), ["a"])).rejects.toThrow(
-      "a has elected no leader above the epochs",
-    );
+    await expect(targetsOf({ job }).begin(saved("a"))).rejects.toThrow("a has elected no leader above the epochs");
     expect(await contentsOf(store)).toEqual({});
   });
 
@@ -93,7 +94,7 @@ describe("an existing ensemble", () => {
     [true, /no data was written\. It has no unfinished restore of this file to continue\. A restore needs/],
   ])("with an entry is refused, also with continue (%s)", async (mayContinue, message) => {
     await store.put("k", 1);
-    await expect(targetsOf({ mayContinue }).check(["a"])).rejects.toMatchObject({
+    await expect(targetsOf({ mayContinue }).check(saved("a"))).rejects.toMatchObject({
       code: "ENSEMBLE_EXISTS",
       message: expect.stringMatching(message),
     });
@@ -103,7 +104,7 @@ describe("an existing ensemble", () => {
     const put = store.put.bind(store);
     store.put = async (key, value) => (await put("k", 1), put(key, value));
     const [steps, targets] = [watched(), targetsOf()];
-    await expect(targets.begin(saved("a"), ["a"])).rejects.toMatchObject({ code: "ENSEMBLE_EXISTS" });
+    await expect(targets.begin(saved("a"))).rejects.toMatchObject({ code: "ENSEMBLE_EXISTS" });
     expect([steps.done.at(-1), targets.unfinished.size, await contentsOf(store)]).toEqual(["unmark", 0, { k: 1 }]);
   });
 });
@@ -119,19 +120,19 @@ describe("an interrupted restore", () => {
     ["release 0.1.0", { [olderUnfinishedKey]: sha256 }, {}, ["mark", "unmark"]],
   ])("of %s goes on only with continue", async (_, before, kept, expected) => {
     for (const [key, value] of Object.entries({ ...before, k: 1 })) await store.put(key, value);
-    await expect(targetsOf().check(["a"])).rejects.toThrow(
+    await expect(targetsOf().check(saved("a"))).rejects.toThrow(
       "a has an unfinished restore of this file: nothing was written",
     );
     const [targets, steps] = [targetsOf({ mayContinue: true }), watched()];
-    await targets.check(["a"]);
+    await targets.check(saved("a"));
     expect([[...targets.continued], [...targets.unfinished]]).toEqual([["a"], ["a"]]);
-    await targets.begin(saved("a"), ["a"]);
+    await targets.begin(saved("a"));
     expect([[...steps.done], await contentsOf(store)]).toEqual([expected, { [mark]: sha256, k: 1, ...kept }]);
   });
 
   it("of another file is not continued", async () => {
     await store.put(olderUnfinishedKey, "cd".repeat(32));
-    await expect(targetsOf({ mayContinue: true }).check(["a"])).rejects.toMatchObject({ code: "ENSEMBLE_EXISTS" });
+    await expect(targetsOf({ mayContinue: true }).check(saved("a"))).rejects.toMatchObject({ code: "ENSEMBLE_EXISTS" });
   });
 });
 
@@ -154,7 +155,7 @@ describe("the creation of an ensemble", () => {
     [1000, ["n7"], { members: ["n7"], firstEpoch: 1000 + 2 ** 20 }],
   ])("with the saved epoch %d and the members %j asks for %j", async (epoch, members, config) => {
     const { steps, configs } = creating();
-    await targetsOf({ members }).begin(saved("a", epoch), []);
+    await targetsOf({ members }).begin(saved("a", false, epoch));
     expect([configs, steps.done]).toEqual([[config], ["create", "read", "mark", "read"]]);
   });
 
@@ -163,7 +164,7 @@ describe("the creation of an ensemble", () => {
     [deleted, [{}, { reuseName: true }]],
   ])("goes on after %s", async (error, options) => {
     const { steps, configs } = creating(error);
-    await targetsOf().begin(saved("a"), []);
+    await targetsOf().begin(saved("a", false));
     expect(configs).toEqual(options.map((more) => ({ members: ["n1"], firstEpoch: 1000, ...more })));
     expect(steps.done).toEqual([...options.map(() => "create"), "read", "mark", "read"]);
   });
@@ -176,6 +177,6 @@ describe("the creation of an ensemble", () => {
     [[deleted, new QuorateError("FORBIDDEN", "no right to reuseName")], 1],
   ])("fails after %s with the error at %d", async (errors, index) => {
     creating(...errors);
-    await expect(targetsOf().begin(saved("a"), [])).rejects.toBe(errors[index]);
+    await expect(targetsOf().begin(saved("a", false))).rejects.toBe(errors[index]);
   });
 });
