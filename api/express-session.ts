@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers";
 import { type SessionData, Store } from "express-session";
 import type { QuorateError } from "#common/errors";
 import { maxTtlMs } from "#machines/protocol/operations/expiry";
-import type { EnsembleClient, Entry } from "#services/types/public-types";
+import type { EnsembleClient, Entry, Keyspace } from "#services/types/public-types";
 
 type StoreCallback<T = void> = (error: unknown, result?: T) => void;
 
@@ -24,11 +24,11 @@ interface StoredSession {
  * app.use(session({ store: new SessionStore(client.ensemble("sessions")), secret, resave: false, saveUninitialized: false }));
  */
 export class SessionStore extends Store {
-  readonly #ensemble: EnsembleClient;
+  readonly #ensemble: EnsembleClient | Keyspace;
   readonly #prefix: string;
 
   /** @param options `prefix` is prepended to each session id to form its key. Default: `session/`. */
-  constructor(ensemble: EnsembleClient, { prefix = "session/" }: { readonly prefix?: string } = {}) {
+  constructor(ensemble: EnsembleClient | Keyspace, { prefix = "session/" }: { readonly prefix?: string } = {}) {
     super();
     this.#ensemble = ensemble;
     this.#prefix = prefix;

@@ -8,7 +8,7 @@ import "./wiring/text-globals.ts";
 import { EventEmitter } from "node:events";
 import { QuorateError } from "#common/errors";
 import { maxTtlMs } from "#machines/protocol/operations/expiry";
-import type { EnsembleClient, Entry } from "#services/types/public-types";
+import type { EnsembleClient, Entry, Keyspace } from "#services/types/public-types";
 
 /** Separates the namespace from a key that Keyv 5 has not prefixed. It differs from the colon, because `iterator` must yield such a key as it came. */
 const bareSeparator = "\u001f";
@@ -22,7 +22,7 @@ const bareSeparator = "\u001f";
 export class KeyvQuorate extends EventEmitter {
   /** The store claims to be etcd, because Keyv 5 offers `iterator` only for stores with a dialect that it knows. */
   readonly opts = { dialect: "etcd", url: "quorate" };
-  readonly #ensemble: EnsembleClient;
+  readonly #ensemble: EnsembleClient | Keyspace;
   #namespace: string | undefined;
   /** The key prefixes of all namespaces that were assigned. */
   readonly #prefixes = new Set<string>();
@@ -33,7 +33,7 @@ export class KeyvQuorate extends EventEmitter {
   #isShared = false;
 
   /** @throws QuorateError INVALID_ARGUMENT if `ensemble` is not a result of `client.ensemble(name)`. */
-  constructor(ensemble: EnsembleClient) {
+  constructor(ensemble: EnsembleClient | Keyspace) {
     super();
     if (typeof (ensemble as Partial<typeof ensemble> | undefined)?.put !== "function")
       throw new QuorateError("INVALID_ARGUMENT", 'KeyvQuorate takes an ensemble, such as client.ensemble("cache")');

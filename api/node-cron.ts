@@ -2,7 +2,7 @@
 import "./wiring/text-globals.ts";
 import { randomUUID } from "node:crypto";
 import { QuorateError } from "#common/errors";
-import type { EnsembleClient } from "#services/types/public-types";
+import type { EnsembleClient, Keyspace } from "#services/types/public-types";
 
 /** The interface that node-cron calls before each tick. */
 export interface RunCoordinator {
@@ -24,7 +24,7 @@ const maxAttempts = 3;
  * @example
  * cron.schedule("0 * * * *", job, { name: "report", distributed: true, runCoordinator: runCoordinator(client.ensemble("jobs")) });
  */
-export function runCoordinator(ensemble: EnsembleClient): RunCoordinator {
+export function runCoordinator(ensemble: EnsembleClient | Keyspace): RunCoordinator {
   return {
     shouldRun: async (key, ttlMs) => {
       const name = `node-cron/${key}`;

@@ -118,7 +118,7 @@ export const handlers: Readonly<Record<CallName, Handler>> = {
   "actor-get": getActor,
 };
 
-function timeoutOf({ timeoutMs }: Request): CallOptions {
+export function timeoutOf({ timeoutMs }: Request): CallOptions {
   return timeoutMs === undefined ? {} : { timeoutMs };
 }
 

@@ -7,7 +7,7 @@ import type { Clock, Log, Random } from "#machines/protocol/ports";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { QuorateClient } from "#services/types/public-types";
 import { succeedsWithin } from "#transport/nats/link";
-import { handlers, type Request } from "./calls.ts";
+import { handlers, type Request, timeoutOf } from "./calls.ts";
 import { maxMessageBytes } from "./limits.ts";
 import { readJson } from "./read-json.ts";
 import { errorReply, type Reply, stopping, tooLarge } from "./replies.ts";
@@ -79,9 +79,10 @@ export class Dispatcher {
 
   async #execute(user: string, state: User, call: CallName, request: Request, maxBytes: number): Promise<string> {
     const { clock, random } = this.#ports;
-    const store = await openStore(await state.client, request.ensemble);
+    const store = await openStore(await state.client, request.ensemble, timeoutOf(request));
     const recordsOf = (kind: string): Records => {
-      const name = `${request.ensemble}/${kind}`;
+      // A deleted ensemble can come back as a keyspace, or the other way round.
+      const name = `${"shardOf" in store.data ? "keyspace" : "ensemble"} ${request.ensemble}/${kind}`;
       const records = state.records.get(name) ?? new Records(store.data, kind, clock, random);
       if (state.records.size >= maxCachedKinds && !state.records.has(name)) state.records.clear();
       state.records.set(name, records);

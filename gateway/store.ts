@@ -1,10 +1,12 @@
 /** Turns the `ensemble` of a request into the store that the calls work on. No other file of the gateway does that. */
 import type { ActorStore } from "#actors/records";
 import { portsOf } from "#services/client/ensemble";
+import { feedKey, type KeyspaceFeed } from "#services/client/keyspace/change-feed";
+import { storeNamed } from "#services/client/stores";
 import { DetachedLocks } from "#services/features/locks/client/detached-locks";
 import { type FeedPage, readChanges } from "#services/features/watches/client/change-feed";
 import type { LongCallOptions } from "#services/rpc/timeouts/long-call";
-import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
+import type { CallOptions, EnsembleClient, QuorateClient } from "#services/types/public-types";
 
 export interface Store {
   /** The ordinary calls of the client. */
@@ -14,12 +16,19 @@ export interface Store {
   changes(prefix: string, cursor: string | undefined, options: LongCallOptions): Promise<FeedPage>;
 }
 
-/** @throws QuorateError INVALID_ARGUMENT if `name` is not a name. */
-export async function openStore(client: QuorateClient, name: string): Promise<Store> {
-  const data = client.ensemble(name);
+/** @throws QuorateError INVALID_ARGUMENT if `name` is not a name; UNAVAILABLE if no node responds. */
+export async function openStore(client: QuorateClient, name: string, options: CallOptions): Promise<Store> {
+  const data = await storeNamed(client, name, options);
+  if ("shardOf" in data) {
+    const locksFor = async (lock: string): Promise<DetachedLocks> => {
+      const shard = await data.shardOf(lock, options);
+      return new DetachedLocks(shard, portsOf(client.ensemble(shard)));
+    };
+    return { data, locksFor, changes: Reflect.get(data, feedKey) as KeyspaceFeed };
+  }
   return {
     data,
     locksFor: async () => new DetachedLocks(name, portsOf(data)),
-    changes: (prefix, cursor, options) => readChanges(portsOf(data), name, prefix, cursor, options),
+    changes: (prefix, cursor, call) => readChanges(portsOf(data), name, prefix, cursor, call),
   };
 }

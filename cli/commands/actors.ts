@@ -28,7 +28,7 @@ import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import { importModule } from "#coverage/project/loader/modules";
 import { parseJsonValue, showText, showValue, valueJson } from "#services/rpc/values/value-text";
-import type { EnsembleClient } from "#services/types/public-types";
+import { type Store, storeNamed } from "#services/client/stores";
 import { withUserCode } from "../charts/user-code.ts";
 import { oneOf, wholeNumber } from "../input/parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
@@ -48,7 +48,7 @@ interface Flags extends TargetOptions, ConfirmOptions {
 
 /** What each subcommand works with. */
 interface Context {
-  readonly store: EnsembleClient;
+  readonly store: Store;
   readonly flags: Flags;
   readonly terminal: Terminal;
 }
@@ -79,8 +79,19 @@ export function addActorsCommand(program: Command, terminal: Terminal, connect: 
     command.addHelpText("after", helpFor([command.name()]));
     return command.option("--ensemble <name>", "where the actors are kept", "demo").action(() => {
       const flags = command.opts<Flags>();
-      return withClient(connect, flags, terminal.env, (client) =>
-        run({ store: client.ensemble(flags.ensemble), flags, terminal }, ...command.args),
+      return withClient(connect, flags, terminal.env, async (client) =>
+        run(
+          {
+            store: await storeNamed(
+              client,
+              flags.ensemble,
+              flags.timeout === undefined ? {} : { timeoutMs: flags.timeout },
+            ),
+            flags,
+            terminal,
+          },
+          ...command.args,
+        ),
       );
     });
   };

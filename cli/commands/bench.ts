@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { QuorateError } from "#common/errors";
 import { maxKeyBytes } from "#machines/protocol/consensus/object";
+import { storeNamed } from "#services/client/stores";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { bytesOf, forEachOf, measure, type Measured, Pool } from "../bench/load.ts";
 import { table, type Terminal, toJson } from "../terminal/output.ts";
@@ -26,7 +27,7 @@ interface Result extends Measured {
   readonly operation: BenchOperation;
 }
 
-type Store = EnsembleClient<Uint8Array>;
+type Store = Omit<EnsembleClient<Uint8Array>, "snapshot">;
 
 /** Keys are written and deleted by so many at once: a cluster that is cold takes its time. */
 const callersBesides = 16;
@@ -85,7 +86,7 @@ function prefix(text: string): string {
 }
 
 async function bench(client: QuorateClient, options: BenchOptions, terminal: Terminal): Promise<Result[]> {
-  const store = client.ensemble<Uint8Array>(options.ensemble);
+  const store = await storeNamed<Uint8Array>(client, options.ensemble);
   const bar = new ProgressBar(terminal.isInteractive === true ? terminal.err : () => undefined);
   const results: Result[] = [];
   const keyOf = (n: number): string => `${options.prefix}${n % options.keys}`;

@@ -7,6 +7,8 @@ import type { Terminal } from "../terminal/output.ts";
 export interface ClusterFlags extends TargetOptions {
   readonly members?: readonly string[];
   readonly replicas?: number;
+  /** A count for `create-keyspace`, and a switch for `status`. */
+  readonly shards?: number | true;
   readonly accept?: true;
   readonly all?: true;
   readonly to?: string;

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Option } from "commander";
 import { QuorateError } from "#common/errors";
+import { ensemblesOf } from "#machines/protocol/cluster/keyspace";
 import { maxReplicas } from "#machines/protocol/cluster/placement";
 import { placementCommandsOf } from "#services/client/placement-commands";
 import { nodeLoads } from "#services/client/placement-status";
@@ -26,15 +27,18 @@ export const placementCommands: readonly ClusterCommand[] = [
   {
     name: "place",
     does: "let the cluster choose an ensemble's members, and wait until it has that many. The default timeout begins again as long as data moves",
-    takes: [["ensemble", "its name"]],
+    takes: [["ensemble", "its name, or that of a keyspace for all its shards"]],
     shape: (command) => command.addOption(replicasOption().makeOptionMandatory()),
     isLong: true,
     example: "quorate cluster place accounts --replicas 3",
     run: async (client, [ensemble = ""], options, terminal) => {
       const { replicas = 0, givenTimeout } = options;
-      await client.admin.place(ensemble, { replicas }, within(givenTimeout));
+      const shards = ensemblesOf(ensemble, await client.ensembles(within(givenTimeout)));
+      const names = shards.length > 0 ? shards : [ensemble];
+      for (const name of names) await client.admin.place(name, { replicas }, within(givenTimeout));
       const progress = new Progress(terminal, options);
-      const isWhole = await progress.during(() => untilWhole(client, ensemble, options, progress));
+      let isWhole = true;
+      for (const name of names) isWhole &&= await progress.during(() => untilWhole(client, name, options, progress));
       const when = isWhole ? "has" : "will get, after quorate cluster resume,";
       return done(`${ensemble} is placed, and ${when} ${replicas} ${replicas === 1 ? "replica" : "replicas"}`);
     },

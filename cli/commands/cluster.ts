@@ -1,6 +1,7 @@
 /** `quorate cluster`: who is there and who leads what, and how that is changed. */
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
+import { parseShard } from "#machines/protocol/cluster/keyspace";
 import { placementCommandsOf } from "#services/client/placement-commands";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/types/public-types";
 import { confirm, withYesFlag } from "../terminal/confirm.ts";
@@ -10,6 +11,7 @@ import { type Connect, withClient, within, withTargetOptions } from "../input/ta
 import { showText } from "#services/rpc/values/value-text";
 import { type ClusterCommand, type ClusterFlags, done, type Printed } from "./cluster-command.ts";
 import { placementCommands, replicasOption, showPlacement } from "./cluster-placement.ts";
+import { keyspaceCommands, showKeyspaces } from "./cluster-keyspaces.ts";
 import { recoverCommand } from "./cluster-recover.ts";
 import { copyWithProgress } from "../terminal/copy-progress.ts";
 import { addClusterHealth, verdictLines } from "./cluster-health.ts";
@@ -24,10 +26,11 @@ const commands: readonly ClusterCommand[] = [
     name: "status",
     does: "nodes, ensembles, leaders and the state of every peer that answers",
     takes: [],
+    shape: (command) => command.option("--shards", "also show the peers of each shard of the keyspaces"),
     example: "quorate cluster status --json",
-    run: async (client, _, { timeout }) => {
+    run: async (client, _, { timeout, shards }) => {
       const status = await client.status(within(timeout));
-      return { data: status, words: showStatus(status) };
+      return { data: status, words: showStatus(status, shards === true) };
     },
   },
   {
@@ -104,6 +107,7 @@ const commands: readonly ClusterCommand[] = [
       return done(`${ensemble} was deleted`);
     },
   },
+  ...keyspaceCommands,
   {
     name: "members",
     does: "show an ensemble's members, or change them: data moves first, then the new members decide. Without --timeout, a change waits as long as the new members copy",
@@ -298,7 +302,7 @@ function healthRows({ health }: ClusterStatus): readonly (readonly string[])[] {
   ];
 }
 
-function showStatus(status: ClusterStatus): string {
+function showStatus(status: ClusterStatus, showsShards: boolean): string {
   const head = table([
     ["cluster", status.enabled ? status.cluster : `${status.cluster} (not enabled)`],
     ["nodes", status.nodes.length === 0 ? "none answered" : status.nodes.join(", ")],
@@ -308,6 +312,7 @@ function showStatus(status: ClusterStatus): string {
     ...healthRows(status),
   ]);
   const rows = Object.entries(status.ensembles).flatMap(([name, { leader, peers }]) => {
+    if (!showsShards && parseShard(name) !== undefined) return [];
     if (peers.length === 0) return [[name, "no member answers"]];
     return peers.map(({ id, node, state, epoch, trusted, size }) => [
       name,
@@ -321,7 +326,7 @@ function showStatus(status: ClusterStatus): string {
     ]);
   });
   if (rows.length === 0) return head + showRing(status);
-  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}${showPlacement(status)}${showRing(status)}`;
+  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}${showKeyspaces(status)}${showPlacement(status)}${showRing(status)}`;
 }
 
 /** A ring without data is left out. */

@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
 import type { Atomic } from "#services/types/public-types";
 import { type Terminal, table } from "../terminal/output.ts";
+import { storeNamed } from "#services/client/stores";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
 import { showText, valueJson } from "#services/rpc/values/value-text";
 import { commitExample, type CommitInput, readCommitInput } from "../input/commit-input.ts";
@@ -32,8 +33,10 @@ export function addKvCommit(kv: Command, terminal: Terminal, connect: Connect): 
       if (file?.trimStart().startsWith("{") === true)
         throw new UsageError("kv commit takes the commit on standard input or as a file, not as an argument");
       const input = readCommitInput(file ?? options.file ?? "-", options, terminal);
-      const { versions } = await withClient(connect, options, terminal.env, (client) =>
-        addParts(client.ensemble(ensemble).atomic(), input).commit(within(options.timeout)),
+      const { versions } = await withClient(connect, options, terminal.env, async (client) =>
+        addParts((await storeNamed(client, ensemble, within(options.timeout))).atomic(), input).commit(
+          within(options.timeout),
+        ),
       );
       terminal.out(
         options.json === true

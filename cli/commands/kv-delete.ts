@@ -3,8 +3,10 @@ import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import { bulkCallsOf } from "#services/features/bulk-calls";
+import { checkKey } from "#services/rpc/arguments";
 import { confirm, type ConfirmOptions, withYesFlag } from "../terminal/confirm.ts";
 import { type Terminal, toJson } from "../terminal/output.ts";
+import { storeNamed } from "#services/client/stores";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
 import { showText, valueJson } from "#services/rpc/values/value-text";
 import { Progress } from "../terminal/progress-bar.ts";
@@ -30,8 +32,9 @@ export function addKvDeletes(kv: Command, terminal: Terminal, connect: Connect):
         if (key === "") throw new UsageError("the prefix is empty: to delete all keys, use kv clear --all");
         return clear(ensemble, key, options, terminal, connect);
       }
-      await withClient(connect, options, terminal.env, (client) =>
-        client.ensemble(ensemble).delete(key, within(options.timeout)),
+      checkKey(key);
+      await withClient(connect, options, terminal.env, async (client) =>
+        (await storeNamed(client, ensemble, within(options.timeout))).delete(key, within(options.timeout)),
       );
       terminal.out(options.json === true ? "null\n" : "deleted\n");
     });
@@ -59,8 +62,8 @@ async function clear(
   const which = prefix === "" ? "" : ` that begin with ${valueJson(prefix)}`;
   await confirm(terminal, options, `Delete all keys of ${showText(ensemble)}${which}?`);
   const progress = new Progress(terminal, options);
-  const deleted = await withClient(connect, options, terminal.env, (client) => {
-    const calls = bulkCallsOf(client.ensemble(ensemble));
+  const deleted = await withClient(connect, options, terminal.env, async (client) => {
+    const calls = bulkCallsOf(await storeNamed(client, ensemble, within(options.timeout)));
     progress.begin(`clearing ${ensemble}`);
     return progress
       .during(() => calls.clear({ prefix }, within(options.timeout), (count) => progress.add(count)))

@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
 import { type Terminal, toJson } from "../terminal/output.ts";
 import { oneOf } from "../input/parse.ts";
+import { storeNamed } from "#services/client/stores";
 import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../input/target.ts";
 import { exportEntries, type ExportFormat, exportFormats } from "#services/transfer/export";
 import { showText } from "#services/rpc/values/value-text";
@@ -43,8 +44,8 @@ export function addKvExport(kv: Command, terminal: Terminal, connect: Connect): 
       // A bar would overwrite the entries on the same terminal.
       const isShared = isPrinted && process.stdout.isTTY;
       const progress = new Progress(isShared ? { ...terminal, err: () => undefined } : terminal, options);
-      const exported = await withClient(connect, options, terminal.env, (client) => {
-        const entries = client.ensemble(ensemble).list({ prefix }, { timeoutMs });
+      const exported = await withClient(connect, options, terminal.env, async (client) => {
+        const entries = (await storeNamed(client, ensemble, { timeoutMs })).list({ prefix }, { timeoutMs });
         progress.begin(`exporting ${ensemble}`);
         return progress.during(() => exportEntries(entries, out, name, progress));
       });

@@ -5,7 +5,7 @@ import { descriptorOf } from "#common/input/input-files";
 import { type NatsTarget, natsTarget } from "#api/wiring/nats-target";
 import { systemClock } from "#api/wiring/system-ports";
 import { maxTtlMs } from "#machines/protocol/operations/expiry";
-import type { EnsembleClient } from "#services/types/public-types";
+import { existingStore, type Store } from "#services/client/stores";
 import { confirm, type ConfirmOptions, withYesFlag } from "../terminal/confirm.ts";
 import { escapeControls } from "#common/control-characters";
 import { type Terminal, toJson } from "../terminal/output.ts";
@@ -90,8 +90,8 @@ export function addKvImport(kv: Command, terminal: Terminal, connect: Connect): 
       const path = file ?? options.file ?? "-";
       const counts = await withClient(connect, options, terminal.env, async (client) => {
         // A wrong name is reported before a long source is read.
-        await client.leader(ensemble, { timeoutMs: options.timeout });
-        return importInto(client.ensemble(ensemble), path, options, terminal);
+        const store = await existingStore(client, ensemble, { timeoutMs: options.timeout });
+        return importInto(store, path, options, terminal);
       });
       const isDryRun = options.dryRun === true;
       terminal.out(options.json === true ? `${toJson({ ...counts, dryRun: isDryRun })}\n` : summary(counts, isDryRun));
@@ -104,7 +104,7 @@ function bucketName(text: string): string {
 }
 
 async function importInto(
-  store: EnsembleClient,
+  store: Store,
   path: string,
   options: ImportOptions,
   terminal: Terminal,

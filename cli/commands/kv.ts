@@ -3,8 +3,9 @@ import process from "node:process";
 import { type Command, Option } from "commander";
 import { QuorateError } from "#common/errors";
 import { maxTtlMs } from "#machines/protocol/operations/expiry";
-import type { EnsembleClient, Entry, WriteOptions } from "#services/types/public-types";
-import { formatArgument } from "#services/rpc/arguments";
+import type { Entry, WriteOptions } from "#services/types/public-types";
+import { existingStore, type Store, storeNamed } from "#services/client/stores";
+import { checkKey, checkVersion, formatArgument } from "#services/rpc/arguments";
 import { type Terminal, table } from "../terminal/output.ts";
 import { duration, wholeNumber } from "../input/parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
@@ -24,7 +25,7 @@ interface KvOptions extends TargetOptions, ValueOptions {
 }
 
 type KvAction = (
-  ensemble: EnsembleClient,
+  ensemble: Store,
   key: string,
   value: unknown,
   options: KvOptions,
@@ -165,7 +166,10 @@ function addList(kv: Command, terminal: Terminal, connect: Connect): void {
           ...within(timeout),
           ...(limit === undefined ? {} : { limit }),
         };
-        for await (const entry of client.ensemble(ensemble).list({ prefix }, wanted))
+        for await (const entry of (await storeNamed(client, ensemble, within(options.timeout))).list(
+          { prefix },
+          wanted,
+        ))
           terminal.out(lineOf(entry, options));
       }),
     );
@@ -178,8 +182,8 @@ function addWatch(kv: Command, terminal: Terminal, connect: Connect): void {
       withClient(connect, options, terminal.env, async (client) => {
         if (options.keys !== true) checkUserEnsemble(ensemble);
         // A watch would wait for ever for a cluster with a wrong name.
-        await client.leader(ensemble);
-        const watch = client.ensemble(ensemble).watch({ prefix }, { values: options.keys !== true });
+        const store = await existingStore(client, ensemble);
+        const watch = store.watch({ prefix }, { values: options.keys !== true });
         const stop = (): void => void watch.close();
         process.once("SIGINT", stop).once("SIGTERM", stop);
         for await (const event of watch) {
@@ -225,8 +229,11 @@ function addOne(kv: Command, one: KvCommand, terminal: Terminal, connect: Connec
     checkUserEnsemble(ensemble);
     const options = command.opts<KvOptions>();
     const value = one.takesValue ? readValue(rest[0] as string | undefined, options, terminal) : undefined;
-    const entry = await withClient(connect, options, terminal.env, (client) =>
-      one.run(client.ensemble(ensemble), key, value, options),
+    // Bad input must not wait for the lookup of the name.
+    checkKey(key);
+    if (one.takesVersion) checkVersion(options.version);
+    const entry = await withClient(connect, options, terminal.env, async (client) =>
+      one.run(await storeNamed(client, ensemble, within(options.timeout)), key, value, options),
     );
     if (options.raw === true) printRaw(key, entry, terminal);
     else terminal.out(options.json === true ? `${valueJson(entry)}\n` : showEntry(entry, one.absent));

@@ -6,7 +6,8 @@ import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import { isRetryable } from "#services/rpc/call-errors";
-import type { EnsembleClient, Lock, Session } from "#services/types/public-types";
+import type { Lock, QuorateClient, Session } from "#services/types/public-types";
+import { storeNamed } from "#services/client/stores";
 import { CommandEnded, type Terminal } from "../terminal/output.ts";
 import { duration, jsonOrText } from "../input/parse.ts";
 import { exitCodeOf, revocationOf, runWhileHeld, stopSignals } from "../lock/locked-command.ts";
@@ -55,7 +56,7 @@ export function addLockCommands(program: Command, terminal: Terminal, connect: C
     .addHelpText("after", lockHelp)
     .action(async (name: string, command: string[], options: LockFlags) =>
       withClient(connect, options, terminal.env, async (client) =>
-        untilSignal((signal) => runLocked(client.ensemble(options.ensemble), name, command, options, terminal, signal)),
+        untilSignal((signal) => runLocked(client, name, command, options, terminal, signal)),
       ),
     );
   common(program.command("elect"), "run a command while this machine leads")
@@ -63,9 +64,7 @@ export function addLockCommands(program: Command, terminal: Terminal, connect: C
     .addHelpText("after", electHelp)
     .action(async (name: string, command: string[], options: LockFlags) =>
       withClient(connect, options, terminal.env, async (client) =>
-        untilSignal((signal) =>
-          runElected(client.ensemble(options.ensemble), name, command, options, terminal, signal),
-        ),
+        untilSignal((signal) => runElected(client, name, command, options, terminal, signal)),
       ),
     );
 }
@@ -84,7 +83,7 @@ function common(command: Command, does: string): Command {
 
 /** @returns the exit code. */
 async function runLocked(
-  ensemble: EnsembleClient,
+  client: QuorateClient,
   name: string,
   command: readonly string[],
   flags: LockFlags,
@@ -92,7 +91,7 @@ async function runLocked(
   signal: AbortSignal,
 ): Promise<number> {
   const noticeTimer = setTimeout(() => terminal.err(`waiting for the lock ${showText(name)}\n`), quietMs);
-  const lock = await acquire(ensemble, name, flags, signal).finally(() => clearTimeout(noticeTimer));
+  const lock = await acquire(client, name, flags, signal).finally(() => clearTimeout(noticeTimer));
   if (lock === undefined)
     throw new QuorateError("TIMEOUT", `somebody else holds the lock ${showText(name)}: the command was not run`);
   signal.throwIfAborted();
@@ -108,15 +107,16 @@ async function runLocked(
 
 /** A waiter whose session expires has lost nothing: it queues again with a new one. */
 async function acquire(
-  ensemble: EnsembleClient,
+  client: QuorateClient,
   name: string,
-  { ttl, wait, shared }: LockFlags,
+  { ensemble: home, ttl, wait, shared }: LockFlags,
   signal: AbortSignal,
 ): Promise<Lock | undefined> {
   const deadlineMs = performance.now() + (wait ?? 0);
   const limit = (): { timeoutMs?: number } =>
     wait === undefined || wait === 0 ? {} : { timeoutMs: Math.max(1, deadlineMs - performance.now()) };
   const mode = shared === true ? "shared" : "exclusive";
+  const ensemble = await storeNamed(client, home, { signal, ...limit() });
   for (;;) {
     const session = await ensemble.session({ ttlMs: ttl, signal, ...limit() });
     try {
@@ -129,15 +129,16 @@ async function acquire(
 
 /** @returns the exit code. */
 async function runElected(
-  ensemble: EnsembleClient,
+  client: QuorateClient,
   name: string,
   command: readonly string[],
-  { ttl, value = `${hostname()} ${process.pid}` }: LockFlags,
+  { ensemble: home, ttl, value = `${hostname()} ${process.pid}` }: LockFlags,
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<number> {
   for (let session: Session | undefined; ; signal.throwIfAborted()) {
     try {
+      const ensemble = await storeNamed(client, home, { signal });
       if (session?.signal.aborted !== false) session = await ensemble.session({ ttlMs: ttl, signal });
       const term = await ensemble.election(name).campaign({ session, value, signal });
       signal.throwIfAborted();

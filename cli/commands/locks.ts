@@ -5,6 +5,7 @@ import { bulkCallsOf } from "#services/features/bulk-calls";
 import type { ClaimedLock } from "#services/features/lists/client/claimed-locks";
 import { decodeValue } from "#services/rpc/values/values";
 import { table, type Terminal } from "../terminal/output.ts";
+import { storeNamed } from "#services/client/stores";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
 import { showText, showValue, valueJson } from "#services/rpc/values/value-text";
 
@@ -46,7 +47,7 @@ export function addLocksCommand(program: Command, terminal: Terminal, connect: C
     .action(async (name: string | undefined, options: TargetOptions & { readonly ensemble: string }) => {
       const rows = [header];
       await withClient(connect, options, terminal.env, async (client) => {
-        const calls = bulkCallsOf(client.ensemble(options.ensemble));
+        const calls = bulkCallsOf(await storeNamed(client, options.ensemble, within(options.timeout)));
         for await (const lock of calls.readClaimedLocks(name, within(options.timeout))) {
           if (options.json === true) terminal.out(`${valueJson(shownLock(lock))}\n`);
           else rows.push(...rowsOf(shownLock(lock)));

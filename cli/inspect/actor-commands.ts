@@ -11,6 +11,7 @@ import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
 import { toError } from "#common/realms";
 import type { Json } from "#machines/protocol/trace";
+import { storeNamed } from "#services/client/stores";
 import { valueJson } from "#services/rpc/values/value-text";
 import type { QuorateClient } from "#services/types/public-types";
 import type { ActorCensus, ActorView, StateCensus } from "#visualizer/actor-views";
@@ -89,11 +90,11 @@ const asJson = (value: unknown): Json => JSON.parse(valueJson(value)) as Json;
 export function actorCommands(client: QuorateClient): { commands: Record<string, CommandPort>; close(): void } {
   const layouts = new LayoutThread(systemClock);
   const censuses = new Map<string, Census>();
-  const storeOf = ({ ensemble }: CommandArgs) => client.ensemble(ensemble as string);
-  const recordsOf = (args: CommandArgs): Records => {
+  const storeOf = ({ ensemble }: CommandArgs) => storeNamed(client, ensemble as string);
+  const recordsOf = async (args: CommandArgs): Promise<Records> => {
     const { kind } = args;
     checkKindName(kind);
-    return new Records(storeOf(args), kind, systemClock, systemRandom);
+    return new Records(await storeOf(args), kind, systemClock, systemRandom);
   };
   const reading = (
     args: readonly string[],
@@ -104,9 +105,9 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
     run: async (given) => asJson(await read(given, new Call(systemClock))),
   });
   const commands = {
-    "actors.kinds": reading([], (args, call) => kindsIn(storeOf(args), call)),
+    "actors.kinds": reading([], async (args, call) => kindsIn(await storeOf(args), call)),
     "actors.chart": reading(["kind"], async (args) => {
-      const { store, keys } = recordsOf(args);
+      const { store, keys } = await recordsOf(args);
       const { definition } = Object((await store.get(keys.chart))?.value) as Partial<StoredChart>;
       // Any writer of the ensemble can have written the key.
       if (!isChartList([{ name: "", definition }]))
@@ -117,7 +118,7 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
       return layouts.layout(definition as ChartDefinition, wholeView);
     }),
     "actors.count": reading(["kind"], async (args, call): Promise<ActorCensus> => {
-      const records = recordsOf(args);
+      const records = await recordsOf(args);
       const name = `${args["ensemble"] as string}/${records.keys.prefix}`;
       const census = censuses.get(name) ?? new Census();
       censuses.set(name, census);
@@ -129,7 +130,7 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
       ]);
       return { ...counted, ...jobs, failingIds: [...new Set(failing.map(idOf))], chartVersion: chart?.version ?? "" };
     }),
-    "actors.get": reading(["kind", "id"], (args, call) => viewOf(recordsOf(args), args["id"], call)),
+    "actors.get": reading(["kind", "id"], async (args, call) => viewOf(await recordsOf(args), args["id"], call)),
   };
   return { commands, close: () => layouts.close() };
 }

@@ -4,7 +4,8 @@ import { QuorateError } from "#common/errors";
 import { type AdminCode, adminRequest } from "#machines/protocol/messages";
 import type { Bus, Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
-import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
+import type { QuorateClient } from "#services/types/public-types";
+import { type Store, storeNamed } from "#services/client/stores";
 import type { CommandArgs, CommandPort } from "#visualizer/commands";
 import { healthCommand } from "#visualizer/stream";
 import type { NodeFaults } from "../node/fault-bus.ts";
@@ -36,7 +37,7 @@ function shown(entry: { readonly key: string; readonly value: unknown; readonly 
 }
 
 export function kvCommands(client: QuorateClient): CommandsByName {
-  const of = (args: CommandArgs) => client.ensemble(text(args, "ensemble"));
+  const of = (args: CommandArgs) => storeNamed(client, text(args, "ensemble"));
   const key = (args: CommandArgs): string => text(args, "key");
   const changing = (args: readonly string[], run: CommandPort["run"]): CommandPort => ({
     changes: true,
@@ -44,15 +45,25 @@ export function kvCommands(client: QuorateClient): CommandsByName {
     run,
   });
   return {
-    "kv.get": { changes: false, args: ["ensemble", "key"], run: async (args) => shown(await of(args).get(key(args))) },
-    "kv.list": { changes: false, args: ["ensemble", "prefix", "seen"], run: (args) => listOnChange(of(args), args) },
-    "kv.put": changing(["value", "typed"], async (args) => shown(await of(args).put(key(args), valueIn(args)))),
-    "kv.create": changing(["value", "typed"], async (args) => shown(await of(args).create(key(args), valueIn(args)))),
+    "kv.get": {
+      changes: false,
+      args: ["ensemble", "key"],
+      run: async (args) => shown(await (await of(args)).get(key(args))),
+    },
+    "kv.list": {
+      changes: false,
+      args: ["ensemble", "prefix", "seen"],
+      run: async (args) => listOnChange(await of(args), args),
+    },
+    "kv.put": changing(["value", "typed"], async (args) => shown(await (await of(args)).put(key(args), valueIn(args)))),
+    "kv.create": changing(["value", "typed"], async (args) =>
+      shown(await (await of(args)).create(key(args), valueIn(args))),
+    ),
     "kv.update": changing(["value", "typed", "version"], async (args) =>
-      shown(await of(args).update(key(args), text(args, "version"), valueIn(args))),
+      shown(await (await of(args)).update(key(args), text(args, "version"), valueIn(args))),
     ),
     "kv.delete": changing([], async (args) => {
-      await of(args).delete(key(args));
+      await (await of(args)).delete(key(args));
       return {};
     }),
   };
@@ -74,7 +85,7 @@ const listed = { entries: 100, characters: 1_000_000 };
 const longestWatchMs = 8000;
 
 /** The first keys with a prefix. If they are what the page has `seen`, it first waits for a change: a long poll. */
-async function listOnChange(store: EnsembleClient<unknown>, { prefix, seen }: CommandArgs): Promise<Json> {
+async function listOnChange(store: Store<unknown>, { prefix, seen }: CommandArgs): Promise<Json> {
   if (typeof prefix !== "string") throw new QuorateError("INVALID_ARGUMENT", "prefix is missing");
   const selector = prefix === "" ? undefined : { prefix };
   const list = async () => {

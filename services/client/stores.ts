@@ -13,7 +13,7 @@ export interface StoreLookup {
 
 /**
  * Returns the keyspace of this name if there is one, and otherwise the ensemble, whose calls report an unknown name. It
- * takes one round trip to the nearest node.
+ * takes one round trip to the nearest node, unless the client is using the name already.
  * @throws QuorateError INVALID_ARGUMENT; UNAVAILABLE if no node responds.
  */
 export async function storeNamed<T = unknown>(
@@ -24,4 +24,11 @@ export async function storeNamed<T = unknown>(
   const ensemble = client.ensemble<T>(name);
   const isKeyspace = await (client as QuorateClient & StoreLookup)[isKeyspaceKey](name, options);
   return isKeyspace ? client.keyspace<T>(name) : ensemble;
+}
+
+/** Like `storeNamed`, but it reports an unknown name at once. @throws QuorateError NO_SUCH_ENSEMBLE */
+export async function existingStore(client: QuorateClient, name: string, options?: CallOptions): Promise<Store> {
+  const store = await storeNamed(client, name, options);
+  if (!("shardOf" in store)) await client.leader(name, options);
+  return store;
 }

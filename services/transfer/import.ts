@@ -3,7 +3,7 @@ import { QuorateError } from "#common/errors";
 import type { Clock } from "#machines/protocol/ports";
 import type { ProgressSink } from "../backup/job.ts";
 import { formatArgument } from "../rpc/arguments.ts";
-import type { EnsembleClient } from "../types/public-types.ts";
+import type { Store } from "../client/stores.ts";
 import { type ExistingKeys, type ImportCounts, type ImportPlan, planImport, writeImport } from "./importer.ts";
 import type { SourceEntry, SourceOptions } from "./source.ts";
 import { StagedEntries } from "./staged-entries.ts";
@@ -32,11 +32,7 @@ export interface ImportOptions {
 const maxWarnings = 20;
 
 /** @throws QuorateError CONFIG for a malformed source; PRECONDITION_FAILED if keys exist with other values. */
-export async function importEntries(
-  store: EnsembleClient,
-  source: ImportSource,
-  options: ImportOptions,
-): Promise<ImportCounts> {
+export async function importEntries(store: Store, source: ImportSource, options: ImportOptions): Promise<ImportCounts> {
   const { clock, timeoutMs, existing, addPrefix = "", ttlMs, progress } = options;
   const warn = distinct(options.warn);
   const doubts = new Set<string>();

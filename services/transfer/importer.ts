@@ -2,7 +2,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import type { EnsembleClient, Entry } from "../types/public-types.ts";
+import type { Entry } from "../types/public-types.ts";
+import type { Store } from "../client/stores.ts";
 import { formatArgument } from "../rpc/arguments.ts";
 import { type ProgressSink, repeat, type Timing } from "../backup/job.ts";
 import type { SourceEntry } from "./source.ts";
@@ -23,7 +24,7 @@ export interface ImportPlan {
 }
 
 export interface Destination extends Timing {
-  readonly store: EnsembleClient;
+  readonly store: Store;
   readonly existing: ExistingKeys;
   readonly warn: (text: string) => void;
 }

@@ -5,7 +5,7 @@
  */
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import type { EnsembleClient } from "../types/public-types.ts";
+import type { Store } from "../client/stores.ts";
 import { formatArgument } from "../rpc/arguments.ts";
 import { repeat, type Timing } from "../backup/job.ts";
 import type { SourceEntry } from "./source.ts";
@@ -15,14 +15,14 @@ import type { StagedEntry } from "./staged-entries.ts";
 const impossibleVersion = "import-probe";
 
 export class WriteProbe {
-  readonly #store: EnsembleClient;
+  readonly #store: Store;
   readonly #timing: Timing;
   /** The user may write all keys that begin with this. */
   #writable: string | undefined;
   #largest: StagedEntry | undefined;
   #expiring: StagedEntry | undefined;
 
-  constructor(store: EnsembleClient, timing: Timing) {
+  constructor(store: Store, timing: Timing) {
     this.#store = store;
     this.#timing = timing;
   }

@@ -173,7 +173,18 @@ afterAll(async () => {
 });
 
 /** The examples of `quorate cluster` tell the life of one cluster, in this order. */
-const life = ["enable", "join", "create-ensemble", "members", "place", "step-down", "delete-ensemble", "remove"];
+const life = [
+  "enable",
+  "join",
+  "create-ensemble",
+  "members",
+  "place",
+  "step-down",
+  "delete-ensemble",
+  "create-keyspace",
+  "delete-keyspace",
+  "remove",
+];
 const rank = ([command]: [string, unknown]) => life.indexOf(command.replace("cluster ", ""));
 
 /** Starts the actor that the examples name, and lets its action fail. */

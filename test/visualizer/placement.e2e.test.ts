@@ -31,6 +31,23 @@ it("follows the replicas and leaders of a cluster, and shows a node that is down
   expect(await page.getByRole("region", { name: "Moves" }).innerText()).toContain("No replica is moving.");
 });
 
+it("shows a keyspace as one row that opens, and its keys as one list", async () => {
+  const { client, inspector } = await startInspectedCluster();
+  await client.admin.ensureKeyspace("shop", { shards: 4 }, { timeoutMs: 300_000 });
+  for (const key of ["apple", "bread", "cheese", "dates"]) await client.keyspace("shop").put(key, 1);
+  await page.goto(inspector.url);
+  await showView(page, "cluster");
+  const row = page.locator('[data-keyspace="shop"]');
+  await row.locator('[data-shards="4"]').nth(2).waitFor();
+  const shardCells = page.locator('[data-cell^="peer shop__shard"]');
+  expect(await shardCells.count()).toBe(0);
+  await row.getByRole("button", { name: "shop" }).click();
+  await shardCells.nth(11).waitFor();
+  await showView(page, "keys");
+  await page.getByLabel("Ensemble", { exact: true }).selectOption("shop");
+  for (const key of ["apple", "bread", "cheese", "dates"]) await page.getByText(key, { exact: true }).first().waitFor();
+});
+
 it("groups the nodes by zone, and shows each move with its progress", async () => {
   const ensemble = { leader: "n1", epoch: 1, views: [["n1", "n2", "n3"]], peers: [] };
   const status: ClusterStatus = {

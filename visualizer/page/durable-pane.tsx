@@ -9,7 +9,7 @@ import { command } from "./connection.ts";
 import { DurableChart } from "./durable-chart.tsx";
 import { hello, isLive } from "./model.ts";
 import { go, route } from "./route.ts";
-import { ensembles, group } from "./selection.ts";
+import { store, stores } from "./selection.ts";
 import { Choice, TableHead } from "./widgets.tsx";
 import "./styles/durable.css";
 
@@ -54,7 +54,7 @@ function Problem({ reply: { problem } }: { readonly reply: Reply<unknown> }) {
 }
 
 export function DurablePane() {
-  const ensemble = ensembles.value.find((name) => name === route.value.group) ?? ensembles.value[0] ?? group.value;
+  const ensemble = store.value;
   const canRead = hello.value.commands.includes("actors.kinds");
   const kinds = useReply<string[]>("actors.kinds", canRead && ensemble !== "" ? { ensemble } : null);
   const kind = kinds.result?.find((name) => name === route.value.machine) ?? kinds.result?.[0];
@@ -63,7 +63,7 @@ export function DurablePane() {
       <h2>Actors of</h2>
       <Choice
         label="Ensemble"
-        names={ensembles.value}
+        names={stores.value}
         chosen={ensemble}
         choose={(name) => go({ group: name, node: null })}
       />

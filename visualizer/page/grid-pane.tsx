@@ -5,6 +5,7 @@
 import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
+import { parseShard } from "#machines/protocol/cluster/keyspace";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, placeOf, viewsOf, viewsText } from "../active-state.ts";
 import type { ActorNow } from "../stream.ts";
@@ -24,6 +25,9 @@ const passing = new Set(["exchange", "lease", "request", "locks"]);
 const tick = signal(0);
 /** Whether the grid also shows rows in which all actors are at rest. */
 const isWhole = signal(false);
+
+/** The keyspaces whose shards have rows of their own. */
+const opened = signal<readonly string[]>([]);
 
 /** The actors without their last steps, so that a heartbeat causes no render. */
 const lasting = steady<ActorNow[]>(() =>
@@ -56,18 +60,22 @@ export function GridPane() {
           <caption class="hidden">Ensembles and machines by node</caption>
           <TableHead columns={["ensemble", ...names.map((name) => <Badge name={name} />)]} />
           <tbody>
-            {rows.map((row) => (
-              <tr key={row}>
-                <th scope="row" class="cut" title={row}>
-                  {row.replace(/^(peer|handoff) /, "")}
-                </th>
-                {names.map((name) => (
-                  <td key={name}>
-                    <Cell node={name} actor={byRow.get(row)?.find((actor) => actor.node === name)} row={row} />
-                  </td>
-                ))}
-              </tr>
-            ))}
+            {withKeyspaces(rows).map((row) =>
+              row.startsWith(keyspaceRow) ? (
+                <KeyspaceRow key={row} name={row.slice(keyspaceRow.length)} nodeNames={names} actors={actors} />
+              ) : (
+                <tr key={row}>
+                  <th scope="row" class="cut" title={row}>
+                    {titleOf(row)}
+                  </th>
+                  {names.map((name) => (
+                    <td key={name}>
+                      <Cell node={name} actor={byRow.get(row)?.find((actor) => actor.node === name)} row={row} />
+                    </td>
+                  ))}
+                </tr>
+              ),
+            )}
           </tbody>
         </table>
       </div>
@@ -85,6 +93,74 @@ export function GridPane() {
         </button>
       )}
     </section>
+  );
+}
+
+const keyspaceRow = "keyspace ";
+
+function shardIn(row: string) {
+  return row.startsWith("peer ") ? parseShard(row.slice("peer ".length)) : undefined;
+}
+
+function titleOf(row: string): string {
+  const shard = shardIn(row);
+  return shard === undefined ? row.replace(/^(peer|handoff) /, "") : `shard ${shard.index}`;
+}
+
+/** Gives each keyspace one row, which its shards follow only if it is opened. */
+function withKeyspaces(rows: readonly string[]): string[] {
+  const all = rows.flatMap((row) => {
+    const keyspace = shardIn(row)?.keyspace;
+    if (keyspace === undefined) return row;
+    return opened.value.includes(keyspace) ? [keyspaceRow + keyspace, row] : keyspaceRow + keyspace;
+  });
+  return [...new Set(all)];
+}
+
+/** Shows how many of a keyspace's shards each node holds and leads. */
+function KeyspaceRow({
+  name,
+  nodeNames,
+  actors,
+}: Readonly<{ name: string; nodeNames: readonly string[]; actors: readonly ActorNow[] }>) {
+  const peers = actors.filter((actor) => shardIn(rowOf(actor))?.keyspace === name);
+  const isOpen = opened.value.includes(name);
+  const toggle = (): void => {
+    opened.value = isOpen ? opened.value.filter((other) => other !== name) : [...opened.value, name];
+  };
+  return (
+    <tr data-keyspace={name}>
+      <th scope="row" class="cut" title={keyspaceRow + name}>
+        <button type="button" class="link" aria-expanded={isOpen} onClick={toggle}>
+          <span aria-hidden="true">{isOpen ? "▾" : "▸"}</span> {name}
+        </button>
+      </th>
+      {nodeNames.map((node) => {
+        const own = peers.filter((peer) => peer.node === node);
+        const led = own.filter(({ at }) => placeOf(at) === "leading").length;
+        const moving = own.filter((peer) => !isAtRest(peer)).length;
+        if (own.length === 0)
+          return (
+            <td key={node}>
+              <Cell node={node} actor={undefined} row={keyspaceRow + name} />
+            </td>
+          );
+        return (
+          <td key={node}>
+            <button
+              type="button"
+              class={`cell${led > 0 ? " leads" : ""}`}
+              data-shards={own.length}
+              data-led={led}
+              onClick={toggle}
+            >
+              <span class="cell-state cut">{own.length === 1 ? "1 shard" : `${own.length} shards`}</span>{" "}
+              <span class="cell-facts cut">{`leads ${led}${moving > 0 ? `, ${moving} changing` : ""}`}</span>
+            </button>
+          </td>
+        );
+      })}
+    </tr>
   );
 }
 

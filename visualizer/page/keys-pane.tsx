@@ -3,9 +3,9 @@ import { signal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
 import { command, type CommandOutcome } from "./connection.ts";
 import { hello } from "./model.ts";
-import { ensembles, group } from "./selection.ts";
+import { store, stores } from "./selection.ts";
 import { KeyList } from "./key-list.tsx";
-import { go, route } from "./route.ts";
+import { go } from "./route.ts";
 import { Choice, TableHead } from "./widgets.tsx";
 
 const operations = ["get", "put", "create", "update", "delete"] as const;
@@ -52,9 +52,7 @@ async function run(operation: KeyOperation, ensemble: string): Promise<void> {
 
 export function KeysPane() {
   const { commands } = hello.value;
-  const owner = ensembles.value.includes(route.value.group ?? "")
-    ? (route.value.group ?? "")
-    : (ensembles.value[0] ?? group.value);
+  const owner = store.value;
   if (!commands.includes("kv.get"))
     return (
       <section class="pane keys" aria-label="Keys">
@@ -72,7 +70,7 @@ export function KeysPane() {
       <section class="pane keys" aria-label="Keys">
         <div class="buttons">
           <h2>Keys of</h2>
-          <Choice label="Ensemble" names={ensembles.value} chosen={owner} choose={(name) => go({ group: name })} />
+          <Choice label="Ensemble" names={stores.value} chosen={owner} choose={(name) => go({ group: name })} />
         </div>
         <KeyList
           ensemble={owner}

@@ -1,4 +1,5 @@
 /** Which chart is shown, and which actors are on it. */
+import { storeNameOf, storeNamesOf } from "#machines/protocol/cluster/keyspace";
 import { computed } from "@preact/signals";
 import type { EnsembleSize } from "#machines/protocol/consensus/size";
 import type { LocksReport } from "#machines/protocol/trace";
@@ -48,6 +49,14 @@ function groupsOf(wanted: string | undefined): string[] {
 
 export const ensembles = steady(() => usersFirst(groupsOf("peer")));
 
+/** The names that hold keys: the ensembles, with each keyspace in place of its shards. */
+export const stores = steady(() => storeNamesOf(ensembles.value));
+
+/** The store of the chosen ensemble or shard, or else the first one. */
+export const store = computed(
+  () => stores.value.find((name) => name === storeNameOf(route.value.group ?? "")) ?? stores.value[0] ?? group.value,
+);
+
 /** The owners of the chosen machine's actors: ensembles, peers or nodes. Actors without an owner have an empty name. */
 export const groups = steady(() =>
   isOfClients.value || chart.value?.name === "peer" ? ensembles.value : groupsOf(chart.value?.name),
@@ -56,7 +65,7 @@ export const groups = steady(() =>
 export const group = computed(() => {
   const wanted = route.value.group;
   if (wanted !== null && groups.value.includes(wanted)) return wanted;
-  return groups.value[0] ?? wanted ?? "";
+  return groups.value.find((name) => storeNameOf(name) === wanted) ?? groups.value[0] ?? wanted ?? "";
 });
 
 /** The leader of each ensemble. The higher epoch wins, because a partitioned leader may not know of its successor. */

@@ -61,8 +61,13 @@ export class Directory {
     return isGone;
   }
 
-  /** Asks the nodes whether the name is a keyspace's. The answer is not cached, because the name can change its kind. */
+  /**
+   * Whether the name is a keyspace's. The nodes are asked unless its shards or its leader are cached. If the name has
+   * changed its kind since, the next call fails with NO_SUCH_ENSEMBLE, which drops them.
+   */
   async isKeyspace(name: string, options: CallOptions | undefined): Promise<boolean> {
+    if (this.#known.has(name)) return true;
+    if (this.#ports.locator.leaderOf(name) !== undefined) return false;
     return typeof (await this.#survey(name, options)) === "object";
   }
 

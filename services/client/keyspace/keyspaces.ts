@@ -16,6 +16,7 @@ import type { CallOptions, Keyspace, Selector } from "../../types/public-types.t
 import { type EnsemblePorts, makeEnsemble } from "../ensemble.ts";
 import { checkClearArguments, copyTimeoutMs } from "../multi-key-calls.ts";
 import type { Store } from "../stores.ts";
+import { feedKey, type KeyspaceFeed, readKeyspaceChanges } from "./change-feed.ts";
 import { Directory, type DirectoryPorts } from "./directory.ts";
 import { mergedListing } from "./list.ts";
 import { keyspaceLocks } from "./locks.ts";
@@ -83,7 +84,9 @@ export class Keyspaces {
         return directory.use(name, { ...options, timeoutMs }, (shards) => mergedMirror(shards, open, options?.signal));
       },
     };
-    return Object.assign(keyspace, { [bulkCallsKey]: bulk });
+    const changes: KeyspaceFeed = (prefix, cursor, options) =>
+      directory.use(name, options, (shards) => readKeyspaceChanges(this.#ports, shards, prefix, cursor, options));
+    return Object.assign(keyspace, { [bulkCallsKey]: bulk, [feedKey]: changes });
   }
 
   close(): void {

@@ -32,6 +32,8 @@ export type FeedEvent =
 
 /** Both parts are computed on demand, because a reader may take only the first steps of a page. */
 export interface FeedStep {
+  /** The type of the event, if it is no change of a key. */
+  readonly marker?: "synced" | "reset";
   /** @throws QuorateError CORRUPT if the value cannot be decoded. */
   event(): FeedEvent;
   /** Returns the cursor of a reader that has taken the steps up to this one. */
@@ -218,7 +220,7 @@ class FeedRead {
   }
 
   #marker(type: "synced" | "reset", place: Place): FeedStep {
-    return { event: () => ({ type }), cursor: () => this.#cursorOf(place) };
+    return { marker: type, event: () => ({ type }), cursor: () => this.#cursorOf(place) };
   }
 
   #cursorOf({ history, position, after }: Place): string {
