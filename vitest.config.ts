@@ -85,6 +85,18 @@ function project(test: InlineConfig, alias: Alias[] = []): UserWorkspaceConfig {
 const plainFiles = { include: ["test/**/*.test.ts"], exclude: [simulation, endToEnd, ...isolatedPlain] };
 const oldestXstateFiles = ["test/generated/**/*.test.ts", "test/services/consensus/heartbeats/liveness.test.ts"];
 
+/** These suites of an ensemble's calls run again on a keyspace: see test/support/on-keyspace.ts. */
+const keyspaceFiles = [
+  "test/services/client/{keys,async-modify}.test.ts",
+  "test/services/features/lists/{lists,cursors,abstract-level}.test.ts",
+  "test/services/features/watches/watches.test.ts",
+  "test/services/features/locks/{locks,candidates,resize,timeouts,arguments}.test.ts",
+  "test/services/features/expiry/expiry.test.ts",
+  "test/services/features/transactions/calls.test.ts",
+  "test/api/keyv.test.ts",
+  "test/actors/{steps,effects,children,operations}.test.ts",
+];
+
 /** These tests of the tools run again with machines of the oldest XState that a user may have. */
 const usersMachineFiles = [
   "test/coverage/plan.test.ts",
@@ -124,6 +136,13 @@ const tiers = [
     ...project({ ...simulationTier, name: "slow xstate 5.13", include: usersMachineFiles }),
     plugins: [usersXstate],
   },
+  project({
+    ...plainTier,
+    name: "slow keyspace",
+    include: keyspaceFiles,
+    env: { NODE_EXTRA_CA_CERTS: "", QUORATE_STORE: "keyspace" },
+    setupFiles: [...plainTier.setupFiles, "test/support/keyspace-differences.ts"],
+  }),
   project({ ...endToEndTier, name: "slow e2e", include: [endToEnd], exclude: endToEndSample }),
 ];
 

@@ -1,4 +1,5 @@
 /** What the tests of durable actors share: a test cluster, workers that end with their test, and faulty commits. */
+import { isDeepStrictEqual } from "node:util";
 import { onTestFinished, vi } from "vitest";
 import type { AnyStateMachine } from "xstate";
 import { durable, type DurableActors, type DurableOptions, type WorkOptions } from "#api/actors";
@@ -76,8 +77,11 @@ export function untilIdle({ store, name }: Pick<Process<AnyStateMachine>, "store
   return until(async () => {
     // One page is one point in time, so a job cannot hide by moving from one actor to another.
     const listing = store.list({ start: `actors/${name}/actor/`, end: `actors/${name}/child0` });
-    const records = (await listing.toArray()).map(({ value }) => value as { jobs?: { kind: string }[] });
-    return listing.isConsistent && records.every(({ jobs = [] }) => jobs.every(({ kind }) => kind === "timer"));
+    const entries = await listing.toArray();
+    // A keyspace has a page for each shard. There, two lists with equal versions show a point in time between them.
+    const isConsistent = listing.isConsistent || isDeepStrictEqual(entries, await listing.toArray());
+    const records = entries.map(({ value }) => value as { jobs?: { kind: string }[] });
+    return isConsistent && records.every(({ jobs = [] }) => jobs.every(({ kind }) => kind === "timer"));
   });
 }
 

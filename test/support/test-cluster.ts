@@ -1,8 +1,11 @@
 /** `quorate/testing` for tests of features that need neither virtual time nor seeded faults. */
 import { afterAll, beforeAll } from "vitest";
 import { startTestCluster, type TestCluster } from "#api/testing";
+import { testClusters } from "#api/wiring/test-clusters";
 import { QuorateError } from "#common/errors";
+import { shardNames } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleClient } from "#services/types/public-types";
+import { asKeyspaces, isOnKeyspace, suiteShards } from "./on-keyspace.ts";
 
 /** With this timeout, no call fails because the machine is slow. It is also the option for `vi.waitUntil`. */
 export const patience = { timeout: 300_000 };
@@ -12,10 +15,22 @@ export const settings = { requestTimeoutMs: patience.timeout };
 export function useTestCluster(...ensembles: string[]): () => TestCluster {
   let cluster: TestCluster;
   beforeAll(async () => {
-    cluster = await startTestCluster({ ensembles, settings });
+    cluster = await (isOnKeyspace ? startWithKeyspaces(ensembles) : startTestCluster({ ensembles, settings }));
   });
   afterAll(() => cluster.stop());
   return () => cluster;
+}
+
+async function startWithKeyspaces(names: readonly string[]): Promise<TestCluster> {
+  const cluster = await startTestCluster({ ensembles: [], settings });
+  const { admin } = await cluster.connect();
+  await Promise.all(names.map((name) => admin.ensureKeyspace(name, { shards: suiteShards })));
+  const url = cluster.clientOptions.servers as string;
+  const connect = testClusters().get(url)!;
+  const connectAsKeyspaces: typeof connect = async (options) => asKeyspaces(await connect(options));
+  testClusters().set(url, connectAsKeyspaces);
+  const leader = (name: string) => cluster.leader(names.includes(name) ? shardNames(name, suiteShards)[0]! : name);
+  return { ...cluster, leader, connect: () => connectAsKeyspaces(cluster.clientOptions) };
 }
 
 /** Returns the ensemble through a new client. */

@@ -29,11 +29,13 @@ describe("an entry with a time", () => {
     const { store } = clientOf(cluster, "a");
     await ended(cluster, store.put("k", "v", { ttlMs: 10_000 }));
     await cluster.clock.advance(7000);
+    const killedAtMs = cluster.clock.now();
     cluster.kill((await cluster.serving()).name);
     await cluster.serving();
-    await cluster.clock.advance(2900);
+    const electionMs = cluster.clock.now() - killedAtMs;
+    await cluster.clock.advance(2900 - electionMs);
     expect(await ended(cluster, store.get("k"))).toMatchObject({ value: "v" });
-    await cluster.clock.advance(1200);
+    await cluster.clock.advance(1200 + electionMs);
     expect(await ended(cluster, store.get("k"))).toBeUndefined();
   });
 

@@ -3,7 +3,11 @@ import "#services/features/locks/client/locks";
 import { createClient } from "#services/client/client";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import type { Bus } from "#machines/protocol/ports";
-import { seededRandom, TestCluster } from "../../node/cluster.ts";
+import { shardNames } from "#machines/protocol/cluster/keyspace";
+import { shardIn } from "#services/client/keyspace/tags";
+import { placementCommandsOf } from "#services/client/placement-commands";
+import { asKeyspaces, isOnKeyspace, suiteShards } from "#test/support/on-keyspace";
+import { type Member, seededRandom, TestCluster } from "../../node/cluster.ts";
 
 export interface TestClient {
   readonly client: QuorateClient;
@@ -32,10 +36,48 @@ export function clientOf(cluster: TestCluster, name: string, sleptMs: () => numb
     random: seededRandom(made * 7919),
     timeoutMs: 5000,
   });
-  return { client, store: client.ensemble("demo"), bus };
+  return { client, store: asKeyspaces(client).ensemble("demo"), bus };
+}
+
+/** The suites disturb "the leader of demo", so this cluster gathers the leaders of all shards on one node. */
+class GatheredCluster extends TestCluster {
+  readonly #shards = shardNames("demo", suiteShards);
+  readonly admin = this.client("operator").admin;
+
+  override client(...args: Parameters<TestCluster["client"]>): QuorateClient {
+    return asKeyspaces(super.client(...args));
+  }
+
+  override request(...[parts, ...rest]: Parameters<TestCluster["request"]>): ReturnType<TestCluster["request"]> {
+    return super.request({ ensemble: shardIn(this.#shards, parts.key ?? ""), ...parts }, ...rest);
+  }
+
+  override leader(ensemble = "demo"): Member | undefined {
+    const leaders = (ensemble === "demo" ? this.#shards : [ensemble]).map((shard) => super.leader(shard));
+    return leaders.includes(undefined) ? undefined : leaders[0];
+  }
+
+  override async serving(ensemble = "demo"): Promise<Member> {
+    const to = await super.serving(ensemble);
+    for (const shard of this.#shards)
+      while (super.leader(shard) !== to)
+        await this.result(this.admin.stepDown(shard, { to: to.name }).catch(() => undefined));
+    return to;
+  }
+}
+
+async function servingKeyspace(): Promise<TestCluster> {
+  const names = ["n1", "n2", "n3"];
+  const cluster = new GatheredCluster(names, { ensembles: [], first: names });
+  cluster.start();
+  await cluster.result(cluster.admin.ensureKeyspace("demo", { shards: suiteShards }));
+  await cluster.result(placementCommandsOf(cluster.admin).setPaused(true));
+  await cluster.serving();
+  return cluster;
 }
 
 export async function serving(): Promise<TestCluster> {
+  if (isOnKeyspace) return servingKeyspace();
   const cluster = new TestCluster(["n1", "n2", "n3"]);
   cluster.start();
   await cluster.serving();

@@ -228,18 +228,21 @@ describe("a guarded write", () => {
     const cluster = await serving();
     const [a, b] = [clientOf(cluster, "a").store, clientOf(cluster, "b").store];
     const old = await ended(cluster, a.acquire("job"));
-    await ended(cluster, a.put("state", "of a", { guard: old }));
-    await ended(cluster, a.update("state", (await ended(cluster, a.get("state")))!.version, "again", { guard: old }));
-    const late = watched(a.put("state", "late", { guard: old }));
+    await ended(cluster, a.put("{job}/state", "of a", { guard: old }));
+    await ended(
+      cluster,
+      a.update("{job}/state", (await ended(cluster, a.get("{job}/state")))!.version, "again", { guard: old }),
+    );
+    const late = watched(a.put("{job}/state", "late", { guard: old }));
     const release = old.release();
     expect(await codeOf(cluster, late.call)).toMatch(/ok|LOCK_LOST/);
     await ended(cluster, release);
-    expect(await codeOf(cluster, a.put("state", "after", { guard: old }))).toBe("LOCK_LOST");
+    expect(await codeOf(cluster, a.put("{job}/state", "after", { guard: old }))).toBe("LOCK_LOST");
     const next = await ended(cluster, b.acquire("job"));
-    await ended(cluster, b.put("state", "of b", { guard: next }));
-    expect((await ended(cluster, b.get("state")))?.value).toBe("of b");
-    await ended(cluster, b.delete("state", { guard: next }));
-    expect(await ended(cluster, b.get("state"))).toBeUndefined();
+    await ended(cluster, b.put("{job}/state", "of b", { guard: next }));
+    expect((await ended(cluster, b.get("{job}/state")))?.value).toBe("of b");
+    await ended(cluster, b.delete("{job}/state", { guard: next }));
+    expect(await ended(cluster, b.get("{job}/state"))).toBeUndefined();
   });
 
   it("is checked by a new leader as well", async () => {
@@ -248,8 +251,8 @@ describe("a guarded write", () => {
     const lock = await ended(cluster, a.acquire("job"));
     cluster.kill((await cluster.serving()).name);
     await cluster.clock.advance(3000);
-    await ended(cluster, a.put("state", 1, { guard: lock }));
-    expect((await ended(cluster, a.get("state")))?.value).toBe(1);
+    await ended(cluster, a.put("{job}/state", 1, { guard: lock }));
+    expect((await ended(cluster, a.get("{job}/state")))?.value).toBe(1);
   });
 });
 

@@ -5,15 +5,16 @@ import type { Batch } from "#machines/protocol/ports";
 import type { EnsembleClient } from "#services/types/public-types";
 import { serving } from "../locks/clients.ts";
 
-export async function bank() {
+/** @param tag precedes the keys of both accounts. */
+export async function bank(tag = "") {
   const cluster = await serving();
   const end = <T>(call: Promise<T>, ms?: number) => cluster.result(call, ms);
   const storeOf = (name: string) => cluster.client(name).ensemble<number>("demo");
   const store = storeOf("app");
-  await end(store.atomic().put("a", 100).put("b", 100).commit());
+  await end(store.atomic().put(`${tag}a`, 100).put(`${tag}b`, 100).commit());
   // The followers finish their first exchange, which could otherwise fetch what a test makes the network lose.
   await cluster.clock.advance(1000);
-  const balances = async () => (await end(store.getMany(["a", "b"]))).map((entry) => entry?.value);
+  const balances = async () => (await end(store.getMany([`${tag}a`, `${tag}b`]))).map((entry) => entry?.value);
   const codeOf = (call: Promise<unknown>) =>
     end(call).then(
       () => "ok",
@@ -22,11 +23,11 @@ export async function bank() {
   return { cluster, end, store, storeOf, balances, codeOf };
 }
 
-export function transfer(store: EnsembleClient<number>, amount: number, options = {}) {
+export function transfer(store: EnsembleClient<number>, amount: number, options = {}, tag = "") {
   return store.transaction(async (tx) => {
-    const [a, b] = await tx.getMany(["a", "b"]);
-    tx.put("a", a!.value - amount);
-    tx.put("b", b!.value + amount);
+    const [a, b] = await tx.getMany([`${tag}a`, `${tag}b`]);
+    tx.put(`${tag}a`, a!.value - amount);
+    tx.put(`${tag}b`, b!.value + amount);
   }, options);
 }
 
