@@ -86,8 +86,6 @@ class FeedRead {
   readonly #call: LongCall;
   readonly #selectionChecksum: number;
   #pushed: Change[] = [];
-  /** The leader's count of pushed changes at the time when this read last had all of them. */
-  #idleCount: number | undefined;
 
   constructor(ports: FeedPorts, ensemble: EnsembleName, range: Range, call: LongCall) {
     this.id = drawId(ports.random, 16);
@@ -185,19 +183,18 @@ class FeedRead {
     this.#pushed = [];
     const renewal = await this.#renew(place.position);
     let { count, position = 0 } = renewal;
-    // Changes of other keys may have filled the history during the wait. Then an equal count shows that none is missed.
-    if (renewal.history !== place.history || (renewal.missed === undefined && count !== this.#idleCount)) return null;
+    if (renewal.history !== place.history || renewal.missed === undefined) return null;
     const changes = missedIn(renewal);
     if (changes.length === 0) {
       const waitMs = Math.min(renewMs, this.#call.waitLeftMs);
       if (waitMs > 0 && !this.#pushed.some((change) => change.count > count)) await this.#call.pause(waitMs);
-      // The changes after a gap are left to the next request.
+      // The changes after a gap are left to the next request. The leader also pushes its frontier several times within
+      // the length of its history, so writes of other keys do not leave a waiting read behind.
       for (const change of this.#pushed) {
         if (change.epoch !== renewal.epoch || change.count !== count + 1) continue;
         ({ count, position } = change);
         if (change.key !== frontierKey) changes.push(change);
       }
-      this.#idleCount = count;
     }
     return { steps: this.#stepsOf(changes, place), place: { ...place, position } };
   }
