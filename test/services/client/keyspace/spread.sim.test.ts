@@ -5,6 +5,8 @@ import { KeyspaceCluster } from "./cluster.ts";
 
 const callers = 64;
 const value = "v".repeat(128);
+/** The messages that a put causes. Heartbeats and gossip depend on the time and the nodes, and are reported apart. */
+const putTypes = ["request", "put", "reply", "response"];
 const settings = { gossipMs: 1000, replaceAfterMs: 600_000, changeTimeoutMs: 10_000 };
 
 /** Returns the largest of the nodes' amounts, as a multiple of their mean. */
@@ -26,9 +28,9 @@ async function measure(nodes: number, shards: number) {
   };
   await putAll("warm", 8 * shards);
   const [led, followed] = [new Map<string, number>(), new Map<string, number>()];
-  let messages = 0;
+  const byType = new Map<string, number>();
   cluster.loses = (channel, batch) => {
-    messages += batch.messages.length;
+    for (const { type } of batch.messages) byType.set(type, (byType.get(type) ?? 0) + 1);
     const counts = channel.kind === "client" ? led : followed;
     const puts = batch.messages.filter(({ type }) => type === "request" || type === "put").length;
     if ("node" in channel) counts.set(channel.node, (counts.get(channel.node) ?? 0) + puts);
@@ -43,12 +45,16 @@ async function measure(nodes: number, shards: number) {
   );
   const bytesOn = (node: string): number =>
     peers.reduce((sum, peer) => sum + (peer.node === node ? (peer.size?.bytes ?? Number.NaN) : 0), 0);
+  const perPut = (types: readonly string[]): number =>
+    Math.round((100 * types.reduce((sum, type) => sum + (byType.get(type) ?? 0), 0)) / puts) / 100;
+  const others = [...byType.keys()].filter((type) => !putTypes.includes(type));
   return {
     ...{ nodes, shards, puts },
     writes: busiest(names.map((node) => (led.get(node) ?? 0) + (followed.get(node) ?? 0))),
     bytes: busiest(names.map(bytesOn)),
     led: busiest(names.map((node) => led.get(node) ?? 0)),
-    messagesPerPut: Math.round((100 * messages) / puts) / 100,
+    messagesPerPut: perPut(putTypes),
+    others: others.map((type) => `${type} ${perPut([type])}`).join(", "),
   };
 }
 
@@ -58,7 +64,7 @@ it("the busiest node has at most 1.3 times its share of writes and bytes, and me
   console.table(results);
   for (const { writes, bytes, messagesPerPut } of results) {
     expect(Math.max(writes, bytes)).toBeLessThanOrEqual(1.3);
-    // A put takes a request, two copies, their two replies and a response. The count includes all other traffic too.
+    // A put takes a request, two copies, their two replies and a response.
     expect(messagesPerPut).toBeGreaterThanOrEqual(6);
     expect(messagesPerPut).toBeLessThanOrEqual(1.05 * (results[0]?.messagesPerPut ?? 0));
   }
