@@ -1,8 +1,8 @@
 /** Turns the `ensemble` of a request into the store that the calls work on. No other file of the gateway does that. */
 import type { ActorStore } from "#actors/records";
 import { portsOf } from "#services/client/ensemble";
-import { feedKey, type KeyspaceFeed } from "#services/client/keyspace/change-feed";
-import { storeNamed } from "#services/client/stores";
+import { readKeyspaceChanges } from "#services/client/keyspace/change-feed";
+import { storeNamed, type WithShards, withShardsKey } from "#services/client/stores";
 import { DetachedLocks } from "#services/features/locks/client/detached-locks";
 import { type FeedPage, readChanges } from "#services/features/watches/client/change-feed";
 import type { LongCallOptions } from "#services/rpc/timeouts/long-call";
@@ -24,7 +24,10 @@ export async function openStore(client: QuorateClient, name: string, options: Ca
       const shard = await data.shardOf(lock, options);
       return new DetachedLocks(shard, portsOf(client.ensemble(shard)));
     };
-    return { data, locksFor, changes: Reflect.get(data, feedKey) as KeyspaceFeed };
+    const withShards = Reflect.get(data, withShardsKey) as WithShards;
+    const changes: Store["changes"] = (prefix, cursor, call) =>
+      withShards(call, (shards) => readKeyspaceChanges(portsOf(client.ensemble(name)), shards, prefix, cursor, call));
+    return { data, locksFor, changes };
   }
   return {
     data,

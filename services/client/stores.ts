@@ -7,6 +7,12 @@ export type Store<T = unknown> = Omit<EnsembleClient<T>, "snapshot">;
 /** A registered symbol, because the command line's bundle and the library each have a copy of this module. */
 export const isKeyspaceKey: unique symbol = Symbol.for("quorate.isKeyspace");
 
+/** A keyspace has `WithShards` under this symbol, for the gateway's feed of changes. */
+export const withShardsKey: unique symbol = Symbol.for("quorate.withShards");
+
+/** Runs `work` with the names of the keyspace's shards. */
+export type WithShards = <T>(options: CallOptions, work: (shards: readonly string[]) => Promise<T>) => Promise<T>;
+
 export interface StoreLookup {
   [isKeyspaceKey](name: string, options: CallOptions | undefined): Promise<boolean>;
 }

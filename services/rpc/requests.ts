@@ -127,12 +127,14 @@ export class Requests {
   /**
    * Executes a command at the leader of its ensemble.
    * @param result converts the leader's response. If it throws, the call rejects.
+   * @param recover gives the call's outcome in place of an error after it has begun. It saves a `catch` on the hot path.
    * @throws (rejects) QuorateError, see docs/reference/ERRORS.md.
    */
   call<T>(
     command: Command,
     options: CallOptions | undefined,
     result: (response: ClientResponse, leader: KnownLeader) => T,
+    recover?: (error: QuorateError) => Promise<T>,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const timeoutMs = checkCallOptions(command, options, this.#ports.timeoutMs);
@@ -145,7 +147,8 @@ export class Requests {
       if (sizeOf(command) > maxMessageBytes) throw invalid(callErrors.tooLarge(command, maxMessageBytes));
       const observer = this.#ports.observers?.begin(command);
       const onError = (error: QuorateError): void => {
-        reject(error);
+        if (recover === undefined) reject(error);
+        else resolve(recover(error));
         observer?.ended(error);
       };
       const onResponse = (response: ClientResponse, leader: KnownLeader): void => {

@@ -13,11 +13,6 @@ import type { LongCallOptions } from "../../rpc/timeouts/long-call.ts";
 import type { Shards } from "./directory.ts";
 import { explicitTagOf, shardIn } from "./tags.ts";
 
-/** A keyspace has its feed under this symbol, for the gateway. */
-export const feedKey: unique symbol = Symbol.for("quorate.keyspaceFeed");
-
-export type KeyspaceFeed = (prefix: string, cursor: string | undefined, options: LongCallOptions) => Promise<FeedPage>;
-
 /** The reader's place. */
 interface Place {
   /** The shard whose events come first. It rotates, so that a busy shard cannot keep the others out of the replies. */

@@ -37,16 +37,25 @@ export class Directory {
   use<T>(name: string, options: CallOptions | undefined, work: (shards: Shards) => Promise<T>): Promise<T> {
     const known = this.#known.get(name);
     if (known === undefined) return this.#lookUp(name, options).then(work);
-    return work(known).catch(async (error: unknown) => {
-      if (!this.forget(name, error)) throw error;
-      const shards = await this.#lookUp(name, options);
-      if (shards.length === known.length) throw error;
-      return work(shards);
-    });
+    return work(known).catch((error: unknown) => this.retry(name, known, error, options, work));
   }
 
-  knows(name: string): boolean {
-    return this.#known.has(name);
+  /** Runs `work` again if `error` came from shards that the keyspace has replaced. Otherwise it rejects. */
+  async retry<T>(
+    name: string,
+    used: Shards,
+    error: unknown,
+    options: CallOptions | undefined,
+    work: (shards: Shards) => Promise<T>,
+  ): Promise<T> {
+    if (!this.forget(name, error)) throw error;
+    const shards = await this.#lookUp(name, options);
+    if (shards.length === used.length) throw error;
+    return work(shards);
+  }
+
+  known(name: string): Shards | undefined {
+    return this.#known.get(name);
   }
 
   /** @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE */

@@ -15,8 +15,7 @@ import { warnOfSurplus } from "../../rpc/warnings.ts";
 import type { CallOptions, Keyspace, Selector } from "../../types/public-types.ts";
 import { type EnsemblePorts, makeEnsemble } from "../ensemble.ts";
 import { checkClearArguments, copyTimeoutMs } from "../multi-key-calls.ts";
-import type { Store } from "../stores.ts";
-import { feedKey, type KeyspaceFeed, readKeyspaceChanges } from "./change-feed.ts";
+import { type Store, type WithShards, withShardsKey } from "../stores.ts";
 import { Directory, type DirectoryPorts } from "./directory.ts";
 import { mergedListing } from "./list.ts";
 import { keyspaceLocks } from "./locks.ts";
@@ -84,9 +83,8 @@ export class Keyspaces {
         return directory.use(name, { ...options, timeoutMs }, (shards) => mergedMirror(shards, open, options?.signal));
       },
     };
-    const changes: KeyspaceFeed = (prefix, cursor, options) =>
-      directory.use(name, options, (shards) => readKeyspaceChanges(this.#ports, shards, prefix, cursor, options));
-    return Object.assign(keyspace, { [bulkCallsKey]: bulk, [feedKey]: changes });
+    const withShards: WithShards = (options, work) => directory.use(name, options, work);
+    return Object.assign(keyspace, { [bulkCallsKey]: bulk, [withShardsKey]: withShards });
   }
 
   close(): void {

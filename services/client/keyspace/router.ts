@@ -2,14 +2,16 @@
  * Sends each request of a keyspace to the shard of its key. An ensemble's calls run on top of it unchanged, so they
  * check and encode their arguments before the shards are known.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { ClientResponse } from "#machines/protocol/messages";
 import { decodeCommit } from "#machines/protocol/operations/commit";
 import { expiryIn } from "#machines/protocol/operations/expiry";
 import { decodeGuarded, nameOfLock } from "#machines/protocol/operations/lock";
 import { userKeyOf } from "#machines/protocol/operations/stored-key";
-import { commandOf, type Command } from "../../rpc/command.ts";
+import type { Command } from "../../rpc/command.ts";
+import type { KnownLeader } from "../../rpc/discovery/locator.ts";
 import { checkCallOptions, type RequestSender } from "../../rpc/requests.ts";
-import type { Directory } from "./directory.ts";
+import type { CallOptions } from "../../types/public-types.ts";
+import type { Directory, Shards } from "./directory.ts";
 import type { KeyspaceSessions } from "./sessions.ts";
 import { checkSameTag, shardIn } from "./tags.ts";
 
@@ -19,28 +21,44 @@ export interface RouterPorts {
   readonly sessions: KeyspaceSessions;
 }
 
+type CallArguments<T> = [
+  command: Command,
+  options: CallOptions | undefined,
+  result: (response: ClientResponse, leader: KnownLeader) => T,
+];
+
 const none: readonly string[] = [];
 
 /** The key of a list or a watch is its prefix, so they may use the router only if the prefix decides the shard. */
 export function routerOf(keyspace: string, { requests, directory, sessions }: RouterPorts): RequestSender {
+  /** Returns the function that sends a request, after it has opened the parts of its sessions. */
+  const sender =
+    <T>(...[command, options, result]: CallArguments<T>) =>
+    async (shards: Shards): Promise<T> => {
+      const key = userKeyOf(command.key);
+      const shard = shardIn(shards, key);
+      const sessionIds = inspect(keyspace, key, command);
+      if (sessionIds.length > 0) await Promise.all(sessionIds.map((id) => sessions.partOf(id, shard, options)));
+      return requests.call({ ...command, ensemble: shard }, options, result);
+    };
   return {
     call: (command, options, result) => {
-      const key = userKeyOf(command.key);
-      let sessionIds: readonly string[];
+      const { op, key, value, version, readRepair } = command;
+      const shards = directory.known(keyspace);
       try {
-        sessionIds = inspect(keyspace, key, command);
-        // Bad options must not wait for a lookup or a session. Otherwise `requests` checks them.
-        if (sessionIds.length > 0 || !directory.knows(keyspace)) checkCallOptions(command, options, 1);
+        if (inspect(keyspace, userKeyOf(key), command).length > 0 || shards === undefined) {
+          // Bad options must not wait for a lookup or a session.
+          checkCallOptions(command, options, 1);
+          return directory.use(keyspace, options, sender(command, options, result));
+        }
       } catch (error) {
         return Promise.reject(error as Error);
       }
-      const send = (shard: EnsembleName) =>
-        requests.call(commandOf(shard, command.op, command.key, command), options, result);
-      return directory.use(keyspace, options, (shards) => {
-        const shard = shardIn(shards, key);
-        if (sessionIds.length === 0) return send(shard);
-        return Promise.all(sessionIds.map((id) => sessions.partOf(id, shard, options))).then(() => send(shard));
-      });
+      // Nearly all requests take this path, which makes no promise of its own.
+      const routed = { ensemble: shardIn(shards, userKeyOf(key)), op, key, value, version, readRepair };
+      return requests.call(routed, options, result, (error) =>
+        directory.retry(keyspace, shards, error, options, sender(command, options, result)),
+      );
     },
   };
 }

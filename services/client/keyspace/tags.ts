@@ -17,7 +17,25 @@ export function tagOf(key: string): string {
 
 /** The number of a key's shard is the CRC-32 of its tag in UTF-8, modulo the number of shards. */
 export function shardIn<Shard = EnsembleName>(shards: readonly Shard[], key: string): Shard {
-  return shards[crc32(tagOf(key)) % shards.length] as Shard;
+  return shards[hashOf(tagOf(key)) % shards.length] as Shard;
+}
+
+const crcTable = Int32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit += 1) crc = (crc >>> 1) ^ (crc & 1 ? 0xed_b8_83_20 : 0);
+  return crc;
+});
+
+/** Returns the CRC-32. For a short ASCII text, the call into zlib would cost more than the computation. */
+function hashOf(tag: string): number {
+  if (tag.length > 64) return crc32(tag);
+  let crc = -1;
+  for (let at = 0; at < tag.length; at += 1) {
+    const unit = tag.charCodeAt(at);
+    if (unit > 0x7f) return crc32(tag);
+    crc = (crc >>> 8) ^ (crcTable[(crc ^ unit) & 0xff] as number);
+  }
+  return ~crc >>> 0;
 }
 
 /**

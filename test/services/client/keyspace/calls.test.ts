@@ -1,4 +1,6 @@
 /** What a keyspace does differently from an ensemble: the table "What holds across shards" of docs/guides/KEYSPACES.md. */
+import { crc32 } from "node:zlib";
+import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { shardNames } from "#machines/protocol/cluster/keyspace";
 import { shardIn, tagOf } from "#services/client/keyspace/tags";
@@ -22,6 +24,8 @@ describe("routing", () => {
     // The CRC-32 of "123456789" is 0xCBF43926, and that of "é" in UTF-8 is 0x0E048D3E.
     expect(["123456789", "a{123456789}{b}", "é"].map((key) => shardIn(numbers, key))).toEqual([0x26, 0x26, 0x3e]);
     expect(shardIn(numbers.slice(0, 7), "123456789")).toBe(0xcb_f4_39_26 % 7);
+    const isCrc = (key: string): boolean => shardIn(numbers.slice(0, 251), key) === crc32(tagOf(key)) % 251;
+    fc.assert(fc.property(fc.oneof(fc.string({ maxLength: 80, size: "max" }), fc.string({ unit: "binary" })), isCrc));
     const tags = ["a{b}c", "{a}{b}", "a{}{b}", "a{{b}}", "a}{b", "{"].map(tagOf);
     expect(tags).toEqual(["b", "a", "a{}{b}", "{b", "a}{b", "{"]);
   });
