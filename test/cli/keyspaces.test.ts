@@ -121,6 +121,8 @@ it("a shard is not saved or restored by itself, unless it is renamed to an ensem
 });
 
 it("two gateways serve keys, commits, locks and changes of a keyspace", async () => {
+  // A handover of a shard would cause a further `reset`.
+  await ok("cluster pause");
   const saved = await filled("gate", 6, 300);
   const gateways = [0, 1].map(() => dispatcherOf(() => cluster().connect()));
   onTestFinished(async () => void (await Promise.all(gateways.map((gateway) => gateway.stop()))));

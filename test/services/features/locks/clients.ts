@@ -67,6 +67,8 @@ class GatheredCluster extends TestCluster {
 }
 
 async function servingKeyspace(): Promise<TestCluster> {
+  // The clients' seeds must not depend on the files that this worker has run before.
+  made = 0;
   const names = ["n1", "n2", "n3"];
   const cluster = new GatheredCluster(names, { ensembles: [], first: names });
   cluster.start();
