@@ -15,11 +15,13 @@ export interface TestClient {
   readonly bus: Bus;
 }
 
-let made = 0;
+/** Clients are counted by cluster, so that their seeds do not depend on the tests that a worker has run before. */
+const clientCounts = new WeakMap<TestCluster, number>();
 
 /** @param sleptMs how long its machine was suspended: its wall clock went on, and its timers did not. */
 export function clientOf(cluster: TestCluster, name: string, sleptMs: () => number = () => 0): TestClient {
-  made += 1;
+  const made = (clientCounts.get(cluster) ?? 0) + 1;
+  clientCounts.set(cluster, made);
   const bus = cluster.network.bus(name, `${name}-${made}`);
   const client = createClient({
     cluster: "test",
@@ -67,8 +69,6 @@ class GatheredCluster extends TestCluster {
 }
 
 async function servingKeyspace(): Promise<TestCluster> {
-  // The clients' seeds must not depend on the files that this worker has run before.
-  made = 0;
   const names = ["n1", "n2", "n3"];
   const cluster = new GatheredCluster(names, { ensembles: [], first: names });
   cluster.start();
