@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { printed } from "./support/shell.ts";
+import { eventually } from "#test/support/cluster";
 import { sized } from "#test/support/short-run";
 import { firstStart } from "./support/first-start.ts";
 import { forNode, operations } from "./support/pages.ts";
@@ -96,6 +97,11 @@ it(
     await site.destroy("n1", "n2");
     site.ledger.excuse(["entries", "ttls", "counters", "ring"], from, site.ledger.now());
     await site.start(start);
+    // Without a majority n3 does not become ready, and a recovery fails while its copies are still offline.
+    await eventually("the copies of n3 answer", async () => {
+      const { ensembles } = await site.ledger.client.status({ timeoutMs: 300_000 });
+      return ["root", "orders"].every((name) => ensembles[name]?.peers.some(({ state }) => state !== "offline"));
+    });
     await site.run(...blocks);
     expect(site.outputOf("quorate kv get orders greeting")).toContain("hello");
     expect((await membersOf(site))?.flat()).toHaveLength(3);
