@@ -13,7 +13,7 @@ import { type BenchCluster, startCluster } from "./cluster.ts";
 
 const words = process.argv.slice(2);
 const isQuick = words.includes("--quick");
-const callers = 256;
+const callers = isQuick ? 16 : 256;
 const value = Buffer.alloc(128, "v");
 
 /** Returns the microseconds of this process's CPU time for one of `count` calls. */

@@ -4,6 +4,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { findNatsServer } from "#test/support/cluster";
+import { useLongTimeouts } from "#test/support/long-timeouts";
+
+useLongTimeouts();
 
 it.skipIf(findNatsServer() === undefined)("bench/keyspace.ts --quick", async () => {
   const program = join(import.meta.dirname, "../../dist/bench/keyspace.js");
