@@ -45,6 +45,8 @@ class PlacementRun {
   readonly #counts: Record<string, number> = {};
   /** The nodes that are down or cut off, each with the function that brings it back. */
   readonly #away = new Map<NodeName, () => void>();
+  /** The nodes that never return. */
+  #dead: readonly NodeName[] = [];
   /** The troubles that wait for the next move. */
   readonly #inMove: (typeof troubles)[number][] = [];
   #flaw = "";
@@ -97,7 +99,7 @@ class PlacementRun {
       await waits.pass(random.between(500, 3500));
     }
     this.#inMove.length = 0;
-    const dead = random.chance(0.3) ? [...this.#away.keys()].slice(0, 1) : [];
+    const dead = (this.#dead = random.chance(0.3) ? [...this.#away.keys()].slice(0, 1) : []);
     for (const node of dead) this.#away.delete(node);
     if (dead.length > 0) this.#count("deaths");
     await waits.until("the nodes return", () => this.#away.size === 0);
@@ -127,7 +129,7 @@ class PlacementRun {
   /** Kills a node or cuts it off, for a random time. */
   #takeAway(node: NodeName | undefined, what: string, mostMs: number, leastMs = 100): void {
     const [cluster, random] = [this.#cluster, this.#random];
-    if (node === undefined || this.#away.has(node) || !cluster.isUp(node)) return;
+    if (node === undefined || this.#away.has(node) || this.#dead.includes(node) || !cluster.isUp(node)) return;
     this.#count(what);
     const [isCut, returned] = [random.chance(0.3), this.#checker.away(node)];
     if (isCut) cluster.setConnected(node, false);

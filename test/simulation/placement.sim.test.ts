@@ -44,7 +44,10 @@ vi.mock("#services/cluster/placement/node-watch", async (original) => {
 
 afterEach(() => void (planted.rule = ""));
 
-it.each(Array.from({ length: sized(4, 100) }, (_, index) => index + 1))("seed %i ends whole", async (seed) => {
+/** In seed 1962, a flap is still due for the node that has died. */
+const seeds = [...Array.from({ length: sized(4, 100) }, (_, index) => index + 1), 1962];
+
+it.each(seeds)("seed %i ends whole", async (seed) => {
   const { violations, counts } = await simulatePlacement({ seed });
   expect(violations).toEqual([]);
   expect(Math.min(counts["moves"] ?? 0, counts["entries"] ?? 0)).toBeGreaterThanOrEqual(3);
