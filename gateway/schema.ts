@@ -2,6 +2,7 @@
  * The calls of the gateway, in JSON Schema. This table validates the requests, and `npm run docs:gateway` makes the
  * reference page and the AsyncAPI file of it. It is a released interface: add, but do not rename or remove.
  */
+import { maxTtlMs } from "#machines/protocol/operations/expiry";
 import { maxSessionMs, minSessionMs } from "#machines/protocol/operations/lock";
 import { maxListLimit, maxWaitMs } from "./limits.ts";
 
@@ -59,7 +60,7 @@ const type: Schema = {
   enum: ["json", "text", "bytes", "tagged"],
   description: "How `value` is written. Default: `json`.",
 };
-const ttlMs = integer("The entry expires after this time.", { minimum: 1 });
+const ttlMs = integer("The entry expires after this time.", { minimum: 1, maximum: maxTtlMs });
 const guard = text("A `lock` of `acquire`. The write fails with `LOCK_LOST` unless the lock is held.");
 const prefix = text('The keys that begin with this text. `""` selects all.');
 const cursor: Schema = { type: ["string", "null"], description: "The `cursor` of the previous reply." };

@@ -44,7 +44,8 @@ function validateFields(schema: Schema, fields: Readonly<Record<string, unknown>
       validate(properties[name] as Schema, fields[name], path === "" ? name : `${path}.${name}`);
     else if (schema.additionalProperties === false) {
       const known = Object.keys(properties);
-      const advice = `its fields are ${known.join(", ")}${hintFor(name, known)}`;
+      const hint = name === "keyspace" ? '; "ensemble" takes the name of a keyspace too' : hintFor(name, known);
+      const advice = `its fields are ${known.join(", ")}${hint}`;
       throw invalid(`${placeOf(path)} has the unknown field ${formatArgument(name)}; ${advice}`);
     }
   }

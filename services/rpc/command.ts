@@ -28,7 +28,7 @@ export function formatCommand({ key, op, ensemble }: Command): string {
   if (key === "") return `${op} in ensemble ${ensemble}`;
   return isLockKey(key)
     ? `${key.slice(1)} in ensemble ${ensemble}`
-    : `${op} ${formatArgument(userKeyOf(key))} in ensemble ${ensemble}`;
+    : `${op === "guarded" ? "guarded write of" : op} ${formatArgument(userKeyOf(key))} in ensemble ${ensemble}`;
 }
 
 /** Throws the response's failure as a QuorateError, unless its code is `ok`. If `command` is given, the message begins with its description. */

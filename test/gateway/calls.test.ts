@@ -171,6 +171,7 @@ it.each<[string, object | string, string]>([
   ["put", { key: "a", value: "?", type: "bytes" }, "must be base64"],
   ["put", '{"ensemble":"demo","key":"a","value":1,"\\u006bey":"b"}', 'the field "key" twice'],
   ["delete", { key: "a", version: 1.1 }, '"version" must be a string'],
+  ["get", { key: "a", keyspace: "shop" }, '"ensemble" takes the name of a keyspace'],
   ["list", { prefix: "", cursor: "x" }, "the cursor is damaged"],
   ["commit", {}, "the commit is empty"],
   ["commit", { checks: [{ key: "a" }] }, '"checks[0]" needs the field "version"'],

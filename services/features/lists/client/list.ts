@@ -35,7 +35,7 @@ function decodeCursor(cursor: string, range: Range, reverse: boolean): string {
   const after = Array.isArray(fields) ? (fields as unknown as CursorFields)[1] : undefined;
   if (typeof after !== "string" || encodeCursor(after, range, reverse) !== cursor)
     throw invalid(
-      "the cursor is damaged, or belongs to another selection: pass on what listing.cursor was, with the same selector and direction",
+      "the cursor is damaged, or belongs to another selection: pass it on unchanged, to a list of the same keys in the same direction",
     );
   return after;
 }
