@@ -1,11 +1,13 @@
 /** `quorate cluster create-keyspace` and `delete-keyspace`, and the part of `status` about keyspaces. */
-import { defaultShards, maxShards } from "#machines/protocol/cluster/keyspace";
+import { defaultShardReplicas, defaultShards, maxShards } from "#machines/protocol/cluster/keyspace";
+import { tooFewNodesFor } from "#machines/protocol/cluster/placement-operations";
+import { invalid } from "#services/rpc/arguments";
 import type { ClusterStatus } from "#services/types/public-types";
 import { wholeNumber } from "../input/parse.ts";
 import { within } from "../input/target.ts";
 import { table } from "../terminal/output.ts";
 import { type ClusterCommand, done } from "./cluster-command.ts";
-import { replicasOption } from "./cluster-placement.ts";
+import { replicasOption, warnOfEvenCount } from "./cluster-placement.ts";
 
 export const keyspaceCommands: readonly ClusterCommand[] = [
   {
@@ -23,13 +25,15 @@ export const keyspaceCommands: readonly ClusterCommand[] = [
         .option("--reuse-name", "take the name even if a deleted ensemble or keyspace had it"),
     isLong: true,
     example: "quorate cluster create-keyspace orders --shards 4",
-    run: async (client, [name = ""], { shards, replicas, reuseName = false, timeout }) => {
+    run: async (client, [name = ""], { shards, replicas, reuseName = false, timeout }, terminal) => {
+      checkReplicas(await client.status(within(timeout)), name, replicas);
       const config = {
         reuseName,
         ...(typeof shards === "number" && { shards }),
         ...(replicas !== undefined && { replicas }),
       };
       await client.admin.ensureKeyspace(name, config, within(timeout));
+      warnOfEvenCount(terminal, replicas);
       return done(`the keyspace ${name} is ready`);
     },
   },
@@ -45,6 +49,23 @@ export const keyspaceCommands: readonly ClusterCommand[] = [
     },
   },
 ];
+
+/**
+ * `ensureKeyspace` is made for the start of a service, so it waits for nodes, and accepts the replicas of an existing
+ * keyspace. An operator is told of both at once.
+ * @throws QuorateError INVALID_ARGUMENT
+ */
+function checkReplicas(status: ClusterStatus, name: string, given: number | undefined): void {
+  const { enabled, nodes, leaving = [], keyspaces = {}, ensembles } = status;
+  const shards = new Map(Object.entries(keyspaces)).get(name)?.shards;
+  const [wanted, staying] = [given ?? defaultShardReplicas, nodes.length - leaving.length];
+  if (shards === undefined && enabled && wanted > staying) throw invalid(tooFewNodesFor(wanted, staying));
+  const other = shards?.flatMap((shard) => ensembles[shard]?.replicas ?? []).find((count) => count !== given);
+  if (given !== undefined && other !== undefined)
+    throw invalid(
+      `the keyspace ${name} exists with ${other} replicas: call quorate cluster place ${name} --replicas ${given}`,
+    );
+}
 
 /** Shows one row for each keyspace. A sum is `-` unless every shard's leader has reported its size. */
 export function showKeyspaces({ keyspaces = {}, ensembles }: ClusterStatus): string {

@@ -10,8 +10,8 @@ import type { ClusterPlan } from "#services/cluster/placement/plan";
 import type { ClusterStatus, MoveStatus, QuorateClient } from "#services/types/public-types";
 import { wholeNumber } from "../input/parse.ts";
 import { within } from "../input/target.ts";
-import { copiedShare } from "../terminal/copy-progress.ts";
-import { table } from "../terminal/output.ts";
+import { copiedShare, warnOfLostMajority } from "../terminal/copy-progress.ts";
+import { table, type Terminal } from "../terminal/output.ts";
 import { Progress } from "../terminal/progress-bar.ts";
 import { type ClusterCommand, type ClusterFlags, done } from "./cluster-command.ts";
 
@@ -21,6 +21,12 @@ export function replicasOption(): Option {
   return new Option("--replicas <count>", "the number of replicas, on nodes that the cluster chooses").argParser(
     wholeNumber(1, maxReplicas),
   );
+}
+
+/** A majority of an even number is as large as that of the next odd one. */
+export function warnOfEvenCount(terminal: Terminal, replicas = 1): void {
+  if (replicas % 2 === 0)
+    terminal.err(`warning: ${replicas} replicas stay available through no more failures than ${replicas - 1}\n`);
 }
 
 export const placementCommands: readonly ClusterCommand[] = [
@@ -33,14 +39,17 @@ export const placementCommands: readonly ClusterCommand[] = [
     example: "quorate cluster place accounts --replicas 3",
     run: async (client, [ensemble = ""], options, terminal) => {
       const { replicas = 0, givenTimeout } = options;
+      await client.admin.place(ensemble, { replicas }, within(givenTimeout));
+      warnOfEvenCount(terminal, replicas);
       const shards = ensemblesOf(ensemble, await client.ensembles(within(givenTimeout)));
       const names = shards.length > 0 ? shards : [ensemble];
-      for (const name of names) await client.admin.place(name, { replicas }, within(givenTimeout));
       const progress = new Progress(terminal, options);
       let isWhole = true;
       for (const name of names) isWhole &&= await progress.during(() => untilWhole(client, name, options, progress));
-      const when = isWhole ? "has" : "will get, after quorate cluster resume,";
-      return done(`${ensemble} is placed, and ${when} ${replicas} ${replicas === 1 ? "replica" : "replicas"}`);
+      const count = `${replicas} ${replicas === 1 ? "replica" : "replicas"}`;
+      return done(
+        `${ensemble} is placed, and ${isWhole ? `has ${count}` : `gets ${count} after quorate cluster resume`}`,
+      );
     },
   },
   {
@@ -104,6 +113,7 @@ async function untilWhole(
       const message = `${name} is placed, but does not have ${replicas} replicas yet; the cluster goes on trying`;
       throw new QuorateError("TIMEOUT", cause === undefined ? message : `${message} (${cause.message})`);
     }
+    warnOfLostMajority(progress, [[name, ensemble]]);
     progress.show(copiedShare(ensemble));
     await sleep(pollMs);
   }
@@ -113,7 +123,7 @@ function moveRow({ ensemble, add, remove, reason }: MoveStatus): string[] {
   return [ensemble, remove ?? "-", add ?? "-", reason];
 }
 
-function showPlan({ paused, running, moves, handovers, more, down }: ClusterPlan): string {
+function showPlan({ paused, running, moves, handovers, more, down, leaderless }: ClusterPlan): string {
   const rows = [
     ...running.map((move) => [...moveRow(move), "running"]),
     ...moves.map((move) => [...moveRow(move), ""]),
@@ -127,6 +137,7 @@ function showPlan({ paused, running, moves, handovers, more, down }: ClusterPlan
         ? `${node} is down. It may be replaced in ${Math.ceil(replaceInMs / 1000)} s.`
         : `${node} is down. It is replaced where a node is free, unless half of the nodes are down.`,
     ),
+    ...leaderless.map((name) => `${name} cannot move, because it has no leader: see quorate cluster health.`),
     ...(paused ? ["No move starts until quorate cluster resume."] : []),
   ];
   const head = rows.length === 0 ? "" : table([["ENSEMBLE", "FROM", "TO", "REASON", ""], ...rows]);

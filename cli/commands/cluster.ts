@@ -10,7 +10,7 @@ import { jsonObject, name as nodeName, nameList } from "../input/parse.ts";
 import { type Connect, withClient, within, withTargetOptions } from "../input/target.ts";
 import { showText } from "#services/rpc/values/value-text";
 import { type ClusterCommand, type ClusterFlags, done, type Printed } from "./cluster-command.ts";
-import { placementCommands, replicasOption, showPlacement } from "./cluster-placement.ts";
+import { placementCommands, replicasOption, showPlacement, warnOfEvenCount } from "./cluster-placement.ts";
 import { keyspaceCommands, showKeyspaces } from "./cluster-keyspaces.ts";
 import { recoverCommand } from "./cluster-recover.ts";
 import { copyWithProgress } from "../terminal/copy-progress.ts";
@@ -87,12 +87,14 @@ const commands: readonly ClusterCommand[] = [
       client,
       [ensemble = ""],
       { members = [], replicas, backend = "kv", options = {}, reuseName, timeout },
+      terminal,
     ) => {
       await client.admin.createEnsemble(
         ensemble,
         { ...(replicas === undefined ? { members } : { replicas }), backend, options, ...(reuseName && { reuseName }) },
         within(timeout),
       );
+      warnOfEvenCount(terminal, replicas);
       return done(`${ensemble} was created`);
     },
   },

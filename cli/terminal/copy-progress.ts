@@ -1,5 +1,6 @@
 /** Shows the progress of a command that waits while data moves. It polls the cluster's status. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { hasLostMajority, lostMajority } from "#services/client/recovery-plan";
 import type { ClusterStatus, EnsembleStatus, QuorateClient } from "#services/types/public-types";
 import type { Progress } from "./progress-bar.ts";
 
@@ -35,7 +36,19 @@ export function copyWithProgress(
   change: () => Promise<void>,
 ): Promise<void> {
   progress.begin(`copying ${ensemble}`);
-  return whileWatching(client, progress, change, ({ ensembles }) => progress.show(copiedShare(ensembles[ensemble])));
+  return whileWatching(client, progress, change, ({ ensembles }) => {
+    warnOfLostMajority(
+      progress,
+      Object.entries(ensembles).filter(([name]) => name === ensemble),
+    );
+    progress.show(copiedShare(ensembles[ensemble]));
+  });
+}
+
+/** Says why a command that waits for these ensembles makes no progress. */
+export function warnOfLostMajority(progress: Progress, awaited: readonly (readonly [string, EnsembleStatus])[]): void {
+  const [name] = awaited.find((entry) => hasLostMajority(...entry)) ?? [];
+  if (name !== undefined) progress.warnOnce(`ensemble ${name} ${lostMajority}`);
 }
 
 /** Returns the share of the leader's bytes that the smallest incomplete copy has, or undefined if that is not known. */

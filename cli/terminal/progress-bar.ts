@@ -54,6 +54,7 @@ export class Progress {
   readonly #bar: ProgressBar;
   #stage = { what: "", totalBytes: undefined as number | undefined, startMs: 0, entries: 0, bytes: 0 };
   #dueMs: number | undefined;
+  #warning = "";
 
   constructor(terminal: Terminal, { json }: { readonly json?: true }, nowMs: () => number = systemNowMs) {
     this.#terminal = terminal;
@@ -94,6 +95,14 @@ export class Progress {
     if (isBar) this.#bar.show(text, share, width / 2);
     else if (!this.#isJson)
       this.#terminal.err(`${text}${share === undefined ? "" : ` (${Math.floor(share * 100)} %)`}\n`);
+  }
+
+  /** Prints a warning, unless it equals the previous one. */
+  warnOnce(text: string): void {
+    if (text === this.#warning) return;
+    this.#warning = text;
+    this.erase();
+    if (!this.#isJson) this.#terminal.err(`warning: ${text}\n`);
   }
 
   /** Erases the bar, so that a message can be printed. The next progress draws it again. */

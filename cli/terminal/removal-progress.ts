@@ -1,6 +1,6 @@
 /** `quorate cluster remove`: removes a node, and shows meanwhile how its replicas and the ring's data move. */
 import type { CallOptions, ClusterStatus, QuorateClient } from "#services/types/public-types";
-import { defaultPollMs, whileWatching } from "./copy-progress.ts";
+import { defaultPollMs, warnOfLostMajority, whileWatching } from "./copy-progress.ts";
 import type { Progress } from "./progress-bar.ts";
 
 export function removeWithProgress(
@@ -12,7 +12,9 @@ export function removeWithProgress(
 ): Promise<void> {
   let stage = { what: "", most: 0 };
   const show = (status: ClusterStatus): void => {
-    const replicas = replicasOn(status, node);
+    const held = Object.entries(status.ensembles).filter(([, { peers }]) => peers.some((peer) => peer.node === node));
+    const replicas = held.length;
+    warnOfLostMajority(progress, held);
     const [what, left] = replicas > 0 ? ["the replicas", replicas] : ["the ring's data", entriesLeft(status)];
     if (left === 0) return;
     if (what !== stage.what) progress.begin(`moving ${what} off ${node}`);
@@ -21,10 +23,6 @@ export function removeWithProgress(
     progress.show(1 - left / stage.most);
   };
   return whileWatching(client, progress, () => client.admin.remove(node, options), show, pollMs);
-}
-
-function replicasOn({ ensembles }: ClusterStatus, node: string): number {
-  return Object.values(ensembles).filter(({ peers }) => peers.some((peer) => peer.node === node)).length;
 }
 
 function entriesLeft({ ring = {} }: ClusterStatus): number {

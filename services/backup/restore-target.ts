@@ -4,7 +4,7 @@
  * (docs/internals/decisions/0021-backups.md).
  */
 import { QuorateError } from "#common/errors";
-import { defaultShardReplicas } from "#machines/protocol/cluster/keyspace";
+import { defaultShardReplicas, parseShard, storeNameOf } from "#machines/protocol/cluster/keyspace";
 import { describeKey } from "#machines/protocol/operations/lock";
 import type { NewEnsemble, QuorateClient } from "../types/public-types.ts";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
@@ -125,9 +125,10 @@ export class RestoreTargets {
     const { client, job } = this.#options;
     const { key, epoch } = await repeat(job, () => bulkCallsOf(client.ensemble(name)).readOccupancy(this.#mark));
     if (key === undefined) return epoch;
+    const kind = parseShard(name) === undefined ? "ensemble" : "keyspace";
     throw new QuorateError(
       "ENSEMBLE_EXISTS",
-      `the ensemble ${name} exists, and holds ${showText(describeKey(key))}: no data was written. ` +
+      `the ${kind} ${storeNameOf(name)} exists, and holds ${showText(describeKey(key))}: no data was written. ` +
         (this.#options.mayContinue ? "It has no unfinished restore of this file to continue. " : "") +
         `A restore needs an ensemble without entries, counters and held locks. Choose another name with ${job.wording.as}, or empty it and stop its clients`,
     );

@@ -1,6 +1,6 @@
 /** Finds the ensembles that have lost their majority, and the copy from which each can be recovered. */
 import { type EnsembleName, type NodeName, peerLabel } from "#machines/protocol/identifiers";
-import type { ClusterStatus } from "../types/public-types.ts";
+import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 
 export interface Recovery {
   readonly ensemble: EnsembleName;
@@ -13,20 +13,30 @@ export interface RecoveryPlan {
   readonly withoutCopy: readonly EnsembleName[];
 }
 
+function answeringIn(ensemble: EnsembleName, { peers }: EnsembleStatus, view: readonly string[]): typeof peers {
+  return peers.filter(({ id, state }) => state !== "offline" && view.some((peer) => id === peerLabel(ensemble, peer)));
+}
+
 /**
- * An ensemble of which a majority answers is left alone, also without a leader: it may be in an election, or check its
- * data after a start.
- * @param only the one node whose copies may be used. By default, a complete copy of the highest epoch is.
+ * An ensemble of which a majority answers has not lost it, also without a leader: it may be in an election, or check
+ * its data after a start.
  */
+export function hasLostMajority(ensemble: EnsembleName, status: EnsembleStatus): boolean {
+  const { leader, views } = status;
+  const isShort = (view: readonly string[]): boolean => 2 * answeringIn(ensemble, status, view).length <= view.length;
+  return leader === null && (views.length === 0 || views.some(isShort));
+}
+
+/** The words that follow the name of an ensemble which has lost its majority. */
+export const lostMajority =
+  "has no leader, because too few of its members answer: start them, or see quorate cluster recover if they are lost for good";
+
+/** @param only the one node whose copies may be used. By default, a complete copy of the highest epoch is. */
 export function planRecoveries({ ensembles }: ClusterStatus, only?: NodeName): RecoveryPlan {
   const [recoveries, withoutCopy]: [Recovery[], EnsembleName[]] = [[], []];
-  for (const [ensemble, { leader, views, peers }] of Object.entries(ensembles)) {
-    const answering = peers.filter(({ state }) => state !== "offline");
-    const membersIn = (view: readonly string[]): typeof peers =>
-      answering.filter(({ id }) => view.some((peer) => id === peerLabel(ensemble, peer)));
-    const hasMajority = views.length > 0 && views.every((view) => 2 * membersIn(view).length > view.length);
-    if (leader !== null || hasMajority) continue;
-    const [best] = membersIn(views.flat())
+  for (const [ensemble, status] of Object.entries(ensembles)) {
+    if (!hasLostMajority(ensemble, status)) continue;
+    const [best] = answeringIn(ensemble, status, status.views.flat())
       .filter(({ node }) => node === (only ?? node))
       .toSorted((a, b) => Number(b.trusted) - Number(a.trusted) || b.epoch - a.epoch);
     if (best === undefined) withoutCopy.push(ensemble);

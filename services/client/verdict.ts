@@ -8,6 +8,7 @@ import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
 import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 import type { SurveyReplies } from "../rpc/discovery/discovery.ts";
+import { hasLostMajority, lostMajority } from "./recovery-plan.ts";
 
 /** A member's findings of these kinds follow from a problem of its whole ensemble, if there is one. */
 const consequences = new Set(["member-not-ready", "members-changing"]);
@@ -49,15 +50,14 @@ export function silenceOf(node: NodeName, storeFailure: string | null): Finding 
 }
 
 /** The members on a node that is down get no findings of their own, because one node can have thousands. */
-function ensembleProblems(
-  ensemble: string,
-  { leader, views, peers }: EnsembleStatus,
-  down: readonly NodeName[],
-): Finding[] {
+function ensembleProblems(ensemble: string, status: EnsembleStatus, down: readonly NodeName[]): Finding[] {
+  const { leader, views, peers } = status;
   const about = (kind: string, text: string): Finding => ({ kind, ensemble, message: `ensemble ${ensemble} ${text}` });
   const offline = peers.filter(({ node, state }) => state === "offline" && !down.includes(node));
   return [
-    ...(leader === null ? [about("no-leader", "has no leader")] : []),
+    ...(leader === null
+      ? [about("no-leader", hasLostMajority(ensemble, status) ? lostMajority : "has no leader")]
+      : []),
     ...(views.length > 1 ? [about("members-changing", "is changing its members")] : []),
     ...offline.map(({ node }) => ({ ...about("member-down", `has a member on ${node} that does not answer`), node })),
   ];

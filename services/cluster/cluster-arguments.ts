@@ -37,7 +37,7 @@ export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
   options: string;
   reuseName?: true;
 } {
-  const usage = "createEnsemble takes { members or replicas, firstEpoch?, reuseName?, backend?, options? }";
+  const usage = "a new ensemble takes { members or replicas, firstEpoch?, reuseName?, backend?, options? }";
   if (typeof config !== "object" || config === null) throw invalid(usage);
   const given: Partial<NewEnsemble & NewPlacedEnsemble> = config;
   const { members, replicas, firstEpoch, reuseName = false, backend = "kv", options = {}, ...others } = given;
@@ -47,7 +47,7 @@ export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
   const [unknown] = givenNames(others);
   if (unknown !== undefined) throw invalid(`${usage}, not ${formatArgument(unknown)}`);
   if (firstEpoch !== undefined && !isFirstEpoch(firstEpoch))
-    throw invalid(`firstEpoch takes a whole number from 0 to ${maxFirstEpoch}, not ${formatArgument(firstEpoch)}`);
+    throw invalid(`firstEpoch takes a whole number from 0 to ${maxFirstEpoch}, not ${formatNumber(firstEpoch)}`);
   if (typeof reuseName !== "boolean") throw invalid(`reuseName takes true or false, not ${formatArgument(reuseName)}`);
   if (backend !== "kv") throw invalid(`there is no backend ${formatArgument(backend)}: the only one is "kv"`);
   checkBackendOptions(options);
@@ -86,7 +86,7 @@ export function checkReplicaCount(count: ReplicaCount): number {
   const [unknown] = givenNames(others);
   if (unknown !== undefined) throw invalid(`place takes { replicas }, not ${formatArgument(unknown)}`);
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > maxReplicas)
-    throw invalid(`replicas takes a whole number from 1 to ${maxReplicas}, not ${formatArgument(replicas)}`);
+    throw invalid(`replicas takes a whole number from 1 to ${maxReplicas}, not ${formatNumber(replicas)}`);
   return replicas;
 }
 

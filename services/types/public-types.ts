@@ -1178,8 +1178,9 @@ export interface AdminClient {
    */
   ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble | NewPlacedEnsemble, options?: CallOptions): Promise<void>;
   /**
-   * Hands an ensemble to the cluster, or changes its number of replicas. It resolves when the cluster has stored the
-   * number. The replicas then move in the background, and `health()` reports the ensemble until it has enough.
+   * Hands an ensemble to the cluster, or changes the number of replicas of an ensemble or a keyspace. It resolves when
+   * the cluster has stored the number. The replicas then move in the background, and `health()` reports the ensemble
+   * until it has enough.
    * @throws QuorateError NO_SUCH_ENSEMBLE; INVALID_ARGUMENT if the cluster has fewer nodes, or until `finalize`.
    * @example
    * await client.admin.place("orders", { replicas: 3 });

@@ -49,13 +49,19 @@ it("commands take a keyspace, and status shows it as one row that can be opened"
   expect(status).toMatch(/^KEYSPACE +SHARDS +LED +REPLICAS.*\nshop +4 +\d +2 /m);
   expect(status).not.toContain("shop__shard0of4/");
   expect(await ok("cluster status --shards")).toContain("shop__shard0of4/n");
-  for (const words of [
-    "create-keyspace shop --shards 5",
-    "create-keyspace x --shards 0",
-    "create-keyspace plain",
-    "delete-ensemble shop__shard0of4 --yes",
-  ])
-    expect((await quorate(`cluster ${words}`)).code).toBeGreaterThan(0);
+  for (const [words, cause] of Object.entries({
+    "create-keyspace shop --shards 5": "has 4 shards, not 5",
+    "create-keyspace shop --replicas 3": "call quorate cluster place shop --replicas 3",
+    "create-keyspace x --shards 0": "from 1 to 256",
+    "create-keyspace x --replicas 9": "INVALID_ARGUMENT",
+    "create-keyspace plain": "ENSEMBLE_EXISTS",
+    "delete-ensemble shop__shard0of4 --yes": "is a shard",
+    "delete-keyspace plain --yes": "quorate cluster delete-ensemble",
+  })) {
+    const { code, err } = await quorate(`cluster ${words}`);
+    expect([code > 0, err]).toEqual([true, expect.stringContaining(cause)]);
+  }
+  await ok("cluster create-keyspace shop");
   await ok("cluster delete-keyspace shop --yes");
   expect((await quorate("kv get shop a")).err).toContain("NO_SUCH_ENSEMBLE");
 });
@@ -82,7 +88,10 @@ it("a restore recreates a keyspace, or fills one with another number of shards, 
     expect(await store.counter("visits").get()).toBe(7);
     for (const lock of await Promise.all(names.map((one) => store.acquire(one))))
       expect(tokens.filter((token) => token >= lock.fencingToken)).toEqual([]);
-    expect(await codeOf(client.restore(file, { as: { old: name } }))).toBe("ENSEMBLE_EXISTS");
+    await expect(client.restore(file, { as: { old: name } })).rejects.toMatchObject({
+      code: "ENSEMBLE_EXISTS",
+      message: expect.stringContaining(`the keyspace ${name} exists`),
+    });
   }
 });
 

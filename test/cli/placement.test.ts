@@ -32,7 +32,10 @@ it("place waits for the replicas, unless moves are paused, and plan shows what i
   await quorate("kv put orders k v");
   expect((await quorate("cluster plan")).out).toBe("Nothing can or needs to move now.\n");
   await quorate("cluster pause");
-  expect((await quorate("cluster place orders --replicas 2")).out).toContain("after quorate cluster resume");
+  expect(await quorate("cluster place orders --replicas 2")).toMatchObject({
+    out: "orders is placed, and gets 2 replicas after quorate cluster resume\n",
+    err: "warning: 2 replicas stay available through no more failures than 1\n",
+  });
   await vi.waitFor(async () => {
     expect((await quorate("cluster plan")).out).toMatch(/^orders +- +n\d +missing\nNo move starts until/m);
     expect(await quorate("cluster health")).toMatchObject({
@@ -53,6 +56,22 @@ it("step-down hands over to the named node", async () => {
   const to = (await cluster().leader("orders")) === "n1" ? "n2" : "n1";
   expect((await quorate(`cluster step-down orders --to ${to}`)).out).toBe(`${to} leads orders\n`);
   expect(await cluster().leader("orders")).toBe(to);
+});
+
+it("health, plan and place name an ensemble that has lost its majority", async () => {
+  await healthy();
+  await quorate("cluster create-ensemble pair --members n1,n2");
+  await cluster().kill("n1");
+  const cause = "ensemble pair has no leader, because too few of its members answer";
+  await vi.waitFor(async () => {
+    expect((await quorate("cluster health")).out).toMatch(new RegExp(`${cause}.*quorate cluster recover`));
+    expect((await quorate("cluster plan")).out).toContain("pair cannot move, because it has no leader");
+  }, patience);
+  await vi.waitFor(async () => {
+    expect((await quorate("cluster place pair --replicas 3 --timeout 1s")).err).toContain(`warning: ${cause}`);
+  }, patience);
+  await cluster().restart("n1");
+  await quorate("cluster delete-ensemble pair --yes");
 });
 
 it("recover --all recovers each ensemble that has lost its majority, and --accept ends the problem of a pinned one", async () => {

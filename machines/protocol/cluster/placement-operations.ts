@@ -6,17 +6,19 @@ import {
   ensembleNamed,
   ensemblesIn,
   find,
+  keyspaceNamed,
   memberNamed,
   rootEnsemble,
   upsertByName,
 } from "./cluster-state.ts";
+import { shardNames } from "./keyspace.ts";
 import { placementOf, stayingNodes, storedLayout, usesPlacement, zoneOf } from "./layout.ts";
 import { maxMoves, maxReplicas, type Move, type Placement, type Want } from "./placement.ts";
 import { chooseMembers } from "./planner.ts";
-import { done, refused, type RootOutcome } from "./root-outcome.ts";
+import { andThen, done, refused, type RootOutcome } from "./root-outcome.ts";
 
 export type PlacementCommand =
-  /** Hands an ensemble to the cluster. */
+  /** Hands an ensemble to the cluster. The name of a keyspace stands for all its shards. */
   | { readonly type: "place"; readonly name: EnsembleName; readonly replicas: number }
   /** Stores what an ensemble wants, whatever nodes there are. */
   | { readonly type: "setWant"; readonly want: Want }
@@ -37,7 +39,11 @@ export function applyPlacementCommand(state: ClusterState, command: PlacementCom
   switch (command.type) {
     case "place": {
       const { name, replicas } = command;
-      const outcome = setWant(state, { name, replicas, isPlaced: true }, vsn);
+      const shards = keyspaceNamed(state, name)?.shards;
+      const outcome = (shards === undefined ? [name] : shardNames(name, shards)).reduce(
+        (before, one) => andThen(before, (next) => setWant(next, { name: one, replicas, isPlaced: true }, vsn)),
+        done(state),
+      );
       return (outcome.ok ? refuseReplicas(state, replicas) : null) ?? outcome;
     }
     case "setWant":
@@ -61,8 +67,11 @@ export function refuseReplicas(state: ClusterState, replicas: number): RootOutco
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > maxReplicas)
     return refused("INVALID_ARGUMENT", `replicas takes a whole number from 1 to ${maxReplicas}`);
   const { length } = stayingNodes(state);
-  if (replicas <= length) return null;
-  return refused("INVALID_ARGUMENT", `${replicas} ${tooFewNodes}, and the cluster has ${length}: start more nodes`);
+  return replicas <= length ? null : refused("INVALID_ARGUMENT", tooFewNodesFor(replicas, length));
+}
+
+export function tooFewNodesFor(replicas: number, nodes: number): string {
+  return `${replicas} ${tooFewNodes}, and the cluster has ${nodes}: start more nodes`;
 }
 
 /** Chooses the members of a new placed ensemble. @param ready the nodes that run, and have room. */

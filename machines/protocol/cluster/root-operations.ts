@@ -394,7 +394,10 @@ function ensureKeyspace(state: ClusterState, command: CommandOf<"ensureKeyspace"
 function deleteKeyspace(state: ClusterState, name: string, seen: Sighting, vsn: Ballot): RootOutcome {
   const record = find(state.ensembles, name);
   if (record?.deleted === false && record.shards === undefined)
-    return refused("INVALID_ARGUMENT", `${name} is an ensemble, not a keyspace: delete it with deleteEnsemble`);
+    return refused(
+      "INVALID_ARGUMENT",
+      `${name} is an ensemble, not a keyspace: delete it with deleteEnsemble (quorate cluster delete-ensemble)`,
+    );
   if (record?.shards === undefined) return refused("NO_SUCH_ENSEMBLE", `there is no keyspace ${name}`);
   const shards = state.ensembles.filter(({ keyspace }) => keyspace === name);
   const isKept = (entry: { readonly name: string }): boolean => find(shards, entry.name) === undefined;

@@ -3,7 +3,7 @@ import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
 import { placementOf } from "#machines/protocol/cluster/layout";
 import { planHandovers, type PlannedHandover } from "#machines/protocol/cluster/leader-planner";
 import { planMoves, type PlannedMove } from "#machines/protocol/cluster/planner";
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { NodeWatch } from "./node-watch.ts";
 import { nodesOf, type SurveyedLayout } from "./surveyed-layout.ts";
 
@@ -18,10 +18,13 @@ export interface ClusterPlan {
   readonly more: number;
   /** The nodes that are down, each with the time until it may be replaced. */
   readonly down: readonly { readonly node: NodeName; readonly replaceInMs: number }[];
+  /** The first of the ensembles that cannot move, because they have no leader. */
+  readonly leaderless: readonly EnsembleName[];
 }
 
 /** With this many entries of the longest names, the plan still fits into the response. */
 const maxListed = 500;
+const maxLeaderless = 5;
 
 export function planFor(state: ClusterState, surveyed: SurveyedLayout, watch: NodeWatch): ClusterPlan {
   const { isPaused, moves: running } = placementOf(state);
@@ -45,5 +48,6 @@ export function planFor(state: ClusterState, surveyed: SurveyedLayout, watch: No
     down: nodes
       .filter(({ condition }) => condition === "down" || condition === "lost")
       .map(({ name }) => ({ node: name, replaceInMs: Math.ceil(watch.msUntilLost(name)) })),
+    leaderless: ensembles.flatMap(({ name, leader }) => (leader === null ? name : [])).slice(0, maxLeaderless),
   };
 }

@@ -60,6 +60,20 @@ describe("ensureKeyspace", () => {
     expect(await cluster.result(cluster.app.ensembles())).toEqual(before);
   });
 
+  it("leaves the replicas to place, which changes those of all shards or of none", async () => {
+    const cluster = await KeyspaceCluster.of(4);
+    const wanted = async () => {
+      await cluster.clock.advance(3000);
+      const { ensembles } = await cluster.status();
+      return shardNames("k", 4).map((shard) => ensembles[shard]?.replicas);
+    };
+    expect(await cluster.end(cluster.app.admin.place("k", { replicas: 4 }))).toBe("INVALID_ARGUMENT");
+    await cluster.result(cluster.app.admin.ensureKeyspace("k", { replicas: 1 }));
+    expect(await wanted()).toEqual([3, 3, 3, 3]);
+    await cluster.result(cluster.app.admin.place("k", { replicas: 1 }));
+    expect(await wanted()).toEqual([1, 1, 1, 1]);
+  });
+
   it("refuses the name of an ensemble with fixed members", async () => {
     const cluster = await new KeyspaceCluster(three, { ensembles: ["fixed"] }).begin(0);
     expect(await cluster.end(cluster.app.admin.ensureKeyspace("fixed"))).toBe("ENSEMBLE_EXISTS");
