@@ -17,7 +17,7 @@ import {
   runnableEffects,
   wakeTime,
 } from "./record.ts";
-import type { Change } from "./records.ts";
+import type { Decision } from "./records.ts";
 import { Refs } from "./refs.ts";
 import { checkNotNewer, machineOf } from "./restore.ts";
 import { changeOf, type Runtime } from "./runtime.ts";
@@ -217,7 +217,7 @@ export class EffectRun {
     const endedAt = this.#runtime.now;
     return this.#finish(job, (record) => {
       const step = this.#runtime.open(this.#address, record);
-      const overdue = this.#runtime.fireOverdue(step, endedAt);
+      const overdue = this.#runtime.catchUp(step, endedAt);
       if (overdue !== undefined) return overdue;
       removeJob(record, job);
       return changeOf(step.endChild(job.child, status, value, endedAt));
@@ -241,12 +241,12 @@ export class EffectRun {
   }
 
   /** Stores the end of the attempt, and gives up the claim in the same commit. */
-  async #finish(job: EffectJob, decide: (record: ActorRecord, job: EffectJob) => Change | undefined): Promise<void> {
+  async #finish(job: EffectJob, decide: (record: ActorRecord, job: EffectJob) => Decision): Promise<void> {
     const runtime = this.#runtime;
     await this.#persist(() =>
       runtime.updateJob(this.#address, this.#life, job, runtime.workerCall(), (record, current) => {
         const change = decide(record, current);
-        if (change === undefined || change.again === true) return change;
+        if (change === undefined || "first" in change || change.again === true) return change;
         const committed = (): void => {
           this.#mayHoldClaim = false;
           change.committed?.();

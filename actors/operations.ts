@@ -32,7 +32,8 @@ export function checkKindName(name: unknown): asserts name is string {
 
 export function checkEvent(event: unknown): asserts event is AnyEventObject {
   const type: unknown = typeof event === "object" ? (event as AnyEventObject | null)?.type : undefined;
-  if (typeof type !== "string" || type === "")
+  if (type === "") throw invalid("the type of an event cannot be empty");
+  if (typeof type !== "string")
     throw invalid(`an event is an object with a type, such as { type: "PAY" }, not ${formatArgument(event)}`);
   // Such an event could fire a timer early, or stand in for the result of a promise.
   if (type === "*" || type.startsWith("xstate.")) throw invalid(`the type ${formatArgument(type)} is XState's own`);

@@ -161,6 +161,12 @@ export function firstJob<Kind extends Job["kind"]>(record: ActorRecord, kind: Ki
   return first as JobOf<Kind> | undefined;
 }
 
+/** Returns the oldest stored event. A failing one holds back only the stored events behind it (A5). */
+export function waitingEvent(record: ActorRecord): JobOf<"event"> | undefined {
+  const job = firstJob(record, "event");
+  return job?.failure === undefined ? job : undefined;
+}
+
 export type StepJob = JobOf<"message" | "timer" | "event">;
 
 /** Returns the next job of the lane `steps`. At equal times a message is first, as XState delivers it at once. */

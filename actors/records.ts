@@ -40,8 +40,15 @@ export interface Change {
   readonly again?: boolean;
 }
 
+/** Makes other changes of the actor first, while the call keeps its place in the queue. The decision is then repeated. */
+export interface Detour {
+  first(update: (decide: Decide) => Promise<unknown>): Promise<void>;
+}
+
+export type Decision = Change | Detour | undefined;
+
 /** Decides on a change. It may alter the record that it gets, and is called again after a conflict. */
-export type Decide = (record: ActorRecord | undefined) => Change | undefined | Promise<Change | undefined>;
+export type Decide = (record: ActorRecord | undefined) => Decision | Promise<Decision>;
 
 /** A commit with an unknown outcome is recognised until this many other processes have changed the actor. */
 const maxWriters = 64;
@@ -122,6 +129,10 @@ export class Records {
       const { life, steps = 0 } = record ?? {};
       const change = await decide(record);
       if (change === undefined) return record;
+      if ("first" in change) {
+        await change.first((other) => this.#update(address, call, other));
+        continue;
+      }
       const commit = this.store.atomic().check(this.keys.actor(address), entry?.version);
       if (change.record?.life !== life) this.#deleteHistory(commit, address, steps, change);
       this.#write(commit, address, owned, change);

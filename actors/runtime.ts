@@ -20,9 +20,10 @@ import {
   removeJob,
   type StepJob,
   unlessExpired,
+  waitingEvent,
   wakeTime,
 } from "./record.ts";
-import type { Change, Records } from "./records.ts";
+import type { Change, Decide, Decision, Detour, Records } from "./records.ts";
 import { checkNotNewer, type Code } from "./restore.ts";
 import { type ExecutableAction, Step, type Surroundings } from "./step.ts";
 
@@ -80,8 +81,14 @@ export class Runtime implements Surroundings {
     const receipt = once === undefined ? undefined : new Receipt(this.records, address, once);
     let step: Step | undefined;
     let sentAt: number | undefined;
+    let lastSeq: number | undefined;
     await this.records.update(address, call, async (stored) => {
       step = undefined;
+      // The numbers tell which stored events precede this call, because their senders' clocks may be ahead.
+      lastSeq ??= stored?.seq;
+      const earlier = stored && waitingEvent(stored);
+      if (stored !== undefined && earlier !== undefined && earlier.seq <= (lastSeq ?? 0))
+        return this.#applyFirst(this.open(address, stored), earlier);
       if (receipt !== undefined && (await receipt.exists(call))) return undefined;
       const record = existing(this.records, address, stored);
       if (record.status !== "active") throw actorFinished(address, record);
@@ -94,7 +101,24 @@ export class Runtime implements Surroundings {
     return step.snapshot;
   }
 
-  /** Returns the change that fires the actor's first timer, if that is due at `time`. A later event must wait (A3). */
+  /** Returns what must precede an event of this time: a stored event (A2), or an overdue timer (A3). */
+  catchUp(step: Step, time: number): Decision {
+    const earlier = waitingEvent(step.record);
+    return earlier !== undefined && earlier.due <= Math.ceil(time)
+      ? this.#applyFirst(step, earlier)
+      : this.fireOverdue(step, time);
+  }
+
+  #applyFirst({ address, record }: Step, job: JobOf<"event">): Detour {
+    return {
+      first: (update) =>
+        this.#orFailing(address, record.life, job, update, () =>
+          update(ofJob(record.life, job, (current, own) => this.#take(address, current, own))),
+        ),
+    };
+  }
+
+  /** Returns the change that fires the actor's first timer, if that is due at `time`. */
   fireOverdue(step: Step, time: number): Change | undefined {
     const timer = firstJob(step.record, "timer");
     if (timer === undefined || timer.due > Math.min(time, step.now)) return undefined;
@@ -140,18 +164,14 @@ export class Runtime implements Surroundings {
     await records.store.safeDelete(key, entry.version, call.next());
   }
 
-  /** Changes a job, unless another process has finished it or the actor was deleted. */
   updateJob<J extends Job>(
     address: Address,
     life: string,
-    { seq }: J,
+    job: J,
     call: Call,
-    decide: (record: ActorRecord, job: J) => Change | undefined,
+    decide: (record: ActorRecord, job: J) => Decision,
   ): Promise<ActorRecord | undefined> {
-    return this.records.update(address, call, (record) => {
-      const job = record?.life === life ? record.jobs.find((one) => one.seq === seq) : undefined;
-      return record === undefined || job === undefined ? undefined : decide(record, job as J);
-    });
+    return this.records.update(address, call, ofJob(life, job, decide));
   }
 
   /** Returns the change that shows a job as failing, and repeats it later (A5, A8). */
@@ -160,25 +180,42 @@ export class Runtime implements Surroundings {
     return { record, committed: () => this.report(error, address) };
   }
 
-  async #attempt(address: Address, life: string, job: StepJob, call: Call): Promise<void> {
-    try {
-      if (job.kind === "message") return await this.#deliver(address, life, job, call);
+  #attempt(address: Address, life: string, job: StepJob, call: Call): Promise<void> {
+    const update = (decide: Decide): Promise<unknown> => this.records.update(address, call, decide);
+    return this.#orFailing(address, life, job, update, async () => {
+      if (job.kind === "message") return this.#deliver(address, life, job, call);
       if (job.kind === "timer") await this.#hearAncestors(address, job.due, call);
-      await this.updateJob(address, life, job, call, (record, current) => {
-        const step = this.open(address, record);
-        // A changed machine may have dropped the timer, and the record must then be stored without it.
-        if (current.kind === "timer")
-          return { ...(this.fireOverdue(step, current.due) ?? changeOf(step.save())), again: false };
-        const overdue = this.fireOverdue(step, current.due);
-        if (overdue !== undefined) return overdue;
-        removeJob(record, current);
-        return step.apply(step.refs.unpack(current.event) as AnyEventObject, current.due);
-      });
+      await update(ofJob(life, job, (record, current) => this.#take(address, record, current)));
+    });
+  }
+
+  #take(address: Address, record: ActorRecord, job: JobOf<"timer" | "event">): Change {
+    const step = this.open(address, record);
+    const overdue = this.fireOverdue(step, job.due);
+    // A changed machine may have dropped the timer, and the record must then be stored without it.
+    if (job.kind === "timer") return { ...(overdue ?? changeOf(step.save())), again: false };
+    if (overdue !== undefined) return overdue;
+    removeJob(record, job);
+    return step.apply(step.refs.unpack(job.event) as AnyEventObject, job.due);
+  }
+
+  /** Runs `attempt`, and shows the job as failing if the job itself is the cause of its error. */
+  async #orFailing(
+    address: Address,
+    life: string,
+    job: StepJob,
+    update: (decide: Decide) => Promise<unknown>,
+    attempt: () => Promise<unknown>,
+  ): Promise<void> {
+    try {
+      await attempt();
     } catch (error) {
       if (!isJobFailure(error)) throw error;
-      // Of the workers that have tried the job at the same time, only one counts the failure.
-      await this.updateJob(address, life, job, call, (record, current) =>
-        current.failure?.count === job.failure?.count ? this.failure(address, record, current, error) : undefined,
+      // Of the processes that have tried the job at the same time, only one counts the failure.
+      await update(
+        ofJob(life, job, (record, current) =>
+          current.failure?.count === job.failure?.count ? this.failure(address, record, current, error) : undefined,
+        ),
       );
     }
   }
@@ -215,7 +252,7 @@ export class Runtime implements Surroundings {
     if (sender?.life !== life && job.message.type === "start") await erase(this.records, job.to, life, call);
   }
 
-  #receive(from: Address, life: string, job: JobOf<"message">, record: ActorRecord | undefined): Change | undefined {
+  #receive(from: Address, life: string, job: JobOf<"message">, record: ActorRecord | undefined): Decision {
     const { to, message, seq, due } = job;
     if (message.type === "start") {
       if (record !== undefined) return undefined;
@@ -228,7 +265,7 @@ export class Runtime implements Surroundings {
     // A child is forgotten only after its last message.
     if (seq <= (parentOf(from) === to ? (child?.heard ?? Infinity) : (heard?.[1] ?? 0))) return undefined;
     const step = this.open(to, record);
-    const overdue = this.fireOverdue(step, due - 1);
+    const overdue = this.catchUp(step, due - 1);
     if (overdue !== undefined) return overdue;
     if (child !== undefined) child.heard = seq;
     else if (heard === undefined) record.heard.push([from, seq]);
@@ -303,6 +340,14 @@ export class Runtime implements Surroundings {
   log(...values: unknown[]): void {
     this.#reporter.log(...values);
   }
+}
+
+/** Makes a decision about a job, unless another process has finished it or the actor was deleted. */
+function ofJob<J extends Job>(life: string, { seq }: J, decide: (record: ActorRecord, job: J) => Decision): Decide {
+  return (record) => {
+    const job = record?.life === life ? record.jobs.find((one) => one.seq === seq) : undefined;
+    return record === undefined || job === undefined ? undefined : decide(record, job as J);
+  };
 }
 
 export function changeOf({ record, history, payloads, committed }: Step): Change {

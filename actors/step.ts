@@ -60,6 +60,7 @@ interface Inspection {
 const inertLogic = { getInitialSnapshot: () => ({ status: "active" }) };
 
 export class Step {
+  readonly address: Address;
   readonly record: ActorRecord;
   readonly refs: Refs;
   readonly machine: AnyStateMachine;
@@ -71,7 +72,6 @@ export class Step {
   snapshot!: AnyMachineSnapshot;
   readonly #code: Code;
   readonly #around: Surroundings;
-  readonly #address: Address;
   readonly #jobsBefore: number;
   /** The time of the step's cause, which its messages carry. For a timer it is the deadline. */
   #causedAt: number;
@@ -95,7 +95,7 @@ export class Step {
   constructor(code: Code, around: Surroundings, address: Address, record: ActorRecord, now: number) {
     this.#code = code;
     this.#around = around;
-    this.#address = address;
+    this.address = address;
     this.record = record;
     this.now = this.#causedAt = now;
     this.#jobsBefore = countJobs(record);
@@ -151,9 +151,9 @@ export class Step {
     if (record.children.length > 0) this.#saveChildren(nodes);
     if (record.status === "active" && snapshot.status !== "active") {
       const value = pack(snapshot.status === "error" ? snapshot.error : snapshot.output);
-      endActor(record, this.#address, { status: snapshot.status, value }, this.#causedAt);
+      endActor(record, this.address, { status: snapshot.status, value }, this.#causedAt);
     }
-    checkJobs(this.#address, record, this.#jobsBefore);
+    checkJobs(this.address, record, this.#jobsBefore);
     return this;
   }
 
@@ -185,7 +185,7 @@ export class Step {
         if (this.snapshot.status === "active") this.#settle(this.machine.transition(this.snapshot, next, scope));
     } catch (cause) {
       if (hasCode(cause, "INVALID_ARGUMENT")) throw cause;
-      throw stepFailed(this.#address, stateText(this.#value), event.type, cause);
+      throw stepFailed(this.address, stateText(this.#value), event.type, cause);
     } finally {
       this.#isComputing = false;
     }
@@ -210,7 +210,7 @@ export class Step {
     for (const action of this.#actions.splice(0)) {
       const { type: name, info, params, exec } = action;
       if (exec !== this.machine.implementations.actions[name]) {
-        this.#afterCommit.push(() => this.#around.runInline(this.machine, this.#address, action, stateText(value)));
+        this.#afterCommit.push(() => this.#around.runInline(this.machine, this.address, action, stateText(value)));
         continue;
       }
       const packed = { context: pack(info.context), event: pack(info.event), params: pack(params) };
@@ -233,7 +233,7 @@ export class Step {
     return {
       self: refs.self,
       id: record.id,
-      sessionId: this.#address,
+      sessionId: this.address,
       system,
       emit: ignore,
       logger: (...values: unknown[]) => this.#afterCommit.push(() => this.#around.log(...values)),
@@ -295,12 +295,12 @@ export class Step {
     const child = this.#childAt(this.#targetOf(ref));
     if (child === undefined) throw new Error(`it cannot stop ${formatArgument(ref.id)}, which is not its child`);
     if (this.#unstarted.delete(child)) child.state = "ended";
-    else stopChild(this.record, this.#address, child, this.#causedAt);
+    else stopChild(this.record, this.address, child, this.#causedAt);
   };
 
   readonly #send = (to: Address, event: AnyEventObject): void => {
     if (!this.#isComputing) return this.#around.post(to, this.record.life, event);
-    if (to === this.#address) return void this.#mailbox.push(event);
+    if (to === this.address) return void this.#mailbox.push(event);
     const child = this.#childAt(to);
     if (child !== undefined && (child.state !== "running" || !child.isMachine)) return;
     // An entry action can send to a child that its state starts afterwards.
@@ -310,7 +310,7 @@ export class Step {
 
   readonly #schedule = (_source: unknown, target: unknown, event: unknown, delayMs: number, id?: string): void => {
     const to = this.#targetOf(target);
-    const timer = { kind: "timer", id, event: pack(event), ...(to !== this.#address && { to }) } as const;
+    const timer = { kind: "timer", id, event: pack(event), ...(to !== this.address && { to }) } as const;
     addJob(this.record, this.now + (delayMs > 0 ? delayMs : 0), timer);
   };
 
@@ -327,7 +327,7 @@ export class Step {
   }
 
   #addressOf({ seq }: Child): Address {
-    return childAddress(this.#address, this.record.life, seq);
+    return childAddress(this.address, this.record.life, seq);
   }
 
   #childAt(address: Address): Child | undefined {
