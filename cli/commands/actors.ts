@@ -5,6 +5,7 @@ import type { Command } from "commander";
 import type { AnyStateMachine } from "xstate";
 import { Call } from "#actors/call";
 import { checkActors } from "#actors/check";
+import type { StoredChart } from "#actors/durable";
 import { noSuchActor } from "#actors/errors";
 import { idOf } from "#actors/keys";
 import { checkMachine, isMachine } from "#actors/logic";
@@ -25,10 +26,12 @@ import type { Migrate } from "#actors/types";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
+import { suggestionFor } from "#common/nearest-name";
 import { messageOf } from "#common/realms";
 import { importModule } from "#coverage/project/loader/modules";
 import { parseJsonValue, showText, showValue, valueJson } from "#services/rpc/values/value-text";
 import { type Store, storeNamed } from "#services/client/stores";
+import type { ChartDefinition } from "#visualizer/chart/definition";
 import { withUserCode } from "../charts/user-code.ts";
 import { oneOf, wholeNumber } from "../input/parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
@@ -172,6 +175,14 @@ async function requireKind(context: Context, { store, keys }: Records, kind: str
     );
 }
 
+/** @throws UsageError if the stored chart lacks the state, so that a mistyped one does not look like one without actors. */
+async function requireState(context: Context, { store, keys }: Records, state: string): Promise<void> {
+  const chart = (await store.get(keys.chart, callOf(context).next()))?.value as StoredChart | undefined;
+  const paths = (chart?.definition as ChartDefinition | undefined)?.states.map(({ path }) => path);
+  if (paths?.includes(state) === false)
+    throw new UsageError(`the machine has no state ${showValue(state)}${suggestionFor(state, paths)}`);
+}
+
 async function list(context: Context, kind?: string): Promise<void> {
   if (kind === undefined) return listKinds(context);
   const { flags, terminal } = context;
@@ -185,9 +196,13 @@ async function list(context: Context, kind?: string): Promise<void> {
     if (flags.state !== undefined && !statePaths(record.value).includes(flags.state)) continue;
     const one = summaryOf(id, record);
     if (flags.json === true) print(context, one, "");
-    else rows.push([showText(id), one.status, showText(one.state), one.at, String(one.jobs), String(one.failing)]);
+    else {
+      const failures = failing !== undefined && one.failing === 0 ? "in a child" : String(one.failing);
+      rows.push([showText(id), one.status, showText(one.state), one.at, String(one.jobs), failures]);
+    }
     if ((count += 1) === flags.limit) break;
   }
+  if (count === 0 && flags.state !== undefined) await requireState(context, records, flags.state);
   if (flags.json !== true) terminal.out(table(rows));
 }
 

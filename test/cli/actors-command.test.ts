@@ -45,6 +45,10 @@ it("lists, shows, sends to and deletes actors, whose ids and contexts stay text"
   one.work();
   await untilIdle(one);
 
+  expect(await actors("list", one.name, "--state", "payd")).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('did you mean "paid"?'),
+  });
   expect(await json("list", one.name, "--state", "paid")).toMatchObject([{ id: odd, status: "active", state: "paid" }]);
   expect([
     await json("list", one.name, "--limit", "1"),
@@ -85,6 +89,7 @@ it("A5: retry and skip resolve the failing job of a child", async () => {
   await until(() => one.errors.length > 0);
   await stop();
   expect(await json("list", one.name, "--failing")).toMatchObject([{ id: "a" }]);
+  expect((await actors("list", one.name, "--failing")).out).toContain("in a child");
   expect((await actors("get", one.name, "a")).out).toMatch(/^job 1 +action mail, due .*, failed \d+×: "no\\nmail"$/m);
   expect(await json("retry", one.name, "a")).toEqual([{ jobs: 1 }]);
   expect((await actors("list")).out).toMatch(new RegExp(`^${one.name} +1 +1$`, "m"));
