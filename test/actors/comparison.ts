@@ -1,0 +1,143 @@
+/**
+ * Sends seeded events, times and results of promises to `createActor` on a simulated clock, and to a durable actor that
+ * each step rebuilds from the store. Whenever both are at rest, they must be equal.
+ */
+import { expect, vi } from "vitest";
+import {
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createActor,
+  SimulatedClock,
+} from "xstate";
+import type { ActorRecord } from "#actors/record";
+import { durable } from "#api/actors";
+import type { TestCluster } from "#api/testing";
+import { patience } from "#test/support/test-cluster";
+import { minute, numbers, type World } from "./generated-machine.ts";
+import { processOf } from "./support.ts";
+
+const moves = 40;
+
+type Below = ReturnType<typeof numbers>;
+
+export interface Subject {
+  /** Returns the machine, with promises and named actions that go to this world. */
+  machineIn(world: World): AnyStateMachine;
+  readonly input?: unknown;
+  eventFor(snapshot: AnyMachineSnapshot, below: Below): AnyEventObject;
+  resultFor(token: string, below: Below): unknown;
+  /** Without it, a jump of the time has up to 100,000 minutes. */
+  jumpMs?(below: Below): number;
+  /** Whether the machine's code may throw. That ends a plain actor, but only fails the step of a durable one (A8). */
+  readonly mayThrow?: boolean;
+}
+
+export interface Run {
+  readonly events: number;
+  readonly times: number;
+  readonly promises: number;
+  readonly actions: number;
+  /** The snapshots at rest, which were equal. */
+  readonly snapshots: readonly AnyMachineSnapshot[];
+  /** The message of the error with which the machine's code has ended the run. */
+  readonly thrown?: string;
+}
+
+/** Its promises end when the test says so. */
+class HeldWorld implements World {
+  readonly actions: string[] = [];
+  readonly #calls: { token: string; signal: AbortSignal; end(outcome: Outcome): void }[] = [];
+
+  get waiting(): string[] {
+    return this.#calls.flatMap(({ token, signal }) => (signal.aborted ? [] : token)).sort();
+  }
+
+  promise(token: string, signal: AbortSignal): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const end = (outcome: Outcome): void =>
+        outcome === "rejected" ? reject(new Error(token)) : resolve(structuredClone(outcome.result));
+      this.#calls.push({ token, signal, end });
+    });
+  }
+
+  action(text: string): void {
+    this.actions.push(text);
+  }
+
+  end(token: string, outcome: Outcome): void {
+    const index = this.#calls.findIndex((call) => call.token === token && !call.signal.aborted);
+    this.#calls.splice(index, 1)[0]?.end(outcome);
+  }
+}
+
+type Outcome = "rejected" | { readonly result: unknown };
+
+const messageOf = (error: unknown): string | undefined => (error as Error | undefined)?.message;
+
+function visible({ value, context, status, output, error, children }: AnyMachineSnapshot): object {
+  return { value, context, status, output, error: messageOf(error), children: Object.keys(children).sort() };
+}
+
+export async function compareWithXstate(cluster: TestCluster, subject: Subject, seed: number): Promise<Run> {
+  // XState warns of each event for a child that its own step has stopped again.
+  vi.spyOn(console, "warn").mockReturnValue();
+  const { input, mayThrow = false, jumpMs = (below) => (1 + below(100_000)) * minute } = subject;
+  const [plainWorld, durableWorld] = [new HeldWorld(), new HeldWorld()];
+  const clock = new SimulatedClock();
+  const plain = createActor(subject.machineIn(plainWorld), { clock, input });
+  plain.subscribe({ error: () => undefined });
+  const { store, name, errors, work } = await processOf(cluster, subject.machineIn(durableWorld));
+  const rebuilt = () => durable(subject.machineIn(durableWorld), { store, name });
+  const failure = (): string | undefined => messageOf((errors[0] as Error | undefined)?.cause);
+  /** At rest, only the timers and the promises that XState has too are left. */
+  const expectRest = async (): Promise<void> => {
+    if (errors.length > 0) return;
+    const running = durableWorld.waiting;
+    const listing = store.list({ start: `actors/${name}/actor/`, end: `actors/${name}/child0` });
+    const jobs = (await listing.toArray()).flatMap(({ value }) => (value as Partial<ActorRecord>).jobs ?? []);
+    const left = jobs.flatMap(({ kind }) => (kind === "timer" ? [] : kind));
+    const { waiting } = plainWorld;
+    expect([listing.isConsistent, left, running]).toEqual([true, waiting.map(() => "promise"), waiting]);
+  };
+
+  work();
+  plain.start();
+  await rebuilt().start("a", { input });
+  const below = numbers(seed + 1_000_000);
+  const made = { events: 0, times: 0, promises: 0, snapshots: [] as AnyMachineSnapshot[] };
+  for (let move = 0; move <= moves; move += 1) {
+    await vi.waitFor(expectRest, { ...patience, interval: 2 });
+    const snapshot = plain.getSnapshot() as AnyMachineSnapshot;
+    const thrown = mayThrow ? failure() : undefined;
+    if (thrown !== undefined) {
+      expect([snapshot.status, messageOf(snapshot.error)]).toEqual(["error", thrown]);
+      return { ...made, actions: plainWorld.actions.length, thrown };
+    }
+    expect(visible((await rebuilt().get("a")) as AnyMachineSnapshot), `after ${move} moves`).toEqual(visible(snapshot));
+    expect([durableWorld.actions, errors]).toEqual([plainWorld.actions, []]);
+    made.snapshots.push(snapshot);
+    if (snapshot.status !== "active" || move === moves) break;
+    const [choice, { waiting }] = [below(10), plainWorld];
+    if (choice < 2) {
+      const ms = jumpMs(below);
+      clock.increment(ms);
+      await cluster.advance(ms);
+      made.times += 1;
+    } else if (choice < 5 && waiting.length > 0) {
+      const token = waiting[below(waiting.length)] ?? "";
+      const outcome = below(4) > 0 ? { result: subject.resultFor(token, below) } : "rejected";
+      for (const world of [plainWorld, durableWorld]) world.end(token, outcome);
+      await new Promise(setImmediate);
+      made.promises += 1;
+    } else {
+      const event = subject.eventFor(snapshot, below);
+      plain.send(event);
+      await rebuilt()
+        .send("a", event)
+        .catch((error: unknown) => errors.push(error));
+      made.events += 1;
+    }
+  }
+  return { ...made, actions: plainWorld.actions.length };
+}
