@@ -5,9 +5,10 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test } from "vitest";
 import { QuorateError } from "#common/errors";
 import type { QuorateClient } from "#services/types/public-types";
+import { askDirectly, dispatcherOf, orThrow } from "#test/gateway/support";
 import { findNatsServer, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
@@ -96,6 +97,14 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
       return { history, ensemble, load };
     });
     const takeTurns = await share(clients, running.ensemble);
+    const gateway = dispatcherOf(() => running.client(timeoutMs));
+    onTestFinished(() => gateway.stop());
+    const ask = (call: string, fields: object) => orThrow(askDirectly(gateway, running.ensemble)(call, fields));
+    // A gateway of this build serves the nodes of the other one.
+    const { lock: guard } = await ask("acquire", { name: "json", ttlMs: 600_000 });
+    await ask("put", { key: "json", value: 1, guard });
+    expect((await ask("changes", { prefix: "json" })).events[0]).toMatchObject({ entry: { value: 1 } });
+    await ask("release", { lock: guard });
     for (const build of directory === root ? [thisBuild] : [thisBuild, otherBuild, thisBuild]) {
       running.build = build;
       for (const node of running.nodes) {
@@ -113,7 +122,12 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
       }
     }
     // Clients of the other build keep working when the cluster uses all features of this one.
-    await clients[0]?.admin.finalize({ timeoutMs });
+    const [client] = clients as [QuorateClient];
+    await client.admin.finalize({ timeoutMs });
+    await client.admin.place(running.ensemble, { replicas: 3 }, { timeoutMs });
+    await client.admin.ensureKeyspace("wide", { shards: 2 });
+    await client.keyspace("wide").put("k", 1);
+    expect((await orThrow(askDirectly(gateway, "wide")("get", { key: "k" }))).entry.value).toBe(1);
     await takeTurns();
     for (const { history, ensemble, load } of work) {
       await load.stop();

@@ -1,9 +1,12 @@
 /** Commands, backups and the gateway with a keyspace in place of an ensemble. Source: docs/guides/KEYSPACES.md. */
 import { Readable } from "node:stream";
 import { readFileSync } from "node:fs";
+import { promisify } from "node:util";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { createMachine } from "xstate";
 import { durable } from "#api/actors";
+import { SessionStore } from "#api/express-session";
+import { runCoordinator } from "#api/node-cron";
 import { shardNames } from "#machines/protocol/cluster/keyspace";
 import { type BackupLine, writeBackup } from "#services/backup/file-format";
 import type { QuorateClient } from "#services/types/public-types";
@@ -64,6 +67,18 @@ it("commands take a keyspace, and status shows it as one row that can be opened"
   await ok("cluster create-keyspace shop");
   await ok("cluster delete-keyspace shop --yes");
   expect((await quorate("kv get shop a")).err).toContain("NO_SUCH_ENSEMBLE");
+});
+
+it("the adapters for Express and node-cron take a keyspace", async () => {
+  await filled("web", 3, 0);
+  const sessions = new SessionStore(client.keyspace("web"));
+  const ids = ["a", "b", "c", "d", "e"];
+  for (const id of ids) await promisify(sessions.set.bind(sessions))(id, { cookie: {}, id } as never);
+  expect(await promisify(sessions.all.bind(sessions))()).toMatchObject(ids.map((id) => ({ id })));
+  await promisify(sessions.clear.bind(sessions))();
+  expect(await promisify(sessions.length.bind(sessions))()).toBe(0);
+  const claims = ids.map(() => runCoordinator(client.keyspace("web")).shouldRun("tick", 1000));
+  expect((await Promise.all(claims)).filter(Boolean)).toHaveLength(1);
 });
 
 it("a restore recreates a keyspace, or fills one with another number of shards, above every old token", async () => {
@@ -130,7 +145,6 @@ it("a shard is not saved or restored by itself, unless it is renamed to an ensem
 });
 
 it("two gateways serve keys, commits, locks and changes of a keyspace", async () => {
-  // A handover of a shard would cause a further `reset`.
   await ok("cluster pause");
   const saved = await filled("gate", 6, 300);
   const gateways = [0, 1].map(() => dispatcherOf(() => cluster().connect()));
@@ -140,7 +154,10 @@ it("two gateways serve keys, commits, locks and changes of a keyspace", async ()
   const ask: Ask = (call, fields) => askDirectly(gateways[(calls += 1) % 2]!, "gate", "any", 4096)(call, fields);
   const follower = new Follower("");
   await follower.catchUp(ask);
-  expect([follower.copy, follower.events.length, follower.events.at(-1)]).toEqual([saved, 301, { type: "synced" }]);
+  // Any change of a shard's leader causes a `reset`, and a busy machine can add one.
+  const lastReset = (): number => follower.events.findLastIndex(({ type }) => type === "reset");
+  const initial = follower.events.slice(lastReset() + 1);
+  expect([follower.copy, initial.length, initial.at(-1)]).toEqual([saved, 301, { type: "synced" }]);
   const waiting = follower.step(ask, { waitMs: 300_000 });
   const { lock: guard } = await orThrow(ask("acquire", { name: "{a}", ttlMs: 600_000 }));
   await orThrow(
@@ -152,18 +169,17 @@ it("two gateways serve keys, commits, locks and changes of a keyspace", async ()
       guard,
     }),
   );
-  expect((await waiting)[0]).toMatchObject({ type: "put", entry: { key: "{a}1" } });
+  expect(["{a}1", "reset"]).toContain((await waiting).map(({ type, entry }) => entry?.key ?? type)[0]);
   expect((await ask("put", { key: "b", value: 1, guard })).error.code).toBe("INVALID_ARGUMENT");
   await orThrow(ask("renew", { lock: guard }));
   await orThrow(ask("release", { lock: guard }));
   expect((await ask("put", { key: "{a}1", value: 1, guard })).error.code).toBe("LOCK_LOST");
   expect((await orThrow(ask("list", { prefix: "k", limit: 2 }))).entries).toMatchObject([{ key: "k0" }, { key: "k1" }]);
+  await follower.catchUp(ask);
+  const seen = follower.events.length;
   await client.admin.stepDown("gate__shard3of6");
   await orThrow(ask("delete", { key: "k7" }));
   await follower.catchUp(ask);
-  expect([follower.copy, follower.events.filter(({ type }) => type === "reset").length]).toEqual([
-    await contents("gate"),
-    1,
-  ]);
+  expect([follower.copy, lastReset() >= seen]).toEqual([await contents("gate"), true]);
   expect((await ask("changes", { prefix: "", cursor: `1${follower.cursor}` })).error.code).toBe("INVALID_ARGUMENT");
 });

@@ -32,7 +32,7 @@ beforeAll(async () => {
   project = mkdtempSync(join(tmpdir(), "quorate-consumer-"));
   mkdirSync(join(project, "node_modules"));
   symlinkSync(root, join(project, "node_modules/quorate"), "junction");
-  for (const name of ["level", "@types"])
+  for (const name of ["level", "@types", "xstate"])
     symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name), "junction");
   nats = await startTestNats();
 });
@@ -115,6 +115,25 @@ it("a CommonJS project has the types of every entry", async () => {
   const { types, typesVersions } = manifest;
   const paths = entries.map((entry) => (entry === "quorate" ? types : typesVersions["*"][entry.slice(8)]?.[0]));
   expect(paths.filter((path) => path === undefined || !existsSync(join(root, path)))).toEqual([]);
+});
+
+it("a wrong event or input of a durable actor does not compile", async () => {
+  const program = `import type { EnsembleClient } from "quorate";
+    import { durable } from "quorate/actors";
+    import { setup } from "xstate";
+    declare const store: EnsembleClient;
+    type Total = { total: number };
+    const types = { input: {} as Total, context: {} as Total, events: {} as { type: "PAY"; amount: number } };
+    const orders = durable(setup({ types }).createMachine({ context: ({ input }) => input }), { store });
+    export const total: number = (await orders.send("a", { type: "PAY", amount: 1 })).context.total;
+    await orders.send("a", { type: "PAX", amount: 1 });
+    await orders.send("a", { type: "PAY" });
+    await orders.start("a", { input: { total: "3" } });`;
+  writeFileSync(join(project, "actors.mts"), program);
+  const tsc = join(root, "node_modules/typescript/bin/tsc");
+  const flags = ["--noEmit", "--strict", "--skipLibCheck", "--module", "node16", "--target", "es2022"];
+  const output = await node(tsc, ...flags, "actors.mts").catch(({ stdout }) => stdout as string);
+  expect(output.match(/(?<=^actors\.mts\()\d+/gm)).toEqual(["9", "10", "11"]);
 });
 
 it.each(["esm", "cjs"])("a bundle by esbuild runs a client and a node: %s", async (format) => {

@@ -15,6 +15,7 @@ const machines = [
   "request",
   "session",
   "supervisor",
+  "worker",
 ];
 
 /** The criteria of the tests in test/generated. The model of the supervisor names its own. */
