@@ -81,7 +81,7 @@ function migrated({ code, machine, record }: Restoring, stored: Stored): Stored 
   const child = record.src.at(-1);
   if (code.migrate === undefined || (child !== undefined && fits(machine, record))) return stored;
   const result = code.migrate(child === undefined ? stored : { ...stored, child }, record.version) as Stored | null;
-  if (result instanceof Promise) throw new Error("migrate has returned a promise, but it cannot be async");
+  if ("then" in Object(result)) throw new Error("migrate has returned a promise, but it cannot be async");
   if (typeof result !== "object" || result === null || !("value" in result) || !("context" in result))
     throw new Error("migrate has not returned { value, context }");
   return result;

@@ -66,7 +66,7 @@ it("are applied when send repeats their once", async () => {
 
 it("precede the result of the promise that has sent them", async () => {
   const order = await orderOf((async ({ self }: { self: { _parent: { send(event: object): void } } }) => {
-    for (const type of ["A", "B", "C"]) self._parent.send({ type });
+    for (const type of ["A", "B", "C"]) self["_parent"].send({ type });
   }) as never);
   await order.actors.send("a", { type: "CHARGE" });
   order.work();
