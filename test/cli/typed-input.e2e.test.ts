@@ -251,6 +251,6 @@ it("cluster health has a line for each problem, and exits with 0 only without on
   await cluster().kill("n3");
   await health(1, "node n3 does not answer\n");
   await cluster().kill("n2");
-  await health(1, expect.stringMatching(/^node n2 .*\nnode n3 .*\nensemble e has no leader\n/));
+  await health(1, expect.stringMatching(/^node n2 .*\nnode n3 .*\nensemble e has no leader, because too few .*\n/));
   expect(JSON.parse((await quorate("cluster health --json")).out)).toMatchObject({ healthy: false });
 });
