@@ -86,3 +86,19 @@ it.each([
     expect.objectContaining({ kind: "event", failure: expect.objectContaining({ count: 1 }) }),
   );
 });
+
+it("precede send although their sender's clock is ahead", async () => {
+  const { actors, records } = await orderOf();
+  const { clock } = records;
+  const ahead = Object.assign(Object.create(clock) as typeof clock, { wall: () => clock.wall() + day / 2 });
+  const sender = new Records(records.store, records.keys.prefix.split("/")[1]!, ahead, systemRandom);
+  await post(sender, "a", { type: "A" }, new Call(clock), {});
+  expect((await actors.send("a", { type: "END" })).context.seen).toEqual(["A"]);
+});
+
+it("finish the actor before a later send, which then fails", async () => {
+  const { actors, store } = await orderOf();
+  await store({ type: "END" });
+  await expect(actors.send("a", { type: "PAY" })).rejects.toMatchObject({ code: "ACTOR_FINISHED" });
+  expect((await actors.get("a"))?.value).toBe("ended");
+});

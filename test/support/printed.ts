@@ -100,6 +100,9 @@ export class PrintedPage {
   }
 
   async close(): Promise<void> {
+    // `quorate up` waits for its nodes only after SIGTERM. After SIGKILL they would still write to the directory.
+    const ups = this.#processes.filter(({ line }) => line.startsWith("quorate up"));
+    await Promise.all(ups.map((one) => this.#end(one, "SIGTERM")));
     await Promise.all(this.#processes.map((one) => this.#end(one, "SIGKILL")));
     rmSync(this.#directory, { recursive: true, force: true });
   }
