@@ -147,7 +147,7 @@ export const layerTable = [
   {
     name: "simulation",
     path: /^simulation\//,
-    layers: ["#machines/", "#services/", "#transport/memory-bus"],
+    layers: ["#machines/", "#services/", "#transport/memory-bus", "#actors/", "#gateway/"],
     packages: ["xstate", "node:crypto", "node:path", "node:buffer"],
   },
   // Durable actors use a client only through its public calls, and share its checks of arguments.

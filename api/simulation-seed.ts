@@ -4,6 +4,9 @@ import type { Batch } from "#machines/protocol/ports";
 import type { Violation } from "#simulation/checkers/verdict";
 import type { FaultKind } from "#simulation/nemesis";
 import { simulate, type SimulateOptions, type SimulationResult, type SimulationStats } from "#simulation/run";
+import type { StoreKind } from "#simulation/plan";
+import { drawWorkloads } from "#simulation/workload-plan";
+import type { WorkloadName } from "#simulation/workloads/workload";
 import { profiles } from "#simulation/profiles";
 import { decodeFrame, encodeFrame, splitMessages } from "#transport/codec";
 
@@ -14,6 +17,9 @@ export interface SeedFlags {
   /** Consecutive seeds cycle through `minutes` and `nodes`. With nodes 3,3,5, every third seed has five nodes. */
   readonly minutes: readonly number[];
   readonly nodes: readonly number[];
+  /** By default each seed draws its workloads. With another flag for its clients or faults, it runs the consensus core alone. */
+  readonly workloads?: readonly WorkloadName[];
+  readonly store?: StoreKind;
   /** The initial number of members of the ensemble. */
   readonly members?: number;
   readonly sharers?: number;
@@ -39,12 +45,12 @@ export interface SeedRun {
 const maxFrameBytes = 1_048_064;
 /** One in this many seeds encodes and decodes each frame, as the NATS transport does. */
 const recodeEvery = 4;
-/** One in this many seeds has slow disks, unless the flags set `theme`, `nemesis` or `sharers`. */
+/** One in this many seeds has slow disks, unless the flags set `workloads`, `store`, `theme`, `nemesis` or `sharers`. */
 const slowDisksEvery = 25;
 const slowFsyncMs = [100, 1000] as const;
 /**
- * Consecutive seeds cycle through these numbers of tellers (simulated clients that run transactions). A run gets none by default if it has slow
- * disks, or if the flags set `nemesis` or `sharers`.
+ * Consecutive seeds cycle through these numbers of tellers (simulated clients that run transactions). A run gets none by default if it has
+ * workloads or slow disks, or if the flags set `nemesis` or `sharers`.
  */
 const tellersBySeed = [0, 3, 0, 2, 0];
 
@@ -72,18 +78,29 @@ function pickBySeed(seed: Seed, list: readonly number[]): number | undefined {
   return list[Number.isSafeInteger(number) ? number % list.length : 0] ?? list[0];
 }
 
-/** Returns the options for a seed. The same seed and flags always give the same options. */
-export function optionsOf(seed: Seed, flags: SeedFlags): SimulateOptions {
-  const { members, sharers, fixed, nemesis } = flags;
+/**
+ * Returns the options for a seed. The same seed and flags always give the same options.
+ * @param mayDraw whether the seed may draw its workloads. A given schedule or given settings are made for those of the core.
+ */
+export function optionsOf(seed: Seed, flags: SeedFlags, mayDraw = true): SimulateOptions {
+  const { members, sharers, fixed, nemesis, store } = flags;
   const profile = profiles.find(({ name }) => name === flags.theme);
   const nodes = nodesOf(seed, flags);
   const isRecoded = Number.isInteger(Number(seed)) && Number(seed) % recodeEvery === 0;
-  const isSlow = (flags.theme ?? nemesis ?? sharers) === undefined && Number(seed) % slowDisksEvery === 0;
+  const isSlow =
+    (flags.workloads ?? store ?? flags.theme ?? nemesis ?? sharers) === undefined &&
+    Number(seed) % slowDisksEvery === 0;
   const fsyncMs = flags.fsyncMs ?? (isSlow ? slowFsyncMs : undefined);
+  const isDrawn =
+    mayDraw && (flags.theme ?? flags.tellers ?? nemesis ?? sharers ?? members ?? fixed ?? fsyncMs) === undefined;
+  const workloads =
+    flags.workloads ?? (isDrawn ? drawWorkloads(seed, nodes, store) : undefined) ?? (store && ["keys" as const]);
   const tellers =
-    flags.tellers ?? ((nemesis ?? sharers ?? fsyncMs) === undefined ? pickBySeed(seed, tellersBySeed) : 0);
+    flags.tellers ?? ((workloads ?? nemesis ?? sharers ?? fsyncMs) === undefined ? pickBySeed(seed, tellersBySeed) : 0);
   return {
     seed,
+    ...(workloads === undefined ? {} : { workloads }),
+    ...(store === undefined ? {} : { store }),
     minutes: minutesOf(seed, flags),
     nodes,
     ...(sharers === undefined ? {} : { sharers }),

@@ -6,9 +6,11 @@ import "./wiring/text-globals.ts";
 import { QuorateError } from "#common/errors";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { givenNames } from "#services/rpc/shared-options";
-import { faultKinds, type FaultKind } from "#simulation/nemesis";
+import { allFaultKinds, type FaultKind } from "#simulation/faults";
+import { type StoreKind, storeKinds } from "#simulation/plan";
 import { type Schedule, simulate as run, type SimulationResult } from "#simulation/run";
 import { shrink as shrinkRun } from "#simulation/shrink";
+import { type WorkloadName, workloadNames } from "#simulation/workloads/workload";
 import { optionsOf, type Seed } from "./simulation-seed.ts";
 
 export { QuorateError } from "#common/errors";
@@ -25,7 +27,11 @@ export interface SimulationOptions {
   readonly members?: number;
   /** The simulated time with faults, in minutes, above 0 and at most 1,440. Default: 0.5. */
   readonly minutes?: number;
-  /** The kinds of faults to inject. Default: all. */
+  /** The workloads to run. Default: drawn from the seed, or those of the core with `members`, `nemesis` or `settings`. */
+  readonly workloads?: readonly WorkloadName[];
+  /** The kind of store that the workloads share. Default: drawn from the seed. */
+  readonly store?: StoreKind;
+  /** The kinds of faults to inject. Default: all that the workloads tolerate. */
   readonly nemesis?: readonly FaultKind[];
   /** Settings of the nodes, as for `startNode`. */
   readonly settings?: Partial<Settings>;
@@ -35,7 +41,18 @@ export interface SimulationOptions {
   readonly record?: boolean;
 }
 
-const optionNames = ["seed", "nodes", "members", "minutes", "nemesis", "settings", "schedule", "record"];
+const optionNames = [
+  "seed",
+  "nodes",
+  "members",
+  "minutes",
+  "workloads",
+  "store",
+  "nemesis",
+  "settings",
+  "schedule",
+  "record",
+];
 
 /**
  * Runs one simulation. Violations are returned in the result, and not thrown.
@@ -70,32 +87,40 @@ function toRunOptions(options: SimulationOptions): Parameters<typeof run>[0] {
     if (!optionNames.includes(name))
       refuse(`simulate has no option ${JSON.stringify(name)}; it takes ${optionNames.join(", ")}`);
   }
-  const { seed, nodes = 5, members, minutes = 0.5, nemesis, settings, schedule, record } = options;
+  const { seed, nodes = 5, members, minutes = 0.5, workloads, store, nemesis, settings, schedule, record } = options;
   if (typeof seed !== "string" && !Number.isSafeInteger(seed)) refuse("seed takes a whole number or a string");
   checkNumber("nodes", nodes, 1, 99, true);
   if (members !== undefined) checkNumber("members", members, 1, nodes, true);
   checkNumber("minutes", minutes, Number.MIN_VALUE, 1440, false);
-  if (nemesis !== undefined) checkKinds(nemesis);
+  if (nemesis !== undefined) checkList("nemesis", nemesis, allFaultKinds);
+  if (workloads !== undefined) checkList("workloads", workloads, workloadNames);
+  if (workloads?.length === 0) refuse("workloads takes at least one name");
+  if (store !== undefined && !storeKinds.includes(store)) refuse(`store takes one of ${storeKinds.join(", ")}`);
   if (settings !== undefined) makeSettings(settings);
   if (schedule !== undefined && !(Array.isArray(schedule.faults) && Array.isArray(schedule.operations)))
     refuse("schedule takes { faults, operations }, as a result has them");
   return {
-    ...optionsOf(seed, {
-      minutes: [minutes],
-      nodes: [nodes],
-      ...(members === undefined ? {} : { members }),
-      ...(nemesis === undefined ? {} : { nemesis }),
-    }),
+    ...optionsOf(
+      seed,
+      {
+        minutes: [minutes],
+        nodes: [nodes],
+        ...(members === undefined ? {} : { members }),
+        ...(nemesis === undefined ? {} : { nemesis }),
+        ...(workloads === undefined ? {} : { workloads }),
+        ...(store === undefined ? {} : { store }),
+      },
+      (settings ?? schedule) === undefined,
+    ),
     ...(settings === undefined ? {} : { settings }),
     ...(schedule === undefined ? {} : { schedule }),
     ...(record === undefined ? {} : { record }),
   };
 }
 
-function checkKinds(nemesis: unknown): void {
-  const known: readonly unknown[] = faultKinds;
-  if (!Array.isArray(nemesis) || !nemesis.every((kind) => known.includes(kind)))
-    refuse(`nemesis takes a list of ${faultKinds.join(", ")}`);
+function checkList(name: string, list: unknown, known: readonly string[]): void {
+  if (!Array.isArray(list) || !list.every((item: string) => known.includes(item)))
+    refuse(`${name} takes a list of ${known.join(", ")}`);
 }
 
 function checkNumber(name: string, value: unknown, min: number, max: number, isInteger: boolean): void {

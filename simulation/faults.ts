@@ -19,6 +19,7 @@ export const otherDirectories = ["oldCopy", "emptyDisk", "twin", "gone"] as cons
 export const olderStates = ["loseObjects", "loseNewest", ...otherDirectories] as const;
 /** The faults in which the store loses data, or the directory is replaced. */
 const lossKinds = ["rot", "rotLeaves", "rotPages", "misdirected", "droppedWrites", ...olderStates] as const;
+/** The faults of nodes, disks and the network, which the nemesis injects. */
 export const faultKinds = [
   "crash",
   "crashWriting",
@@ -47,7 +48,45 @@ export const faultKinds = [
   ...lossKinds,
   ...operatorKinds,
 ] as const;
-export type FaultKind = (typeof faultKinds)[number];
+/** The faults of an application's processes and code. */
+export const applicationKinds = [
+  "callerDies",
+  "callerPauses",
+  "callerIsCutOff",
+  "callerClock",
+  "workerDies",
+  "workerPauses",
+  "gatewayDies",
+  "gatewayPauses",
+  "effectThrows",
+  "effectHangs",
+  "effectIsLate",
+  "eventThrows",
+  "deploy",
+] as const;
+/**
+ * A procedure is a fault of several steps, which wait for the cluster's state. Procedures run one at a time, so one may
+ * begin later than planned. Each belongs to the workload that performs it.
+ */
+export const procedures = {
+  handoff: ["ringJoin", "ringRemove", "ringRemoveDead", "ringOutage", "ringCut", "lostDisk", "lostRing", "blackout"],
+  wipes: ["wipe"],
+  expiry: ["leaderStepsDown", "leaderStops", "leaderCrashes", "leaderIsCut", "leaderSleeps", "allCrash", "allStop"],
+  placement: ["grow", "flap", "outage", "rootLeaderOutage", "outageInMove", "death", "diskFills"],
+  operator: ["join", "decommission", "backup", "restore", "recover"],
+} as const;
+export const procedureKinds: readonly FaultKind[] = Object.values(procedures).flat();
+export type FaultKind =
+  | (typeof faultKinds)[number]
+  | (typeof applicationKinds)[number]
+  | (typeof procedures)[keyof typeof procedures][number]
+  | "handovers";
+export const allFaultKinds: readonly FaultKind[] = [...faultKinds, ...applicationKinds, "handovers", ...procedureKinds];
+/** The faults under which every acknowledged write must survive. */
+export const losslessKinds = allFaultKinds.filter((kind) => kind !== "restore" && kind !== "recover");
+
+/** The time after which the cluster has formed and has a leader. */
+export const warmUpMs = 1500;
 
 /**
  * The role of the node that leads when the fault, or its scene, begins. The roles `other1`, `other2` and so on are the
@@ -126,6 +165,10 @@ export interface ScenarioDraw {
   readonly scene: Scene;
   readonly settings: Settings;
   readonly nodes: number;
+}
+
+export function isCoreKind(kind: FaultKind): boolean {
+  return (faultKinds as readonly FaultKind[]).includes(kind);
 }
 
 export function isLoss(kind: FaultKind): boolean {

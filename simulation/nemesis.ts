@@ -6,7 +6,7 @@ import type { Settings } from "#machines/protocol/settings";
 import { ensembleName, spareEnsemble, type Cluster } from "./cluster.ts";
 import { calmDisk, type DirectoryCopy, type DiskConditions } from "./disk.ts";
 import {
-  faultKinds,
+  allFaultKinds,
   isLoss,
   leaderRole,
   operatorKinds,
@@ -41,7 +41,7 @@ const downKinds: ReadonlySet<FaultKind> = new Set(["loseObjects", "loseNewest", 
 
 export class Nemesis {
   /** How often each kind of fault has hit a node. */
-  readonly counts = Object.fromEntries(faultKinds.map((kind) => [kind, 0])) as Record<FaultKind, number>;
+  readonly counts = Object.fromEntries(allFaultKinds.map((kind) => [kind, 0])) as Record<FaultKind, number>;
   readonly losses: DataLossBudget;
   readonly operator: SimulatedOperator;
   readonly #cluster: Cluster;
@@ -251,7 +251,7 @@ export class Nemesis {
   #operate(kind: FaultKind, nodes: readonly NodeName[]): boolean {
     const { operator } = this;
     if (kind === "members") operator.changeMembers(ensembleName, nodes);
-    else if (kind === "stepDown") operator.stepDown(ensembleName);
+    else if (kind === "stepDown") operator.stepDown(this.#cluster.home);
     else if (kind === "removeNode") for (const name of nodes) operator.remove(name);
     else if (kind === "recreate") operator.recreate(spareEnsemble, nodes);
     else return false;

@@ -35,16 +35,20 @@ export class SimulatedOperator {
     this.#losses = losses;
   }
 
-  /** Starts all nodes and creates the ensembles. @returns whether each ensemble has a leader in time. */
-  async form(ensembles: Readonly<Record<EnsembleName, readonly NodeName[]>>): Promise<boolean> {
-    const { nodeNames } = this.#cluster;
-    for (const name of nodeNames) this.#cluster.start(name);
-    await this.#cluster.runUntil(formWithinMs, () => nodeNames.every((name) => this.#stateOf(name) === "enabled"));
+  /**
+   * Starts all nodes and creates the ensembles.
+   * @param returnsRemoved whether a removed node comes back with an empty directory.
+   * @returns whether each ensemble has a leader in time.
+   */
+  async form(ensembles: Readonly<Record<EnsembleName, readonly NodeName[]>>, returnsRemoved = true): Promise<boolean> {
+    const { present } = this.#cluster;
+    for (const name of present) this.#cluster.start(name);
+    await this.#cluster.runUntil(formWithinMs, () => present.every((name) => this.#stateOf(name) === "enabled"));
     for (const [ensemble, members] of Object.entries(ensembles)) this.#create(ensemble, members);
     const isFormed = (): boolean =>
       Object.keys(ensembles).every((ensemble) => this.#cluster.leader(ensemble) !== undefined);
     await this.#cluster.runUntil(formWithinMs, isFormed);
-    this.#look();
+    if (returnsRemoved) this.#look();
     return isFormed();
   }
 
@@ -81,6 +85,12 @@ export class SimulatedOperator {
       (admin) => admin.updateMembers(ensemble, changes, { timeoutMs: moveTimeoutMs }),
       end,
     );
+  }
+
+  /** Drops the client, which cannot use a rebuilt cluster. */
+  reconnect(): void {
+    this.#client?.clock.kill();
+    this.#client = null;
   }
 
   stepDown(ensemble: EnsembleName): void {

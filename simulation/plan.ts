@@ -10,6 +10,7 @@ import {
   otherDirectories,
   planFaults,
   spansOf,
+  warmUpMs,
   weather,
   type Fault,
   type FaultKind,
@@ -19,11 +20,37 @@ import { calmNetwork, type LinkConditions } from "./network.ts";
 import { planOperator } from "./operator-plan.ts";
 import { streamOf, type SeededRandom } from "./random.ts";
 import { drawProfile, type Profile } from "./profiles.ts";
-import { keyName, planWorkload, sizesOf, type PlannedOperation } from "./workload.ts";
+import { keyName, planWorkload, sizesOf, type PlannedOperation } from "./workloads/keys/operations.ts";
+import type { WorkloadName } from "./workloads/workload.ts";
+
+/** The workloads share the store `demo`: an ensemble with chosen members, a placed one, or a keyspace. */
+export const storeKinds = ["pinned", "placed", "keyspace"] as const;
+export type StoreKind = (typeof storeKinds)[number];
 
 /** The initial configuration of the cluster and its clients. */
 export interface Setup {
+  /** The workloads. The default is `keys`, with `sharers` and `bank` if they have clients. */
+  readonly workloads?: readonly WorkloadName[];
+  /** The default is `pinned`. */
+  readonly store?: StoreKind;
+  /** The number of shards, if the store is a keyspace. */
+  readonly shards?: number;
   readonly nodes: number;
+  /** The number of further nodes, which stay outside the cluster until a fault lets them join. */
+  readonly spareNodes?: number;
+  readonly zones?: Readonly<Record<NodeName, string>>;
+  /** The size of each node's disk. By default disks have no limit. */
+  readonly diskBytes?: Readonly<Record<NodeName, number>>;
+  /** Whether the nodes store the ring. */
+  readonly hasRing?: boolean;
+  /** The options of the requests of the workload `ring`. */
+  readonly quorums?: {
+    readonly n: number;
+    readonly r: number;
+    readonly w: number;
+    readonly pr?: number;
+    readonly pw?: number;
+  };
   /** The nodes that form the cluster. The others join it. */
   readonly firstMembers: readonly NodeName[];
   /** The nodes that hold the initial members of each ensemble. */
@@ -66,6 +93,10 @@ export interface Schedule {
 
 export interface RunPlanOptions {
   readonly seed: string | number;
+  /** The workloads. By default the consensus core runs alone, with the clients that the other options give it. */
+  readonly workloads?: readonly WorkloadName[];
+  /** The store of the `workloads`. By default it is drawn from the seed. */
+  readonly store?: StoreKind;
   /** The number of nodes. The default is 5. */
   readonly nodes?: number;
   /** The number of nodes that hold an initial member of `demo`. By default it is drawn from the seed. */
@@ -100,15 +131,17 @@ export interface RunPlanOptions {
   readonly fsyncMs?: readonly [min: number, max: number];
 }
 
-/** The time after which the cluster has formed and has a leader. */
-export const warmUpMs = 1500;
-
 /** These settings cap back-offs well below the progress bound, and let directories age within a short run. */
-const simulationSettings: Partial<Settings> = { restartMaxMs: 2000, requestTimeoutMs: 5000, directoryAgeMs: 800 };
+export const simulationSettings: Partial<Settings> = {
+  restartMaxMs: 2000,
+  requestTimeoutMs: 5000,
+  directoryAgeMs: 800,
+};
 
 /** The settings of a node that may be paused with both clocks stopped: docs/reference/SETTINGS.md. */
 const virtualMachine: Partial<Settings> = { trustLease: false };
 
+/** Plans a run of the consensus core. workload-plan.ts adds the other workloads. */
 export function planOf(options: RunPlanOptions): Required<Schedule> {
   const { seed, schedule } = options;
   if (schedule?.setup !== undefined) return { ...schedule, setup: schedule.setup };

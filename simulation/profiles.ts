@@ -7,7 +7,7 @@ import { restartWaitMs, makeSettings } from "#machines/protocol/settings";
 import { faultKinds, type FaultKind, type ScenarioMaker } from "./faults.ts";
 import type { SeededRandom } from "./random.ts";
 import * as scenarios from "./fault-scenarios.ts";
-import type { ClientStyle } from "./workload.ts";
+import type { ClientStyle } from "./workloads/keys/operations.ts";
 
 export interface Profile {
   readonly name: string;

@@ -1,26 +1,28 @@
 /**
- * One run of a simulated cluster: plan the faults, apply them, heal, and check. The seed and the options determine the
- * whole run.
+ * One run of a simulated cluster: plan the workloads and the faults, apply them, heal, and check. The seed and the
+ * options determine the whole run.
  */
-import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
-import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Batch } from "#machines/protocol/ports";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";
-import { Bank } from "./bank/bank.ts";
-import { Cluster, ensembleName, spareEnsemble, type LogLine } from "./cluster.ts";
+import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
+import { watchService } from "./availability.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
-import { explainFault, checkHistory, type LinearizabilityFault } from "./checkers/linearizability.ts";
 import type { Violation } from "./checkers/verdict.ts";
-import type { FaultKind } from "./faults.ts";
+import { Cluster, ensembleName, spareEnsemble, type LogLine } from "./cluster.ts";
+import { type Fault, type FaultKind, isCoreKind, procedureKinds, warmUpMs } from "./faults.ts";
 import type { FrameKind } from "./frame-rules.ts";
-import { ServiceChecker, type ServiceWitness } from "./checkers/service.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { NetworkCounts } from "./network.ts";
-import { planOf, warmUpMs, type RunPlanOptions, type Schedule } from "./plan.ts";
-import { CoordinationWorkload } from "./coordination-workload.ts";
-import { ensembleOf, modifiers, Workload, type WorkloadCounts } from "./workload.ts";
+import type { RunPlanOptions, Schedule, Setup, StoreKind } from "./plan.ts";
+import { planRun } from "./workload-plan.ts";
+import { catalogue, shapesCluster } from "./workloads/catalogue.ts";
+import { modifiers, type WorkloadCounts } from "./workloads/keys/clients.ts";
+import { Keys } from "./workloads/keys/keys.ts";
+import { Stage } from "./workloads/stage.ts";
+import { Waits } from "./workloads/waits.ts";
+import type { Workload, WorkloadName } from "./workloads/workload.ts";
 
 export type { Schedule } from "./plan.ts";
 
@@ -42,6 +44,9 @@ export interface SimulationStats {
   readonly epochs: number;
   readonly network: NetworkCounts;
   readonly workload: WorkloadCounts;
+  /** The workloads of the run, each with how often its events have occurred. Each has met all of `faults`. */
+  readonly workloads: Readonly<Partial<Record<WorkloadName, Readonly<Record<string, number>>>>>;
+  readonly store: StoreKind;
   readonly faults: Readonly<Record<FaultKind, number>>;
   readonly disk: Readonly<Record<string, number>>;
   /** The number of frames of each kind that a frame rule has lost, held or repeated. */
@@ -73,215 +78,142 @@ export interface SimulationResult {
   readonly recording: readonly TraceRecord[];
 }
 
-/** The interval at which the availability checker samples the cluster. */
-const pollEveryMs = 250;
-/**
- * After healing, a get and a put on each key must succeed within this time. An ensemble with a quorum must serve within
- * it too.
- */
-const progressWithinMs = 10_000;
-/**
- * With slow disks, the bound grows by so many fsyncs of the slowest one. An election with its copy takes about 20, and
- * several may fail.
- */
-const progressFsyncs = 200;
-/** The time after the healing within which all late frames have arrived. */
-const settleMs = 3200;
-/** The time after the healing within which every open call has returned or timed out. */
-const drainMs = 6000;
+type Workloads = ReadonlyMap<WorkloadName, Workload>;
 
 export async function simulate(options: SimulateOptions): Promise<SimulationResult> {
-  const schedule = planOf(options);
+  const schedule = planRun(options);
   const { setup } = schedule;
-  const { upgradedAtMs = 0 } = setup;
-  const recording: TraceRecord[] = [];
-  const cluster = new Cluster({
-    seed: options.seed,
-    nodes: setup.nodes,
-    ...(options.fixed === true
-      ? { ensembles: { [ensembleName]: setup.members } }
-      : { ensembles: {}, members: setup.firstMembers }),
-    settings: setup.settings,
-    upgradedAtMs,
-    modifiers,
-    variesStores: setup.variesStores === true,
-    freeze: options.freeze ?? false,
-    ...(options.recode === undefined ? {} : { recode: options.recode }),
-    ...(options.onLog === undefined ? {} : { onLog: options.onLog }),
-    ...(options.record === true ? { trace: (record: TraceRecord) => void recording.push(record) } : {}),
-  });
-  for (const [name, settings] of Object.entries(setup.nodeSettings)) cluster.host(name).settings = settings;
-  const nemesis = new Nemesis(cluster, setup.network, setup.disk, options.seed);
-  const workload = new Workload(cluster, setup.clients);
-  const { sharers: count = 0, tellers = 0, keys, fsyncMs = {} } = setup;
-  const withinMs = progressWithinMs + progressFsyncs * Math.max(0, ...Object.values(fsyncMs));
   // The modules are loaded before the run, because loading takes real time.
-  if (count > 0) await loadLocks();
-  if (tellers > 0) await loadTransactions();
-  const sharing = { seed: options.seed, count, keys, withinMs };
-  const coordination = count > 0 ? new CoordinationWorkload(cluster, workload, sharing) : null;
-  const bank = tellers > 0 ? new Bank(cluster, { seed: options.seed, tellers, untilMs: setup.endMs, withinMs }) : null;
+  await Promise.all([loadLocks(), loadTransactions()]);
+  const recording: TraceRecord[] = [];
+  const cluster = clusterOf(options, setup, recording);
+  const nemesis = new Nemesis(cluster, setup.network, setup.disk, options.seed);
+  const stage = new Stage(options.seed, cluster, nemesis, schedule);
+  const names = workloadsOf(setup);
+  // Every run ends with the check of the keys, even if it has no operations on them.
+  const keys = new Keys(stage);
+  const workloads: Workloads = new Map(
+    names.map((name) => [name, name === "keys" ? keys : catalogue[name].create(stage)]),
+  );
+  const shaping = [...workloads].flatMap(([name, workload]) => (shapesCluster(name) ? workload : []));
+  const all = new Set([...shaping, keys, ...workloads.values()]);
   if (options.fixed === true) for (const name of cluster.nodeNames) cluster.start(name);
-  else {
-    await nemesis.operator.form({ [ensembleName]: setup.members, [spareEnsemble]: setup.members });
-    cluster.nowMs = warmUpMs;
-  }
-  nemesis.operator.onDeleted = (ensemble, sinceMs) => workload.emptied(ensemble, setup.keys, sinceMs);
-  if (upgradedAtMs > 0) cluster.at(upgradedAtMs, () => nemesis.operator.finalize());
-  workload.schedule(schedule.operations);
-  nemesis.schedule(schedule.faults);
+  else await form(stage, all);
   nemesis.begin();
-  for (const [name, ms] of Object.entries(fsyncMs)) cluster.host(name).disk.fsyncUs = ms * 1000;
-  coordination?.begin();
-  bank?.begin();
-  const service = watchService(cluster, nemesis, withinMs);
+  for (const [name, ms] of Object.entries(setup.fsyncMs ?? {})) cluster.host(name).disk.fsyncUs = ms * 1000;
+  for (const workload of all) workload.begin();
+  scheduleFaults(stage, workloads);
+  // The nemesis does not know which nodes a procedure has cut off. Such workloads bound each of their own waits.
+  const service = shaping.length === 0 ? watchService(stage) : undefined;
   const isOver = (): boolean => options.stopAtFirst === true && cluster.violations.length > 0;
+  await performProcedures(stage, workloads);
   await cluster.runUntil(setup.endMs, isOver);
-  let recoveredAfterMs: number | null = null;
-  if (!isOver()) {
-    nemesis.healAll();
-    const settledMs = cluster.nowMs + settleMs;
-    recoveredAfterMs = await judgeProgress(cluster, nemesis, workload, setup.keys, 1, withinMs);
-    nemesis.bringBack();
-    const isQuiet = (): boolean => isOver() || (cluster.nowMs >= settledMs && workload.isIdle);
-    await cluster.runUntil(cluster.nowMs + drainMs, isQuiet);
-    // A last read of all keys checks the final state against the acknowledged writes.
-    if (!isOver()) await judgeProgress(cluster, nemesis, workload, setup.keys, 2, withinMs);
-    if (!isOver()) await nemesis.operator.endUpgrade();
-    if (!isOver()) await coordination?.check();
-    if (!isOver()) await bank?.checkProgress();
-  }
-  const history = workload.history();
-  let undecidedKeys = bank?.checkHistory() === false ? 1 : 0;
-  for (const fault of checkHistory(history, () => (undecidedKeys += 1)))
-    cluster.violate({ judge: "linearizability", what: explainFault(fault), atMs: lastAnswerMs(fault, cluster.nowMs) });
+  if (!isOver()) nemesis.healAll();
+  stage.isHealed = true;
+  for (const workload of all) if (!isOver()) await workload.finish();
+  const undecidedKeys = [...all].reverse().reduce((sum, workload) => sum + (workload.judge?.() ?? 0), 0);
   return {
     seed: options.seed,
     violations: cluster.violations,
     traceHash: cluster.hash.digest,
     stats: {
-      ...statsOf(cluster, nemesis, workload),
-      sharing: coordination?.counts ?? { turns: 0, pages: 0, changes: 0, expired: 0 },
-      bank: bank?.counts ?? {},
+      ...statsOf(stage, workloads),
       undecidedKeys,
-      recoveredAfterMs,
-      longestOutageMs: service.longestMs,
+      recoveredAfterMs: keys.recoveredAfterMs,
+      longestOutageMs: service?.longestMs ?? 0,
     },
     schedule,
-    history,
+    history: stage.keys.history(),
     recording,
   };
 }
 
-/** Returns all ensembles that should exist. */
-function ensemblesOf({ ledger }: Cluster, { operator }: Nemesis): readonly EnsembleName[] {
-  return ledger.ensembles.map(ensembleNameOf).filter((ensemble) => !operator.deleted.has(ensemble));
+function workloadsOf({ workloads, sharers = 0, tellers = 0 }: Setup): readonly WorkloadName[] {
+  return workloads ?? ["keys", ...(sharers > 0 ? ["sharers" as const] : []), ...(tellers > 0 ? ["bank" as const] : [])];
 }
 
-function watchService(cluster: Cluster, nemesis: Nemesis, withinMs: number): ServiceChecker {
-  const witness: ServiceWitness = {
-    ensembles: () => ensemblesOf(cluster, nemesis),
-    nowMs: () => cluster.nowMs,
-    hasQuorum: (ensemble) => nemesis.losses.hasQuorumOf(cluster.ledger.idOf(ensemble), (node) => nemesis.isWell(node)),
-    isServed: (ensemble) => {
-      const leader = cluster.leader(ensemble);
-      return leader !== undefined && nemesis.isWell(leader);
-    },
-    describe: (ensemble) => describePeers(cluster, ensemble),
-    found: (violation) => cluster.violate(violation),
-  };
-  const checker = new ServiceChecker(witness, withinMs);
-  const poll = (): void => {
-    checker.poll();
-    cluster.time.after(pollEveryMs * 1000, poll);
-  };
-  poll();
-  cluster.onCrash = () => checker.crashed();
-  return checker;
+function clusterOf(options: SimulateOptions, setup: Setup, recording: TraceRecord[]): Cluster {
+  const cluster = new Cluster({
+    seed: options.seed,
+    nodes: setup.nodes + (setup.spareNodes ?? 0),
+    ...(options.fixed === true
+      ? { ensembles: { [ensembleName]: setup.members } }
+      : { ensembles: {}, members: setup.firstMembers }),
+    settings: setup.settings,
+    shards: setup.shards,
+    zones: setup.zones,
+    diskBytes: setup.diskBytes,
+    upgradedAtMs: setup.upgradedAtMs ?? 0,
+    modifiers,
+    variesStores: setup.variesStores === true,
+    freeze: options.freeze ?? false,
+    ...(setup.hasRing === true && { vnodes: (disk, defer) => new MemoryVnodeStore({ disk, defer }) }),
+    ...(options.recode === undefined ? {} : { recode: options.recode }),
+    ...(options.onLog === undefined ? {} : { onLog: options.onLog }),
+    ...(options.record === true ? { trace: (record: TraceRecord) => void recording.push(record) } : {}),
+  });
+  for (const [name, settings] of Object.entries(setup.nodeSettings)) cluster.host(name).settings = settings;
+  for (const name of cluster.nodeNames.slice(setup.nodes)) cluster.absent.add(name);
+  return cluster;
 }
 
-/** Returns the time at which the last of the contradicting operations returned. */
-function lastAnswerMs({ operations }: LinearizabilityFault, endMs: number): number {
-  const answers = operations.map((operation) => operation.returnedAt).filter((atMs) => atMs <= endMs);
-  return answers.length === 0 ? endMs : Math.max(...answers);
-}
-
-/** Checks that a get and a put succeed on every key. Each is retried until the progress bound. */
-async function judgeProgress(
-  cluster: Cluster,
-  nemesis: Nemesis,
-  workload: Workload,
-  keys: readonly string[],
-  round: number,
-  withinMs: number,
-): Promise<number | null> {
-  const fromMs = cluster.nowMs;
-  const client = cluster.client(`progress${round}`);
-  const waiting = new Map<string, unknown>();
-  let id = round * 1_000_000;
-  const attempt = (kind: "get" | "put", key: string): void => {
-    const name = `${kind} ${key}`;
-    id += 1;
-    const planned = { id, atMs: cluster.nowMs, client: 0, kind, key, timeoutMs: withinMs / 10, ...plainOperation };
-    workload.perform(client, planned, (outcome, error) => {
-      if (outcome === "ok" || outcome === "absent") waiting.delete(name);
-      else {
-        waiting.set(name, error);
-        client.clock.setTimer(() => attempt(kind, key), 50);
-      }
-    });
-  };
-  for (const key of keys.filter((one) => !nemesis.operator.deleted.has(ensembleOf(one)))) {
-    for (const kind of ["get", "put"] as const) {
-      waiting.set(`${kind} ${key}`, "no answer");
-      attempt(kind, key);
-    }
-  }
-  const unsettled = (): EnsembleName | undefined =>
-    ensemblesOf(cluster, nemesis).find(
-      (ensemble) => !cluster.ledger.isStable(cluster.ledger.idOf(ensemble)) || cluster.leader(ensemble) === undefined,
+/** Forms the cluster, creates the store, sets the workloads up, and starts the time of the schedule. */
+async function form({ cluster, nemesis, setup }: Stage, workloads: Iterable<Workload>): Promise<void> {
+  const { store = "pinned", shards, members, upgradedAtMs = 0 } = setup;
+  const isShaped = workloadsOf(setup).some(shapesCluster);
+  // These nodes join after the store is created, so that its replicas move during the run.
+  const late = store === "pinned" || isShaped ? [] : cluster.present.slice(setup.firstMembers.length);
+  for (const name of late) cluster.absent.add(name);
+  const pinned = { [ensembleName]: members, ...(!isShaped && { [spareEnsemble]: members }) };
+  await nemesis.operator.form(store === "pinned" ? pinned : {}, !isShaped);
+  if (store !== "pinned") {
+    const replicas = Math.min(3, setup.nodes);
+    await new Waits(cluster, "service").ask(cluster.client("founder"), "the creation", (admin) =>
+      shards === undefined
+        ? admin.ensureEnsemble(ensembleName, { replicas })
+        : admin.ensureKeyspace(ensembleName, { shards, replicas }),
     );
-  const isDone = (): boolean => waiting.size === 0 && unsettled() === undefined;
-  await cluster.runUntil(fromMs + withinMs, isDone);
-  if (isDone()) return cluster.nowMs - fromMs;
-  if (waiting.size === 0)
-    waiting.set(`ensemble ${unsettled()}`, "it has no leader, or a change of its members has not ended");
-  cluster.violate({
-    judge: "progress",
-    what: describeWaiting(cluster, waiting, keys.length * 2, withinMs),
-    atMs: cluster.nowMs,
-  });
-  return null;
+  }
+  for (const name of late) cluster.admit(name);
+  for (const workload of workloads) await workload.setUp?.();
+  cluster.nowMs = warmUpMs;
+  if (upgradedAtMs > 0) cluster.at(upgradedAtMs, () => nemesis.operator.finalize());
 }
 
-const plainOperation = { stale: false, readRepair: false, abortAfterMs: 0 };
-
-function describeWaiting(
-  cluster: Cluster,
-  waiting: ReadonlyMap<string, unknown>,
-  of: number,
-  withinMs: number,
-): string {
-  const [name, error] = [...waiting][0] ?? ["", ""];
-  return `${waiting.size} of ${of} did not succeed within ${withinMs} ms of healing; ${name}: ${String(error)}; ${describePeers(cluster, name.startsWith("ensemble ") ? name.slice(9) : ensembleOf(name.slice(4)))}`;
+function ownersOf({ kind }: Fault, workloads: Workloads): Workload[] {
+  return [...workloads].flatMap(([name, workload]) => (catalogue[name].brings.includes(kind) ? workload : []));
 }
 
-function describePeers(cluster: Cluster, ensemble: EnsembleName): string {
-  const states = cluster.nodeNames.map((name) => {
-    const node = cluster.node(name);
-    const peer = node?.status().peers.find((one) => one.ensemble === ensemble);
-    if (peer === undefined) return `${name} ${node === undefined ? "is down" : "runs no peer"}`;
-    const views = peer.views.map((view) => view.join("+")).join(" | ");
-    return `${name} ${peer.state} in epoch ${peer.epoch}, ${node?.isTrusted(ensemble) === true ? "trusted" : "untrusted"}, ${views}`;
-  });
-  return states.join(", ");
+/** Schedules the faults that begin at a fixed time. */
+function scheduleFaults({ cluster, nemesis, schedule, fleets }: Stage, workloads: Workloads): void {
+  for (const fault of schedule.faults) {
+    if (isCoreKind(fault.kind)) nemesis.schedule([fault]);
+    else if (!procedureKinds.includes(fault.kind))
+      cluster.at(fault.atMs, () => {
+        nemesis.counts[fault.kind] += 1;
+        for (const target of [...fleets, ...ownersOf(fault, workloads)]) target.inflict?.(fault);
+      });
+  }
+}
+
+async function performProcedures(stage: Stage, workloads: Workloads): Promise<void> {
+  const { cluster, nemesis, schedule } = stage;
+  const planned = schedule.faults.filter(({ kind }) => procedureKinds.includes(kind));
+  for (const fault of planned.sort((a, b) => a.atMs - b.atMs)) {
+    await cluster.runUntil(fault.atMs);
+    // After a violation no wait takes time, so a procedure would destroy disks that the cluster still needs.
+    if (cluster.violations.length > 0) return;
+    const [owner] = ownersOf(fault, workloads);
+    stage.procedureEndMs = Infinity;
+    if (await owner?.perform?.(fault, stage.random(`procedure/${fault.id}`))) nemesis.counts[fault.kind] += 1;
+    stage.procedureEndMs = cluster.nowMs;
+  }
 }
 
 function statsOf(
-  cluster: Cluster,
-  nemesis: Nemesis,
-  workload: Workload,
-): Omit<SimulationStats, "sharing" | "bank" | "undecidedKeys" | "recoveredAfterMs" | "longestOutageMs"> {
+  { cluster, nemesis, keys, setup }: Stage,
+  workloads: Workloads,
+): Omit<SimulationStats, "undecidedKeys" | "recoveredAfterMs" | "longestOutageMs"> {
   const disk: Record<string, number> = {};
   for (const name of cluster.nodeNames) {
     for (const [what, count] of Object.entries(cluster.host(name).disk.counts)) disk[what] = (disk[what] ?? 0) + count;
@@ -292,7 +224,11 @@ function statsOf(
     events: cluster.time.executed,
     epochs: cluster.ledger.epochsLed,
     network: cluster.network.counts,
-    workload: workload.counts,
+    workload: keys.counts,
+    workloads: Object.fromEntries([...workloads].map(([name, { counts }]) => [name, counts])),
+    store: setup.store ?? "pinned",
+    sharing: workloads.get("sharers")?.counts ?? { turns: 0, pages: 0, changes: 0, expired: 0 },
+    bank: workloads.get("bank")?.counts ?? {},
     faults: nemesis.counts,
     disk,
     viewsSettled: cluster.ledger.viewsSettled,

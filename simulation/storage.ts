@@ -7,6 +7,8 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { DamageReport, OpenReport, StorageWatcher, WriteBatch } from "#machines/protocol/ports";
 import type { TreeDamage } from "#machines/protocol/consensus/tree";
 import type { AttachedDisk } from "#services/storage/disk/memory-disk";
+import { DiskSpace, type VolumeSize } from "#services/storage/space/disk-space";
+import { spaceTickMs } from "#services/storage/space/space-keeper";
 import type { StorageOptions, Tuning } from "#services/storage/storage-options";
 import { Store } from "#services/storage/store";
 import type { ProcessClock } from "./clock.ts";
@@ -24,6 +26,17 @@ export function drawTuning(random: SeededRandom): Partial<Tuning> {
   return { checkpointBytes, largeValueBytes, cacheBytes: random.pick([0, 0, 2 ** 20]) };
 }
 
+/** The reserve of a disk with a limited size. It is far below the setting's minimum, so that little data fills a disk. */
+export const reserveBytes = 2 ** 20;
+
+/** Returns the free space of a disk as its node sees it. */
+export function spaceOf(disk: SimulatedDisk, totalBytes: number, clock: ProcessClock): DiskSpace {
+  const volume = (): VolumeSize => ({ totalBytes, freeBytes: Math.max(0, totalBytes - disk.usedBytes) });
+  const space = new DiskSpace({ volume, clock, reserveBytes });
+  space.measure();
+  return space;
+}
+
 export class SimulatedStorage extends Store {
   readonly #disk: SimulatedDisk;
   readonly #attached: AttachedDisk;
@@ -34,6 +47,22 @@ export class SimulatedStorage extends Store {
     super(attached, { ...options, clock });
     [this.#disk, this.#attached] = [disk, attached];
     this.#process = { clock, isPrompt: options.tuning?.checkpointBytes === 0, isServing: false };
+    if (options.space !== undefined) this.#keep(options.space);
+  }
+
+  /** Measures the disk and frees its garbage, as the `SpaceKeeper` does, but keeps no ballast. */
+  #keep(space: DiskSpace): void {
+    let isReclaiming = false;
+    const reclaimed = (): void => void (isReclaiming = false);
+    const tick = (): void => {
+      this.#process.clock.setTimer(tick, spaceTickMs);
+      if (!this.#process.isServing) return;
+      space.tick();
+      if (!space.isTight || isReclaiming) return;
+      isReclaiming = true;
+      this.reclaim().then(reclaimed, reclaimed);
+    };
+    tick();
   }
 
   override async open(watcher?: StorageWatcher): Promise<OpenReport> {

@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import { faultKinds, type FaultKind } from "#simulation/nemesis";
+import { allFaultKinds } from "#simulation/faults";
+import { storeKinds } from "#simulation/plan";
+import { checkWorkloads } from "#simulation/workload-plan";
+import { workloadNames } from "#simulation/workloads/workload";
 import { simulate, type Schedule, type SimulateOptions, type SimulationResult } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";
 import { profiles } from "#simulation/profiles";
@@ -54,13 +57,21 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
     .option("--from <n>", "the first of them", wholeNumber(1, 1_000_000_000), 1)
     .option("--minutes <list>", "simulated minutes of faults; of a list, seeds take turns", minutesFrom, [0.5])
     .option("--nodes <list>", "nodes of the cluster; of a list, seeds take turns", nodeCounts, [5])
+    .option(
+      "--workloads <list>",
+      `what all seeds run, with commas: ${workloadNames.join(", ")}`,
+      namesOf(workloadNames),
+    )
+    .addOption(new Option("--store <kind>", "what the workloads keep their data in").choices(storeKinds))
     .option("--members <n>", "how many nodes hold a member of the ensemble at first", wholeNumber(1, 9))
     .option("--sharers <n>", "how many clients use locks, lists, watches and expiry", wholeNumber(0, 9))
     .option("--tellers <n>", "how many clients move money in transactions", wholeNumber(0, 9))
     .option("--fixed", "nobody changes the cluster: such seeds take half the time")
     .addOption(new Option("--theme <name>", "what all seeds are about").choices(profiles.map(({ name }) => name)))
     .addOption(
-      new Option("--nemesis <list>", `faults to choose from, with commas: ${faultKinds.join(",")}`).argParser(kindsOf),
+      new Option("--nemesis <list>", `faults to choose from, with commas: ${allFaultKinds.join(", ")}`).argParser(
+        namesOf(allFaultKinds),
+      ),
     )
     .option("--fsync-ms <min[,max]>", "most nodes get a slow disk, with this time for each fsync", fsyncRange)
     .option("--jobs <n>", "seeds to run side by side", wholeNumber(1, 256), availableParallelism())
@@ -78,6 +89,7 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
       if (options.seed !== undefined) refuseFlags(command, ["seeds", "from"], "with --seed, which runs one seed");
       if (options.results !== undefined && isStream(options.results))
         throw new UsageError("--results takes a regular file, since it is read again; --json prints the same lines");
+      for (const nodes of options.nodes) checkWorkloads(optionsOf(1, { ...flagsOf(options), nodes: [nodes] }));
       await run(options, terminal, version);
     });
 }
@@ -97,7 +109,10 @@ async function runOne(options: SimulateFlags, terminal: Terminal): Promise<reado
   const seed = options.seed ?? "";
   if (options.results !== undefined) throw new UsageError("--results goes with --seeds, not with --seed");
   const schedule = options.schedule === undefined ? undefined : readSchedule(options.schedule);
-  const wanted = { ...optionsOf(seed, flagsOf(options)), ...(schedule === undefined ? {} : { schedule }) };
+  const wanted = {
+    ...optionsOf(seed, flagsOf(options), schedule === undefined),
+    ...(schedule === undefined ? {} : { schedule }),
+  };
   const progress = new ProgressPrinter(terminal, options.json === true, 1);
   const result = await simulate(wanted);
   const done = toRun(seed, flagsOf(options), result);
@@ -152,10 +167,12 @@ async function runMany(options: SimulateFlags, terminal: Terminal, version: stri
 }
 
 function flagsOf(flags: SimulateFlags): SeedFlags {
-  const { minutes, nodes, members, sharers, tellers, fixed, theme, nemesis, fsyncMs } = flags;
+  const { minutes, nodes, workloads, store, members, sharers, tellers, fixed, theme, nemesis, fsyncMs } = flags;
   return {
     minutes,
     nodes,
+    ...(workloads === undefined ? {} : { workloads }),
+    ...(store === undefined ? {} : { store }),
     ...(members === undefined ? {} : { members }),
     ...(sharers === undefined ? {} : { sharers }),
     ...(tellers === undefined ? {} : { tellers }),
@@ -175,13 +192,7 @@ async function reportFailure(
   const { seed, violations } = failing;
   const print = (text: string): void => terminal.err(`${text}\n`);
   for (const { judge, what, atMs } of violations) print(`seed ${seed}: ${judge} at ${atMs.toFixed(3)} ms: ${what}`);
-  const { members, sharers, tellers, fixed, theme, nemesis, fsyncMs } = options;
-  const about = `${members === undefined ? "" : ` --members ${members}`}${sharers === undefined ? "" : ` --sharers ${sharers}`}${tellers === undefined ? "" : ` --tellers ${tellers}`}${fixed === true ? " --fixed" : ""}${theme === undefined ? "" : ` --theme ${theme}`}`;
-  const disks = fsyncMs === undefined ? "" : ` --fsync-ms ${fsyncMs.join(",")}`;
-  const faults = `${about}${disks}${nemesis === undefined ? "" : ` --nemesis ${nemesis.join(",")}`}`;
-  print(
-    `replay: quorate simulate --seed ${seed} --nodes ${nodesOf(seed, options)} --minutes ${minutesOf(seed, options)}${faults}`,
-  );
+  print(`replay: ${replayCommand(seed, options)}`);
   let smallest = failing;
   if (options.shrink) {
     const shrunk = await shrink(wanted, failing, { runs: shrinkRuns });
@@ -193,6 +204,20 @@ async function reportFailure(
     for (const { judge, what } of smallest.violations.slice(0, 1)) print(`  => ${judge}: ${what}`);
   }
   if (options.out !== undefined) await writeFailure(options.out, wanted, smallest, print);
+}
+
+function replayCommand(seed: Seed, options: SimulateFlags): string {
+  const { nodes, minutes, ...others } = flagsOf(options);
+  const flags = { seed, nodes: nodesOf(seed, { nodes }), minutes: minutesOf(seed, { minutes }), ...others };
+  const words = Object.entries(flags).flatMap(([name, value]) => [
+    name === "fsyncMs" ? "--fsync-ms" : `--${name}`,
+    ...(value === true ? [] : [String(value)]),
+  ]);
+  return [
+    "quorate simulate",
+    ...words,
+    ...(options.schedule === undefined ? [] : ["--schedule", options.schedule]),
+  ].join(" ");
 }
 
 /** Recording is slow, so it is done once, of the smallest failure. */
@@ -279,13 +304,14 @@ class ProgressPrinter {
   }
 }
 
-function kindsOf(text: string): FaultKind[] {
-  return listItems(text).map((name) => {
-    const kind = faultKinds.find((known) => known.toLowerCase() === name.toLowerCase());
-    if (kind === undefined)
-      throw new InvalidArgumentError(`${JSON.stringify(name)} is none of ${faultKinds.join(", ")}.`);
-    return kind;
-  });
+/** Returns the parser of a list of known names. */
+function namesOf<Name extends string>(names: readonly Name[]): (text: string) => Name[] {
+  return (text) =>
+    listItems(text).map((item) => {
+      const name = names.find((known) => known.toLowerCase() === item.toLowerCase());
+      if (name === undefined) throw new InvalidArgumentError(`${JSON.stringify(item)} is none of ${names.join(", ")}.`);
+      return name;
+    });
 }
 
 function fsyncRange(text: string): [min: number, max: number] {

@@ -1,5 +1,6 @@
 /** Sums up the seeds of `quorate simulate`, for the progress lines and the final report. */
 import type { SeedRun } from "#api/simulation-seed";
+import { Meetings } from "./meetings.ts";
 
 /** The totals of a run of many seeds. */
 export interface Totals {
@@ -15,6 +16,8 @@ export interface Totals {
    * held or repeated, and the outcomes of the operator's calls.
    */
   readonly fired: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  /** How often each workload has met each fault that it tolerates. */
+  readonly met: Readonly<Record<string, Readonly<Record<string, number>>>>;
   /** The planned faults, and what the network and the disks did, in one flat list. */
   readonly faults: Readonly<Record<string, number>>;
 }
@@ -24,6 +27,7 @@ export class Tally {
   #simulatedMs = 0;
   #operations = 0;
   #undecidedKeys = 0;
+  readonly #meetings = new Meetings();
   readonly #failed: (string | number)[] = [];
   readonly #fired: Record<string, Record<string, number>> = {};
 
@@ -34,6 +38,8 @@ export class Tally {
     this.#undecidedKeys += stats.undecidedKeys;
     if (violations.length > 0) this.#failed.push(seed);
     const { lost, repeated, late, cut, falseOffline } = stats.network;
+    this.#meetings.add(stats);
+    const others = Object.entries(stats.workloads).filter(([name]) => name !== "sharers" && name !== "bank");
     const groups = {
       fault: stats.faults,
       frames: { lost, repeated, late, cut, falseOffline },
@@ -42,6 +48,8 @@ export class Tally {
       operator: stats.operator,
       "sharing clients": stats.sharing,
       bank: stats.bank,
+      ...Object.fromEntries(others.map(([name, counts]) => [`workload ${name}`, counts])),
+      store: { [stats.store]: 1 },
     };
     for (const [group, counts] of Object.entries(groups)) {
       const sums = (this.#fired[group] ??= {});
@@ -59,6 +67,7 @@ export class Tally {
       simulatedMs: Math.round(this.#simulatedMs),
       undecidedKeys: this.#undecidedKeys,
       fired: this.#fired,
+      met: this.#meetings.counts,
       faults: flatFaults(this.#fired),
     };
   }
@@ -77,6 +86,7 @@ export class Tally {
   table(): string {
     return Object.entries(this.#fired)
       .map(([group, counts]) => [`${group}:`, ...linesOf(counts)].join("\n"))
+      .concat(this.#meetings.table())
       .join("\n");
   }
 }

@@ -77,7 +77,7 @@ function checkPlanFits(checked: CheckedBackup, file: string, plan: RestorePlan, 
     throw invalid(`${file} has no access rules: only ${wording.backupWithAccess} saves them`);
 }
 
-async function restoreFrom(
+export async function restoreFrom(
   client: QuorateClient,
   checked: CheckedBackup,
   plan: RestorePlan,

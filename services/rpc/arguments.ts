@@ -100,7 +100,9 @@ export function checkOptions(
 }
 
 export function checkTimeout(timeoutMs: unknown): number {
-  if (typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs <= maxTimeoutMs) return timeoutMs;
+  // A call passes on its deadline minus the present time, which rounding can take just above the limit.
+  if (typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs < maxTimeoutMs + 1)
+    return Math.min(timeoutMs, maxTimeoutMs);
   throw invalid(
     `timeoutMs must be a number of milliseconds above 0 and at most ${maxTimeoutMs}, not ${formatNumber(timeoutMs)}`,
   );

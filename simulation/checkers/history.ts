@@ -50,5 +50,6 @@ export function describe(operation: RecordedOperation): string {
  */
 export function rankOf(version: string): number {
   const [epoch = "", seq = ""] = version.split(".");
-  return Number.parseInt(epoch, 36) * 2 ** 32 + Number.parseInt(seq, 36);
+  // A restore raises the epoch to 29 bits, which leaves 24 bits of an exact integer to the seq.
+  return Number.parseInt(epoch, 36) * 2 ** 24 + Number.parseInt(seq, 36);
 }

@@ -40,7 +40,7 @@ export interface LedgerOptions {
 interface KeyLedger {
   readonly newest: Map<NodeName, StoredObject>;
   readonly newestOnDisk: Map<NodeName, StoredObject>;
-  readonly byBallot: Map<number, StoredObject>;
+  readonly byBallot: Map<string, StoredObject>;
   /** For each version: its first ballot, and when the ledger first saw it. */
   readonly firstBallot: Map<string, { readonly ballot: Ballot; readonly atMs: number }>;
 }
@@ -143,6 +143,28 @@ export class Ledger {
         ? []
         : [[object.key, object.ballot] as const];
     });
+  }
+
+  /**
+   * Returns the version of each key's newest object, by `ENSEMBLE/KEY`.
+   * @param isCounted selects the disks that are read for an ensemble. By default all are.
+   */
+  versions(isCounted: (ensemble: EnsembleName, node: NodeName) => boolean = () => true): Map<string, string> {
+    const versions = new Map<string, string>();
+    for (const [name, { newestOnDisk }] of this.#keys) {
+      const objects = [...newestOnDisk].flatMap(([node, object]) => (isCounted(ensembleOf(name), node) ? object : []));
+      const [newest] = objects.sort((a, b) => compareBallots(b.ballot, a.ballot));
+      if (newest !== undefined) versions.set(name, newest.version);
+    }
+    return versions;
+  }
+
+  /** Returns the bytes of the values of an ensemble on a node's disk. */
+  bytesAt(node: NodeName, ensemble: EnsembleName): number {
+    let bytes = 0;
+    for (const [name, { newestOnDisk }] of this.#keys)
+      if (ensembleOf(name) === ensemble) bytes += newestOnDisk.get(node)?.value?.length ?? 0;
+    return bytes;
   }
 
   /**
@@ -310,8 +332,7 @@ export class Ledger {
   #checkBallot(ensemble: EnsembleName, object: StoredObject): void {
     const key = this.#key(ensemble, object.key);
     const { ballot } = object;
-    // The two numbers fit into one key, because seqs stay far below 2^32 in a run.
-    const name = ballot.epoch * 4_294_967_296 + ballot.seq;
+    const name = formatBallot(ballot);
     const known = key.byBallot.get(name);
     // A placeholder has no content of its own, so only its hash must be that of its ballot's object (PROTOCOL R26).
     if (isPlaceholder(object) && (known === undefined || sameBytes(known.hash, object.hash))) return;

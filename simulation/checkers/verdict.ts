@@ -24,6 +24,9 @@ export interface Violation {
     | "expiry"
     | "versions"
     | "placement"
+    | "actors"
+    | "gateway"
+    | "operator"
     | "crash";
   readonly what: string;
   /** Virtual time, milliseconds. */

@@ -158,9 +158,7 @@ it("leaves out the development tools, and no published module imports one", () =
   const modules = readdirSync(join(root, "dist"), { recursive: true, encoding: "utf8" })
     .filter((name) => /\.(js|d\.ts)$/.test(name))
     .map((name) => join(root, "dist", name));
-  const tools = ["bench/main.js", "simulation/explore/main.js", "simulation/ring/run.js"].map((name) =>
-    join(root, "dist", name),
-  );
+  const tools = ["bench/main.js", "simulation/explore/main.js"].map((name) => join(root, "dist", name));
   expect(modules.filter((path) => !isPublished(path))).toEqual(expect.arrayContaining(tools));
 
   const imported = modules

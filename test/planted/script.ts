@@ -11,7 +11,7 @@ import { rememberRecords } from "#test/support/stored";
 import type { LinkConditions } from "#simulation/network";
 import type { SimulateOptions } from "#simulation/run";
 import type { OpKind } from "#simulation/checkers/history";
-import type { PlannedOperation } from "#simulation/workload";
+import type { PlannedOperation } from "#simulation/workloads/keys/operations";
 import { streamOf } from "#simulation/random";
 
 export interface Roles {

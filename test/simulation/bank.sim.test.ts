@@ -28,9 +28,9 @@ it("a run with tellers is the same every time", async () => {
   expect(await hash()).toBe(await hash());
 }, 600_000);
 
-it("two of five ordinary seeds have tellers, unless the flag gives their number", () => {
+it("two of five seeds of the core have tellers, unless the flag gives their number", () => {
   const tellersOf = (flags: object) =>
-    [1, 2, 3, 4, 5].map((seed) => optionsOf(seed, { minutes: [0.1], nodes: [3], ...flags }).tellers ?? 0);
+    [1, 2, 3, 4, 5].map((seed) => optionsOf(seed, { minutes: [0.1], nodes: [3], ...flags }, false).tellers ?? 0);
   expect(tellersOf({})).toEqual([3, 0, 2, 0, 0]);
   expect(tellersOf({ tellers: 0 })).toEqual([0, 0, 0, 0, 0]);
   expect(tellersOf({ tellers: 4 })).toEqual([4, 4, 4, 4, 4]);

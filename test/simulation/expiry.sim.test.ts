@@ -2,13 +2,13 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { Expiries } from "#services/features/expiry/expiries";
 import { ExpiryClock } from "#services/features/expiry/expiry-clock";
-import { simulateExpiry } from "#simulation/expiry/run";
 import { sized } from "#test/support/short-run";
+import { runAlone } from "./alone.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
 it.each(Array.from({ length: sized(4, 100) }, (_, index) => index + 1))("seed %i keeps both bounds", async (seed) => {
-  const { violations, counts } = await simulateExpiry({ seed });
+  const { violations, counts } = await runAlone("expiry", { seed });
   expect(violations).toEqual([]);
   expect(counts["reads"]).toBeGreaterThan(3);
 });
@@ -47,7 +47,7 @@ it.each(Object.entries(faults))("the checker fails if %s", async (_, [end, plant
   plant();
   let found = "";
   for (let seed = 1; seed <= 60 && found === ""; seed += 1) {
-    found = (await simulateExpiry({ seed })).violations[0]?.what ?? "";
+    found = (await runAlone("expiry", { seed })).violations[0]?.what ?? "";
     vi.clearAllMocks();
   }
   expect(found).toMatch(new RegExp(`ms ${end}$`));

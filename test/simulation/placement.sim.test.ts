@@ -3,8 +3,8 @@ import { afterEach, expect, it, vi } from "vitest";
 import type * as Members from "#machines/peer/members";
 import type * as Surveyed from "#services/cluster/placement/surveyed-layout";
 import type * as Watch from "#services/cluster/placement/node-watch";
-import { simulatePlacement } from "#simulation/placement/run";
 import { sized } from "#test/support/short-run";
+import { runAlone } from "./alone.ts";
 
 const planted = vi.hoisted(() => ({ rule: "" }));
 
@@ -44,22 +44,21 @@ vi.mock("#services/cluster/placement/node-watch", async (original) => {
 
 afterEach(() => void (planted.rule = ""));
 
-/** In seed 1962, a flap is still due for the node that has died. */
 const seeds = [...Array.from({ length: sized(4, 100) }, (_, index) => index + 1), 1962];
 
 it.each(seeds)("seed %i ends whole", async (seed) => {
-  const { violations, counts } = await simulatePlacement({ seed });
+  const { violations, counts } = await runAlone("placement", { seed });
   expect(violations).toEqual([]);
   expect(Math.min(counts["moves"] ?? 0, counts["entries"] ?? 0)).toBeGreaterThanOrEqual(3);
 });
 
 it.each(["M1", "M2", "M3"])("a bug that breaks %s is caught, in a seed that passes without it", async (rule) => {
   const isCaught = async (seed: number): Promise<boolean> =>
-    (await simulatePlacement({ seed })).violations.some(({ what }) => what.startsWith(`${rule}:`));
+    (await runAlone("placement", { seed })).violations.some(({ what }) => what.startsWith(`${rule}:`));
   planted.rule = rule;
   let seed = 1;
   while (seed <= 60 && !(await isCaught(seed))) seed += 1;
   expect(seed).toBeLessThanOrEqual(60);
   planted.rule = "";
-  expect((await simulatePlacement({ seed })).violations).toEqual([]);
+  expect((await runAlone("placement", { seed })).violations).toEqual([]);
 });

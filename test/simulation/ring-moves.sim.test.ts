@@ -7,15 +7,16 @@ import { Pass } from "#services/ring/handoff/pass";
 import { Replica } from "#services/ring/replica/replica";
 import { SumTree } from "#services/ring/replica/sum-tree";
 import { RequestSupervisor } from "#services/ring/requests";
-import { type RingEvent, ringEvents, simulateRingMoves } from "#simulation/ring/moves";
+import { type FaultKind, procedures } from "#simulation/faults";
 import { sized } from "#test/support/short-run";
+import { runAlone } from "./alone.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
 describe("a ring whose nodes change", () => {
-  it.each(ringEvents)("keeps every key through %s", { timeout: 600_000 }, async (event) => {
+  it.each(procedures.handoff)("keeps every key through %s", { timeout: 600_000 }, async (event) => {
     for (let seed = 1; seed <= sized(1, 10); seed += 1) {
-      const { violations, counts } = await simulateRingMoves({ seed: `${event} ${seed}`, events: [event] });
+      const { violations, counts } = await runAlone("handoff", { seed: `${event} ${seed}`, nemesis: [event] });
       expect(violations).toEqual([]);
       expect(counts["acknowledged"]).toBeGreaterThan(10);
     }
@@ -31,7 +32,7 @@ function wrap<T extends object, K extends keyof T>(prototype: T, name: K, make: 
 interface PlantedBug {
   readonly bug: string;
   readonly judge: string;
-  readonly events: readonly RingEvent[];
+  readonly events: readonly FaultKind[];
   /** The search starts at a seed that is known to catch the bug. */
   readonly seed: number;
   readonly plant: () => void;
@@ -39,7 +40,7 @@ interface PlantedBug {
 
 const bugs: readonly PlantedBug[] = [
   {
-    ...{ bug: "requests ignore the former owners during a move", judge: "ring-lost", events: ["join"], seed: 23 },
+    ...{ bug: "requests ignore the former owners during a move", judge: "ring-lost", events: ["ringJoin"], seed: 23 },
     plant: () =>
       wrap(
         RequestSupervisor.prototype,
@@ -51,11 +52,16 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a handoff ends before it has sent anything", judge: "ring-convergence", events: ["remove"], seed: 4 },
+    ...{
+      bug: "a handoff ends before it has sent anything",
+      judge: "ring-convergence",
+      events: ["ringRemove"],
+      seed: 4,
+    },
     plant: () => void vi.spyOn(Pass.prototype, "step").mockResolvedValue(null),
   },
   {
-    ...{ bug: "a handoff skips a part of a large range", judge: "ring-convergence", events: ["join"], seed: 3 },
+    ...{ bug: "a handoff skips a part of a large range", judge: "ring-convergence", events: ["ringJoin"], seed: 3 },
     plant: () =>
       wrap(
         SumTree.prototype,
@@ -75,7 +81,7 @@ const bugs: readonly PlantedBug[] = [
     plant: () => void vi.spyOn(Replica.prototype, "whenDurable").mockImplementation((callback) => callback(true)),
   },
   {
-    ...{ bug: "tombstones are reaped while a node is away", judge: "ring-returned", events: ["outage"], seed: 17 },
+    ...{ bug: "tombstones are reaped while a node is away", judge: "ring-returned", events: ["ringOutage"], seed: 17 },
     plant: () =>
       wrap(
         NodeCalls.prototype,
@@ -98,7 +104,7 @@ const bugs: readonly PlantedBug[] = [
       }),
   },
   {
-    ...{ bug: "former owners keep their entries", judge: "ring-convergence", events: ["join"], seed: 1 },
+    ...{ bug: "former owners keep their entries", judge: "ring-convergence", events: ["ringJoin"], seed: 1 },
     plant: () => void vi.spyOn(Replica.prototype, "removeIf").mockReturnValue(),
   },
 ];
@@ -108,7 +114,7 @@ describe("the ring's checkers", () => {
     plant();
     let caught: number | undefined;
     for (let seed = first; caught === undefined && seed < first + 60; seed += 1) {
-      const { violations } = await simulateRingMoves({ seed, events });
+      const { violations } = await runAlone("handoff", { seed, nemesis: events, store: "pinned" });
       if (violations.some((violation) => violation.judge === judge)) caught = seed;
       vi.clearAllMocks();
     }

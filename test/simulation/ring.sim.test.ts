@@ -2,19 +2,24 @@
  * What a ring promises, under faults and in virtual time; and that the judge would notice if it did not. It checks:
  * with r + w > n, no concurrent writes and at most one replica of a key down, reads see the last acknowledged write.
  */
-import { describe, expect, it } from "vitest";
-import type { VnodeStore } from "#machines/protocol/ring/vnode-store";
-import { judgeReads, type RingWrite } from "#simulation/ring/judge";
-import { simulateRing, type SimulateRingOptions } from "#simulation/ring/run";
+import { describe, expect, it, vi } from "vitest";
+import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
+import type { Setup } from "#simulation/plan";
+import { planRun } from "#simulation/workload-plan";
+import { judgeReads, type RingWrite } from "#simulation/workloads/ring/judge";
 import { sized } from "#test/support/short-run";
-
-const seconds = 3;
+import { runAlone } from "./alone.ts";
 
 /** Returns the judge of the first violation in the seeds from `first` to 200. */
-async function firstCaught(first: number, options: Omit<SimulateRingOptions, "seed">): Promise<string | undefined> {
+async function firstCaught(first: number, changes: Partial<Setup>, minutes = 0.05): Promise<string | undefined> {
   for (let seed = first; seed <= 200; seed += 1) {
-    const { violations } = await simulateRing({ seed, seconds, ...options });
+    const plan = planRun({ seed, minutes, nodes: 4, workloads: ["ring"], store: "pinned" });
+    const { violations } = await runAlone("ring", {
+      seed,
+      schedule: { ...plan, setup: { ...plan.setup, ...changes } },
+    });
     if (violations.length > 0) return violations[0]?.judge;
+    vi.clearAllMocks();
   }
   return undefined;
 }
@@ -23,12 +28,12 @@ describe("reads of a ring", () => {
   it("see the last acknowledged write, one node at a time in trouble", async () => {
     let [acknowledged, reads, fallbackReplies, faults] = [0, 0, 0, 0];
     for (let seed = 1; seed <= sized(5, 15); seed += 1) {
-      const result = await simulateRing({ seed, seconds: 6 });
+      const result = await runAlone("ring", { seed, minutes: 0.1, nodes: seed % 2 === 0 ? 5 : 3 });
       expect(result.violations.map(({ judge, what }) => `seed ${seed}: ${judge}: ${what}`)).toEqual([]);
-      acknowledged += result.acknowledged;
-      reads += result.reads;
-      fallbackReplies += result.fallbackReplies;
-      faults += result.faults;
+      acknowledged += result.counts["acknowledged"] ?? 0;
+      reads += result.counts["reads"] ?? 0;
+      fallbackReplies += result.counts["fallbackReplies"] ?? 0;
+      faults += result.schedule.faults.length;
     }
     expect(acknowledged).toBeGreaterThan(100);
     expect(reads).toBeGreaterThan(200);
@@ -37,29 +42,19 @@ describe("reads of a ring", () => {
   }, 600_000);
 
   it("are the same run for the same seed", async () => {
-    const [one, other] = [await simulateRing({ seed: 3, seconds: 2 }), await simulateRing({ seed: 3, seconds: 2 })];
+    const [one, other] = [await runAlone("ring", { seed: 3 }), await runAlone("ring", { seed: 3 })];
     expect(one).toEqual(other);
   }, 600_000);
 });
 
 /** Lets a vnode take any write for newer than what it holds. */
-function forgetful(store: VnodeStore): VnodeStore {
-  const read: VnodeStore["read"] = (partition, key) => {
-    const found = store.read(partition, key);
+function plantForgetfulVnodes(): void {
+  const { read } = MemoryVnodeStore.prototype;
+  vi.spyOn(MemoryVnodeStore.prototype, "read").mockImplementation(function (this: MemoryVnodeStore, partition, key) {
+    const found = read.call(this, partition, key);
     if (found.kind !== "found") return found;
     return { kind: "found", entry: { ...found.entry, stamp: { ms: 0, count: 0, writer: "a" } } };
-  };
-  return { ...bound(store), read };
-}
-
-function bound(store: VnodeStore): VnodeStore {
-  return {
-    open: () => store.open(),
-    read: (partition, key) => store.read(partition, key),
-    persist: (writes) => store.persist(writes),
-    scan: (after, end, limit) => store.scan(after, end, limit),
-    close: () => store.close(),
-  };
+  });
 }
 
 const rough = { loss: 0.1, duplicates: 0.1, minDelayUs: 500, meanDelayUs: 5000, late: 0.1, lateUs: 300_000 };
@@ -68,13 +63,8 @@ const strict = { n: 3, r: 2, w: 2 };
 
 describe("the judge", () => {
   it.each([
-    ["r + w = n", 3, { counts: { n: 3, r: 1, w: 2 }, network }],
-    ["fallbacks that count as primaries", 1, { counts: { ...strict, pr: 0, pw: 0 }, network }],
-    [
-      "vnodes that let an older write replace a newer one",
-      24,
-      { counts: strict, network: { ...network, loss: 0.2, late: 0.3, lateUs: 100_000 }, store: forgetful, seconds: 15 },
-    ],
+    ["r + w = n", 3, { quorums: { n: 3, r: 1, w: 2 }, network }],
+    ["fallbacks that count as primaries", 1, { quorums: { ...strict, pr: 0, pw: 0 }, network }],
   ])(
     "catches %s",
     async (_, knownSeed, options) => {
@@ -82,6 +72,12 @@ describe("the judge", () => {
     },
     300_000,
   );
+
+  it("catches vnodes that let an older write replace a newer one", async () => {
+    plantForgetfulVnodes();
+    const worse = { ...network, loss: 0.2, late: 0.3, lateUs: 100_000 };
+    expect(await firstCaught(24, { quorums: strict, network: worse }, 0.25)).toBe("ring");
+  });
 
   it("wants the last acknowledged write or a later one among the replies", () => {
     const write = (value: string, invokedAt: number, returnedAt: number, isAcknowledged = true): RingWrite => ({

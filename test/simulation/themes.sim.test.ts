@@ -7,7 +7,7 @@ import { SeededRandom } from "#simulation/random";
 import { simulate } from "#simulation/run";
 import * as scenarios from "#simulation/fault-scenarios";
 import { drawProfile, profiles } from "#simulation/profiles";
-import { planWorkload, sizesOf, type ClientStyle } from "#simulation/workload";
+import { planWorkload, sizesOf, type ClientStyle } from "#simulation/workloads/keys/operations";
 import { sized } from "#test/support/short-run";
 
 const nodes = ["n1", "n2", "n3", "n4", "n5"];

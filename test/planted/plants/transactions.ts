@@ -6,7 +6,7 @@ import type { LeaderPorts } from "#services/consensus/leader/leader-ports";
 import type { Operation } from "#services/consensus/leader/operation";
 import { readResult } from "#services/consensus/leader/results";
 import type { CommitRecordPorts, PendingCommit } from "#services/features/transactions/commit-record";
-import { bankPrefix } from "#simulation/bank/books";
+import { bankPrefix } from "#simulation/workloads/bank/books";
 import type { SimulateOptions } from "#simulation/run";
 import { replace, type Plant } from "../plant.ts";
 import { firstSeeds, scripted, type Script } from "../script.ts";

@@ -1,0 +1,176 @@
+/** Draws the workloads of a seed, and adds their needs and their faults to the plan of the consensus core. */
+import { QuorateError } from "#common/errors";
+import { defaultSettings } from "#machines/protocol/settings";
+import { calmDisk } from "./disk.ts";
+import { type Fault, type FaultKind, isCoreKind, isLoss, planFaults, warmUpMs } from "./faults.ts";
+import { calmNetwork } from "./network.ts";
+import { planOperator } from "./operator-plan.ts";
+import { planOf, type RunPlanOptions, type Schedule, type Setup, simulationSettings, type StoreKind } from "./plan.ts";
+import { type SeededRandom, streamOf } from "./random.ts";
+import { canMeet, catalogue, faultsOf, shapesCluster } from "./workloads/catalogue.ts";
+import { nodeNamesOf } from "./workloads/draws.ts";
+import { ensembleOf } from "./workloads/keys/operations.ts";
+import { type DrawnFault, type WorkloadName, workloadNames } from "./workloads/workload.ts";
+import { ensembleName } from "./cluster.ts";
+
+/** The share of seeds that attack the consensus core alone, with its themes and with nodes of two versions. */
+const coreShare = 0.25;
+const applications: readonly WorkloadName[] = ["sharers", "bank", "locks", "actors", "gateway"];
+/** The workloads that shape the cluster, with their relative frequencies. */
+const shapers: readonly (readonly [readonly WorkloadName[], number])[] = [
+  [[], 8],
+  [["placement"], 1],
+  [["operator"], 2],
+  [["placement", "operator"], 3],
+  [["ring"], 1],
+  [["handoff"], 2],
+  [["wipes"], 1],
+  [["expiry"], 1],
+];
+/** A workload that shapes the cluster needs three replicas. */
+const minShapedNodes = 3;
+
+/** @returns the workloads of a seed, or undefined if it runs the consensus core alone. */
+export function drawWorkloads(seed: string | number, nodes: number, store?: StoreKind): WorkloadName[] | undefined {
+  const random = streamOf(seed, "workloads");
+  if (random.chance(coreShare)) return undefined;
+  const shaping = random.pick(shapers.flatMap(([names, weight]) => Array.from({ length: weight }, () => names)));
+  // Without this, most seeds with an operator would have a workload that forbids restores and recoveries.
+  const mayLose = shaping.includes("operator") && random.chance(0.6);
+  const eligible = applications.filter((name) => !mayLose || catalogue[name].tolerates.includes("restore"));
+  const fits = nodes >= minShapedNodes && !(store === "pinned" && shaping.some(needsPlacement));
+  return ["keys", ...eligible.filter(() => random.chance(0.4)), ...(fits ? shaping : [])];
+}
+
+/** @throws QuorateError CONFIG if the workloads cannot run with each other, or with the other options. */
+export function checkWorkloads({ workloads, nemesis = [], nodes = 5, fixed, store, ...rest }: RunPlanOptions): void {
+  const refuse = (message: string): never => {
+    throw new QuorateError("CONFIG", message);
+  };
+  const names = workloads ?? ["keys"];
+  for (const name of names) {
+    const rival = names.find((other) => !canMeet(name, other));
+    if (rival !== undefined) refuse(`the workloads ${name} and ${rival} do not tolerate each other's faults`);
+    if (!shapesCluster(name)) continue;
+    if (fixed === true || nodes < minShapedNodes)
+      refuse(`the workload ${name} needs at least ${minShapedNodes} nodes, whose members are not fixed`);
+    if ((rest.theme ?? rest.fsyncMs ?? rest.members) !== undefined)
+      refuse(`the workload ${name} draws its own cluster: give no theme, number of members or time of an fsync`);
+  }
+  for (const [name, option] of [
+    ["sharers", "sharers"],
+    ["bank", "tellers"],
+  ] as const)
+    if (workloads?.includes(name) === false && (rest[option] ?? 0) > 0)
+      refuse(`${option} are clients of the workload ${name}: add it`);
+  if (store !== undefined && store !== "pinned" && fixed === true) refuse("fixed members need the store pinned");
+  if (store === "pinned" && names.some(needsPlacement))
+    refuse("placement and operator need a placed store or a keyspace");
+  const allowed = faultsOf(names).filter((kind) => fitsStore(kind, store ?? "pinned"));
+  const alien = nemesis.find((kind) => !allowed.includes(kind));
+  if (alien !== undefined)
+    refuse(`the workloads ${names.join(", ")} cannot have the fault ${alien}; they can have ${allowed.join(", ")}`);
+}
+
+function needsPlacement(name: WorkloadName): boolean {
+  return name === "placement" || name === "operator";
+}
+
+/** The budget for data loss cannot foresee the planner's moves, and a change of members would pin the ensemble. */
+function fitsStore(kind: FaultKind, store: StoreKind): boolean {
+  return store === "pinned" || !(isLoss(kind) || kind === "members" || kind === "recreate");
+}
+
+export function planRun(options: RunPlanOptions): Required<Schedule> {
+  const { seed, nemesis, schedule } = options;
+  // The order in which the workloads are named does not change the run.
+  const workloads = options.workloads && workloadNames.filter((name) => options.workloads?.includes(name));
+  if (schedule?.setup !== undefined) return planOf(options);
+  checkWorkloads(options);
+  if (workloads === undefined) return planOf(options);
+  const random = streamOf(seed, "workload plan");
+  const isShaped = workloads.some(shapesCluster);
+  const core = planOf({
+    ...options,
+    // The clients of the keys leave most of the CPU time to the other workloads.
+    ...(workloads.length > 1 && { operationsPerSecond: options.operationsPerSecond ?? 30 }),
+    ...(nemesis && { nemesis: nemesis.filter(isCoreKind) }),
+    sharers: 0,
+    tellers: 0,
+  });
+  const setup = setupOf(options, workloads, core.setup, random);
+  const allowed = faultsOf(workloads).filter(
+    (kind) => fitsStore(kind, setup.store ?? "pinned") && nemesis?.includes(kind) !== false,
+  );
+  const brought = workloads.flatMap((name) => catalogue[name].brings);
+  const general = allowed.filter((kind) => !brought.includes(kind));
+  // Some faults show only if the nodes are sound for long, such as a lock that stays taken.
+  const sparesNodes = nemesis === undefined && brought.length > 0 && random.chance(0.25);
+  const themed = isShaped || sparesNodes ? [] : core.faults.filter(({ kind }) => general.includes(kind));
+  const single = sparesNodes || options.fixed === true ? [] : random.shuffle(general).slice(0, isShaped ? 2 : 8);
+  const drawn: DrawnFault[] = [
+    ...single.flatMap((kind) => planSingle(`${seed}/${kind}`, kind, setup)),
+    ...workloads.flatMap((name) => {
+      const kinds = catalogue[name].brings.filter((kind) => allowed.includes(kind));
+      return kinds.length === 0 ? [] : (catalogue[name].plan?.(streamOf(seed, `faults/${name}`), kinds, setup) ?? []);
+    }),
+  ];
+  return {
+    setup: sparesNodes && !isShaped ? { ...setup, network: options.network ?? calmNetwork } : setup,
+    faults: [...themed, ...drawn.map((fault, index): Fault => ({ ...fault, id: 400_000 + index }))],
+    operations: workloads.includes("keys") ? core.operations.filter(({ key }) => setup.keys.includes(key)) : [],
+    ...schedule,
+  };
+}
+
+function setupOf(
+  options: RunPlanOptions,
+  workloads: readonly WorkloadName[],
+  core: Setup,
+  random: SeededRandom,
+): Setup {
+  const isPinned = options.fixed === true || options.nemesis?.some((kind) => !fitsStore(kind, "placed")) === true;
+  const stores: StoreKind[] = workloads.some(needsPlacement) ? [] : ["pinned", "pinned", "pinned"];
+  const drawnStore = random.pick<StoreKind>([...stores, "placed", "keyspace", "keyspace"]);
+  const store = options.store ?? (isPinned ? "pinned" : drawnStore);
+  const isShaped = workloads.some(shapesCluster);
+  const firstThree = nodeNamesOf(minShapedNodes);
+  let setup: Setup = {
+    ...core,
+    workloads,
+    store,
+    ...(store === "keyspace" && { shards: random.between(2, 4) }),
+    keys: core.keys.filter((key) => (store === "pinned" && !isShaped) || ensembleOf(key) === ensembleName),
+    sharers: workloads.includes("sharers") ? options.sharers || 2 : 0,
+    tellers: workloads.includes("bank") ? options.tellers || 2 : 0,
+    ...(isShaped && {
+      firstMembers: firstThree,
+      members: firstThree,
+      settings: { ...simulationSettings, rootPeers: 3, ringPartitions: 8 },
+      nodeSettings: {},
+      network: calmNetwork,
+      disk: calmDisk,
+    }),
+  };
+  for (const name of workloads) {
+    const shape = catalogue[name].shape?.(streamOf(options.seed, `shape/${name}`), setup);
+    setup = { ...setup, ...shape, settings: { ...setup.settings, ...shape?.settings, ...options.settings } };
+  }
+  return { ...setup, network: options.network ?? setup.network };
+}
+
+/** Plans one fault of a kind, so that workloads also meet the kinds that few themes have. */
+function planSingle(seed: string, kind: FaultKind, setup: Setup): Fault[] {
+  const { nodes, endMs, nodeSettings, settings } = setup;
+  const options = {
+    seed,
+    kinds: [kind],
+    nodes: nodeNamesOf(nodes),
+    fromMs: warmUpMs,
+    untilMs: endMs,
+    meanPauseMs: (endMs - warmUpMs) / 2,
+    clockDrift: settings.clockDrift ?? defaultSettings.clockDrift,
+    machines: Object.keys(nodeSettings),
+  };
+  return [...planFaults(options), ...planOperator(options)].slice(0, 1);
+}

@@ -1,0 +1,177 @@
+/**
+ * The application of the workload `actors`: an account that takes notes and payments, charges each payment at a bank,
+ * sends a receipt, and closes when it has been idle. Its context records all that it has done.
+ */
+import { type AnyStateMachine, assign, createMachine, forwardTo, fromPromise } from "xstate";
+
+export interface Payment {
+  /** Is unique in a run. */
+  readonly id: string;
+  readonly euros: number;
+}
+
+export type PaymentOutcome = "paid" | "declined" | "failed" | "timedOut";
+
+/** A note without a text makes the account throw, and a forwarded one its child. */
+export type AccountEvent =
+  | { readonly type: "NOTE" | "FORWARD"; readonly id: string; readonly text?: string }
+  | ({ readonly type: "PAY" } & Payment);
+
+export interface AccountContext {
+  /** Differs between the accounts that have had one id. */
+  readonly name: string;
+  /** The ids of the applied events. */
+  readonly inputs: readonly string[];
+  readonly note: string;
+  readonly queue: readonly Payment[];
+  readonly outcomes: Readonly<Record<string, PaymentOutcome>>;
+  readonly awaitsReview: boolean;
+}
+
+/** One deployed state of the application's code. */
+export interface Edition {
+  readonly version: number;
+  /** The logic that charges: one of two promises with different inputs, or a child machine. */
+  readonly charge: "inCents" | "inEuros" | "checkout";
+  /** Whether a timer reviews each new account, which cannot close before. */
+  readonly reviews: boolean;
+  /** Whether each account has two children for all its life. */
+  readonly hasFamily: boolean;
+}
+
+/** The systems outside the application. */
+export interface World {
+  charge(payment: Payment): Promise<unknown>;
+  sendReceipt(payment: string): Promise<unknown>;
+  archive(account: string): Promise<unknown>;
+}
+
+export const idleMs = 5000;
+export const chargeTimeoutMs = 3500;
+export const declinedStatus = 402;
+
+interface Step {
+  readonly context: AccountContext;
+  readonly event: {
+    readonly type: string;
+    readonly id: string;
+    readonly text: string;
+    readonly euros: number;
+    readonly error?: { readonly status?: number };
+  };
+}
+interface Charge {
+  readonly id: string;
+  readonly amount: number;
+}
+
+const change = (next: (step: Step) => Partial<AccountContext>): unknown => assign(next as never);
+const firstOf = ({ queue }: AccountContext): Payment => queue[0] as Payment;
+const noteInput = change(({ context, event }) => ({ inputs: [...context.inputs, event.id] }));
+const takeNote = change(({ event }) => ({ note: event.text.trim() }));
+
+function settle(outcome: PaymentOutcome, ...before: unknown[]): object {
+  const record = change(({ context }) => ({
+    queue: context.queue.slice(1),
+    outcomes: { ...context.outcomes, [firstOf(context).id]: outcome },
+  }));
+  return { target: "open", actions: [...before, record] };
+}
+
+/** The parts of the chart depend on the edition, so XState cannot infer its types. */
+function machineOf(config: object, implementations: object = {}): AnyStateMachine {
+  return createMachine(config as never, implementations as never);
+}
+
+function logicsOf(world: World): object {
+  const inCents = fromPromise<unknown, Charge>(({ input }) =>
+    world.charge({ id: input.id, euros: input.amount / 100 }),
+  );
+  const inEuros = fromPromise<unknown, Charge>(({ input }) => world.charge({ id: input.id, euros: input.amount }));
+  const invoke = { src: "inEuros", input: ({ context }: { context: Charge }) => context, onDone: "done" };
+  const checkout = machineOf(
+    {
+      context: ({ input }: { input: Charge }) => input,
+      initial: "busy",
+      states: { busy: { invoke }, done: { type: "final" } },
+    },
+    { actors: { inEuros } },
+  );
+  return {
+    inCents,
+    inEuros,
+    checkout,
+    archive: fromPromise<unknown, string>(({ input }) => world.archive(input)),
+    profile: machineOf({ context: {}, on: { FORWARD: { actions: takeNote } } }),
+    meter: machineOf({ initial: "on", states: { on: { after: { 4000: { target: "on", reenter: true } } } } }),
+  };
+}
+
+/** @param hasActions is false for a process that only sends events, and leaves the named actions to the workers. */
+export function accountMachine(
+  { charge, reviews, hasFamily }: Edition,
+  world: World,
+  hasActions: boolean,
+): AnyStateMachine {
+  const receipt = { type: "receipt", params: ({ context }: Step) => firstOf(context).id };
+  const config = {
+    id: "account",
+    context: ({ input }: { input: string }): AccountContext => ({
+      name: input,
+      inputs: [],
+      note: "",
+      queue: [],
+      outcomes: {},
+      awaitsReview: reviews,
+    }),
+    ...(reviews && { after: { 1500: { actions: change(() => ({ awaitsReview: false })) } } }),
+    ...(hasFamily && {
+      invoke: [
+        { id: "profile", src: "profile", onError: {} },
+        { id: "meter", src: "meter" },
+      ],
+    }),
+    on: {
+      NOTE: { actions: [takeNote, noteInput] },
+      FORWARD: { actions: [noteInput, ...(hasFamily ? [forwardTo("profile")] : [])] },
+      PAY: {
+        actions: [
+          noteInput,
+          change(({ context, event: { id, euros } }) => ({ queue: [...context.queue, { id, euros }] })),
+        ],
+      },
+    },
+    initial: "open",
+    states: {
+      open: {
+        always: { guard: ({ context }: Step) => context.queue.length > 0, target: "charging" },
+        after: {
+          [idleMs]: [
+            { guard: ({ context }: Step) => context.awaitsReview, target: "open", reenter: true },
+            { target: "archiving" },
+          ],
+        },
+      },
+      charging: {
+        invoke: {
+          src: charge,
+          input: ({ context }: Step): Charge => ({
+            id: firstOf(context).id,
+            amount: firstOf(context).euros * (charge === "inCents" ? 100 : 1),
+          }),
+          onDone: settle("paid", receipt),
+          onError: [
+            { guard: ({ event }: Step) => event.error?.status === declinedStatus, ...settle("declined") },
+            settle("failed"),
+          ],
+        },
+        after: { [chargeTimeoutMs]: settle("timedOut") },
+      },
+      // This invoke has no `onError`, so a rejection ends the actor.
+      archiving: { invoke: { src: "archive", input: ({ context }: Step) => context.name, onDone: "closed" } },
+      closed: { type: "final" },
+    },
+  };
+  const actions = hasActions ? { receipt: (_: unknown, payment: string) => world.sendReceipt(payment) } : {};
+  return machineOf(config, { actors: logicsOf(world), actions });
+}

@@ -1,0 +1,189 @@
+/**
+ * The workload `actors`: accounts pay through a bank, while workers and callers die, effects fail, and changed code is
+ * rolled out. In the end all work has finished, and the bank's ledger equals what the accounts say or report.
+ */
+import type { AnyStateMachine } from "xstate";
+import { Call } from "#actors/call";
+import { createDurable } from "#actors/durable";
+import { checkedAddress } from "#actors/operations";
+import { detailsOf, failingAddresses, historyOf } from "#actors/overview";
+import { Records } from "#actors/records";
+import type { DurableActors, DurableOptions } from "#actors/types";
+import { InvariantError } from "#common/errors";
+import type { SimulatedClient } from "../../cluster.ts";
+import { allFaultKinds, type Fault } from "../../faults.ts";
+import type { SeededRandom } from "../../random.ts";
+import { planApplicationFaults } from "../draws.ts";
+import { Fleet } from "../fleet.ts";
+import { codeOf, count, type Loss, pause, type Stage } from "../stage.ts";
+import type { Workload, WorkloadKind } from "../workload.ts";
+import { accountMachine, type Edition } from "./account.ts";
+import { type Account, audit, type Evidence, unfinishedWork } from "./audit.ts";
+import { Customer, type Shop } from "./customer.ts";
+import { Outside } from "./outside.ts";
+
+export const actors: WorkloadKind = {
+  brings: [
+    "callerDies",
+    "callerPauses",
+    "callerClock",
+    "workerDies",
+    "workerPauses",
+    "effectThrows",
+    "effectHangs",
+    "effectIsLate",
+    "eventThrows",
+    "deploy",
+  ],
+  tolerates: allFaultKinds,
+  plan: planApplicationFaults,
+  create: (stage) => new Accounts(stage),
+};
+
+const charges = ["inCents", "inEuros", "checkout"] as const;
+/** The time within which the accounts must finish. It covers the longest backoff, and the report of a hung effect. */
+const finishWithinMs = 120_000;
+/** A timer that a caller has set follows that caller's clock, so a wrong one delays the end of the run by this much. */
+const fastClockMs = 20_000;
+
+class Accounts implements Workload, Shop {
+  readonly stage: Stage;
+  readonly counts: Record<string, number> = {};
+  readonly accounts = new Map<string, Account>();
+  readonly outside: Outside;
+  readonly #workers: Fleet;
+  readonly #customers: Fleet;
+  /** The code that a starting process gets. */
+  #edition: Edition;
+
+  constructor(stage: Stage) {
+    const drawn = stage.random("actors");
+    const haveCallersActions = drawn.chance(0.75);
+    this.stage = stage;
+    this.outside = new Outside(stage, this.counts);
+    this.#edition = { version: 1, charge: drawn.pick(charges), reviews: false, hasFamily: drawn.chance(0.3) };
+    this.#workers = new Fleet(stage, {
+      role: "worker",
+      name: "worker",
+      size: 2,
+      main: (client, random) =>
+        this.#open(client, random, true).work({ signal: new AbortController().signal, sessionTtlMs: 3000 }),
+    });
+    this.#customers = new Fleet(stage, {
+      role: "caller",
+      name: "customer",
+      size: 2,
+      main: (client, random) =>
+        new Customer(this, client, this.#open(client, random, haveCallersActions), random).run(),
+    });
+    stage.lossListeners.push({ ended: (loss) => this.#excuse(loss) });
+  }
+
+  begin(): void {
+    this.#workers.start();
+    this.#customers.start();
+  }
+
+  inflict({ id, kind, forMs }: Fault): void {
+    const random = this.stage.random(`actors/${id}`);
+    if (kind === "deploy") {
+      const { version } = this.#edition;
+      const edit = random.chance(0.4)
+        ? { reviews: true }
+        : { charge: random.pick(charges), version: version + random.below(2) };
+      this.#edition = { ...this.#edition, ...edit };
+      for (const fleet of [this.#workers, this.#customers]) fleet.roll(forMs, random);
+    } else if (kind === "callerClock") {
+      const clock = this.#customers.running[0]?.clock;
+      if (this.outside.has(kind)) return;
+      clock?.jumpWall(fastClockMs);
+      this.stage.after(forMs, () => clock?.jumpWall(-fastClockMs));
+    }
+    this.outside.inflict(kind, forMs);
+  }
+
+  async finish(): Promise<void> {
+    const { stage } = this;
+    const { cluster } = stage;
+    const auditor = cluster.client("actor-auditor");
+    const records = new Records(
+      auditor.ensemble as DurableOptions["store"],
+      "account",
+      auditor.clock,
+      stage.random("actors/audit"),
+    );
+    this.#customers.stop();
+    const waiting = new Map(
+      [...this.accounts.values()].map((account) => [account, `progress: ${account.id} is never read`]),
+    );
+    stage.run(auditor, async () => {
+      for (let pauseMs = 1000; waiting.size > 0; await pause(auditor, (pauseMs *= 1.2)))
+        for (const account of waiting.keys()) {
+          const left = await this.#check(account, records);
+          if (left === "") waiting.delete(account);
+          else waiting.set(account, left);
+        }
+    });
+    await cluster.runUntil(cluster.nowMs + finishWithinMs, () => waiting.size === 0);
+    for (const left of waiting.values()) stage.found("actors", left);
+    auditor.clock.kill();
+    this.#workers.stop();
+  }
+
+  /** Audits an account if it has finished. @returns the work that it has left, or "". */
+  async #check(account: Account, records: Records): Promise<string> {
+    const evidence = await evidenceOf(records, account.id).catch(codeOf);
+    if (evidence === "NO_SUCH_ACTOR" && (!account.isStarted || account.isRolledBack)) return "";
+    if (typeof evidence === "string") return `vanished: ${account.id} cannot be read: ${evidence}`;
+    const left = unfinishedWork(evidence);
+    if (left !== "") return left;
+    count(this.counts, evidence.isFailing ? "reported as failing" : "closed");
+    // A caller with a fast clock may fire a timer early.
+    if (this.stage.nemesis.counts.callerClock > 0) for (const input of account.inputs) input.isInTime = false;
+    for (const what of audit(account, evidence, this.outside.orders)) this.stage.found("actors", what);
+    return "";
+  }
+
+  #excuse({ keys }: Loss): void {
+    for (const account of this.accounts.values()) {
+      if (![...keys].some((key) => key.includes(account.id))) continue;
+      account.isRolledBack = true;
+      for (const input of account.inputs) input.state = "open";
+    }
+  }
+
+  #open(client: SimulatedClient, random: SeededRandom, hasActions: boolean): DurableActors<AnyStateMachine> {
+    const machine = accountMachine(this.#edition, this.outside.worldOf(client, random), hasActions);
+    const error = (cause: unknown): void => {
+      if (cause instanceof InvariantError) this.stage.found("crash", `${client.name}: ${cause.stack}`);
+      count(this.counts, "errors reported");
+    };
+    const options: DurableOptions = {
+      store: client.ensemble as DurableOptions["store"],
+      version: this.#edition.version,
+      migrate: (stored) => stored,
+    };
+    const reporter = { error, warn: () => count(this.counts, "warnings"), log: () => undefined };
+    return createDurable(machine, options, {
+      clock: client.clock,
+      random,
+      reporter,
+      describe: ({ id }) => id,
+      workers: undefined,
+    });
+  }
+}
+
+async function evidenceOf(records: Records, id: string): Promise<Evidence> {
+  const [address, call] = [checkedAddress(id), new Call(records.clock)];
+  const details = await detailsOf(records, address, call);
+  const isFailing = (await failingAddresses(records)).some((failing) => failing.startsWith(address));
+  const steps: Evidence["steps"][number][] = [];
+  if (details.status !== "active" || isFailing) {
+    steps.push(...(await historyOf(records, address, call)));
+    const life = (await records.read(address, call))?.life ?? "";
+    for await (const child of records.list(records.keys.descendants(address, life)))
+      steps.push(...(await historyOf(records, child.address, call)));
+  }
+  return { details, steps, isFailing };
+}

@@ -1,0 +1,73 @@
+/** The workload `locks`: processes take turns with a lock, and die, pause or are cut off at any point. */
+import type { SimulatedClient } from "../../cluster.ts";
+import { allFaultKinds, type Fault } from "../../faults.ts";
+import type { SeededRandom } from "../../random.ts";
+import { planApplicationFaults } from "../draws.ts";
+import { Fleet } from "../fleet.ts";
+import { codeOf, count, pause, type Stage } from "../stage.ts";
+import type { Workload, WorkloadKind } from "../workload.ts";
+import { lockName, lockTtlMs } from "./turns.ts";
+
+export const locks: WorkloadKind = {
+  brings: ["callerDies", "callerPauses", "callerIsCutOff", "handovers"],
+  tolerates: allFaultKinds,
+  plan: planApplicationFaults,
+  create: (stage) => new Locks(stage),
+};
+
+class Locks implements Workload {
+  readonly counts: Record<string, number> = {};
+  readonly #stage: Stage;
+  readonly #fleet: Fleet;
+  /** The processes that have held the lock since the faults ended. */
+  readonly #served = new Set<SimulatedClient>();
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    const main = async (client: SimulatedClient, random: SeededRandom): Promise<void> => {
+      for (; ; await pause(client, 20 + random.below(600))) await this.#takeTurn(client, random).catch(codeOf);
+    };
+    this.#fleet = new Fleet(stage, { role: "caller", name: "holder", size: 2, main });
+  }
+
+  begin(): void {
+    this.#fleet.start();
+  }
+
+  /** The leader hands over more often than a session's TTL. */
+  inflict({ kind, forMs }: Fault): void {
+    const stage = this.#stage;
+    if (kind !== "handovers") return;
+    for (let atMs = 0; atMs < forMs; atMs += lockTtlMs / 2)
+      stage.after(atMs, () => stage.isLosing || stage.nemesis.operator.stepDown(stage.cluster.home));
+  }
+
+  async finish(): Promise<void> {
+    const { cluster, withinMs } = this.#stage;
+    const unserved = (): SimulatedClient | undefined => this.#fleet.running.find((client) => !this.#served.has(client));
+    await cluster.runUntil(cluster.nowMs + 2 * withinMs, () => unserved() === undefined);
+    if (unserved() !== undefined) this.#stage.found("locks", `progress: ${unserved()?.name} never gets the lock`);
+    this.#fleet.stop();
+  }
+
+  async #takeTurn(client: SimulatedClient, random: SeededRandom): Promise<void> {
+    const stage = this.#stage;
+    const session = await client.ensemble.session({ ttlMs: lockTtlMs, timeoutMs: 10 * lockTtlMs });
+    const openedMs = stage.cluster.nowMs;
+    try {
+      const granted = stage.turns.request(client);
+      const lock = await client.ensemble.acquire(lockName, { session });
+      granted({ token: lock.fencingToken, isHeld: () => lock.isHeld });
+      count(this.counts, "turns");
+      if (stage.isHealed) this.#served.add(client);
+      await pause(client, random.below(500));
+      const written = stage.turns.guard(lock.fencingToken);
+      await client.ensemble.put(lockName, client.name, { guard: lock }).then(written);
+      await lock.release();
+    } finally {
+      if (session.signal.aborted && stage.isCalmSince(openedMs))
+        stage.found("locks", `lost: ${client.name} loses a session that it opened after the last fault`);
+      await session.end();
+    }
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * The workload `operator` follows the procedures of the manual: it adds and removes nodes, takes backups, restores a
+ * lost cluster, and recovers ensembles that have lost their majority. It reads from the disks which writes that has
+ * really lost, and tells the other workloads.
+ */
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import type { NodeName } from "#machines/protocol/identifiers";
+import { planRecoveries, type Recovery } from "#services/client/recovery-plan";
+import { ensembleName } from "../../cluster.ts";
+import { type Fault, procedures } from "../../faults.ts";
+import type { SeededRandom } from "../../random.ts";
+import { spread } from "../draws.ts";
+import { EntryHistory } from "../entries.ts";
+import { placementSettings, plainFaults, replicas, Roster, spareNodes } from "../placement/roster.ts";
+import type { Stage } from "../stage.ts";
+import type { Workload, WorkloadKind } from "../workload.ts";
+import { read, restore, save } from "./saved-cluster.ts";
+
+export const operator: WorkloadKind = {
+  brings: procedures.operator,
+  tolerates: [...plainFaults, ...procedures.placement],
+  shape: () => ({ spareNodes, settings: placementSettings }),
+  plan: (random, kinds, setup) => spread(random, kinds, setup, random.between(2, 3)),
+  create: (stage) => new Operator(stage),
+};
+
+/** The version of each key's newest write, by `ENSEMBLE/KEY`. */
+type Versions = ReadonlyMap<string, string>;
+
+/** The time within which the writes that are in flight have reached a majority, or have failed. */
+const inFlightMs = 300;
+/** Nobody rebuilds a cluster sooner than the wall clocks of the run can differ. */
+const rebuildMs = 20_000;
+/** The applications work this long on the restored or recovered data before the next fault. */
+const afterLossMs = 3000;
+
+class Operator implements Workload {
+  readonly #stage: Stage;
+  readonly #roster: Roster;
+  readonly #entries: EntryHistory;
+  /** The last backup of the current cluster, with the writes that it must have. */
+  #saved: { readonly file: string; readonly versions: Versions } | undefined;
+  #lostKeys = 0;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    this.#roster = new Roster(stage, "operator");
+    this.#entries = new EntryHistory(stage, ensembleName);
+  }
+
+  get counts(): Readonly<Record<string, number>> {
+    return { entries: this.#entries.acknowledged, lostKeys: this.#lostKeys };
+  }
+
+  begin(): void {
+    this.#entries.create(5);
+    this.#entries.start(this.#stage.random("operator/entries"), 400);
+  }
+
+  async perform({ kind }: Fault, random: SeededRandom): Promise<boolean> {
+    if (kind === "join") return this.#roster.join();
+    if (kind === "decommission") return this.#decommission(random);
+    if (kind === "backup") await this.#backUp();
+    else if (kind === "restore") await this.#restore(random);
+    else await this.#recover(random);
+    return true;
+  }
+
+  async finish(): Promise<void> {
+    const [{ waits }, entries] = [this.#roster, this.#entries];
+    await this.#roster.untilWhole();
+    entries.stop();
+    await waits.until("the last writes end", () => entries.isIdle);
+    entries.judge();
+    await waits.until("the entries are read", () => entries.isIdle);
+  }
+
+  async #decommission(random: SeededRandom): Promise<boolean> {
+    const [{ cluster }, roster] = [this.#stage, this.#roster];
+    if (!roster.canLoseNode) return false;
+    await roster.growTo(replicas + 1);
+    const node = random.pick(cluster.present);
+    await roster.waits.ask(roster.client(), `the removal of ${node}`, (admin) => admin.remove(node), "NOT_IN_CLUSTER");
+    cluster.retire(node);
+    return true;
+  }
+
+  async #backUp(): Promise<void> {
+    const { waits, client } = this.#roster;
+    await this.#roster.untilWhole();
+    const versions = this.#stage.cluster.ledger.versions();
+    await waits.pass(inFlightMs);
+    await waits.ask(client(), "the backup", async () => (this.#saved = { file: await save(client()), versions }));
+  }
+
+  /** All disks are lost. The operator forms a new cluster, restores the last backup, and restarts the clients. */
+  async #restore(random: SeededRandom): Promise<void> {
+    const [{ cluster, nemesis }, { waits, client, roomy }] = [this.#stage, this.#roster];
+    if (this.#saved === undefined) await this.#backUp();
+    await waits.pass(random.between(0, 2500));
+    if (this.#saved === undefined) return;
+    const { file, versions } = this.#saved;
+    const lost = changed(cluster.ledger.versions(), versions);
+    this.#saved = undefined;
+    this.#beginLoss(true);
+    nemesis.operator.reconnect();
+    cluster.destroy();
+    await waits.pass(rebuildMs);
+    cluster.members = roomy;
+    for (const name of roomy) cluster.admit(name);
+    await waits.untilStatus(client(), "the new cluster forms", ({ health }) =>
+      health?.healthy === true ? "" : JSON.stringify(health),
+    );
+    const checked = await read(file);
+    let attempts = 0;
+    await waits.ask(client(), "the restore", () => restore(client(), checked, (attempts += 1) > 1));
+    await this.#endLoss(true, lost);
+  }
+
+  /** Two members of an ensemble are lost, while the third is behind. The operator runs `recover --all`. */
+  async #recover(random: SeededRandom): Promise<void> {
+    const [stage, { waits, client }] = [this.#stage, this.#roster];
+    const { cluster } = stage;
+    // The manual has the operator start all remaining nodes first, so no other fault may keep one down.
+    await waits.until("the other faults end", () => stage.areNodesLeftAlone);
+    await this.#roster.untilWhole();
+    const [survivor = "", ...victims] = random.shuffle(cluster.membersOf(cluster.home));
+    cluster.setConnected(survivor, false);
+    await waits.pass(random.pick([0, 300, 2000]));
+    this.#beginLoss(false);
+    for (const name of victims) cluster.retire(name);
+    cluster.setConnected(survivor, true);
+    cluster.start(survivor);
+    await waits.until("the other faults end", () => stage.areNodesLeftAlone);
+    await waits.pass(2000);
+    let recoveries: readonly Recovery[] = [];
+    await waits.ask(client(), "the status", async () => ({ recoveries } = planRecoveries(await client().api.status())));
+    const isKept = (ensemble: string, node: NodeName): boolean =>
+      (recoveries.find((one) => one.ensemble === ensemble)?.node ?? node) === node;
+    const lost = changed(cluster.ledger.versions(), cluster.ledger.versions(isKept));
+    const rank = ({ ensemble }: Recovery): number => (ensemble === rootEnsemble ? 0 : 1);
+    for (const { ensemble, node } of recoveries.toSorted((a, b) => rank(a) - rank(b)))
+      await waits.ask(client(), `the recovery of ${ensemble}`, (admin) => admin.recover(ensemble, node));
+    cluster.members = [...cluster.present, ...victims];
+    for (const name of victims) {
+      cluster.replaceDisk(name);
+      cluster.admit(name);
+    }
+    await this.#endLoss(false, lost);
+  }
+
+  #beginLoss(isRebuilt: boolean): void {
+    const stage = this.#stage;
+    stage.losses += 1;
+    stage.isLosing = true;
+    for (const { began } of stage.lossListeners) began?.(isRebuilt);
+  }
+
+  #endLoss(isRebuilt: boolean, keys: ReadonlySet<string>): Promise<void> {
+    this.#lostKeys += keys.size;
+    this.#stage.isLosing = false;
+    for (const { ended } of this.#stage.lossListeners) ended?.({ isRebuilt, keys });
+    return this.#roster.waits.pass(afterLossMs);
+  }
+}
+
+/** Returns the keys whose versions differ. */
+function changed(newest: Versions, kept: Versions): ReadonlySet<string> {
+  return new Set([...newest.keys(), ...kept.keys()].filter((key) => newest.get(key) !== kept.get(key)));
+}

@@ -1,0 +1,151 @@
+/**
+ * Checks each move against M1, M2 and M3 of docs/operations/PLACEMENT.md. It knows what is on the disks and when each
+ * node was really away, and uses nothing of the planner.
+ */
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { parseLabel } from "#machines/protocol/cluster/obsolete-copy";
+import type { Fact } from "#machines/protocol/consensus/fact";
+import type { StoredObject } from "#machines/protocol/consensus/object";
+import { stageOf } from "#machines/protocol/consensus/views";
+import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
+import { decodeState } from "#services/cluster/manager/state-codec";
+import { reserveFor } from "#services/storage/space/disk-space";
+import type { Cluster } from "../../cluster.ts";
+import { reserveBytes } from "../../storage.ts";
+import type { Stage } from "../stage.ts";
+import { replicas } from "./roster.ts";
+
+interface Outage {
+  readonly node: NodeName;
+  readonly fromMs: number;
+  untilMs: number;
+}
+
+/** A proposed change, with the keys that were acknowledged before it. */
+interface Proposal {
+  readonly keys: readonly string[];
+  isJoint: boolean;
+}
+
+export interface MoveCheckerOptions {
+  readonly stage: Stage;
+  readonly replaceAfterMs: number;
+  /** Returns the keys that an ensemble certainly has. */
+  keysOf(ensemble: EnsembleName): readonly string[];
+  /** Is called when a change is first on a disk. */
+  proposed(added: readonly NodeName[], removed: readonly NodeName[]): void;
+  count(what: string): void;
+}
+
+/** A move may start on a survey of this age. */
+const surveyAgeMs = 3000;
+/** A node is last heard up to a gossip interval before its outage, and up to a restart after it. Messages can be lost too. */
+const unheardMs = 1500;
+/** A write of the root ensemble can take until its timeout. */
+const writeMs = 6000;
+
+export class MoveChecker {
+  /** The last time at which another program has taken disk space. */
+  filledMs = -Infinity;
+  readonly #options: MoveCheckerOptions & { readonly cluster: Cluster };
+  readonly #outages: Outage[] = [];
+  /** By ensemble and the ballot of the proposal. */
+  readonly #proposals = new Map<string, Proposal>();
+  readonly #replacements = new Set<string>();
+
+  constructor(options: MoveCheckerOptions) {
+    this.#options = { ...options, cluster: options.stage.cluster };
+  }
+
+  begin(): void {
+    const { cluster, stage } = this.#options;
+    // The ballots of a new cluster begin again.
+    stage.lossListeners.push({ began: (isRebuilt) => isRebuilt && this.#proposals.clear() });
+    cluster.onPresence = (node) => this.#observe(node);
+    cluster.onRecord = (label, { fact }) => this.#recorded(parseLabel(label).id, fact);
+    cluster.onObject = (ensemble, object) => ensemble === rootEnsemble && this.#stored(object);
+  }
+
+  #observe(node: NodeName): void {
+    const { cluster } = this.#options;
+    const isAway = cluster.host(node).running?.bus.isConnected !== true;
+    const outage = this.#outages.find((one) => one.node === node && one.untilMs === Infinity);
+    if (isAway && outage === undefined) this.#outages.push({ node, fromMs: cluster.nowMs, untilMs: Infinity });
+    if (!isAway && outage !== undefined) outage.untilMs = cluster.nowMs;
+  }
+
+  #recorded(ensemble: EnsembleName, fact: Fact): void {
+    const stage = stageOf(fact);
+    if (stage === "stable") return;
+    const [next = [], old = []] = fact.pending.views.map((view) => view.map(nodeOf));
+    const [added, removed] = [next.filter((node) => !old.includes(node)), old.filter((node) => !next.includes(node))];
+    const id = `${ensemble} ${fact.pending.vsn.epoch} ${fact.pending.vsn.seq}`;
+    const move = `${ensemble} moves from ${old.join()} to ${next.join()}`;
+    let proposal = this.#proposals.get(id);
+    if (proposal === undefined) {
+      proposal = { keys: this.#options.keysOf(ensemble), isJoint: false };
+      this.#proposals.set(id, proposal);
+      this.#checkStart(move, added, [old, next]);
+      for (const node of added) this.#checkRoom(move, ensemble, node, old);
+      this.#options.proposed(added, removed);
+    }
+    if (stage === "proposed" || proposal.isJoint) return;
+    proposal.isJoint = true;
+    this.#options.count("moves");
+    if (next.length < Math.min(old.length, replicas)) this.#violate(`M1: ${move}, and loses a copy`);
+    for (const node of removed.length > 0 ? added : []) this.#checkCopy(move, ensemble, node, proposal.keys);
+  }
+
+  #checkStart(move: string, added: readonly NodeName[], views: readonly (readonly NodeName[])[]): void {
+    const { nowMs } = this.#options.cluster;
+    const isAway = (node: NodeName): boolean =>
+      this.#outages.some((one) => one.node === node && one.untilMs > nowMs && one.fromMs < nowMs - surveyAgeMs);
+    if (added.some(isAway)) this.#violate(`M2: ${move}, although its target is away`);
+    if (views.some((view) => 2 * view.filter(isAway).length >= view.length))
+      this.#violate(`M2: ${move} without a running majority`);
+  }
+
+  #checkRoom(move: string, ensemble: EnsembleName, node: NodeName, holders: readonly NodeName[]): void {
+    const { cluster, stage } = this.#options;
+    const totalBytes = stage.setup.diskBytes?.[node];
+    if (totalBytes === undefined || cluster.nowMs < this.filledMs + surveyAgeMs) return;
+    const bytes = Math.max(...holders.map((holder) => cluster.ledger.bytesAt(holder, ensemble)));
+    const roomBytes = totalBytes - cluster.host(node).disk.usedBytes - reserveFor(reserveBytes, totalBytes);
+    if (ensemble !== rootEnsemble && bytes > roomBytes)
+      this.#violate(`room: ${move} with ${bytes} bytes, and ${node} has room for ${roomBytes}`);
+  }
+
+  #checkCopy(move: string, ensemble: EnsembleName, node: NodeName, keysBefore: readonly string[]): void {
+    const held = new Set(this.#options.cluster.ledger.heldBy(node, ensemble).map(([key]) => key));
+    const lacking = this.#options.keysOf(ensemble).filter((key) => keysBefore.includes(key) && !held.has(key));
+    if (lacking.length > 0) this.#violate(`M1: ${move}, although ${node} lacks ${lacking.length} keys`);
+  }
+
+  #stored({ value }: StoredObject): void {
+    const { cluster, replaceAfterMs } = this.#options;
+    for (const { name, add, remove, reason } of (value && decodeState(value).placement?.moves) ?? []) {
+      const id = `${name} ${add} ${remove}`;
+      if (reason !== "lost" || this.#replacements.has(id)) continue;
+      this.#replacements.add(id);
+      this.#options.count("replacements");
+      if (this.#longestOutageMs(nodeOf(remove), cluster.nowMs - writeMs) < replaceAfterMs - unheardMs)
+        this.#violate(`M3: ${remove} is replaced in ${name} before replaceAfterMs`);
+    }
+  }
+
+  /** Of the outages that lasted beyond `sinceMs`. Outages count as one if the node had no time to gossip in between. */
+  #longestOutageMs(node: NodeName, sinceMs: number): number {
+    let [longestMs, startMs, endMs] = [0, 0, -Infinity];
+    for (const { fromMs, untilMs } of this.#outages.filter((one) => one.node === node)) {
+      if (fromMs - endMs > unheardMs / 3) startMs = fromMs;
+      endMs = Math.min(untilMs, this.#options.cluster.nowMs);
+      if (endMs >= sinceMs) longestMs = Math.max(longestMs, endMs - startMs);
+    }
+    return longestMs;
+  }
+
+  #violate(what: string): void {
+    const { cluster } = this.#options;
+    cluster.violate({ judge: "placement", what, atMs: cluster.nowMs });
+  }
+}

@@ -1,0 +1,103 @@
+/** The nodes of a cluster with placed ensembles, as the workloads `placement` and `operator` change and judge them. */
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { Settings } from "#machines/protocol/settings";
+import type { ClusterStatus } from "#services/types/public-types";
+import type { Violation } from "../../checkers/verdict.ts";
+import type { SimulatedClient } from "../../cluster.ts";
+import type { FaultKind } from "../../faults.ts";
+import { reserveBytes } from "../../storage.ts";
+import type { Stage } from "../stage.ts";
+import { Waits } from "../waits.ts";
+
+export const replicas = 3;
+export const replaceAfterMs = 4000;
+export const placementSettings: Partial<Settings> = { gossipMs: 250, replaceAfterMs, changeTimeoutMs: 1000 };
+export const spareNodes = 4;
+/** A disk of this size has room for all data of a run. */
+export const roomyBytes = 8 * reserveBytes;
+/** The faults of the nemesis in which a node is either reachable or away, so that the checker of moves knows which. */
+export const plainFaults: readonly FaultKind[] = [
+  "crash",
+  "powerCut",
+  "disconnect",
+  "wallJump",
+  "stepDown",
+  "handovers",
+];
+
+export class Roster {
+  readonly waits: Waits;
+  readonly client: () => SimulatedClient;
+  readonly #stage: Stage;
+
+  constructor(stage: Stage, judge: Violation["judge"]) {
+    this.#stage = stage;
+    this.client = stage.lastingClient(`${judge}-admin`);
+    this.waits = new Waits(stage.cluster, judge);
+  }
+
+  /** The nodes that have room for every replica. */
+  get roomy(): NodeName[] {
+    return this.#stage.cluster.present.filter((name) => this.#isRoomy(name));
+  }
+
+  get #spares(): NodeName[] {
+    const { cluster } = this.#stage;
+    return [...cluster.absent].filter((name) => cluster.host(name).starts === 0);
+  }
+
+  /** Whether the cluster can lose a node and still get all its replicas. */
+  get canLoseNode(): boolean {
+    return [...this.roomy, ...this.#spares].filter((name) => this.#isRoomy(name)).length > replicas;
+  }
+
+  /** Starts a spare node, and waits until it has joined. @returns false if there is none. */
+  async join(): Promise<boolean> {
+    const { cluster } = this.#stage;
+    const [name] = this.#spares;
+    if (name === undefined) return false;
+    cluster.members = cluster.present;
+    cluster.admit(name);
+    await this.waits.until(`${name} joins`, () => cluster.node(name)?.status().membership.state === "enabled");
+    return true;
+  }
+
+  /** Lets spare nodes join until so many have room. */
+  async growTo(nodes: number): Promise<void> {
+    while (this.roomy.length < nodes) if (!(await this.join())) return;
+  }
+
+  /** Waits until the cluster has repaired itself. @param otherFlawOf adds a condition. */
+  untilWhole(otherFlawOf: (status: ClusterStatus) => string = () => ""): Promise<void> {
+    return this.waits.untilStatus(
+      this.client(),
+      "the cluster is whole",
+      (status) => this.#flawOf(status) || otherFlawOf(status),
+    );
+  }
+
+  #isRoomy(name: NodeName): boolean {
+    return (this.#stage.setup.diskBytes?.[name] ?? Infinity) >= roomyBytes;
+  }
+
+  /** Returns why the cluster is not whole without its absent nodes, or "". */
+  #flawOf(status: ClusterStatus): string {
+    const { absent, shards } = this.#stage.cluster;
+    const missing = shards.find((name) => status.ensembles[name] === undefined);
+    if (missing !== undefined) return `${missing} is missing`;
+    if (status.moves !== undefined) return `moves are running: ${JSON.stringify(status.moves)}`;
+    for (const [name, { peers, placed }] of Object.entries(status.ensembles)) {
+      const dead = peers.find(({ node }) => absent.has(node));
+      if (dead !== undefined) return `${name} keeps the dead node ${dead.node}`;
+      const copies = peers.filter(({ trusted }) => trusted).length;
+      if (copies !== peers.length || (name === rootEnsemble ? copies < replicas : copies !== replicas))
+        return `${name} has ${copies} complete copies on ${peers.length} members`;
+      if (placed === false) return `${name} is pinned`;
+    }
+    const problems = status.health?.problems ?? [];
+    const isExcused = (kind: string, node: NodeName): boolean =>
+      absent.has(node) || (kind === "disk-full" && !this.#isRoomy(node));
+    return problems.find(({ kind, node = "" }) => !isExcused(kind, node))?.message ?? "";
+  }
+}
