@@ -118,8 +118,8 @@ export default {
     "no-restricted-globals": ["error", ...bannedGlobals],
     "no-restricted-properties": ["error", ...bannedProperties],
     "no-restricted-imports": ["error", { paths: bannedImports }],
-    // Private fields of packages. The one allowed is in XState's published types: only it says which transitions a step has taken.
-    "no-underscore-dangle": ["error", { allow: ["_transitions"], allowInArrayDestructuring: true }],
+    // Only common/xstate-internals.ts may use the private fields of a package.
+    "no-underscore-dangle": ["error", { allowInArrayDestructuring: true }],
     "no-console": "error",
     "no-eval": "error",
     "no-var": "error",

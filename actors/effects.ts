@@ -1,12 +1,12 @@
 /** Runs one invoked promise or named action: it claims the job, runs the user's code, and stores the outcome (A4, A5). */
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { AnyEventObject } from "xstate";
+import { isBuiltInAction, logicNamed, type PromiseLogic, withParent } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import type { Atomic, Session } from "#services/types/public-types";
 import { within, workerTimeoutMs } from "./call.ts";
 import { hasCode, isJobFailure, isTransient, mismatch, NewerActorError } from "./errors.ts";
 import { type Address, childAddress, claimOf, idOf, type Wake } from "./keys.ts";
-import { logicNamed, type PromiseLogic } from "./logic.ts";
 import {
   type ActionPayload,
   type ActorRecord,
@@ -143,7 +143,7 @@ export class EffectRun {
   async #action(record: ActorRecord, job: JobOf<"action">): Promise<Work> {
     const { code, records } = this.#runtime;
     const action: unknown = machineOf(code, this.#address, record).implementations.actions[job.name];
-    if (typeof action !== "function" || "resolve" in action)
+    if (typeof action !== "function" || isBuiltInAction(action))
       throw mismatch(this.#address, record, `there is no action ${formatArgument(job.name)}`);
     const entry = await records.store.get(records.keys.action(this.#address, job.seq), { timeoutMs: workerTimeoutMs });
     if (entry === undefined) throw mismatch(this.#address, record, "the arguments of its action were deleted");
@@ -162,9 +162,7 @@ export class EffectRun {
     const { id = "", src = "" } = record.children.find(({ seq }) => seq === job.child) ?? {};
     const { config } = logicNamed(machineOf(this.#runtime.code, this.#address, record), src) as PromiseLogic;
     const refs = this.#refs(record);
-    const self = Object.assign(refs.of(childAddress(this.#address, record.life, job.child), id), {
-      _parent: refs.self,
-    });
+    const self = withParent(refs.of(childAddress(this.#address, record.life, job.child), id), refs.self);
     return (signal) => config({ input: refs.unpack(job.input), signal, self, system: refs.system, emit: () => {} });
   }
 

@@ -3,52 +3,13 @@
  * another copy of XState than Quorate's own, so nothing here imports XState's code.
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
+import { type ChildOptions, isPromiseLogic, logicNamed } from "#common/xstate-internals";
 import { checkMajorVersion } from "#common/xstate-versions";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { notDurable } from "./errors.ts";
 
-export interface PromiseLogic {
-  readonly config: (args: object) => unknown;
-}
-
-/** The options of an `invoke`, a `spawn` or a `spawnChild` that decide whether the child can be durable. */
-export interface ChildOptions {
-  readonly src?: unknown;
-  readonly systemId?: unknown;
-  readonly syncSnapshot?: unknown;
-}
-
 export function isMachine(logic: unknown): logic is AnyStateMachine {
   return typeof logic === "object" && logic !== null && "root" in logic && "getInitialSnapshot" in logic;
-}
-
-/** XState does not mark the logic of `fromPromise`. It is the only one that ends on the event of a resolved promise. */
-export function isPromiseLogic(logic: unknown): logic is PromiseLogic {
-  const { config, start, transition } = Object(logic) as Record<string, unknown>;
-  if (typeof config !== "function" || typeof start !== "function" || typeof transition !== "function") return false;
-  try {
-    const next = transition({ status: "active" }, { type: "xstate.promise.resolve" }, {}) as { status: string };
-    return next.status === "done";
-  } catch {
-    return false;
-  }
-}
-
-/** XState names the inline logic of an `invoke` by its position and its state's id. */
-const inlineSource = /^xstate\.invoke\.(\d+)\.(.*)/s;
-
-export function isInlineSource(src: string): boolean {
-  return inlineSource.test(src);
-}
-
-export function nodeById(machine: AnyStateMachine, id: string): AnyStateNode | undefined {
-  return (machine as unknown as { idMap: Map<string, AnyStateNode> }).idMap.get(id);
-}
-
-export function logicNamed(machine: AnyStateMachine, src: string): unknown {
-  const [, index, stateId] = inlineSource.exec(src) ?? [];
-  if (stateId === undefined) return machine.implementations.actors[src];
-  return [nodeById(machine, stateId)?.config.invoke].flat()[Number(index)]?.src;
 }
 
 /** Returns the machine of a descendant, or undefined if the code does not have it any more. */

@@ -1,5 +1,6 @@
 /** The references that a durable actor's code gets in place of XState's live actors. */
 import type { AnyEventObject } from "xstate";
+import { runningRef, withParent } from "#common/xstate-internals";
 import { notDurable } from "./errors.ts";
 import { type Address, childAddress, parentOf } from "./keys.ts";
 import { type ActorRecord, type Packed, stateText } from "./record.ts";
@@ -9,9 +10,6 @@ export interface Ref {
   readonly [addressOf]: Address;
   readonly id: string;
 }
-
-/** XState's mark of a running actor. It stops such a child only after the events that the step has sent to it. */
-const running = 1;
 
 /** The references of one actor. Each address has one object, so the code can compare them. */
 export class Refs {
@@ -35,20 +33,13 @@ export class Refs {
     const lookUp = (): never => this.#refuse("looks an actor up by its systemId");
     this.system = { get: lookUp, getAll: lookUp };
     const parent = parentOf(address);
-    const own = { getSnapshot: ownSnapshot, _parent: parent === undefined ? undefined : this.of(parent, "parent") };
-    this.self = Object.assign(this.of(address, record.id), own);
+    this.self = Object.assign(this.of(address, record.id), { getSnapshot: ownSnapshot });
+    withParent(this.self, parent === undefined ? undefined : this.of(parent, "parent"));
     for (const { seq, id } of record.children) this.of(childAddress(address, record.life, seq), id);
   }
 
   readonly of = (address: Address, id: string): Ref =>
-    this.#refs.get(address) ??
-    this.adopt(address, {
-      id,
-      sessionId: address,
-      system: this.system,
-      _processingStatus: running,
-      toJSON: () => ({ xstate$$type: 1, id }),
-    });
+    this.#refs.get(address) ?? this.adopt(address, runningRef(id, address, this.system));
 
   /** Turns an object into the reference for an address. */
   adopt<T extends { readonly id: string }>(address: Address, object: T): Ref {

@@ -1,10 +1,18 @@
 /** Turns a stored actor into a snapshot of the running code, through `migrate` if the actor is older (A9). */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from "xstate";
 import { messageOf } from "#common/realms";
+import {
+  activeNodes,
+  isInlineSource,
+  isPromiseLogic,
+  logicNamed,
+  nodeById,
+  setActiveNodes,
+} from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import { mismatch, NewerActorError } from "./errors.ts";
 import { type Address, childAddress } from "./keys.ts";
-import { isInlineSource, isMachine, isPromiseLogic, logicNamed, machineAt, nodeById } from "./logic.ts";
+import { isMachine, machineAt } from "./logic.ts";
 import { type ActorRecord, addJob, isAfterTimer, statePaths, type StateValue, stopChild } from "./record.ts";
 import type { Refs } from "./refs.ts";
 import type { Migrate } from "./types.ts";
@@ -29,10 +37,6 @@ export interface Restoring {
 
 /** The event that `delays` and `input` see when a changed machine needs a timer or a child that the actor lacks. */
 const migrateEvent = { type: "quorate.migrate" };
-
-export function activeNodes(snapshot: AnyMachineSnapshot): AnyStateNode[] {
-  return snapshot["_nodes"];
-}
 
 /** @throws QuorateError ACTOR_MISMATCH if a process with a higher `version` has stored the actor. */
 export function checkNotNewer({ version }: Code, address: Address, record: ActorRecord): void {
@@ -110,7 +114,7 @@ function snapshotAt(machine: AnyStateMachine, record: ActorRecord, value: StateV
   const isSame = sameStates(snapshot.value as StateValue, record.value);
   if (!isSame && !isMigrated) throw new Error("that state has other substates or regions now");
   const ordered = isSame ? record.order?.map((id) => nodeById(machine, id)) : undefined;
-  if (ordered?.includes(undefined) === false) Object.assign(snapshot, { _nodes: ordered, value: record.value });
+  if (ordered?.includes(undefined) === false) setActiveNodes(snapshot, ordered as AnyStateNode[], record.value);
   return Object.assign(snapshot, { status: record.status });
 }
 

@@ -1,6 +1,7 @@
 /** Makes the steps of one kind of actor: for callers, and for the timers, events and messages that workers find due. */
 import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import { messageOf } from "#common/realms";
+import type { ExecutableAction } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import { Call, workerTimeoutMs } from "./call.ts";
 import { actorFinished, hasCode, isJobFailure, NewerActorError } from "./errors.ts";
@@ -25,7 +26,7 @@ import {
 } from "./record.ts";
 import type { Change, Decide, Decision, Detour, Records } from "./records.ts";
 import { checkNotNewer, type Code } from "./restore.ts";
-import { type ExecutableAction, Step, type Surroundings } from "./step.ts";
+import { Step, type Surroundings } from "./step.ts";
 
 /** How the runtime reaches the people who run it. */
 export interface Reporter {

@@ -3,10 +3,19 @@
  * turns its timers, messages, children and actions into jobs of the record.
  */
 import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from "xstate";
+import {
+  activeNodes,
+  type ChildOptions,
+  type ExecutableAction,
+  hostedScope,
+  logicNamed,
+  makeInert,
+  type NewActor,
+} from "#common/xstate-internals";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { describeActor, hasCode, notDurable, stepFailed } from "./errors.ts";
 import { type Address, childAddress } from "./keys.ts";
-import { checkChild, type ChildOptions, isMachine, logicNamed } from "./logic.ts";
+import { checkChild, isMachine } from "./logic.ts";
 import {
   type ActionPayload,
   type ActorRecord,
@@ -22,7 +31,7 @@ import {
   stopChild,
 } from "./record.ts";
 import { type Ref, Refs } from "./refs.ts";
-import { activeNodes, type Code, machineOf, restore } from "./restore.ts";
+import { type Code, machineOf, restore } from "./restore.ts";
 import { addressOf, pack } from "./values.ts";
 
 /** A step with more microsteps counts as endless. The count includes the events that the actor sends to itself. */
@@ -36,28 +45,6 @@ export interface Surroundings {
   runInline(machine: AnyStateMachine, address: Address, action: ExecutableAction, state: string): void;
   log(...values: unknown[]): void;
 }
-
-export interface ExecutableAction {
-  readonly type: string;
-  readonly info: { readonly context: unknown; readonly event: unknown };
-  readonly params: unknown;
-  readonly exec: ((info: unknown, params: unknown) => unknown) | undefined;
-}
-
-/** The actor that XState constructs for a child, before it has a snapshot. */
-interface NewActor {
-  readonly id: string;
-  readonly options: ChildOptions & { readonly input?: unknown };
-}
-
-interface Inspection {
-  readonly type: string;
-  readonly actorRef: NewActor;
-  readonly snapshot: AnyMachineSnapshot;
-}
-
-/** A child's logic is replaced by this one, because the child makes its first step in a commit of its own. */
-const inertLogic = { getInitialSnapshot: () => ({ status: "active" }) };
 
 export class Step {
   readonly address: Address;
@@ -175,7 +162,7 @@ export class Step {
 
   #compute(event: AnyEventObject, causedAt: number, first: (scope: never) => AnyMachineSnapshot): this {
     const { record } = this;
-    const scope = this.#scope() as never;
+    const scope = this.#scope();
     this.#causedAt = causedAt;
     this.#isComputing = true;
     try {
@@ -219,28 +206,23 @@ export class Step {
     }
   }
 
-  #scope(): object {
-    const { record, refs } = this;
-    const ignore = (): void => undefined;
-    const system = Object.assign(refs.system, {
-      _bookId: () => `x:${record.seq + 1}`,
-      _set: ignore,
-      _unregister: ignore,
-      _relay: (_source: unknown, to: unknown, event: AnyEventObject) => this.#send(this.#targetOf(to), event),
-      _sendInspectionEvent: this.#inspect,
-      scheduler: { schedule: this.#schedule, cancel: this.#cancel },
-    });
-    return {
-      self: refs.self,
-      id: record.id,
+  #scope(): never {
+    return hostedScope({
+      self: this.refs.self,
+      id: this.record.id,
       sessionId: this.address,
-      system,
-      emit: ignore,
-      logger: (...values: unknown[]) => this.#afterCommit.push(() => this.#around.log(...values)),
-      defer: (run: () => void) => this.#deferred.push(run),
+      system: this.refs.system,
+      nextSessionId: () => `x:${this.record.seq + 1}`,
+      execute: this.#execute,
+      defer: (run) => this.#deferred.push(run),
+      log: (...values) => this.#afterCommit.push(() => this.#around.log(...values)),
+      send: (to, event) => this.#send(this.#targetOf(to), event),
+      schedule: this.#schedule,
+      cancel: this.#cancel,
       stopChild: this.#stop,
-      actionExecutor: this.#execute,
-    };
+      onChild: (actor) => this.#construct(actor),
+      onMicrostep: this.#microstep,
+    });
   }
 
   readonly #execute = (action: ExecutableAction): void => {
@@ -253,9 +235,7 @@ export class Step {
     this.refs.isBuiltIn = false;
   };
 
-  readonly #inspect = ({ type, actorRef, snapshot }: Inspection): void => {
-    if (type === "@xstate.actor") return this.#construct(actorRef);
-    if (type !== "@xstate.microstep") return;
+  readonly #microstep = (snapshot: AnyMachineSnapshot): void => {
     this.#reach(snapshot);
     this.#microsteps += 1;
     if (this.#microsteps > maxMicrosteps)
@@ -269,7 +249,8 @@ export class Step {
     const { src, input } = actor.options;
     this.#spawned.push(actor.options);
     const child = this.#addChild(actor.id, typeof src === "string" ? src : "", input);
-    Object.assign(actor, { logic: inertLogic, start: () => this.#startChild(child) });
+    // The child makes its first step in a commit of its own.
+    makeInert(actor, () => this.#startChild(child));
     this.refs.adopt(this.#addressOf(child), actor);
   }
 
@@ -308,13 +289,13 @@ export class Step {
     addJob(this.record, this.#causedAt, { kind: "message", to, message: { type: "event", event: pack(event) } });
   };
 
-  readonly #schedule = (_source: unknown, target: unknown, event: unknown, delayMs: number, id?: string): void => {
+  readonly #schedule = (target: unknown, event: unknown, delayMs: number, id?: string): void => {
     const to = this.#targetOf(target);
     const timer = { kind: "timer", id, event: pack(event), ...(to !== this.address && { to }) } as const;
     addJob(this.record, this.now + (delayMs > 0 ? delayMs : 0), timer);
   };
 
-  readonly #cancel = (_source: unknown, id: string): void => {
+  readonly #cancel = (id: string): void => {
     const { record } = this;
     record.jobs = record.jobs.filter((job) => job.kind !== "timer" || job.id === undefined || job.id !== id);
     record.spent = record.spent.filter((spent) => spent !== id);

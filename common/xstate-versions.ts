@@ -3,6 +3,7 @@
  * Quorate's own charts, so the types and checks here are structural.
  */
 import { QuorateError } from "./errors.ts";
+import { otherMajorVersion } from "./xstate-internals.ts";
 
 /** A machine of any copy of XState 5. The class types of two versions are not assignable to each other. */
 export interface MachineLike {
@@ -40,8 +41,6 @@ export function versionRefusal(subject: string, version: string): string {
 
 /** @throws QuorateError INVALID_ARGUMENT if `machine` is a machine of XState 4 or 6. Any other value passes. */
 export function checkMajorVersion(machine: unknown): void {
-  if (typeof machine !== "object" || machine === null || !("idMap" in machine)) return;
-  // XState 5 has replaced `withConfig` by `provide`, and XState 6 has dropped `definition`.
-  const major = "withConfig" in machine ? "4" : "definition" in machine ? undefined : "6";
+  const major = otherMajorVersion(machine);
   if (major !== undefined) throw new QuorateError("INVALID_ARGUMENT", versionRefusal("the machine", major));
 }

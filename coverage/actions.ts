@@ -1,5 +1,6 @@
 /** Replaces the actions in a chart's copy of a machine, and lets tests stub the guards that `enqueueActions` checks. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
+import { type Resolve, withResolve } from "#common/xstate-internals";
 import { definitionsOf, guardName, nameTransition, nodesBelow, pathOf, type Chart } from "./chart.ts";
 
 export interface CollectArgs {
@@ -27,15 +28,6 @@ export function replaceActions(machine: AnyStateMachine, replace: (action: unkno
     for (const definition of definitionsOf(node))
       Object.assign(definition, { actions: replaced(definition.actions, `action of ${nameTransition(definition)}`) });
   }
-}
-
-/** XState calls this method of a built-in action, with the action itself as the fifth argument. */
-export type Resolve = (scope: unknown, snapshot: unknown, args: never, params: unknown, ...rest: object[]) => unknown;
-
-/** Copies a built-in action with another `resolve` method. Its other properties, which hold the user's functions, stay as they are. */
-export function withResolve(action: object, resolve: Resolve): unknown {
-  const copy = Object.assign(() => undefined, action, { resolve });
-  return Object.defineProperty(copy, "name", { value: (action as { name?: string }).name });
 }
 
 /** Makes `check` return the chart's stubbed results, and report each named guard that it is asked for. */

@@ -9,6 +9,13 @@ import {
   type AnyStateNode,
   type AnyTransitionDefinition,
 } from "xstate";
+import {
+  evaluateBuiltInGuard,
+  type GuardArgs,
+  type GuardFunction,
+  isComposite,
+  snapshotGuard,
+} from "#common/xstate-internals";
 import { checkMajorVersion } from "#common/xstate-versions";
 import { Checkpoint } from "./in-place.ts";
 import { attempt, join } from "./infer/recording-proxy.ts";
@@ -283,18 +290,6 @@ export function leafPaths(value: unknown, above = ""): string[] {
 
 // ------------------------------------------------------------------------------------------------------------- guards
 
-/** The `check` method through which XState evaluates its built-in guards (`and`, `or`, `not`, `stateIn`). */
-type GuardCheck = (snapshot: AnyMachineSnapshot, args: GuardArgs, self: unknown) => boolean;
-interface GuardArgs {
-  readonly context: unknown;
-  readonly event: unknown;
-}
-type GuardFunction = ((args: GuardArgs, params: unknown) => boolean) & {
-  readonly check?: GuardCheck;
-  readonly guards?: readonly unknown[];
-  readonly stateValue?: unknown;
-};
-
 export function guardName(guard: unknown): string {
   if (typeof guard === "string") return guard;
   if (typeof guard === "object" && guard !== null && "type" in guard) return String(guard.type);
@@ -313,12 +308,6 @@ export function resolveGuard(guard: unknown, machine: AnyStateMachine): GuardFun
 export function guardNamesIn(guard: unknown, machine: AnyStateMachine): string[] {
   const inner = resolveGuard(guard, machine)?.guards?.flatMap((operand) => guardNamesIn(operand, machine)) ?? [];
   return [guardName(guard), ...inner].filter((name) => name !== "");
-}
-
-function isComposite(
-  guard: GuardFunction | undefined,
-): guard is GuardFunction & { readonly guards: readonly unknown[] } {
-  return guard?.check !== undefined && Array.isArray(guard.guards);
 }
 
 function collectConditions(guard: unknown, machine: AnyStateMachine, place: string, into: string[]): void {
@@ -345,8 +334,7 @@ function guardText(guard: unknown, machine: AnyStateMachine): string {
 /** Replaces a transition's guard with a wrapper that returns the same result and appends it to `outcomes`. */
 function instrumentGuard(chart: Chart, id: string, definition: AnyTransitionDefinition): void {
   const original: unknown = definition.guard;
-  const watched = (): boolean => false;
-  watched.check = (snapshot: AnyMachineSnapshot, args: GuardArgs): boolean => {
+  const check = (snapshot: AnyMachineSnapshot, args: GuardArgs): boolean => {
     const note = (condition: string, value: boolean): boolean => {
       chart.outcomes.push({ transition: id, condition, value });
       return value;
@@ -366,8 +354,7 @@ function instrumentGuard(chart: Chart, id: string, definition: AnyTransitionDefi
       checkpoint?.restore();
     }
   };
-  // If a guard has a `check` method, XState calls that method and passes the whole snapshot.
-  (definition as { guard: unknown }).guard = watched;
+  (definition as { guard: unknown }).guard = snapshotGuard(check);
 }
 
 /** Returns a function for each guard function inside a guard, which calls it with its parameters. */
@@ -400,7 +387,7 @@ function evaluate(
   if (resolved === undefined || isStub(resolved)) value ??= false;
   else
     value ??= Boolean(
-      resolved.check?.(snapshot, args, resolved) ?? call(resolved as never, args, paramsOf(guard, args)),
+      evaluateBuiltInGuard(resolved, snapshot, args) ?? call(resolved as never, args, paramsOf(guard, args)),
     );
   return place === "" || note === undefined ? value : note(`${place}${guardText(guard, machine)}`, value);
 }

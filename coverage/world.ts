@@ -2,19 +2,19 @@
  * Runs a chart as pure steps over a `World`: a snapshot, virtual time, pending timers, and invoked actors that never start. Actions
  * are not executed; a step returns them as data.
  *
- * The stepper calls `machine.transition` with its own actor scope. It reads the transitions taken from the `_transitions` field of
- * XState's microstep inspection event. A test checks that this field exists. The machine may come from another
- * copy of XState: the actors that are created here use it only through the interface of all actor logic.
+ * The stepper calls `machine.transition` with its own actor scope. The machine may come from another copy of XState:
+ * the actors that are created here use it only through the interface of all actor logic.
  */
+import { createActor, fromTransition, type AnyActorRef, type AnyMachineSnapshot, type InspectionEvent } from "xstate";
 import {
-  createActor,
-  fromTransition,
-  type AnyActorRef,
-  type AnyMachineSnapshot,
-  type AnyTransitionDefinition,
-  type InspectionEvent,
-} from "xstate";
-import { DeferredActions, type ExecutableAction } from "./deferred-actions.ts";
+  transitionsTaken,
+  allowDuplicateSystemIds,
+  DeferredActions,
+  type RaiseParams,
+  type ReportedAction,
+  type SendToParams,
+  type SpawnParams,
+} from "#common/xstate-internals";
 import { freeze, stored } from "./freeze.ts";
 import { isCheckName, stubChecks } from "./actions.ts";
 import { activePaths, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
@@ -72,22 +72,6 @@ const maxMicrosteps = 1000;
 /** The maximum number of events that a machine may send to itself in one step. */
 const maxOwnEvents = 200;
 
-/** The fields of the built-in actions' resolved parameters that the stepper reads. */
-interface RaiseParams {
-  readonly event: AnyEvent;
-  readonly id?: string;
-  readonly delay?: number;
-}
-interface SendToParams extends RaiseParams {
-  readonly to: AnyActorRef | undefined;
-}
-interface SpawnParams {
-  readonly id?: string;
-  readonly actorRef?: AnyActorRef;
-  readonly src: unknown;
-  readonly input?: unknown;
-}
-
 type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
 
 interface WorldDraft extends Mutable<World> {
@@ -105,11 +89,11 @@ export class Stepper {
   readonly #model: AnyModel;
   readonly #self: AnyActorRef;
   readonly #parent: AnyActorRef;
-  readonly #scope: object;
+  readonly #scope: never;
   readonly #deferred: DeferredActions;
   /** The microsteps of each actor in the current macrostep. Only the newest versions of XState can limit them. */
   readonly #microsteps = new Map<unknown, number>();
-  #actions: ExecutableAction[] = [];
+  #actions: ReportedAction[] = [];
   #draft: WorldDraft | null = null;
   /** The number of steps taken so far. */
   count = 0;
@@ -121,21 +105,14 @@ export class Stepper {
     // The machine gets a parent, so that `sendParent` works. The parent's inspector receives every microstep.
     const parent = createActor(fromTransition((state) => state, null));
     this.#parent = parent;
-    const system = parent.system as unknown as { _set: unknown; get: unknown };
-    // The search starts the same actor many times, so a second actor with one system id replaces the first instead of throwing.
-    const named = new Map<string, unknown>();
-    // oxlint-disable-next-line no-underscore-dangle -- XState has no other way to free the name of an actor that never ran
-    system._set = (id: string, actor: unknown) => void named.set(id, actor);
-    system.get = (id: string) => named.get(id);
-    const actionExecutor = (action: ExecutableAction): void => void this.#actions.push(action);
-    this.#deferred = new DeferredActions(parent.system, actionExecutor);
+    allowDuplicateSystemIds(parent.system);
+    this.#deferred = new DeferredActions(parent.system, (action) => void this.#actions.push(action));
     parent.system.inspect({ next: (event) => this.#inspected(event) });
     const input = model.input ?? Object.values(model.inputs ?? {})[0];
     const checkpoint = new Checkpoint(chart.machine.config.context, input);
     this.#self = freeze(0, 0, () => createActor(chart.machine, { parent, id: chart.machine.id, input } as never));
     checkpoint.restore();
-    const { id, sessionId } = this.#self;
-    this.#scope = Object.assign(this.#deferred.scope, { self: this.#self, id, sessionId, actionExecutor });
+    this.#scope = this.#deferred.scopeOf(this.#self);
   }
 
   /** Starts the machine. The `name` of an entry of `inputs` can stub guards, as in `default if isOnline`. */
@@ -143,7 +120,7 @@ export class Stepper {
     const empty = { snapshot: undefined as never, nowMs: 0, timers: [], settled: new Set(), order: 0, events: 0 };
     const draft: WorldDraft = { ...empty, ...emptyRecord() };
     for (const path of this.chart.initial) draft.visited.add(path);
-    const initial = (): AnyMachineSnapshot => this.chart.machine.getInitialSnapshot(this.#scope as never, input);
+    const initial = (): AnyMachineSnapshot => this.chart.machine.getInitialSnapshot(this.#scope, input);
     const { guards } = parseStubs(name, this.#model.outsideGuards);
     return this.decided(guards, () => this.#run(draft, null, input, () => this.#macrostep(draft, initial)));
   }
@@ -246,7 +223,7 @@ export class Stepper {
     const taken = draft.taken.length;
     const { snapshot } = draft;
     this.#self.getSnapshot = () => snapshot;
-    this.#macrostep(draft, () => this.chart.machine.transition(snapshot, event, this.#scope as never));
+    this.#macrostep(draft, () => this.chart.machine.transition(snapshot, event, this.#scope));
     if (draft.taken.length > taken) draft.events += 1;
   }
 
@@ -278,15 +255,15 @@ export class Stepper {
       );
     const draft = this.#draft;
     if (draft === null || event.actorRef !== this.#self) return;
-    for (const definition of event._transitions) {
-      const id = this.chart.idOf(definition as AnyTransitionDefinition);
+    for (const definition of transitionsTaken(event)) {
+      const id = this.chart.idOf(definition);
       if (id !== undefined) draft.taken.push(id);
     }
     for (const path of activePaths((event.snapshot as AnyMachineSnapshot).value)) draft.visited.add(path);
   }
 
   /** Interprets an action: it starts or cancels a timer, queues an event for the machine itself, or records an effect. */
-  #take(draft: WorldDraft, { type, params }: ExecutableAction): void {
+  #take(draft: WorldDraft, { type, params }: ReportedAction): void {
     switch (type) {
       case "xstate.raise": {
         const { event, id, delay } = params as RaiseParams;

@@ -11,6 +11,7 @@ import type {
   Subscription,
 } from "xstate";
 import { QuorateError } from "#common/errors";
+import { transitionsTaken } from "#common/xstate-internals";
 import { type ActorLike, checkMajorVersion } from "#common/xstate-versions";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { transitionId } from "#machines/transition-id";
@@ -197,7 +198,7 @@ export class InspectedActors {
         observed,
         event.event,
         event.snapshot as AnyMachineSnapshot,
-        event._transitions.map(transitionId),
+        transitionsTaken(event).map(transitionId),
       );
     } else if (event.type === "@xstate.snapshot") {
       this.#detectFailure(observed, event.event);

@@ -3,6 +3,7 @@
  * assert. So they only count them, and the report says where they are.
  */
 import type { AnyNode } from "acorn";
+import { isBuiltInAction } from "#common/xstate-internals";
 import { withAncestors, type Chart } from "../chart.ts";
 import { parseFunction } from "../infer/syntax.ts";
 import type { Plan, PlanStep } from "../plan/plan.ts";
@@ -45,12 +46,12 @@ function onlyLogs(action: object): boolean {
   return parsed !== null && isLogging(parsed.tree, parsed.text);
 }
 
-/** Counts the anonymous functions among `actions` that do more than log. XState's own actions have `resolve`. */
+/** Counts the anonymous functions among `actions` that do more than log. */
 function countInline(actions: readonly unknown[], { machine }: Chart): number {
   return actions.filter(
     (action) =>
       typeof action === "function" &&
-      !("resolve" in action) &&
+      !isBuiltInAction(action) &&
       isAnonymous({ type: action.name || "(anonymous)" }, machine) &&
       !onlyLogs(action),
   ).length;

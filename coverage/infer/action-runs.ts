@@ -1,5 +1,6 @@
 /** Lets an observer run the functions of a built-in action once more, without any effect on the step. */
-import { replaceActions, withResolve, type CollectArgs, type Resolve } from "../actions.ts";
+import { isBuiltInGuard, type Resolve, withResolve } from "#common/xstate-internals";
+import { replaceActions, type CollectArgs } from "../actions.ts";
 import { guardName, resolveGuard, type Chart } from "../chart.ts";
 import type { AnyFunction } from "./functions.ts";
 import { attempt, isPlain } from "./recording-proxy.ts";
@@ -94,7 +95,7 @@ function enqueuedBy(
   const check = (guard: unknown): boolean => {
     const resolved = resolveGuard(guard, chart.machine) as AnyFunction | undefined;
     // The copy only reports the guard's comparisons. The result is XState's, or the stubbed one.
-    if (guardName(guard) !== "" && resolved !== undefined && !("check" in resolved))
+    if (guardName(guard) !== "" && resolved !== undefined && !isBuiltInGuard(resolved))
       attempt(() => copyOf(resolved)(args, isPlain(guard) ? guard["params"] : undefined));
     return args.check(guard);
   };

@@ -1,29 +1,21 @@
 /** Extracts the functions of a machine's definition, and analyses their syntax. Actors and custom actions are never run. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { isBuiltInGuard, argumentsOfBuiltIn, type BuiltInAction } from "#common/xstate-internals";
 import { definitionsOf, guardName, guardNamesIn, isStub, nodesBelow, resolveGuard, type Chart } from "../chart.ts";
 import { isPlain } from "./recording-proxy.ts";
 import { bare, literalsIn, namesAlong, nodesIn, parseFunction, type Syntax } from "./syntax.ts";
 
 export type AnyFunction = (...args: unknown[]) => unknown;
 
-/** The properties in which XState's `assign`, `sendTo` and `enqueueActions` store their arguments. */
-interface Builtin {
-  readonly to?: unknown;
-  readonly collect?: AnyFunction;
-  readonly assignment?: AnyFunction | Readonly<Record<string, unknown>>;
-}
-
 /** Returns the parameter functions of an action. XState's built-in actions store them as properties; custom actions have none. */
 export function functionsOfAction(action: unknown, machine: AnyStateMachine): AnyFunction[] {
-  const stored = Object.entries(builtinOf(action, machine) ?? {})
-    .filter(([name]) => !["resolve", "execute", "src", "assignment"].includes(name))
-    .map(([, value]) => value as unknown);
+  const stored = argumentsOfBuiltIn(builtinOf(action, machine) ?? {});
   return [isPlain(action) ? action["params"] : undefined, ...stored].flatMap(functionsIn);
 }
 
 /** Resolves an action by its name. Returns undefined unless it is a function. */
-export function builtinOf(action: unknown, machine: AnyStateMachine): Builtin | undefined {
-  if (typeof action === "function") return action as Builtin;
+export function builtinOf(action: unknown, machine: AnyStateMachine): BuiltInAction | undefined {
+  if (typeof action === "function") return action as BuiltInAction;
   const found = (machine.implementations.actions as Readonly<Record<string, unknown>>)[guardName(action)];
   return found === undefined || typeof found === "string" ? undefined : builtinOf(found, machine);
 }
@@ -149,7 +141,7 @@ export function syntaxOfMachine(machine: AnyStateMachine): Syntax[] {
 
 /** Lists the named guard functions in a guard, without the names of combinations. */
 function namesIn(guard: unknown, machine: AnyStateMachine): string[] {
-  return guardNamesIn(guard, machine).filter((name) => resolveGuard(name, machine)?.check === undefined);
+  return guardNamesIn(guard, machine).filter((name) => !isBuiltInGuard(resolveGuard(name, machine)));
 }
 
 /** Returns the result of a function that does nothing but return `true` or `false`. */

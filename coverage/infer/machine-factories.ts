@@ -1,5 +1,6 @@
 /** Captures machines that are not exported: those that a module creates while it loads, and those that a factory creates. */
 import { createActor, type AnyStateMachine } from "xstate";
+import { observeNewMachines } from "#common/xstate-internals";
 import { probe, recordingProxy, type Uses } from "./recording-proxy.ts";
 import { Executor } from "./executor.ts";
 import { findModel } from "./infer-model.ts";
@@ -21,25 +22,12 @@ export async function machinesMade(
   from?: string,
 ): Promise<{ readonly machines: AnyStateMachine[]; readonly result: unknown }> {
   const machines: AnyStateMachine[] = [];
-  const name = "getInitialSnapshot";
-  const undo = prototypesOf("StateMachine", from).map((prototype) => {
-    const own = Object.getOwnPropertyDescriptor(prototype, name) as PropertyDescriptor;
-    // XState's constructor reads this method to bind it, so a getter observes every new machine.
-    Object.defineProperty(prototype, name, {
-      configurable: true,
-      get(this: AnyStateMachine) {
-        if ((this as object) !== prototype && !machines.includes(this)) {
-          machines.push(this);
-          creationStacks.set(this, String(new Error("made here").stack).replace(importers, ""));
-        }
-        return own.value as unknown;
-      },
-      set(this: object, value: unknown) {
-        Object.defineProperty(this, name, { value, configurable: true, enumerable: true, writable: true });
-      },
-    });
-    return () => void Object.defineProperty(prototype, name, own);
-  });
+  const note = (machine: AnyStateMachine): void => {
+    if (machines.includes(machine)) return;
+    machines.push(machine);
+    creationStacks.set(machine, String(new Error("made here").stack).replace(importers, ""));
+  };
+  const undo = prototypesOf("StateMachine", from).map((prototype) => observeNewMachines(prototype, note));
   try {
     return { machines, result: await run() };
   } finally {

@@ -2,6 +2,7 @@
  * Traces the guards and the actions of a chart. Beside each real evaluation, the tracer runs an instrumented copy of the function, to
  * record its comparisons and to find the conditions that decided its result. The real function alone determines the step.
  */
+import { isBuiltInGuard } from "#common/xstate-internals";
 import { resolveGuard, type Chart, type GuardRun } from "../chart.ts";
 import { freezeAgain } from "../freeze.ts";
 import { Checkpoint } from "../in-place.ts";
@@ -83,7 +84,7 @@ export class Tracer {
     const inside = (guard: unknown): readonly string[] => {
       const resolved = resolveGuard(guard, this.#chart.machine);
       if (resolved === undefined) return [];
-      if (resolved.check !== undefined) return resolved.guards?.flatMap(inside) ?? [];
+      if (isBuiltInGuard(resolved)) return resolved.guards?.flatMap(inside) ?? [];
       const copy = this.#copy(resolved as AnyFunction);
       // The transition's own event always passes the check of its type, which `sites` leaves out.
       return copy?.arms.filter((arm) => event.endsWith("*") || event === "" || copy.sites.has(arm)) ?? [];

@@ -6,6 +6,7 @@
  * priority over them; and they lead to the recorded state.
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { inertScope, selectTransitions } from "#common/xstate-internals";
 import type { MachineLike } from "#common/xstate-versions";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { definitionsOf, leafPaths, nameTransition, nodesBelow } from "../chart.ts";
@@ -62,14 +63,13 @@ class BareChart {
     // A record of eventless transitions names the event that caused them, but the chart declares them for no event.
     const type = types.size === 1 && types.has("") ? eventless : event;
     const snapshot = this.#machine.resolveState({ value: valueOf(before), context: {} } as never);
-    const selected = this.#machine.getTransitionData(snapshot, { type } as never) as AnyTransitionDefinition[];
+    const selected = selectTransitions(this.#machine, snapshot, { type });
     const names = selected.map((definition) => this.#names.get(definition) ?? "");
     const unexpected = names.find((name) => !taken.includes(name));
     if (unexpected !== undefined) return `${unexpected} comes first there and has no guard`;
     const missing = taken.find((id) => !names.includes(id));
     if (missing !== undefined) return `${missing} is not what that event finds there`;
-    const scope = inertScope(this.#machine);
-    return leafPaths(this.#machine.transition(snapshot, { type } as never, scope as never).value);
+    return leafPaths(this.#machine.transition(snapshot, { type } as never, inertScope()).value);
   }
 
   #strip(node: AnyStateNode): void {
@@ -91,21 +91,6 @@ class BareChart {
 }
 
 const eventless = "quorate.eventless";
-
-function inertScope(machine: AnyStateMachine): object {
-  const ignore = (): void => undefined;
-  return {
-    self: { _parent: undefined },
-    system: { _sendInspectionEvent: ignore },
-    id: machine.id,
-    sessionId: "",
-    logger: ignore,
-    defer: ignore,
-    stopChild: ignore,
-    emit: ignore,
-    actionExecutor: ignore,
-  };
-}
 
 /** Builds an XState state value from the paths of its leaf states. */
 export function valueOf(paths: readonly string[]): unknown {

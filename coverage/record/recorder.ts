@@ -3,6 +3,7 @@
  * Traces omit events that enabled no transition, so only inspected actors contribute counts of such events.
  */
 import type { AnyActorRef, AnyStateMachine, InspectionEvent, AnyMachineSnapshot } from "xstate";
+import { transitionsTaken } from "#common/xstate-internals";
 import type { InspectionEventLike, MachineLike } from "#common/xstate-versions";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { leafPaths, nameTransition, readChart, withAncestors, type Chart } from "../chart.ts";
@@ -128,11 +129,11 @@ export class CoverageRecorder {
       const { before } = inspected;
       const after = leavesOf(event.snapshot);
       const { type } = event.event;
-      const taken = event._transitions
+      const taken = transitionsTaken(event)
         .filter(({ eventType }) => (eventType as string | null) !== null)
         .map(nameTransition);
       this.#count(machine, type, before, after, taken);
-      if (event._transitions.length === 0 && type !== "xstate.init" && type !== "xstate.stop")
+      if (transitionsTaken(event).length === 0 && type !== "xstate.init" && type !== "xstate.stop")
         this.#countEmpty(machine, type, before);
       inspected.before = after;
     } else if (event.type === "@xstate.snapshot") {

@@ -3,6 +3,7 @@
  * is a consumer: an inspector with an unexpired trace request, or a `sink` (the simulator or a recorder).
  */
 import type { AnyActorRef, AnyTransitionDefinition, InspectionEvent } from "xstate";
+import { transitionsTaken } from "#common/xstate-internals";
 import type { Batch, Bus, Clock, Log, TimerHandle } from "#machines/protocol/ports";
 import type { ClientRequest, ClientResponse, PeerMessage, TraceBatch, TraceRequest } from "#machines/protocol/messages";
 import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
@@ -304,7 +305,7 @@ export class Tracer {
       watched.effects.push(type);
       recordSent(watched.sent, type, params);
     } else if (event.type === "@xstate.microstep") {
-      const taken = event._transitions.filter(
+      const taken = transitionsTaken(event).filter(
         (transition: AnyTransitionDefinition) => transition.eventType !== null || transition.source !== undefined,
       );
       if (taken.length === 0 && watched.effects.length === 0) return;

@@ -1,4 +1,5 @@
 /** Checks the invariants of a single step of one peer. world.ts checks the invariants between peers. */
+import { selectTransitions } from "#common/xstate-internals";
 import { peerEmptyCells, peerFallThrough, type PeerConfiguration } from "#machines/peer/cells";
 import type { PeerMachine } from "#machines/peer/machine";
 import type { PeerEvent } from "#machines/peer/types";
@@ -75,7 +76,7 @@ export function configurationOf(snapshot: PeerSnapshot): string {
 
 /** Checks that an event without a transition is declared as ignored. */
 export function judgeCell(machine: PeerMachine, snapshot: PeerSnapshot, event: PeerEvent): PeerBreach[] {
-  if (event.type.startsWith("xstate.") || machine.getTransitionData(snapshot as never, event).length > 0) return [];
+  if (event.type.startsWith("xstate.") || selectTransitions(machine, snapshot as never, event).length > 0) return [];
   const configuration = configurationOf(snapshot);
   const cells = [...(peerEmptyCells[event.type] ?? []), ...[peerFallThrough[event.type] ?? []].flat()];
   if (cells.some(({ where }) => where.includes(configuration as PeerConfiguration))) return [];

@@ -5,6 +5,7 @@
  * leave. So a step is atomic: a crash before its flush equals a crash before the step, with the message lost.
  */
 import { createActor } from "xstate";
+import { inertScope } from "#common/xstate-internals";
 import type { AnswerParams, AskParams, ExchangeParams, PeerContext, PeerEvent } from "#machines/peer/types";
 import type { PeerMachine } from "#machines/peer/machine";
 import { invariant } from "#common/errors";
@@ -68,17 +69,7 @@ export class PeerStepper {
     const input = { self: localNames[0], settings, firstReq: names.next, seed: names.seed };
     const self = createActor(options.machine, { input });
     // XState's `transition` creates such a scope for each step. Reusing one takes a fifth of the time.
-    this.#scope = {
-      self,
-      defer: () => {},
-      id: "",
-      logger: () => {},
-      sessionId: "",
-      stopChild: () => {},
-      system: self.system,
-      emit: () => {},
-      actionExecutor: (effect: StepEffect) => this.#effects.push(effect),
-    } as never;
+    this.#scope = inertScope(self, (effect) => this.#effects.push(effect as StepEffect));
     this.#fresh = self.getSnapshot();
   }
 

@@ -1,6 +1,7 @@
 /** Planning. Source: the pitfalls of xstate/graph that it must not have. */
 import { assign, createActor, createMachine, setup, type AnyStateMachine } from "xstate";
 import { describe, expect, it } from "vitest";
+import { transitionsTaken } from "#common/xstate-internals";
 import {
   chartSut,
   defineModel,
@@ -271,7 +272,7 @@ describe("names of transitions", () => {
     const taken: string[] = [];
     const actor = createActor(door, {
       inspect: (event) => {
-        if (event.type === "@xstate.microstep") taken.push(...event._transitions.map(transitionId));
+        if (event.type === "@xstate.microstep") taken.push(...transitionsTaken(event).map(transitionId));
       },
     });
     actor.start().send({ type: "lock" });

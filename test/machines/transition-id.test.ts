@@ -1,6 +1,7 @@
 /** Stable transition ids. */
 import { createActor, createMachine } from "xstate";
 import { describe, expect, it } from "vitest";
+import { transitionsTaken } from "#common/xstate-internals";
 import { transitionId } from "#machines/transition-id";
 
 const machine = createMachine({
@@ -33,7 +34,7 @@ describe("transitionId", () => {
     const taken: string[] = [];
     const actor = createActor(machine, {
       inspect: (event) => {
-        if (event.type === "@xstate.microstep") taken.push(...event._transitions.map(transitionId));
+        if (event.type === "@xstate.microstep") taken.push(...transitionsTaken(event).map(transitionId));
       },
     });
     actor.start();

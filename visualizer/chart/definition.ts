@@ -3,6 +3,7 @@
  * Works for any XState 5 machine.
  */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
+import type { BuiltInAction } from "#common/xstate-internals";
 import { transitionId } from "#machines/transition-id";
 import { formatGuard } from "./guard-text.ts";
 
@@ -185,7 +186,7 @@ function actionName(action: unknown): string {
   if (typeof action !== "function") return name || "inline action";
   // JavaScript names an inline function after its property.
   if (!name.startsWith("xstate.")) return name.replace(/^(entry|exit|actions)$/, "") || "inline action";
-  const { assignment, event, src } = action as unknown as Readonly<Record<string, unknown>>;
+  const { assignment, event, src } = action as BuiltInAction;
   const fixed = [event, src].find((one) => one !== undefined && typeof one !== "function");
   const subject = typeof assignment === "object" ? Object.keys(assignment ?? {}).join(", ") : nameOf(fixed);
   return `${name.slice("xstate.".length)}${subject === "" ? "" : `(${subject})`}`;
