@@ -166,6 +166,7 @@ export const layerTable = [
       "#common/input/",
       "#machines/protocol/",
       "#services/client/",
+      "#services/cluster/client-internals",
       "#services/features/locks/client/",
       "#services/features/watches/client/",
       "#services/rpc/",

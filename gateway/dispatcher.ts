@@ -4,6 +4,7 @@ import { QuorateError, requestError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import { nodesUser } from "#machines/protocol/identifiers";
 import type { Clock, Log, Random } from "#machines/protocol/ports";
+import { internalsOf } from "#services/cluster/client-internals";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { QuorateClient } from "#services/types/public-types";
 import { succeedsWithin } from "#transport/nats/link";
@@ -82,7 +83,7 @@ export class Dispatcher {
     const store = await openStore(await state.client, request.ensemble, timeoutOf(request));
     const recordsOf = (kind: string): Records => {
       // A deleted ensemble can come back as a keyspace, or the other way round.
-      const name = `${"shardOf" in store.data ? "keyspace" : "ensemble"} ${request.ensemble}/${kind}`;
+      const name = `${internalsOf(store.data).kind} ${request.ensemble}/${kind}`;
       const records = state.records.get(name) ?? new Records(store.data, kind, clock, random);
       if (state.records.size >= maxCachedKinds && !state.records.has(name)) state.records.clear();
       state.records.set(name, records);

@@ -1,8 +1,8 @@
 /** Turns the `ensemble` of a request into the store that the calls work on. No other file of the gateway does that. */
 import type { ActorStore } from "#actors/records";
-import { portsOf } from "#services/client/ensemble";
 import { readKeyspaceChanges } from "#services/client/keyspace/change-feed";
-import { storeNamed, type WithShards, withShardsKey } from "#services/client/stores";
+import { storeNamed } from "#services/client/stores";
+import { internalsOf } from "#services/cluster/client-internals";
 import { DetachedLocks } from "#services/features/locks/client/detached-locks";
 import { type FeedPage, readChanges } from "#services/features/watches/client/change-feed";
 import type { LongCallOptions } from "#services/rpc/timeouts/long-call";
@@ -10,7 +10,7 @@ import type { CallOptions, EnsembleClient, QuorateClient } from "#services/types
 
 export interface Store {
   /** The ordinary calls of the client. */
-  readonly data: ActorStore & Pick<EnsembleClient, "create" | "update" | "delete" | "counter">;
+  readonly data: ActorStore & Pick<EnsembleClient, "name" | "create" | "update" | "delete" | "counter">;
   /** Returns the locks of the ensemble that has the lock of this name. */
   locksFor(name: string): Promise<DetachedLocks>;
   changes(prefix: string, cursor: string | undefined, options: LongCallOptions): Promise<FeedPage>;
@@ -19,19 +19,14 @@ export interface Store {
 /** @throws QuorateError INVALID_ARGUMENT if `name` is not a name; UNAVAILABLE if no node responds. */
 export async function openStore(client: QuorateClient, name: string, options: CallOptions): Promise<Store> {
   const data = await storeNamed(client, name, options);
-  if ("shardOf" in data) {
-    const locksFor = async (lock: string): Promise<DetachedLocks> => {
-      const shard = await data.shardOf(lock, options);
-      return new DetachedLocks(shard, portsOf(client.ensemble(shard)));
-    };
-    const withShards = Reflect.get(data, withShardsKey) as WithShards;
-    const changes: Store["changes"] = (prefix, cursor, call) =>
-      withShards(call, (shards) => readKeyspaceChanges(portsOf(client.ensemble(name)), shards, prefix, cursor, call));
-    return { data, locksFor, changes };
-  }
+  const { ports } = internalsOf(client);
+  const { kind, ensembleOf, withEnsembles } = internalsOf(data);
   return {
     data,
-    locksFor: async () => new DetachedLocks(name, portsOf(data)),
-    changes: (prefix, cursor, call) => readChanges(portsOf(data), name, prefix, cursor, call),
+    locksFor: async (lock) => new DetachedLocks(await ensembleOf(lock, options), ports),
+    changes: (prefix, cursor, call) =>
+      kind === "ensemble"
+        ? readChanges(ports, name, prefix, cursor, call)
+        : withEnsembles(call, (shards) => readKeyspaceChanges(ports, shards, prefix, cursor, call)),
   };
 }

@@ -4,8 +4,8 @@ import { Option } from "commander";
 import { QuorateError } from "#common/errors";
 import { ensemblesOf } from "#machines/protocol/cluster/keyspace";
 import { maxReplicas } from "#machines/protocol/cluster/placement";
-import { placementCommandsOf } from "#services/client/placement-commands";
 import { nodeLoads } from "#services/client/placement-status";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterPlan } from "#services/cluster/placement/plan";
 import type { ClusterStatus, MoveStatus, QuorateClient } from "#services/types/public-types";
 import { wholeNumber } from "../input/parse.ts";
@@ -58,7 +58,7 @@ export const placementCommands: readonly ClusterCommand[] = [
     takes: [],
     example: "quorate cluster plan",
     run: async (client, _, { timeout }) => {
-      const plan = await placementCommandsOf(client.admin).plan(within(timeout));
+      const plan = await internalsOf(client.admin).plan(within(timeout));
       return { data: plan, words: showPlan(plan) };
     },
   },
@@ -68,7 +68,7 @@ export const placementCommands: readonly ClusterCommand[] = [
     takes: [],
     example: "quorate cluster pause",
     run: async (client, _, { timeout }) => {
-      await placementCommandsOf(client.admin).setPaused(true, within(timeout));
+      await internalsOf(client.admin).setPaused(true, within(timeout));
       return done("no move starts until quorate cluster resume; running ones go on");
     },
   },
@@ -78,7 +78,7 @@ export const placementCommands: readonly ClusterCommand[] = [
     takes: [],
     example: "quorate cluster resume",
     run: async (client, _, { timeout }) => {
-      await placementCommandsOf(client.admin).setPaused(false, within(timeout));
+      await internalsOf(client.admin).setPaused(false, within(timeout));
       return done("the cluster moves replicas and leaders again");
     },
   },

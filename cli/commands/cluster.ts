@@ -2,7 +2,7 @@
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
 import { parseShard } from "#machines/protocol/cluster/keyspace";
-import { placementCommandsOf } from "#services/client/placement-commands";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/types/public-types";
 import { confirm, withYesFlag } from "../terminal/confirm.ts";
 import { type Terminal, table, toJson } from "../terminal/output.ts";
@@ -126,7 +126,7 @@ const commands: readonly ClusterCommand[] = [
     run: async (client, [ensemble = ""], options, terminal) => {
       const { add = [], remove = [], accept, timeout, givenTimeout } = options;
       if (accept === true) {
-        await placementCommandsOf(client.admin).accept(ensemble, within(givenTimeout));
+        await internalsOf(client.admin).accept(ensemble, within(givenTimeout));
         return done(`${ensemble} wants the members that it has`);
       }
       const changes: MemberChange[] = [

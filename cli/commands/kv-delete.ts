@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import { bulkCallsOf } from "#services/features/bulk-calls";
+import { internalsOf } from "#services/cluster/client-internals";
 import { checkKey } from "#services/rpc/arguments";
 import { confirm, type ConfirmOptions, withYesFlag } from "../terminal/confirm.ts";
 import { type Terminal, toJson } from "../terminal/output.ts";
@@ -63,7 +63,7 @@ async function clear(
   await confirm(terminal, options, `Delete all keys of ${showText(ensemble)}${which}?`);
   const progress = new Progress(terminal, options);
   const deleted = await withClient(connect, options, terminal.env, async (client) => {
-    const calls = bulkCallsOf(await storeNamed(client, ensemble, within(options.timeout)));
+    const calls = internalsOf(await storeNamed(client, ensemble, within(options.timeout)));
     progress.begin(`clearing ${ensemble}`);
     return progress
       .during(() => calls.clear({ prefix }, within(options.timeout), (count) => progress.add(count)))

@@ -1,7 +1,7 @@
 /** `quorate locks`: shows who holds locks, elections and semaphores, and who waits for them. */
 import type { Command } from "commander";
 import { type Claimant, fencingTokenOf, kindOfLock, lockPermits, nameOfLock } from "#machines/protocol/operations/lock";
-import { bulkCallsOf } from "#services/features/bulk-calls";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { ClaimedLock } from "#services/features/lists/client/claimed-locks";
 import { decodeValue } from "#services/rpc/values/values";
 import { table, type Terminal } from "../terminal/output.ts";
@@ -47,7 +47,7 @@ export function addLocksCommand(program: Command, terminal: Terminal, connect: C
     .action(async (name: string | undefined, options: TargetOptions & { readonly ensemble: string }) => {
       const rows = [header];
       await withClient(connect, options, terminal.env, async (client) => {
-        const calls = bulkCallsOf(await storeNamed(client, options.ensemble, within(options.timeout)));
+        const calls = internalsOf(await storeNamed(client, options.ensemble, within(options.timeout)));
         for await (const lock of calls.readClaimedLocks(name, within(options.timeout))) {
           if (options.json === true) terminal.out(`${valueJson(shownLock(lock))}\n`);
           else rows.push(...rowsOf(shownLock(lock)));

@@ -6,9 +6,9 @@ import { QuorateError } from "#common/errors";
 import { expiryIn, valueIn } from "#machines/protocol/operations/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { describeKey, isLockKey, nameOfLock } from "#machines/protocol/operations/lock";
+import { internalsOf } from "../cluster/client-internals.ts";
 import type { QuorateClient } from "../types/public-types.ts";
 import { userKeyOf } from "#machines/protocol/operations/stored-key";
-import { bulkCallsOf } from "../features/bulk-calls.ts";
 import { countIn, isInSnapshot, type SnapshotSink } from "../features/watches/client/snapshot.ts";
 import { decodeValue } from "../rpc/values/values.ts";
 import { type BackupLine, type DataLine, entryLine } from "./file-format.ts";
@@ -49,7 +49,7 @@ export async function* ensembleLines(
     };
   };
   try {
-    const epoch = await step(job, () => bulkCallsOf(client.ensemble(ensemble)).readSnapshot(begin, timeoutMs, signal));
+    const epoch = await step(job, () => internalsOf(client.ensemble(ensemble)).readSnapshot(begin, timeoutMs, signal));
     const { views = [] } = (await step(job, (call) => client.status(call))).ensembles[ensemble] ?? {};
     yield { ensemble, members: (views[0] ?? []).map(nodeOf), epoch };
     progress.begin(`writing ${ensemble}`, totalBytes);

@@ -6,9 +6,9 @@
 import { QuorateError } from "#common/errors";
 import { defaultShardReplicas, parseShard, storeNameOf } from "#machines/protocol/cluster/keyspace";
 import { describeKey } from "#machines/protocol/operations/lock";
+import { internalsOf } from "../cluster/client-internals.ts";
 import type { NewEnsemble, QuorateClient } from "../types/public-types.ts";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
-import { bulkCallsOf, raiseEpoch } from "../features/bulk-calls.ts";
 import { showText } from "../rpc/values/value-text.ts";
 import { type Job, repeat, step } from "./job.ts";
 import type { Target } from "./keyspaces.ts";
@@ -123,7 +123,7 @@ export class RestoreTargets {
   /** @returns the leader's epoch. @throws QuorateError ENSEMBLE_EXISTS */
   async #checkEmpty(name: string): Promise<number> {
     const { client, job } = this.#options;
-    const { key, epoch } = await repeat(job, () => bulkCallsOf(client.ensemble(name)).readOccupancy(this.#mark));
+    const { key, epoch } = await repeat(job, () => internalsOf(client.ensemble(name)).readOccupancy(this.#mark));
     if (key === undefined) return epoch;
     const kind = parseShard(name) === undefined ? "ensemble" : "keyspace";
     throw new QuorateError(
@@ -167,7 +167,7 @@ export class RestoreTargets {
     const { client, job } = this.#options;
     return repeat(job, async () => {
       if ((await this.#checkEmpty(name)) > firstEpoch) return;
-      await raiseEpoch(client.admin, name, firstEpoch);
+      await internalsOf(client.admin).raiseEpoch(name, firstEpoch);
       if ((await this.#checkEmpty(name)) > firstEpoch) return;
       throw new QuorateError("UNAVAILABLE", `${name} has elected no leader above the epochs of the backup`);
     });

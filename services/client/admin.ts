@@ -11,6 +11,7 @@ import { type ErrorCode, QuorateError } from "#common/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { type AdminDone, type AdminParts, adminRequest, type Membership } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
+import { type AdminInternals, withInternals } from "../cluster/client-internals.ts";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "../types/public-types.ts";
 import type { Sighting } from "#machines/protocol/cluster/root-operations";
 import { isRingStillMoving, ringStillMoving } from "#machines/protocol/ring/ring-status";
@@ -24,9 +25,7 @@ import {
   checkRights,
   moveTimeoutMs,
 } from "../cluster/cluster-arguments.ts";
-import { type EpochCalls, raiseEpochKey } from "../features/bulk-calls.ts";
 import { currentLeader } from "./cluster-view.ts";
-import { type PlacementCommands, placementCommandsKey } from "./placement-commands.ts";
 import type { ClusterPlan } from "../cluster/placement/plan.ts";
 import { ensemblesOn, isCopying } from "./removal-progress.ts";
 import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
@@ -72,10 +71,11 @@ export class Admin {
 
   constructor(ports: AdminPorts) {
     this.#ports = ports;
+    withInternals(this.calls, this.#internals);
   }
 
   /** The object that users get as `client.admin`. */
-  readonly calls: AdminClient & EpochCalls & { readonly [placementCommandsKey]: PlacementCommands } = {
+  readonly calls: AdminClient = {
     enable: async (node, options) => {
       checkName("the node", node);
       await this.#request(node, { command: "enable" }, this.#timeout(options), options);
@@ -163,24 +163,24 @@ export class Admin {
       const leader = await this.#leaderOf(ensemble, call);
       return void (await this.#request(leader, { command: "stepDown", ensemble }, this.#timeout(call), call));
     },
-    [placementCommandsKey]: {
-      accept: async (ensemble, options) => {
-        checkName("the ensemble", ensemble);
-        await this.#requestViaMember({ command: "accept", ensemble }, options);
-      },
-      setPaused: async (isPaused, options) =>
-        void (await this.#requestViaMember({ command: isPaused ? "pause" : "resume" }, options)),
-      plan: async (options) => {
-        checkPlacement(membershipOf(await this.#ports.discovery.survey("plan", rootEnsemble, options)));
-        const leader = await currentLeader(this.#ports.discovery, rootEnsemble, options);
-        if (leader === null)
-          throw new QuorateError("UNAVAILABLE", "nobody leads the root ensemble, so nothing can move");
-        return JSON.parse(
-          await this.#request(leader, { command: "plan" }, this.#timeout(options), options),
-        ) as ClusterPlan;
-      },
+  };
+
+  readonly #internals: AdminInternals = {
+    accept: async (ensemble, options) => {
+      checkName("the ensemble", ensemble);
+      await this.#requestViaMember({ command: "accept", ensemble }, options);
     },
-    [raiseEpochKey]: async (ensemble, aboveEpoch) => {
+    setPaused: async (isPaused, options) =>
+      void (await this.#requestViaMember({ command: isPaused ? "pause" : "resume" }, options)),
+    plan: async (options) => {
+      checkPlacement(membershipOf(await this.#ports.discovery.survey("plan", rootEnsemble, options)));
+      const leader = await currentLeader(this.#ports.discovery, rootEnsemble, options);
+      if (leader === null) throw new QuorateError("UNAVAILABLE", "nobody leads the root ensemble, so nothing can move");
+      return JSON.parse(
+        await this.#request(leader, { command: "plan" }, this.#timeout(options), options),
+      ) as ClusterPlan;
+    },
+    raiseEpoch: async (ensemble, aboveEpoch) => {
       const leader = await this.#leaderOf(ensemble, undefined);
       const parts = { command: "stepDown", ensemble, options: JSON.stringify({ aboveEpoch }) } as const;
       if ((await this.#request(leader, parts, this.#timeout(undefined), undefined)) !== "") return;

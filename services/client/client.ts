@@ -6,6 +6,7 @@ import type { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { largestValueBytes } from "#machines/protocol/consensus/object";
 import type { Batch, Bus, BusStatus, Channel, Clock, Log, Random } from "#machines/protocol/ports";
+import { withInternals } from "../cluster/client-internals.ts";
 import { Admin } from "./admin.ts";
 import { backupCalls } from "./backup-calls.ts";
 import { checkName, checkTimeout } from "../rpc/arguments.ts";
@@ -17,7 +18,6 @@ import { DefaultTimeout } from "../rpc/timeouts/default-timeout.ts";
 import { OpenClaims } from "../features/transactions/client/open-claims.ts";
 import { type EnsemblePorts, makeEnsemble } from "./ensemble.ts";
 import { Keyspaces } from "./keyspace/keyspaces.ts";
-import { isKeyspaceKey, type StoreLookup } from "./stores.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { Locator } from "../rpc/discovery/locator.ts";
 import { LockAccess } from "../features/locks/client/calls.ts";
@@ -84,7 +84,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const maxValueBytes = Math.min(options.maxValueBytes ?? Infinity, largestValueBytes);
   const warn = warnOnce(options.warnings ?? log);
   const features = { locks, watches, claims };
-  const ports: EnsemblePorts = timeout.addTo({ ...features, log, warn, requests, clock, random, maxValueBytes });
+  const ports = timeout.addTo({ ...features, log, warn, requests, clock, random, maxValueBytes });
   const keyspaces = new Keyspaces(timeout.addTo({ ...ports, locks, discovery, locator }));
   const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));
   const handlers = { requests, locator, discovery, admin, rings, locks, watches, failures };
@@ -120,10 +120,9 @@ export function createClient(options: ClientPorts): QuorateClient {
     return closing;
   };
 
-  const client: QuorateClient & StoreLookup = {
+  const client: QuorateClient = {
     ensemble: (name, ...surplus: unknown[]) => openEnsemble(name, surplus, ports),
     keyspace: (name, ...surplus: unknown[]) => keyspaces.open(name, surplus),
-    [isKeyspaceKey]: (name, call) => keyspaces.directory.isKeyspace(name, call),
     ring: rings.ring,
     ensembles: (call) => ensembleNames(discovery, call),
     leader: async (ensemble, call) => currentLeader(discovery, checkedEnsemble(ensemble), call),
@@ -137,7 +136,7 @@ export function createClient(options: ClientPorts): QuorateClient {
     metrics: async () => metrics.format(),
     close,
   };
-  return client;
+  return withInternals(client, { ports, isKeyspace: (name, call) => keyspaces.directory.isKeyspace(name, call) });
 }
 
 function checkPorts(options: ClientPorts): void {

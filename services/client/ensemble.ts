@@ -6,6 +6,7 @@ import { encodeGuarded, type Guarded } from "#machines/protocol/operations/lock"
 import type { ClientResponse } from "#machines/protocol/messages";
 import type { Clock, Log, Random } from "#machines/protocol/ports";
 import { storedKey, userKeyOf } from "#machines/protocol/operations/stored-key";
+import { withInternals } from "../cluster/client-internals.ts";
 import type { CallOptions, EnsembleClient, Entry, WriteOptions } from "../types/public-types.ts";
 import { encodeModification } from "../consensus/leader/modifiers.ts";
 import {
@@ -18,7 +19,7 @@ import {
 } from "../rpc/arguments.ts";
 import * as callErrors from "../rpc/call-errors.ts";
 import type { OpenWatches } from "../features/watches/client/open-watches.ts";
-import { lockCalls, type LockAccess, type LockSource } from "../features/locks/client/calls.ts";
+import { lockCalls, type LockSource } from "../features/locks/client/calls.ts";
 import { transactionCalls } from "../features/transactions/client/calls.ts";
 import type { OpenClaims } from "../features/transactions/client/open-claims.ts";
 import { guardOf } from "../features/locks/client/guarded-write.ts";
@@ -82,6 +83,9 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     return requests.call(command, options, (response) => toOptionalEntry<T>(response, command));
   };
 
+  const { internals, ...multiKey } = multiKeyCalls<T>(name, ports, get, (key, options) =>
+    remove("delete", key, "", options),
+  );
   const ensemble: EnsembleClient<T> = {
     name,
     get,
@@ -121,18 +125,11 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
       checkVersion(version);
       return remove("safeDelete", key, version, options);
     },
-    ...multiKeyCalls<T>(name, ports, get, (key, options) => remove("delete", key, "", options)),
+    ...multiKey,
     ...transactionCalls<T>(name, ports),
     ...lockCalls(name, ports.locks, warn),
   };
-  return Object.defineProperty(ensemble, portsKey, { value: ports });
-}
-
-const portsKey = Symbol.for("quorate.ensemblePorts");
-
-/** Returns the ports of an ensemble's client. The gateway needs them for locks and watches that keep no state in it. */
-export function portsOf(ensemble: EnsembleClient<unknown>): EnsemblePorts & { readonly locks: LockAccess } {
-  return Reflect.get(ensemble, portsKey) as EnsemblePorts & { readonly locks: LockAccess };
+  return withInternals(ensemble, internals);
 }
 
 /** Wraps a write in the operation `guarded` if it has the option `guard`. Unguarded writes therefore carry no field for a lock. */

@@ -2,6 +2,7 @@
 import type { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
+import type { EnsembleInternals } from "../cluster/client-internals.ts";
 import type { CallOptions, EnsembleClient, Entry, Selector } from "../types/public-types.ts";
 import { readClaimedLocks } from "../features/lists/client/claimed-locks.ts";
 import { listingOf } from "../features/lists/client/list.ts";
@@ -12,7 +13,6 @@ import { readSnapshot, snapshotOf } from "../features/watches/client/snapshot.ts
 import { checkKey, checkOptions, invalid } from "../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../rpc/shared-options.ts";
 import { type Warn, warnOfSurplus } from "../rpc/warnings.ts";
-import { type BulkCalls, bulkCallsKey } from "../features/bulk-calls.ts";
 
 /** The default timeout of `snapshot` and `mirror`. */
 export const copyTimeoutMs = 60_000;
@@ -42,8 +42,8 @@ export function multiKeyCalls<T>(
   ports: MultiKeyPorts,
   get: EnsembleClient<T>["get"],
   remove: (key: string, options?: CallOptions) => Promise<void>,
-): Pick<EnsembleClient<T>, MultiKeyCalls> & { readonly [bulkCallsKey]: BulkCalls } {
-  const clear: BulkCalls["clear"] = async (selector, options, onDeleted) => {
+): Pick<EnsembleClient<T>, MultiKeyCalls> & { readonly internals: EnsembleInternals } {
+  const clear: EnsembleInternals["clear"] = async (selector, options, onDeleted) => {
     checkClearArguments(selector, options);
     let count = 0;
     const keys: string[] = [];
@@ -79,7 +79,10 @@ export function multiKeyCalls<T>(
     snapshot: async (options) =>
       snapshotOf<T>(name, ports, checkOptions(options, copyTimeoutMs, [], ignoredByRangeReads), options?.signal),
     clear: (selector, options) => clear(selector, options, () => undefined),
-    [bulkCallsKey]: {
+    internals: {
+      kind: "ensemble",
+      ensembleOf: () => Promise.resolve(name),
+      withEnsembles: (_, work) => work([name]),
       clear,
       readClaimedLocks: (lock, options) => readClaimedLocks(ports.requests, name, lock, options),
       readOccupancy: (ignored) => readOccupancy(ports.requests, name, ignored, {}),

@@ -1,7 +1,7 @@
 /** Locks through two gateways that share nothing (G4, G5), beside a Node.js client. */
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { Dispatcher } from "#gateway/dispatcher";
-import { portsOf } from "#services/client/ensemble";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { EnsembleClient } from "#services/types/public-types";
 import { patience, storeOf, useTestCluster } from "#test/support/test-cluster";
 import { type Ask, askDirectly, dispatcherOf, type Json, orThrow } from "./support.ts";
@@ -23,7 +23,7 @@ afterAll(() => Promise.all(gateways.map((gateway) => gateway.stop())));
 const codeIn = async (reply: Promise<Json>): Promise<string> => (await reply).error?.code ?? "ok";
 
 async function untilWaiting(name: string, count: number): Promise<void> {
-  const locks = await portsOf(store).locks.get();
+  const locks = await internalsOf(await cluster().connect()).ports.locks.get();
   await vi.waitUntil(async () => (await locks.holders("demo", "lock", name)).waiting === count, patience);
 }
 

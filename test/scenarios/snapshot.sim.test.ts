@@ -1,6 +1,6 @@
 /** A snapshot is one moment of the history, whoever writes meanwhile, and whatever happens to leaders. */
 import { beforeAll, expect, test } from "vitest";
-import { bulkCallsOf } from "#services/features/bulk-calls";
+import { internalsOf } from "#services/cluster/client-internals";
 import { loadLocks } from "#services/features/locks/client/calls";
 import type { Snapshot } from "#services/types/public-types";
 import { Story } from "./story.ts";
@@ -114,7 +114,7 @@ test("a backup starts over after a change of leader, even if reading has taken l
     };
     return { page, change: () => undefined };
   };
-  const reading = bulkCallsOf(ensemble).readSnapshot(begin, 5000);
+  const reading = internalsOf(ensemble).readSnapshot(begin, 5000);
   await s.wait(6000);
   for (const node of nodes) s.cluster.start(node);
   const epoch = await s.settle(reading, 600_000);

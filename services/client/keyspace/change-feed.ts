@@ -11,7 +11,7 @@ import { onAbort } from "../../rpc/abort.ts";
 import { invalid } from "../../rpc/arguments.ts";
 import type { LongCallOptions } from "../../rpc/timeouts/long-call.ts";
 import type { Shards } from "./directory.ts";
-import { explicitTagOf, shardIn } from "./tags.ts";
+import { explicitTagOf, shardIn } from "../../rpc/tags.ts";
 
 /** The reader's place. */
 interface Place {

@@ -3,7 +3,7 @@
  * router (router.ts). Only the calls that span shards are its own. See docs/guides/KEYSPACES.md.
  */
 import type { QuorateError } from "#common/errors";
-import { type BulkCalls, bulkCallsKey, bulkCallsOf } from "../../features/bulk-calls.ts";
+import { internalsOf, type StoreInternals, withInternals } from "../../cluster/client-internals.ts";
 import type { ClaimedLock } from "../../features/lists/client/claimed-locks.ts";
 import { checkListArguments } from "../../features/lists/client/list.ts";
 import { rangeOf } from "../../features/lists/client/selector.ts";
@@ -15,14 +15,14 @@ import { warnOfSurplus } from "../../rpc/warnings.ts";
 import type { CallOptions, Keyspace, Selector } from "../../types/public-types.ts";
 import { type EnsemblePorts, makeEnsemble } from "../ensemble.ts";
 import { checkClearArguments, copyTimeoutMs } from "../multi-key-calls.ts";
-import { type Store, type WithShards, withShardsKey } from "../stores.ts";
+import type { Store } from "../stores.ts";
 import { Directory, type DirectoryPorts } from "./directory.ts";
 import { mergedListing } from "./list.ts";
 import { keyspaceLocks } from "./locks.ts";
 import { mergedMirror } from "./mirror.ts";
 import { routerOf } from "./router.ts";
 import { KeyspaceSessions } from "./sessions.ts";
-import { explicitTagOf, shardIn } from "./tags.ts";
+import { explicitTagOf, shardIn } from "../../rpc/tags.ts";
 import { MergedWatch } from "./watch.ts";
 
 export interface KeyspacePorts extends EnsemblePorts, DirectoryPorts {
@@ -56,19 +56,18 @@ export class Keyspaces {
     const routed = Object.assign(Object.create(this.#ports) as EnsemblePorts, { requests: router, locks: this.#locks });
     const base: Store<T> = makeEnsemble<T>(name, routed);
     Reflect.deleteProperty(base, "snapshot");
-    const bulk = this.#bulkCalls(name, bulkCallsOf(base));
+    const internals = this.#internals(name, internalsOf(base));
     const keyspace: Keyspace<T> = {
       ...base,
       shardOf: async (key, options) => {
-        checkKey(key);
         checkOptions(options, 1, [], ignoredByKeyReads);
-        return shardIn(await directory.shards(name, options), key);
+        return internals.ensembleOf(key, options);
       },
       list: (selector, options) =>
         hasOneShard(selector)
           ? base.list(selector, options)
           : mergedListing<T>(name, checkListArguments(selector, options), { requests, directory, warn }),
-      clear: (selector, options) => bulk.clear(selector, options, () => undefined),
+      clear: (selector, options) => internals.clear(selector, options, () => undefined),
       watch: (selector, options = {}, ...more: unknown[]) => {
         warnOfSurplus(warn, "watch", more, "read its events with for await");
         return hasOneShard(selector)
@@ -83,19 +82,23 @@ export class Keyspaces {
         return directory.use(name, { ...options, timeoutMs }, (shards) => mergedMirror(shards, open, options?.signal));
       },
     };
-    const withShards: WithShards = (options, work) => directory.use(name, options, work);
-    return Object.assign(keyspace, { [bulkCallsKey]: bulk, [withShardsKey]: withShards });
+    return withInternals(keyspace, internals);
   }
 
   close(): void {
     this.#sessions.close();
   }
 
-  /** A keyspace has no snapshot, and a restore checks each shard itself. */
-  #bulkCalls(name: string, routed: BulkCalls): Pick<BulkCalls, "clear" | "readClaimedLocks"> {
+  #internals(name: string, routed: StoreInternals): StoreInternals {
     const { directory } = this;
-    const callsOf = (shard: string): BulkCalls => bulkCallsOf(makeEnsemble(shard, this.#ports));
+    const callsOf = (shard: string): StoreInternals => internalsOf(makeEnsemble(shard, this.#ports));
     return {
+      kind: "keyspace",
+      ensembleOf: async (key, options) => {
+        checkKey(key);
+        return shardIn(await directory.shards(name, options), key);
+      },
+      withEnsembles: (options, work) => directory.use(name, options, work),
       clear: async (selector, options, onDeleted) => {
         checkClearArguments(selector, options);
         if (hasOneShard(selector)) return routed.clear(selector, options, onDeleted);

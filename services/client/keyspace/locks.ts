@@ -6,7 +6,7 @@ import { invalid, maxTimeoutMs } from "../../rpc/arguments.ts";
 import type { CallOptions, LockOptions } from "../../types/public-types.ts";
 import type { Directory } from "./directory.ts";
 import { KeyspaceSession, type KeyspaceSessions } from "./sessions.ts";
-import { shardIn } from "./tags.ts";
+import { shardIn } from "../../rpc/tags.ts";
 
 export interface KeyspaceLockPorts {
   readonly locks: LockAccess;

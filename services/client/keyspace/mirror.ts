@@ -4,7 +4,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import { onAbort } from "../../rpc/abort.ts";
 import type { Entry, Mirror } from "../../types/public-types.ts";
 import type { Shards } from "./directory.ts";
-import { shardIn } from "./tags.ts";
+import { shardIn } from "../../rpc/tags.ts";
 
 /** Resolves when the copy of every shard is complete. If one fails, all are closed. */
 export async function mergedMirror<T>(

@@ -13,7 +13,7 @@ import { checkCallOptions, type RequestSender } from "../../rpc/requests.ts";
 import type { CallOptions } from "../../types/public-types.ts";
 import type { Directory, Shards } from "./directory.ts";
 import type { KeyspaceSessions } from "./sessions.ts";
-import { checkSameTag, shardIn } from "./tags.ts";
+import { checkSameTag, shardIn } from "../../rpc/tags.ts";
 
 export interface RouterPorts {
   readonly requests: RequestSender;

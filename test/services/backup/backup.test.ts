@@ -6,7 +6,7 @@ import { backup, type BackupPlan } from "#services/backup/backup";
 import type { Job } from "#services/backup/job";
 import type { Output } from "#services/backup/output-file";
 import { SortedSpool } from "#services/backup/sorted-spool";
-import { type BulkCalls, bulkCallsOf } from "#services/features/bulk-calls";
+import { internalsOf, type EnsembleInternals } from "#services/cluster/client-internals";
 import { RingBackupCalls } from "#services/ring/client/ring-backup";
 import { encodeValue } from "#services/rpc/values/values";
 import type { QuorateClient } from "#services/types/public-types";
@@ -147,8 +147,8 @@ describe("the parts of a snapshot", () => {
   });
   const undecodable = { ...listed("undecodable", null), value: Uint8Array.of(0x92) };
 
-  function snapshot(give: (begin: Parameters<BulkCalls["readSnapshot"]>[0]) => void): void {
-    bulkCallsOf(client.ensemble("a")).readSnapshot = async (begin) => (give(begin), 7);
+  function snapshot(give: (begin: Parameters<EnsembleInternals["readSnapshot"]>[0]) => void): void {
+    internalsOf(client.ensemble("a")).readSnapshot = async (begin) => (give(begin), 7);
     vi.spyOn(client.admin, "access").mockResolvedValue({});
   }
 

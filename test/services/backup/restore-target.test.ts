@@ -6,7 +6,7 @@ import { deletedName } from "#machines/protocol/cluster/root-operations";
 import type { Target } from "#services/backup/keyspaces";
 import { olderUnfinishedKey, unfinishedKey } from "#services/backup/restore-mark";
 import { RestoreTargets, type TargetsOptions } from "#services/backup/restore-target";
-import { bulkCallsOf, type EpochCalls, raiseEpochKey } from "#services/features/bulk-calls";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { clientOf, contentsOf, useOneNode } from "./clients.ts";
 import { recordingJob } from "./jobs.ts";
@@ -42,7 +42,7 @@ function targetsOf(more: Partial<TargetsOptions> = {}): RestoreTargets {
 
 /** Makes steps of the calls to the ensemble "a". Its leader reports these epochs, and then the last one for ever. */
 function watched(...epochs: number[]): Steps {
-  const [steps, calls] = [new Steps(), bulkCallsOf(store)];
+  const [steps, calls] = [new Steps(), internalsOf(store)];
   const readOccupancy = calls.readOccupancy.bind(calls);
   const read = async (ignored: string) => ({
     ...(await readOccupancy(ignored)),
@@ -51,7 +51,7 @@ function watched(...epochs: number[]): Steps {
   calls.readOccupancy = steps.of("read", read);
   store.put = steps.of("mark", store.put.bind(store));
   store.delete = steps.of("unmark", store.delete.bind(store));
-  (client.admin as unknown as EpochCalls)[raiseEpochKey] = steps.of("raise", async () => undefined);
+  internalsOf(client.admin).raiseEpoch = steps.of("raise", async () => undefined);
   return steps;
 }
 

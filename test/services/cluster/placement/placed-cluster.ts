@@ -1,6 +1,6 @@
 /** A cluster in virtual time, with what the tests of placement do to it and ask of it. */
-import { type PlacementCommands, placementCommandsOf } from "#services/client/placement-commands";
 import { nodeLoads } from "#services/client/placement-status";
+import { internalsOf, type AdminInternals } from "#services/cluster/client-internals";
 import type { ClusterStatus, QuorateClient } from "#services/types/public-types";
 import { type ClusterOptions, TestCluster } from "../../node/cluster.ts";
 import { endOf } from "../manager/formed.ts";
@@ -11,13 +11,13 @@ export const replaceAfterMs = 4000;
 
 export class PlacedCluster extends TestCluster {
   readonly app: QuorateClient;
-  readonly commands: PlacementCommands;
+  readonly commands: AdminInternals;
 
   constructor(names: readonly string[] = three, options: ClusterOptions = {}) {
     const settings = { gossipMs, replaceAfterMs, changeTimeoutMs: 1000, ...options.settings };
     super(names, { ensembles: [], first: names, stepMs: 20, ...options, settings });
     this.app = this.client();
-    this.commands = placementCommandsOf(this.app.admin);
+    this.commands = internalsOf(this.app.admin);
   }
 
   /** Starts the nodes, and creates `count` ensembles e0, e1 and so on, each with the key `k`. */

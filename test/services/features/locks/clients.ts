@@ -1,11 +1,11 @@
 /** Clients of a cluster in virtual time. What locks need is loaded before: loading takes time that is not virtual. */
 import "#services/features/locks/client/locks";
 import { createClient } from "#services/client/client";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import type { Bus } from "#machines/protocol/ports";
 import { shardNames } from "#machines/protocol/cluster/keyspace";
-import { shardIn } from "#services/client/keyspace/tags";
-import { placementCommandsOf } from "#services/client/placement-commands";
+import { shardIn } from "#services/rpc/tags";
 import { asKeyspaces, isOnKeyspace, suiteShards } from "#test/support/on-keyspace";
 import { type Member, seededRandom, TestCluster } from "../../node/cluster.ts";
 
@@ -73,7 +73,7 @@ async function servingKeyspace(): Promise<TestCluster> {
   const cluster = new GatheredCluster(names, { ensembles: [], first: names });
   cluster.start();
   await cluster.result(cluster.admin.ensureKeyspace("demo", { shards: suiteShards }));
-  await cluster.result(placementCommandsOf(cluster.admin).setPaused(true));
+  await cluster.result(internalsOf(cluster.admin).setPaused(true));
   await cluster.serving();
   return cluster;
 }

@@ -1,6 +1,6 @@
 /** What `quorate locks` reads needs the right to read the lock's name (docs/reference/CLI.md). */
 import { expect, it } from "vitest";
-import { bulkCallsOf } from "#services/features/bulk-calls";
+import { internalsOf } from "#services/cluster/client-internals";
 import { secured } from "./secured.ts";
 
 it("a user sees the holders of the names that it may read, and all only with the right for the ensemble", async () => {
@@ -11,7 +11,7 @@ it("a user sees the holders of the names that it may read, and all only with the
   const [jobs, audit] = [clientOf("jobs"), clientOf("audit")];
   const holders = async (client: typeof jobs, name?: string): Promise<string[]> => {
     const found: string[] = [];
-    for await (const { claimants } of bulkCallsOf(client.ensemble("demo")).readClaimedLocks(name, {}))
+    for await (const { claimants } of internalsOf(client.ensemble("demo")).readClaimedLocks(name, {}))
       found.push(...claimants.holders.map(({ user, host }) => `${user}@${host}`));
     return found;
   };

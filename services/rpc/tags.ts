@@ -1,7 +1,7 @@
 /** Maps a key to its shard. The mapping is a stored format: with another one, existing keys would not be found. */
 import { crc32 } from "node:zlib";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { formatArgument, invalid } from "../../rpc/arguments.ts";
+import { formatArgument, invalid } from "./arguments.ts";
 
 /** Returns the text between the first `{` and the next `}`, or undefined if there is none, as Redis Cluster does. */
 export function explicitTagOf(text: string): string | undefined {

@@ -1,0 +1,81 @@
+/**
+ * The internal interface of a client: the calls that backups, commands and the gateway need beyond the public API.
+ * `internalsOf` is the only way to them. `services/client` implements them, and they are declared below it because
+ * `services/backup` uses them.
+ */
+import { invariant } from "#common/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { ClaimedLock } from "../features/lists/client/claimed-locks.ts";
+import type { Occupancy } from "../features/lists/client/occupancy.ts";
+import type { LockAccess } from "../features/locks/client/calls.ts";
+import type { SnapshotSink } from "../features/watches/client/snapshot.ts";
+import type { ClientWatchPorts } from "../features/watches/client/watch.ts";
+import type { AdminClient, CallOptions, EnsembleClient, QuorateClient, Selector } from "../types/public-types.ts";
+import type { ClusterPlan } from "./placement/plan.ts";
+
+/** Ensembles and keyspaces both implement this interface. */
+export interface StoreInternals {
+  readonly kind: "ensemble" | "keyspace";
+  /** Returns the ensemble that holds a key or a lock: the store itself, or one of its shards. */
+  ensembleOf(key: string, options: CallOptions | undefined): Promise<EnsembleName>;
+  /** Runs `work` with all ensembles of the store, and again if a keyspace has been replaced by one with other shards. */
+  withEnsembles<T>(options: CallOptions, work: (ensembles: readonly EnsembleName[]) => Promise<T>): Promise<T>;
+  /** Yields the locks, elections and semaphores that have a holder or a waiter: those with this name, or all. */
+  readClaimedLocks(name: string | undefined, options: CallOptions): AsyncIterable<ClaimedLock>;
+  /** Like `EnsembleClient.clear`. @param onDeleted receives the number of entries in each deleted batch. */
+  clear(selector: Selector, options: CallOptions | undefined, onDeleted: (count: number) => void): Promise<number>;
+}
+
+/** A backup reads a keyspace shard by shard, so only an ensemble has these calls. */
+export interface EnsembleInternals extends StoreInternals {
+  /**
+   * Streams a snapshot into a sink, and returns the leader's epoch.
+   * @param begin returns an empty sink. It is called again if the snapshot has to start over.
+   */
+  readSnapshot(begin: () => SnapshotSink, timeoutMs: number, signal?: AbortSignal): Promise<number>;
+  /** Looks for any entry, counter or held lock. @param ignored a key that does not count. */
+  readOccupancy(ignored: string): Promise<Occupancy>;
+}
+
+export interface AdminInternals {
+  /** Makes a pinned ensemble want the members that it has. */
+  accept(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
+  setPaused(isPaused: boolean, options?: CallOptions): Promise<void>;
+  plan(options?: CallOptions): Promise<ClusterPlan>;
+  /**
+   * Makes the ensemble's leader stand for election again, above `epoch`. Another member can win the election in a lower
+   * epoch.
+   * @throws QuorateError as `AdminClient.stepDown`, and CONFIG if the leader runs an older release.
+   */
+  raiseEpoch(ensemble: EnsembleName, epoch: number): Promise<void>;
+}
+
+export interface ClientInternals {
+  /** The gateway uses these ports for locks and watches that keep no state in the client. */
+  readonly ports: ClientWatchPorts & { readonly locks: LockAccess; readonly timeoutMs: number };
+  isKeyspace(name: string, options: CallOptions | undefined): Promise<boolean>;
+}
+
+type Owner = QuorateClient | AdminClient | Pick<EnsembleClient, "name">;
+
+type InternalsOf<T extends Owner> = T extends QuorateClient
+  ? ClientInternals
+  : T extends AdminClient
+    ? AdminInternals
+    : T extends Pick<EnsembleClient, "snapshot">
+      ? EnsembleInternals
+      : StoreInternals;
+
+/** The symbol is registered, because the command line's bundle and the library each have a copy of this module. */
+const internalsKey = Symbol.for("quorate.internals");
+
+/** Attaches the internal calls to a public object. A wrapper that spreads the object keeps them. */
+export function withInternals<T extends Owner>(owner: T, internals: InternalsOf<T>): T {
+  return Object.assign(owner, { [internalsKey]: internals });
+}
+
+export function internalsOf<T extends Owner>(owner: T): InternalsOf<T> {
+  const internals = Reflect.get(owner, internalsKey) as InternalsOf<T> | undefined;
+  invariant(internals !== undefined, "an object that a client has made has internal calls");
+  return internals;
+}
