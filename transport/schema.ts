@@ -292,6 +292,9 @@ const shapes = {
         ensembles: f.since(f.list(f.name, maxListed), []),
         generation,
         shards: f.optional(f.uint),
+        keyspaces: f.optional(
+          f.list(f.tuple<{ name: string; shards: number }>({ name: f.name, shards: f.uint }), maxListed),
+        ),
       }),
     ),
     versions: f.since(f.orNull(versions), null),

@@ -25,4 +25,6 @@ export interface PlacementView {
   readonly zones: readonly { readonly zone: string; readonly nodes: readonly PlacedNode[] }[];
   readonly moves: readonly ShownMove[];
   readonly isPaused: boolean;
+  /** The ensembles that are named like a shard, but belong to no keyspace. */
+  readonly notShards: readonly string[];
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Option } from "commander";
 import { QuorateError } from "#common/errors";
-import { ensemblesOf } from "#machines/protocol/cluster/keyspace";
+import { shardsOf } from "#machines/protocol/cluster/keyspace";
 import { maxReplicas } from "#machines/protocol/cluster/placement";
 import { nodeLoads } from "#services/client/placement-status";
 import { internalsOf } from "#services/cluster/client-internals";
@@ -41,8 +41,7 @@ export const placementCommands: readonly ClusterCommand[] = [
       const { replicas = 0, givenTimeout } = options;
       await client.admin.place(ensemble, { replicas }, within(givenTimeout));
       warnOfEvenCount(terminal, replicas);
-      const shards = ensemblesOf(ensemble, await client.ensembles(within(givenTimeout)));
-      const names = shards.length > 0 ? shards : [ensemble];
+      const names = shardsOf(ensemble, (await client.status(within(givenTimeout))).keyspaces) ?? [ensemble];
       const progress = new Progress(terminal, options);
       let isWhole = true;
       for (const name of names) isWhole &&= await progress.during(() => untilWhole(client, name, options, progress));

@@ -1,7 +1,7 @@
 /** `quorate cluster`: who is there and who leads what, and how that is changed. */
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
-import { parseShard } from "#machines/protocol/cluster/keyspace";
+import { keyspaceOf } from "#machines/protocol/cluster/keyspace";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/types/public-types";
 import { confirm, withYesFlag } from "../terminal/confirm.ts";
@@ -314,7 +314,7 @@ function showStatus(status: ClusterStatus, showsShards: boolean): string {
     ...healthRows(status),
   ]);
   const rows = Object.entries(status.ensembles).flatMap(([name, { leader, peers }]) => {
-    if (!showsShards && parseShard(name) !== undefined) return [];
+    if (!showsShards && keyspaceOf(name, status.keyspaces) !== undefined) return [];
     if (peers.length === 0) return [[name, "no member answers"]];
     return peers.map(({ id, node, state, epoch, trusted, size }) => [
       name,

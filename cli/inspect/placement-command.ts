@@ -1,4 +1,5 @@
 /** Answers the page's question for the nodes by zone, and for the running moves. */
+import { keyspaceOf, parseShard } from "#machines/protocol/cluster/keyspace";
 import type { Json } from "#machines/protocol/trace";
 import { nodeLoads } from "#services/client/placement-status";
 import type { ClusterStatus, QuorateClient } from "#services/types/public-types";
@@ -16,7 +17,10 @@ export function placementViewOf(status: ClusterStatus): PlacementView {
   const zones = new Map<string, PlacedNode[]>();
   for (const { zone, ...load } of nodeLoads(status))
     zones.set(zone, [...(zones.get(zone) ?? []), { ...load, state: stateOf(load.node) }]);
-  return { zones: Array.from(zones, ([zone, nodes]) => ({ zone, nodes })), moves, isPaused: paused };
+  const notShards = Object.keys(status.ensembles).filter(
+    (name) => parseShard(name) !== undefined && keyspaceOf(name, status.keyspaces) === undefined,
+  );
+  return { zones: Array.from(zones, ([zone, nodes]) => ({ zone, nodes })), moves, isPaused: paused, notShards };
 }
 
 /** Pages that ask at the same time share one survey. */

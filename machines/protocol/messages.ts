@@ -375,6 +375,8 @@ export interface Membership {
   readonly generation?: number;
   /** In the reply about the name of a keyspace: its number of shards. */
   readonly shards?: number;
+  /** The keyspaces that have shards among `ensembles`. Releases up to 0.3.0 do not send them. */
+  readonly keyspaces?: readonly { readonly name: string; readonly shards: number }[];
 }
 
 export const adminCommands = [

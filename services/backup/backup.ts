@@ -1,7 +1,7 @@
 /** Writes the ensembles, the ring and the access rules of a running cluster as a backup file. */
 import { QuorateError } from "#common/errors";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { ensemblesOf, storeNamesOf } from "#machines/protocol/cluster/keyspace";
+import { keyspaceOf, type KeyspaceShards, shardsOf } from "#machines/protocol/cluster/keyspace";
 import type { BackupOptions, BackupReport, QuorateClient } from "../types/public-types.ts";
 import { allOmissions, type BackupLine, writeBackup } from "./file-format.ts";
 import { Gaps } from "./gaps.ts";
@@ -35,10 +35,9 @@ export async function backup(
   const { cluster, spoolDirectory, ensembles: wanted = [] } = plan;
   const gaps = new Gaps(job);
   const access = plan.access === true ? await step(job, (call) => client.admin.access(call)) : undefined;
-  const { ensembles, ring } =
-    wanted.length > 0
-      ? { ensembles: await ensemblesNamed(client, wanted, job), ring: "omitted" as const }
-      : await openCluster(client, plan, job, gaps);
+  const { stores, keyspaces, ring } =
+    wanted.length > 0 ? await openNamed(client, wanted, job) : await openCluster(client, plan, job, gaps);
+  const ensembles = stores.flatMap((name) => shardsOf(name, keyspaces) ?? name);
   const omits = allOmissions.filter(
     (kind) => (kind !== "access" || !access) && (kind !== "ring" || ring === "omitted"),
   );
@@ -47,7 +46,13 @@ export async function backup(
   let ringEntries = 0;
   async function* all(): AsyncGenerator<BackupLine> {
     const onDamaged = (what: string): void => void damaged.push(what);
-    for (const ensemble of ensembles) yield* ensembleLines(client, ensemble, { spoolDirectory, onDamaged }, job);
+    for (const ensemble of ensembles)
+      yield* ensembleLines(
+        client,
+        ensemble,
+        { spoolDirectory, onDamaged, keyspace: keyspaceOf(ensemble, keyspaces) },
+        job,
+      );
     if (damaged.length > 0 && plan.skipDamaged !== true) throw damageError(damaged, job);
     for (const what of damaged) gaps.add(`the backup lacks ${what}, which is damaged`);
     if (typeof ring === "string") return;
@@ -61,7 +66,7 @@ export async function backup(
   try {
     const lines = await writeBackup(out, cluster, gaps.notingMarks(all()), scope, typeof ring !== "string", gaps.list);
     return {
-      ensembles: storeNamesOf(ensembles),
+      ensembles: stores,
       entries: lines - ensembles.length - ringEntries,
       ...(ringEntries > 0 && { ringEntries }),
       ...(access && { accessRules: Object.keys(access) }),
@@ -75,14 +80,18 @@ export async function backup(
   }
 }
 
-/** Replaces each keyspace by its shards. An unknown name stays, and fails when it is read. */
-async function ensemblesNamed(client: QuorateClient, names: readonly string[], job: Job): Promise<readonly string[]> {
-  for (const name of names) refuseShard(name);
-  const present = await step(job, (call) => client.ensembles(call));
-  return [...new Set(names)].flatMap((name) => {
-    const found = ensemblesOf(name, present);
-    return found.length > 0 ? found : name;
-  });
+interface Sources {
+  /** The names of the ensembles and keyspaces to save. */
+  readonly stores: readonly string[];
+  readonly keyspaces: KeyspaceShards | undefined;
+  readonly ring: OpenedRing;
+}
+
+/** An unknown name stays, and fails when it is read. */
+async function openNamed(client: QuorateClient, names: readonly string[], job: Job): Promise<Sources> {
+  const { keyspaces } = await step(job, (call) => client.status(call));
+  for (const name of names) refuseShard(name, keyspaces);
+  return { stores: [...new Set(names)], keyspaces, ring: "omitted" };
 }
 
 /**
@@ -94,7 +103,7 @@ async function openCluster(
   { access, ring = true, spoolDirectory }: BackupPlan,
   job: Job,
   gaps: Gaps,
-): Promise<{ readonly ensembles: readonly string[]; readonly ring: OpenedRing }> {
+): Promise<Sources> {
   const status = await step(job, (call) => client.status(call));
   // A node that has not joined yet knows no ensemble, and an empty backup would replace a good one.
   if (!status.enabled)
@@ -107,8 +116,8 @@ async function openCluster(
     .filter((name) => name !== rootEnsemble)
     .toSorted();
   return {
-    // A node that is catching up may list only some shards of a keyspace.
-    ensembles: storeNamesOf(names).flatMap((name) => ensemblesOf(name, names)),
+    stores: [...new Set(names.map((name) => keyspaceOf(name, status.keyspaces) ?? name))],
+    keyspaces: status.keyspaces,
     ring: ring ? await openRing(survey, { spoolDirectory, gaps }, job) : "omitted",
   };
 }

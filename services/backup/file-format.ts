@@ -56,6 +56,11 @@ export interface EnsembleLine {
   readonly members: readonly string[];
   /** The highest epoch whose versions and fencing tokens can be in use. */
   readonly epoch: number;
+  /**
+   * Only for a name like a shard's: the keyspace, or null for an ordinary ensemble. Releases up to 0.3.0 do not write
+   * this field, and ignore it.
+   */
+  readonly keyspace?: string | null;
 }
 
 export interface EntryLine {

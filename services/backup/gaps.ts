@@ -2,7 +2,6 @@
  * Collects what a backup or a dump lacks. Each gap is a warning now, a part of the report, and again a warning when the
  * file is restored.
  */
-import { storeNameOf } from "#machines/protocol/cluster/keyspace";
 import type { BackupReport } from "../types/public-types.ts";
 import type { BackupLine } from "./file-format.ts";
 import type { Job } from "./job.ts";
@@ -39,10 +38,10 @@ export class Gaps {
    * backups of all others.
    */
   async *notingMarks(lines: AsyncIterable<BackupLine>): AsyncGenerator<BackupLine> {
-    let ensemble = "";
+    let store = "";
     for await (const line of lines) {
-      if ("ensemble" in line) ({ ensemble } = line);
-      else if ("key" in line && isMark(line)) this.#unfinished.add(storeNameOf(ensemble));
+      if ("ensemble" in line) store = line.keyspace ?? line.ensemble;
+      else if ("key" in line && isMark(line)) this.#unfinished.add(store);
       yield line;
     }
     for (const name of this.#unfinished)

@@ -1,11 +1,23 @@
 /**
- * Keyspaces in backups. A file has each shard as an ensemble under the shard's name, which tells its keyspace. A
+ * Keyspaces in backups. A file has each shard as an ensemble under the shard's name, and with its keyspace's. A
  * restore writes every line through the keyspace's router, so the target can have any number of shards.
  */
-import { ensemblesOf, parseShard, shardNames, storeNameOf } from "#machines/protocol/cluster/keyspace";
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import {
+  shardNames,
+  keyspaceOf,
+  keyspacesByNames,
+  type KeyspaceShards,
+  parseShard,
+  shardsOf,
+} from "#machines/protocol/cluster/keyspace";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { invalid } from "../rpc/arguments.ts";
-import type { EnsembleLine } from "./file-format.ts";
+import { shardIn } from "../rpc/tags.ts";
+import type { ClusterStatus } from "../types/public-types.ts";
+import type { CheckedBackup, EnsembleLine } from "./file-format.ts";
+import type { Job } from "./job.ts";
+import { isMark } from "./restore-mark.ts";
 import { someOf, type Wording } from "./wording.ts";
 
 /** An ensemble or a keyspace that a restore fills. */
@@ -21,34 +33,57 @@ export interface Target {
 }
 
 /** @throws QuorateError INVALID_ARGUMENT for the name of a shard, which is neither saved nor restored by itself. */
-export function refuseShard(name: string): void {
-  const shard = parseShard(name);
-  if (shard !== undefined)
-    throw invalid(`${name} is a shard, which is not saved or restored by itself: name its keyspace ${shard.keyspace}`);
+export function refuseShard(name: string, keyspaces: KeyspaceShards | undefined): void {
+  const keyspace = keyspaceOf(name, keyspaces);
+  if (keyspace !== undefined)
+    throw invalid(`${name} is a shard, which is not saved or restored by itself: name its keyspace ${keyspace}`);
+}
+
+/**
+ * Returns the saved ensembles, each shard with its `keyspace`. A file of a release up to 0.3.0 lacks that field. Its
+ * ensembles are a keyspace if they have the names of all its shards, and each key lies in the shard of its tag.
+ * Otherwise they stay apart, because a keyspace would merge their equal keys.
+ */
+export async function savedEnsembles(backup: CheckedBackup, job: Job): Promise<readonly EnsembleLine[]> {
+  const unmarked = backup.ensembles.filter((line) => line.keyspace === undefined && parseShard(line.ensemble));
+  if (unmarked.length === 0) return backup.ensembles;
+  const keyspaces = { ...keyspacesByNames(backup.ensembles.map(({ ensemble }) => ensemble)) };
+  let ensemble = "";
+  for await (const line of backup.lines()) {
+    if ("ensemble" in line) ({ ensemble } = line);
+    const key = "counter" in line ? line.counter : "key" in line && !isMark(line) ? line.key : undefined;
+    const keyspace = keyspaceOf(ensemble, keyspaces) ?? "";
+    const shards = shardsOf(keyspace, keyspaces);
+    if (key !== undefined && shards !== undefined && shardIn(shards, key) !== ensemble) delete keyspaces[keyspace];
+  }
+  const apart = unmarked.map((line) => line.ensemble).filter((name) => keyspaceOf(name, keyspaces) === undefined);
+  if (apart.length > 0)
+    job.warn(`the file has no whole keyspace for ${someOf(apart)}: each is restored as an ordinary ensemble`);
+  return backup.ensembles.map((line) => ({ keyspace: keyspaceOf(line.ensemble, keyspaces) ?? null, ...line }));
 }
 
 /**
  * Groups the saved ensembles by the name under which they are restored.
- * @param present the ensembles of the cluster.
  * @throws QuorateError INVALID_ARGUMENT if two would get one name, or the file lacks shards of a keyspace.
  */
 export function targetsOf(
   saved: readonly EnsembleLine[],
   renamed: ReadonlyMap<string, string>,
-  present: readonly EnsembleName[],
+  present: Pick<ClusterStatus, "ensembles" | "keyspaces">,
   wording: Wording,
 ): Target[] {
   const groups = new Map<string, EnsembleLine[]>();
   for (const line of saved) {
     // A shard that is renamed by its own name becomes an ordinary ensemble.
-    const source = renamed.has(line.ensemble) ? line.ensemble : storeNameOf(line.ensemble);
+    const source = renamed.has(line.ensemble) ? line.ensemble : (line.keyspace ?? line.ensemble);
     groups.set(source, [...(groups.get(source) ?? []), line]);
   }
   const targets = [...groups].map(([source, sources]): Target => {
     const name = renamed.get(source) ?? source;
-    refuseShard(name);
+    refuseShard(name, present.keyspaces);
     const names = sources.map(({ ensemble }) => ensemble);
-    const all = ensemblesOf(source, names);
+    const savedShards = names.includes(source) ? undefined : parseShard(names[0] ?? "")?.shards;
+    const all = savedShards === undefined ? [source] : shardNames(source, savedShards);
     const missing = all.filter((shard) => !names.includes(shard));
     if (missing.length > 0)
       throw invalid(
@@ -56,14 +91,14 @@ export function targetsOf(
           `To get the data of its other shards, give each the name of an ensemble with ${wording.as}`,
       );
     if (all.length < names.length) throw invalid(`two ensembles would get the name ${name}: nothing was written`);
-    const existing = ensemblesOf(name, present);
-    const [isEnsemble, count] =
-      existing.length > 0 ? [existing[0] === name, existing.length] : [all[0] === source, all.length];
-    const shards = isEnsemble ? undefined : count;
+    const existing = shardsOf(name, present.keyspaces);
+    const exists = existing !== undefined || (name !== rootEnsemble && Object.hasOwn(present.ensembles, name));
+    const shards = exists ? existing?.length : savedShards;
     const ensembles = shards === undefined ? [name] : shardNames(name, shards);
-    return { name, sources, shards, ensembles, exists: existing.length > 0 };
+    return { name, sources, shards, ensembles, exists };
   });
-  const twice = targets.find(({ name }, at) => targets.findIndex((other) => other.name === name) !== at);
-  if (twice !== undefined) throw invalid(`two ensembles would get the name ${twice.name}: nothing was written`);
+  const taken = targets.flatMap(({ name, ensembles }) => [...new Set([name, ...ensembles])]);
+  const twice = taken.find((name, at) => taken.indexOf(name) !== at);
+  if (twice !== undefined) throw invalid(`two ensembles would get the name ${twice}: nothing was written`);
   return targets;
 }

@@ -3,6 +3,7 @@
  * spools, whose merge is the ensemble at one point in time (docs/internals/decisions/0021-backups.md).
  */
 import { QuorateError } from "#common/errors";
+import { keyspaceField } from "#machines/protocol/cluster/keyspace";
 import { expiryIn, valueIn } from "#machines/protocol/operations/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { describeKey, isLockKey, nameOfLock } from "#machines/protocol/operations/lock";
@@ -19,12 +20,14 @@ export interface SourceOptions {
   readonly spoolDirectory: string;
   /** Receives the description of each key that is left out, because it is damaged. */
   readonly onDamaged: (what: string) => void;
+  /** The keyspace of which the ensemble is a shard. */
+  readonly keyspace: string | undefined;
 }
 
 export async function* ensembleLines(
   client: QuorateClient,
   ensemble: string,
-  { spoolDirectory, onDamaged }: SourceOptions,
+  { spoolDirectory, onDamaged, keyspace }: SourceOptions,
   job: Job,
 ): AsyncGenerator<BackupLine> {
   const { timeoutMs, signal, progress } = job;
@@ -51,7 +54,7 @@ export async function* ensembleLines(
   try {
     const epoch = await step(job, () => internalsOf(client.ensemble(ensemble)).readSnapshot(begin, timeoutMs, signal));
     const { views = [] } = (await step(job, (call) => client.status(call))).ensembles[ensemble] ?? {};
-    yield { ensemble, members: (views[0] ?? []).map(nodeOf), epoch };
+    yield { ensemble, members: (views[0] ?? []).map(nodeOf), epoch, ...keyspaceField(ensemble, keyspace) };
     progress.begin(`writing ${ensemble}`, totalBytes);
     for (const entry of merged(spools.map((spool) => spool.entries()))) {
       const value = entry.value();

@@ -4,7 +4,7 @@
  * (docs/internals/decisions/0021-backups.md).
  */
 import { QuorateError } from "#common/errors";
-import { defaultShardReplicas, parseShard, storeNameOf } from "#machines/protocol/cluster/keyspace";
+import { defaultShardReplicas } from "#machines/protocol/cluster/keyspace";
 import { describeKey } from "#machines/protocol/operations/lock";
 import { internalsOf } from "../cluster/client-internals.ts";
 import type { NewEnsemble, QuorateClient } from "../types/public-types.ts";
@@ -50,7 +50,7 @@ export class RestoreTargets {
     for (const { name, ensembles } of existing) {
       // All shards are marked before the first write, and unmarked after the last. So one mark speaks for all of them.
       if (!(await Promise.all(ensembles.map(isMarked))).includes(true))
-        await Promise.all(ensembles.map((ensemble) => this.#checkEmpty(ensemble)));
+        await Promise.all(ensembles.map((ensemble) => this.#checkEmpty(ensemble, name)));
       else if (mayContinue) this.continued.add(name);
       else
         throw new QuorateError(
@@ -77,8 +77,8 @@ export class RestoreTargets {
       if (target.exists) continue;
       else if (target.shards !== undefined) await this.#createKeyspace(target, target.shards, target.firstEpoch);
       else await this.#create(target.name, target.sources[0]?.members ?? [], target.firstEpoch);
-    for (const { ensembles, firstEpoch } of fresh)
-      await Promise.all(ensembles.map((name) => this.#raise(name, firstEpoch)));
+    for (const { name, ensembles, firstEpoch } of fresh)
+      await Promise.all(ensembles.map((one) => this.#raise(one, name, firstEpoch)));
     for (const { name, ensembles } of targets) {
       this.unfinished.add(name);
       await Promise.all(
@@ -87,7 +87,7 @@ export class RestoreTargets {
     }
     try {
       // Of two restores that run at once, at least one sees the other's mark here.
-      for (const { ensembles } of fresh) await Promise.all(ensembles.map((name) => this.#checkEmpty(name)));
+      for (const { name, ensembles } of fresh) await Promise.all(ensembles.map((one) => this.#checkEmpty(one, name)));
     } catch (error) {
       await this.finish(fresh);
       throw error;
@@ -121,14 +121,14 @@ export class RestoreTargets {
   }
 
   /** @returns the leader's epoch. @throws QuorateError ENSEMBLE_EXISTS */
-  async #checkEmpty(name: string): Promise<number> {
+  async #checkEmpty(name: string, store: string): Promise<number> {
     const { client, job } = this.#options;
     const { key, epoch } = await repeat(job, () => internalsOf(client.ensemble(name)).readOccupancy(this.#mark));
     if (key === undefined) return epoch;
-    const kind = parseShard(name) === undefined ? "ensemble" : "keyspace";
+    const kind = store === name ? "ensemble" : "keyspace";
     throw new QuorateError(
       "ENSEMBLE_EXISTS",
-      `the ${kind} ${storeNameOf(name)} exists, and holds ${showText(describeKey(key))}: no data was written. ` +
+      `the ${kind} ${store} exists, and holds ${showText(describeKey(key))}: no data was written. ` +
         (this.#options.mayContinue ? "It has no unfinished restore of this file to continue. " : "") +
         `A restore needs an ensemble without entries, counters and held locks. Choose another name with ${job.wording.as}, or empty it and stop its clients`,
     );
@@ -163,12 +163,12 @@ export class RestoreTargets {
    * Resolves when a leader serves above `firstEpoch`. Another member can win an election below it, and is then asked in
    * turn.
    */
-  #raise(name: string, firstEpoch: number): Promise<void> {
+  #raise(name: string, store: string, firstEpoch: number): Promise<void> {
     const { client, job } = this.#options;
     return repeat(job, async () => {
-      if ((await this.#checkEmpty(name)) > firstEpoch) return;
+      if ((await this.#checkEmpty(name, store)) > firstEpoch) return;
       await internalsOf(client.admin).raiseEpoch(name, firstEpoch);
-      if ((await this.#checkEmpty(name)) > firstEpoch) return;
+      if ((await this.#checkEmpty(name, store)) > firstEpoch) return;
       throw new QuorateError("UNAVAILABLE", `${name} has elected no leader above the epochs of the backup`);
     });
   }

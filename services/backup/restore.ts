@@ -3,7 +3,6 @@
  */
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import { storeNameOf } from "#machines/protocol/cluster/keyspace";
 import { invalid } from "../rpc/arguments.ts";
 import { showText } from "../rpc/values/value-text.ts";
 import type { EnsembleClient, Keyspace, QuorateClient, RestoreOptions, RestoreReport } from "../types/public-types.ts";
@@ -17,7 +16,7 @@ import {
   type RingLine,
 } from "./file-format.ts";
 import { type Job, repeat, step } from "./job.ts";
-import { type Target, targetsOf } from "./keyspaces.ts";
+import { type Target, targetsOf, savedEnsembles } from "./keyspaces.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
 import { restoreDataLine } from "./restore-data.ts";
 import { restoreRingLine } from "./restore-ring.ts";
@@ -48,13 +47,14 @@ export async function restore(
   job: Job,
 ): Promise<RestoreReport> {
   checkRestorePlan(plan, job.wording);
-  const checked = await openBackup(source, job);
+  const opened = await openBackup(source, job);
   try {
+    const checked = { ...opened, ensembles: await savedEnsembles(opened, job) };
     checkPlanFits(checked, typeof source === "string" ? source : source.name, plan, job.wording);
     for (const gap of checked.lacks) job.warn(gap, "warning from the time of the backup");
     return await withClient((client) => restoreFrom(client, checked, plan, job));
   } finally {
-    await checked.close();
+    await opened.close();
   }
 }
 
@@ -70,7 +70,7 @@ function checkPlanFits(checked: CheckedBackup, file: string, plan: RestorePlan, 
   if (plan.ringOnly === true && renamed.length > 0)
     throw invalid(`${wording.as} renames an ensemble, but ${wording.ringOnly} restores none`);
   const unknown = renamed.find(
-    (name) => !checked.ensembles.some(({ ensemble }) => ensemble === name || storeNameOf(ensemble) === name),
+    (name) => !checked.ensembles.some(({ ensemble, keyspace }) => ensemble === name || keyspace === name),
   );
   if (unknown !== undefined) throw invalid(`${file} has no ensemble ${unknown}`);
   if (plan.access === true && checked.access === undefined)
@@ -90,7 +90,7 @@ async function restoreFrom(
   const saved = plan.access === true ? checked.access : undefined;
   const renamed = new Map(Object.entries(names));
   const nameOf = (ensemble: string): string => renamed.get(ensemble) ?? ensemble;
-  const targets = targetsOf(found, renamed, await step(job, (call) => client.ensembles(call)), wording);
+  const targets = targetsOf(found, renamed, await step(job, (call) => client.status(call)), wording);
   const existing = targets.filter(({ exists }) => exists);
   const prepared = new RestoreTargets({ client, sha256, job, members, mayContinue: plan.continue === true });
   await prepared.check(existing);

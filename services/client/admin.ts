@@ -4,7 +4,7 @@
  */
 import { type AccessRule, patternOf } from "#machines/protocol/cluster/access";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { keyspacesFeature, keyspacesNotFinalized, storeNameOf } from "#machines/protocol/cluster/keyspace";
+import { keyspacesFeature, keyspacesNotFinalized, shardsOf } from "#machines/protocol/cluster/keyspace";
 import { usesPlacement } from "#machines/protocol/cluster/layout";
 import { placementNotFinalized } from "#machines/protocol/cluster/placement-operations";
 import { type ErrorCode, QuorateError } from "#common/errors";
@@ -12,6 +12,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import { type AdminDone, type AdminParts, adminRequest, type Membership } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import { type AdminInternals, withInternals } from "../cluster/client-internals.ts";
+import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "../types/public-types.ts";
 import type { Sighting } from "#machines/protocol/cluster/root-operations";
 import { isRingStillMoving, ringStillMoving } from "#machines/protocol/ring/ring-status";
@@ -361,7 +362,8 @@ function checkPlacement(membership: Membership): void {
  */
 function sightingIn(name: string, replies: SurveyReplies, peers: SurveyReplies): Sighting {
   const located = [...replies.values()];
-  const own = [...statusesOf(peers)].filter(({ ensemble }) => ensemble === name || storeNameOf(ensemble) === name);
+  const shards = shardsOf(name, keyspacesIn(peers)) ?? [];
+  const own = [...statusesOf(peers)].filter(({ ensemble }) => ensemble === name || shards.includes(ensemble));
   return {
     generation: Math.max(0, ...located.map(({ membership }) => membership?.generation ?? 0)),
     epoch: Math.max(0, ...own.map(({ epoch }) => epoch)),

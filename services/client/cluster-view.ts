@@ -1,11 +1,11 @@
 /** Derives the cluster's status and its leaders from a survey, in which each node reports only its own peers. */
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { ensemblesOf, storeNamesOf } from "#machines/protocol/cluster/keyspace";
 import { QuorateError } from "#common/errors";
 import { membersOf } from "#machines/protocol/consensus/fact";
 import type { ClusterHealth } from "#machines/protocol/cluster/health";
 import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
+import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";
 import type { CallOptions, ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 import { mergeLeaderChanges } from "#machines/protocol/consensus/leader-change";
 import {
@@ -124,11 +124,9 @@ export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
   const heldBack = membership === null ? [] : [...known].filter((one) => !membership.features.includes(one)).sort();
   const rings = [...replies].flatMap(([node, { ring }]) => (ring === undefined ? [] : [[node, ring] as const]));
   const leaving = [...replies].flatMap(([node, located]) => (located.leaving === true ? node : [])).sort();
-  const keyspaces = storeNamesOf(names)
-    .filter((name) => !names.includes(name))
-    .map((name) => [name, { shards: ensemblesOf(name, names) }] as const);
+  const keyspaces = keyspacesIn(replies);
   const status = {
-    ...(keyspaces.length > 0 && { keyspaces: Object.fromEntries(keyspaces) }),
+    ...(Object.keys(keyspaces).length > 0 && { keyspaces }),
     ...(leaving.length > 0 && { leaving }),
     ...(rings.length > 0 && { ring: Object.fromEntries(rings.toSorted(([a], [b]) => (a < b ? -1 : 1))) }),
     ...{ cluster, enabled, nodes: [...nodes].sort(), ensembles: Object.fromEntries(ensembles) },

@@ -68,13 +68,13 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     if (surplus !== undefined) warnOfSurplus(warn, op, [surplus], oneOptionsObjectAdvice);
     const stored = checkedStoredKey(key);
     const bytes = withOptions(encodeValue(value, maxValueBytes), name, options);
-    const command = withGuard(commandOf(name, op, stored, { value: bytes, version }), options, warn);
+    const command = withGuard(commandOf(name, op, stored, { value: bytes, version }), options, ports);
     return requests.call(command, options, (response) => toWrittenEntry(response, command, value, options?.ttlMs));
   };
   const remove = async (op: Guarded["op"], key: string, version: string, options?: WriteOptions): Promise<void> => {
     const stored = checkedStoredKey(key);
     checkOptions(options, 1, operations[op].options, ignoredByKeyWrites);
-    const command = withGuard(commandOf(name, op, stored, { version }), options, warn);
+    const command = withGuard(commandOf(name, op, stored, { version }), options, ports);
     return requests.call(command, options, (response) => checkDeleted(response, command));
   };
   const get: EnsembleClient<T>["get"] = async (key, options) => {
@@ -133,13 +133,13 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
 }
 
 /** Wraps a write in the operation `guarded` if it has the option `guard`. Unguarded writes therefore carry no field for a lock. */
-function withGuard(command: Command, options: WriteOptions | undefined, warn: Warn): Command {
+function withGuard(command: Command, options: WriteOptions | undefined, { requests, warn }: EnsemblePorts): Command {
   if (options?.guard === undefined) {
     if (typeof options === "object" && options !== null && "guard" in options) warn(notGuardedWarning);
     return command;
   }
   const { ensemble, op, key, version, value } = command;
-  const { key: lock, id } = guardOf(options.guard, ensemble);
+  const { key: lock, id } = guardOf(options.guard, ensemble, requests);
   return commandOf(ensemble, "guarded", key, {
     value: encodeGuarded({ op: op as Guarded["op"], version, lock, id }, value),
   });

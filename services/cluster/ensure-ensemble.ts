@@ -4,13 +4,14 @@
  */
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
+import { keyspaceOf, takenByShard } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
-import { parseShard, reservedName } from "#machines/protocol/cluster/keyspace";
 import { tooFewNodes } from "#machines/protocol/cluster/placement-operations";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
 import { isRetryableWhileForming } from "../rpc/call-errors.ts";
+import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";
 import { checkNewEnsemble } from "./cluster-arguments.ts";
 import type { CallOptions, NewEnsemble, NewPlacedEnsemble } from "../types/public-types.ts";
 import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../rpc/discovery/discovery.ts";
@@ -37,11 +38,12 @@ export async function ensureEnsemble(
   checkName("the ensemble", ensemble);
   if (ensemble === rootEnsemble) throw invalid(`the ensemble name ${rootEnsemble} is the cluster's own`);
   checkNewEnsemble(config);
-  if (parseShard(ensemble) !== undefined) throw invalid(reservedName(ensemble));
   let exists = false;
   await untilServing(ports, `ensemble ${ensemble}`, options, async (within) => {
     // Look the ensemble up first, which needs neither the root ensemble nor operator rights.
     const replies = await ports.discovery.survey(`ensemble ${ensemble}`, ensemble, within(Infinity));
+    const keyspace = keyspaceOf(ensemble, keyspacesIn(replies));
+    if (keyspace !== undefined) throw invalid(takenByShard(ensemble, keyspace));
     if (servingPeer(replies, ensemble) !== undefined) return null;
     exists ||= isListed(replies, ensemble) || (await createIfMissing(ports, within(attemptMs)));
     return "it exists, but has no leader: check that a majority of its nodes runs";

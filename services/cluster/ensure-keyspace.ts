@@ -3,10 +3,11 @@
  * serve.
  */
 import { QuorateError } from "#common/errors";
-import { otherShardCount, parseShard, shardNames } from "#machines/protocol/cluster/keyspace";
+import { otherShardCount, shardNames, shardsOf } from "#machines/protocol/cluster/keyspace";
 import { formatList } from "#machines/protocol/cluster/root-operations";
 import { invalid } from "../rpc/arguments.ts";
 import { statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
+import { keyspacesByNode } from "../rpc/discovery/keyspaces.ts";
 import type { CallOptions, NewKeyspace } from "../types/public-types.ts";
 import { checkNewKeyspace } from "./cluster-arguments.ts";
 import { attemptMs, type EnsurePorts, untilServing } from "./ensure-ensemble.ts";
@@ -45,8 +46,7 @@ function agreedShardCount(replies: SurveyReplies, name: string): number | undefi
   const listed = [...replies.values()].flatMap(({ membership }) => (membership === null ? [] : [membership.ensembles]));
   if (statusesOf(replies, name).next().done !== true && !listed.some((ensembles) => ensembles.includes(name)))
     throw new QuorateError("ENSEMBLE_EXISTS", `an ensemble ${name} exists: choose another name`);
-  const counts = listed.flatMap(
-    (ensembles) => ensembles.map(parseShard).find((shard) => shard?.keyspace === name)?.shards ?? [],
-  );
-  return 2 * counts.length > listed.length && new Set(counts).size === 1 ? counts[0] : undefined;
+  const known = keyspacesByNode(replies);
+  const counts = known.flatMap((keyspaces) => shardsOf(name, keyspaces)?.length ?? []);
+  return 2 * counts.length > known.length && new Set(counts).size === 1 ? counts[0] : undefined;
 }

@@ -16,7 +16,7 @@ import {
   ringKeyScope,
   ringScope,
 } from "#machines/protocol/cluster/access";
-import { storeNameOf } from "#machines/protocol/cluster/keyspace";
+import { type ClusterState, ensembleNamed } from "#machines/protocol/cluster/cluster-state";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { readListRequest } from "#machines/protocol/operations/list";
 import { isLockKey, nameOfLock, readLockCommand } from "#machines/protocol/operations/lock";
@@ -49,6 +49,8 @@ export class AccessControl {
   readonly #ports: AccessPorts;
   /** The manager's last rules. They stay in force while the manager restarts. */
   #known: readonly AccessRule[] = [];
+  /** The last cluster state under rules, which says whose shard an ensemble is. */
+  #state: ClusterState | null = null;
   #isCurrent = false;
   /** A generation counter. It increases when the rules are confirmed or the manager stops, so that the result of an earlier read is ignored. */
   #start = 0;
@@ -72,6 +74,7 @@ export class AccessControl {
   /** The current rules. An empty list allows everything. Each change produces a new array, so callers can compare by identity. */
   get rules(): readonly AccessRule[] {
     this.#known = this.#ports.manager()?.access ?? this.#known;
+    if (this.#known.length > 0) this.#state = this.#ports.manager()?.state ?? this.#state;
     return this.#known;
   }
 
@@ -109,8 +112,7 @@ export class AccessControl {
     // Requests about sessions, and lock releases, are checked by the leader, because only the leader knows which locks and entries a session holds
     // (services/features/locks/session-rights.ts).
     if (rules.length === 0 || access === "session" || access === "none") return null;
-    // The rules name a keyspace, and never its shards.
-    const ensemble = storeNameOf(request.ensemble);
+    const ensemble = this.#storeOf(request.ensemble);
     if (operations[op].owner === "transactions") return forbiddenInCommit(rules, user, { ensemble, value });
     const page = op === "list" ? readListRequest(value) : null;
     const right = page?.clears === true ? "write" : access;
@@ -144,12 +146,17 @@ export class AccessControl {
 
   /** Returns a function that gives the key prefixes which the user may write, under the rules at the time of each call. */
   writable(user: string, ensemble: EnsembleName): () => Prefixes {
-    return this.#following((rules) => prefixesOf(rules, user, "write", storeNameOf(ensemble)));
+    return this.#following((rules) => prefixesOf(rules, user, "write", this.#storeOf(ensemble)));
   }
 
   /** Returns a function that says whether the request is allowed, under the rules at the time of each call. */
   allows(user: string, request: ClientRequest): () => boolean {
     return this.#following(() => this.forbids(user, request) === null);
+  }
+
+  /** The rules name a keyspace, and never its shards. */
+  #storeOf(ensemble: EnsembleName): string {
+    return (this.#state && ensembleNamed(this.#state, ensemble))?.keyspace ?? ensemble;
   }
 
   /** Memoises `derive` until the rules change. */

@@ -87,7 +87,7 @@ interface RequestBatch {
 }
 
 /** What the calls of an ensemble need of `Requests`. A keyspace puts its router in between. */
-export type RequestSender = Pick<Requests, "call">;
+export type RequestSender = Pick<Requests, "call"> & { readonly routesToShards?: true };
 
 export class Requests {
   readonly #ports: RequestPorts;

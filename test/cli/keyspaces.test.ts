@@ -129,7 +129,7 @@ it("a shard is not saved or restored by itself, unless it is renamed to an ensem
   await filled("whole", 2, 5);
   const [shard = ""] = shardNames("part", 2);
   async function* lines(): AsyncGenerator<BackupLine> {
-    yield { ensemble: shard, members: ["n1"], epoch: 1 };
+    yield { ensemble: shard, members: ["n1"], epoch: 1, keyspace: "part" };
     yield { counter: "c", count: 3 };
   }
   await writeBackup(path("part.backup"), "test", lines());

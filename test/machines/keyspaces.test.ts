@@ -77,7 +77,8 @@ describe("the cluster state with keyspaces", () => {
     ["0 shards", ensure("x", 0), "INVALID_ARGUMENT"],
     ["257 shards", ensure("x", 257), "INVALID_ARGUMENT"],
     ["an ensemble with a keyspace's name", plain("k"), "ENSEMBLE_EXISTS"],
-    ["an ensemble with a shard's name", plain("x__shard0of2"), "INVALID_ARGUMENT"],
+    ["an ensemble with a shard's name", plain("k__shard0of2"), "INVALID_ARGUMENT"],
+    ["an ensemble with a deleted shard's name", plain("gone__shard0of2"), "INVALID_ARGUMENT"],
     ["deleting one shard", { type: "deleteEnsemble", name: "k__shard0of2" }, "INVALID_ARGUMENT"],
     ["deleting a keyspace as an ensemble", { type: "deleteEnsemble", name: "k" }, "INVALID_ARGUMENT"],
     ["deleting an ensemble as a keyspace", drop("e"), "INVALID_ARGUMENT"],
@@ -85,6 +86,12 @@ describe("the cluster state with keyspaces", () => {
   ])("refuses %s", (_, command, code) => {
     const state = after(empty, ensure("k", 2), plain("e"), ensure("gone", 2), drop("gone"));
     expect(outcomeOf(state, command)).toMatchObject({ ok: false, code });
+  });
+
+  it("gives an ensemble another generation than a former shard of its name", () => {
+    const reuse = { ...plain("k"), reuseName: true };
+    const state = after(empty, ensure("k", 2), drop("k"), reuse, plain("k__shard0of2"));
+    expect(find(state.ensembles, "k__shard0of2")?.generation).toBeGreaterThan(0);
   });
 
   it("refuses keyspaces until finalize", () => {

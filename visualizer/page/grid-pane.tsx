@@ -5,13 +5,13 @@
 import { reads } from "./reads.ts";
 import { computed, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { parseShard } from "#machines/protocol/cluster/keyspace";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, placeOf, viewsOf, viewsText } from "../active-state.ts";
 import type { ActorNow } from "../stream.ts";
 import { memo, steady, useDerived } from "./memo.ts";
 import { cursor, isLive, moves, nodes, shownTime, world } from "./model.ts";
 import { go } from "./route.ts";
+import { shardNamed } from "./shards.ts";
 import { cell } from "./text.ts";
 import { Badge, TableHead } from "./widgets.tsx";
 
@@ -99,7 +99,7 @@ export function GridPane() {
 const keyspaceRow = "keyspace ";
 
 function shardIn(row: string) {
-  return row.startsWith("peer ") ? parseShard(row.slice("peer ".length)) : undefined;
+  return row.startsWith("peer ") ? shardNamed(row.slice("peer ".length)) : undefined;
 }
 
 function titleOf(row: string): string {

@@ -1,13 +1,16 @@
 /** Which chart is shown, and which actors are on it. */
-import { storeNameOf, storeNamesOf } from "#machines/protocol/cluster/keyspace";
-import { computed } from "@preact/signals";
+import { computed, effect } from "@preact/signals";
+import { parseShard } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleSize } from "#machines/protocol/consensus/size";
 import type { LocksReport } from "#machines/protocol/trace";
 import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../active-state.ts";
+import { placementCommand, type PlacementView } from "../placement-view.ts";
 import type { ActorNow, LogEntry } from "../stream.ts";
+import { command } from "./connection.ts";
 import { steady } from "./memo.ts";
-import { charts, hello, world } from "./model.ts";
+import { charts, hello, world, phase } from "./model.ts";
 import { route } from "./route.ts";
+import { notShards, storeNameOf } from "./shards.ts";
 import { played, tests } from "./tests.ts";
 import { isWorkbench, simulated } from "./workbench.ts";
 
@@ -49,8 +52,16 @@ function groupsOf(wanted: string | undefined): string[] {
 
 export const ensembles = steady(() => usersFirst(groupsOf("peer")));
 
+effect(() => {
+  const canAsk = phase.value === "open" && hello.value.commands.includes(placementCommand);
+  if (!canAsk || !ensembles.value.some((name) => parseShard(name) !== undefined)) return;
+  void command(placementCommand, {}).then(({ ok, result }) => {
+    if (ok) notShards.value = (result as unknown as PlacementView).notShards;
+  });
+});
+
 /** The names that hold keys: the ensembles, with each keyspace in place of its shards. */
-export const stores = steady(() => storeNamesOf(ensembles.value));
+export const stores = steady(() => [...new Set(ensembles.value.map(storeNameOf))]);
 
 /** The store of the chosen ensemble or shard, or else the first one. */
 export const store = computed(

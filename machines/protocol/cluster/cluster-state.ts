@@ -29,7 +29,7 @@ import {
 } from "../identifiers.ts";
 import { maxMembers } from "../consensus/quorum.ts";
 import { ownVersions } from "./features.ts";
-import { isShardCount, parseShard, storeNameOf } from "./keyspace.ts";
+import { isShardCount, parseShard, shardNames } from "./keyspace.ts";
 import { type Placement, validatePlacement } from "./placement.ts";
 import { defaultPartitions, emptyRing, isPartitionCount, maxPartitions, type Ring } from "../ring/ring.ts";
 
@@ -287,9 +287,16 @@ export function keyspaceNamed(state: ClusterState, name: string): EnsembleInfo |
   return info?.shards === undefined || info.deleted ? undefined : info;
 }
 
+/** Returns the record of the keyspace, also a deleted one, whose shard has or had this name. */
+export function keyspaceWithShard(state: ClusterState, name: EnsembleName): EnsembleInfo | undefined {
+  const shard = parseShard(name);
+  const record = shard && find(state.ensembles, shard.keyspace);
+  return record?.shards !== undefined && shardNames(record.name, record.shards).includes(name) ? record : undefined;
+}
+
 /** Whether the state remembers the deletion of this ensemble, or of the keyspace of which it was a shard. */
 export function isDeletedName(state: ClusterState, name: EnsembleName): boolean {
-  return (find(state.ensembles, name) ?? find(state.ensembles, storeNameOf(name)))?.deleted === true;
+  return (find(state.ensembles, name) ?? keyspaceWithShard(state, name))?.deleted === true;
 }
 
 export function ensemblesIn(state: ClusterState): readonly EnsembleInfo[] {
@@ -757,7 +764,7 @@ function validateEnsemble(info: EnsembleInfo): string | null {
   if (!isIncarnation(deletions)) return `the deletions before ${name} are no count`;
   if (leader !== "" && !isPeerId(leader)) return `the leader of ${name} is no peer`;
   if (typeof options !== "string" || options.length > maxOptionsLength) return `the options of ${name} are too long`;
-  if (info.keyspace !== undefined && (info.keyspace === name || info.keyspace !== storeNameOf(name)))
+  if (info.keyspace !== undefined && info.keyspace !== parseShard(name)?.keyspace)
     return `${name} is no shard of its keyspace`;
   if (info.shards !== undefined) return isShardCount(info.shards) ? null : `the shards of ${name} are no count`;
   return deleted ? null : (validateViews(name, views) ?? validateViews(name, [created]));

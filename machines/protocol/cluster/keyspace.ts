@@ -1,6 +1,6 @@
 /**
  * The names of a keyspace's shards, which are a stored format. A shard's name has its keyspace, its number and the
- * number of shards, so a node, a backup and a client can tell what a shard belongs to without the cluster state. See
+ * number of shards. An ordinary ensemble can have such a name too, so only the cluster state says what is a shard. See
  * docs/internals/decisions/0039-keyspaces.md.
  */
 import type { EnsembleName } from "../identifiers.ts";
@@ -41,32 +41,54 @@ export function shardNames(keyspace: string, shards: number): readonly EnsembleN
   );
 }
 
-/** Returns undefined unless the name has the form that is reserved for shards. */
+/** Returns undefined unless the name has the form of a shard's. That form alone makes no shard. */
 export function parseShard(name: EnsembleName): Shard | undefined {
   const [, keyspace, index, shards] = (name.includes(separator) ? shardPattern.exec(name) : null) ?? [];
   return keyspace === undefined ? undefined : { keyspace, index: Number(index), shards: Number(shards) };
 }
 
-/** Returns the name by which users know an ensemble's keys: that of its keyspace, or else its own. */
-export function storeNameOf(ensemble: EnsembleName): string {
-  return parseShard(ensemble)?.keyspace ?? ensemble;
+/** Keyspaces by name, as in `ClusterStatus.keyspaces`. */
+export type KeyspaceShards = Readonly<Record<string, { readonly shards: readonly EnsembleName[] }>>;
+
+/** Returns undefined unless `name` is one of the keyspaces. */
+export function shardsOf(name: string, keyspaces: KeyspaceShards = {}): readonly EnsembleName[] | undefined {
+  return Object.hasOwn(keyspaces, name) ? keyspaces[name]?.shards : undefined;
 }
 
-/** Returns the names of ensembles, with one name of a keyspace in place of its shards. */
-export function storeNamesOf(ensembles: readonly EnsembleName[]): string[] {
-  return [...new Set(ensembles.map(storeNameOf))];
+/** Returns undefined unless the ensemble is a shard of one of the keyspaces. */
+export function keyspaceOf(ensemble: EnsembleName, keyspaces: KeyspaceShards | undefined): string | undefined {
+  const shard = parseShard(ensemble);
+  return shard && shardsOf(shard.keyspace, keyspaces)?.[shard.index] === ensemble ? shard.keyspace : undefined;
 }
 
-/** Returns the ensembles among `ensembles` that hold the keys of `name`: its shards, or the ensemble itself. */
-export function ensemblesOf(name: string, ensembles: readonly EnsembleName[]): readonly EnsembleName[] {
-  if (ensembles.includes(name)) return [name];
-  const shard = ensembles.map(parseShard).find((one) => one?.keyspace === name);
-  return shard === undefined ? [] : shardNames(name, shard.shards);
+/** Returns the field with which a backup tells a shard from an ordinary ensemble of such a name. */
+export function keyspaceField(ensemble: EnsembleName, keyspace: string | undefined): { keyspace?: string | null } {
+  return parseShard(ensemble) === undefined ? {} : { keyspace: keyspace ?? null };
 }
 
-/** The message for a call that would create an ensemble or a keyspace with the name of a shard. */
+/**
+ * Finds the complete sets of shards among names. It is only for the replies and files of release 0.3.0, which do not
+ * list their keyspaces.
+ */
+export function keyspacesByNames(ensembles: readonly EnsembleName[]): KeyspaceShards {
+  const names = new Set(ensembles);
+  const entries = ensembles.flatMap((name) => {
+    const first = parseShard(name);
+    if (first?.index !== 0 || !isShardCount(first.shards) || names.has(first.keyspace)) return [];
+    const shards = shardNames(first.keyspace, first.shards);
+    return shards.every((shard) => names.has(shard)) ? [[first.keyspace, { shards }] as const] : [];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** The message for a call that would create a keyspace with a name like a shard's. */
 export function reservedName(name: string): string {
   return `names like ${name} are reserved for the shards of keyspaces: choose another name`;
+}
+
+/** The message for a call that would create an ensemble with the name of a shard. */
+export function takenByShard(name: EnsembleName, keyspace: string): string {
+  return `the name ${name} is reserved for a shard of the keyspace ${keyspace}: choose another name`;
 }
 
 export function otherShardCount(keyspace: string, present: number, wanted: number): string {

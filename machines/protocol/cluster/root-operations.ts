@@ -28,6 +28,7 @@ import {
   type ClusterState,
   type EnsembleInfo,
   type Fence,
+  keyspaceWithShard,
 } from "./cluster-state.ts";
 import { countDeletions, forgetOldDeletions, lastEpochOf, maxGeneration, nextGeneration } from "./deleted-ensembles.ts";
 import { ensembleIdsFeature } from "./ensemble-id.ts";
@@ -39,8 +40,8 @@ import {
   maxShards,
   otherShardCount,
   parseShard,
-  reservedName,
   shardNames,
+  takenByShard,
 } from "./keyspace.ts";
 import { usesPlacement } from "./layout.ts";
 import * as placement from "./placement-operations.ts";
@@ -297,7 +298,10 @@ function remove(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
 type CommandOf<Type> = Omit<Extract<RootCommand, { type: Type }>, "type">;
 
 function generationFor(state: ClusterState, name: string): number | undefined {
-  return nextGeneration(state, find(state.ensembles, name));
+  // A shard of this name may have existed, and has left no entry. What has replaced its keyspace is above its epochs.
+  const successor = find(state.ensembles, parseShard(name)?.keyspace ?? "");
+  const own = nextGeneration(state, find(state.ensembles, name));
+  return successor?.generation === undefined ? own : Math.max(own ?? 0, nextGeneration(state, successor) ?? 0);
 }
 
 /** Returns why a new ensemble or keyspace cannot have this name, or null. */
@@ -307,7 +311,8 @@ function refuseName(
 ): RootOutcome | null {
   const present = find(state.ensembles, name);
   const kind = present?.shards === undefined ? "an ensemble" : "a keyspace";
-  if (parseShard(name) !== undefined) return refused("INVALID_ARGUMENT", reservedName(name));
+  const owner = keyspaceWithShard(state, name);
+  if (owner !== undefined) return refused("INVALID_ARGUMENT", takenByShard(name, owner.name));
   if (present?.deleted === false) return refused("ENSEMBLE_EXISTS", `${kind} ${name} exists: choose another name`);
   if (present !== undefined && !(reuseName && state.features.includes(ensembleIdsFeature))) {
     const remedy = reuseName
@@ -375,7 +380,6 @@ function ensureKeyspace(state: ClusterState, command: CommandOf<"ensureKeyspace"
   const refusal = refuseName(state, command);
   if (refusal !== null) return refusal;
   const names = shardNames(name, shards);
-  // An earlier release may have let a user take such a name.
   const taken = names.find((shard) => find(state.ensembles, shard) !== undefined);
   if (taken !== undefined) return refused("ENSEMBLE_EXISTS", `an ensemble has the name of the shard ${taken}`);
   const generation = generationFor(state, name);

@@ -42,6 +42,7 @@ export function routerOf(keyspace: string, { requests, directory, sessions }: Ro
       return requests.call({ ...command, ensemble: shard }, options, result);
     };
   return {
+    routesToShards: true,
     call: (command, options, result) => {
       const { op, key, value, version, readRepair } = command;
       const shards = directory.known(keyspace);

@@ -241,6 +241,7 @@ export class Manager {
     const infos = ensemble === null ? ensemblesIn(state) : [ensembleNamed(state, ensemble)];
     const ensembles = infos.flatMap((info) => info?.name ?? []);
     const nodes = membersIn(state).map(({ name }) => name);
+    const owners = new Set(infos.flatMap((info) => info?.keyspace ?? []));
     const shards = keyspaceNamed(state, ensemble ?? "")?.shards;
     return {
       cluster: id,
@@ -250,6 +251,7 @@ export class Manager {
       ensembles,
       ...generationOf(find(state.ensembles, ensemble ?? "") ?? {}),
       ...(shards !== undefined && { shards }),
+      keyspaces: Array.from(owners, (name) => ({ name, shards: keyspaceNamed(state, name)?.shards ?? 0 })),
     };
   }
 

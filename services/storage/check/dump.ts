@@ -1,6 +1,13 @@
 /** Reads the ensembles, entries and counters from a stopped node's data directory, for a dump. Does not change the directory. */
 import { QuorateError } from "#common/errors";
-import { ensemblesIn, type Members, membersIn, rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import {
+  ensemblesIn,
+  type Members,
+  membersIn,
+  rootEnsemble,
+  ensembleNamed,
+} from "#machines/protocol/cluster/cluster-state";
+import { keyspaceField } from "#machines/protocol/cluster/keyspace";
 import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#machines/protocol/operations/commit";
 import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
 import { decodeReading, expiryClockKey, expiryIn, valueIn } from "#machines/protocol/operations/expiry";
@@ -32,7 +39,12 @@ import { sourceOf } from "./source.ts";
 import { type CheckOptions, checkStore, isStore } from "./store-check.ts";
 
 export type DumpItem =
-  | { readonly ensemble: string; readonly members: readonly string[]; readonly epoch: number }
+  | {
+      readonly ensemble: string;
+      readonly members: readonly string[];
+      readonly epoch: number;
+      readonly keyspace?: string | null;
+    }
   | { readonly key: string; readonly value: Uint8Array; readonly ttlMs?: number }
   | { readonly counter: string; readonly count: number }
   /** A key that is left out. `damaged` has the form of `Finding.where`. */
@@ -127,7 +139,8 @@ async function* readAll(
     const members = (fact.views[0] ?? []).map(nodeOf);
     absent.delete(ensemble);
     for (const member of members) nodes.add(member);
-    yield { ensemble, members, epoch: Math.max(promised.epoch, fact.epoch) };
+    const keyspace = (state && ensembleNamed(state, ensemble))?.keyspace;
+    yield { ensemble, members, epoch: Math.max(promised.epoch, fact.epoch), ...keyspaceField(ensemble, keyspace) };
     if (!record.trusted) yield { lacks: `the dump may lack keys of ${ensemble}, because ${node} had no complete copy` };
     yield* readEnsemble(id, contents, isPreviousFormat);
   }

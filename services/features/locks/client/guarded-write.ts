@@ -1,8 +1,9 @@
 /** Maps a user's `Lock` object to its claim at the leader, which a guarded write has to name. */
 import { QuorateError } from "#common/errors";
-import { storeNameOf } from "#machines/protocol/cluster/keyspace";
+import { parseShard } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { invalid } from "../../../rpc/arguments.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
 import type { Lock } from "../../../types/public-types.ts";
 
 interface HeldLock {
@@ -25,9 +26,9 @@ export function registerLock(lock: Lock, claim: HeldLock): void {
  * @param ensemble the name of the ensemble or the keyspace that is written to.
  * @throws QuorateError INVALID_ARGUMENT, LOCK_LOST (the write is not sent).
  */
-export function guardOf(lock: Lock, ensemble: EnsembleName): HeldLock {
+export function guardOf(lock: Lock, ensemble: EnsembleName, { routesToShards }: RequestSender): HeldLock {
   const claim = (lock as { readonly [claimKey]?: HeldLock } | null)?.[claimKey];
-  if (claim === undefined || (claim.ensemble !== ensemble && storeNameOf(claim.ensemble) !== ensemble))
+  if (claim === undefined || (routesToShards ? parseShard(claim.ensemble)?.keyspace : claim.ensemble) !== ensemble)
     throw invalid("guard takes a lock of the same ensemble, as acquire() returned it");
   if (!lock.isHeld)
     throw new QuorateError("LOCK_LOST", `the lock ${lock.name} is not held any more: nothing was written`);

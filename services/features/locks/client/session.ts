@@ -6,9 +6,9 @@
  * may grant its locks to others.
  */
 import type { Actor } from "xstate";
+import { parseShard } from "#machines/protocol/cluster/keyspace";
 import { sessionMachine } from "#machines/session/machine";
 import { coversKey } from "#machines/protocol/cluster/access";
-import { storeNameOf } from "#machines/protocol/cluster/keyspace";
 import { isRecoveredBetween } from "#machines/protocol/consensus/recovery";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -181,7 +181,8 @@ export class OpenSession implements Session {
     this.#actor.send({ type: "renewed", leftMs });
     const { granted, writable, oversized = [] } = renewed;
     for (const claim of writable === undefined ? [] : claims.filter(({ name }) => !coversKey(writable, name))) {
-      const why = `the right to write ${JSON.stringify(`${storeNameOf(this.ensemble)}/${claim.name}`)} was taken away`;
+      const store = parseShard(this.ensemble)?.keyspace ?? this.ensemble;
+      const why = `the right to write ${JSON.stringify(`${store}/${claim.name}`)} was taken away`;
       claim.revoked(new QuorateError("FORBIDDEN", why), this.#graceMs);
     }
     for (const { id, token } of granted) this.granted(id, token);

@@ -77,7 +77,7 @@ export async function sendCommit(
   const first = writes[0] ?? checks[0];
   if (first === undefined) throw invalid("the commit is empty: add a check, a put or a delete");
   checkEntryCount(checks.length + writes.length);
-  const claim = options?.guard === undefined ? undefined : guardOf(options.guard, ensemble);
+  const claim = options?.guard === undefined ? undefined : guardOf(options.guard, ensemble, requests);
   const value = encodeCommit({ checks, writes, contender, guard: claim && { lock: claim.key, id: claim.id } });
   if (value.length > maxValueBytes) throw invalid(commitTooLarge(value.length, maxValueBytes));
   const command = commandOf(ensemble, writes.length === 0 ? "check" : "commit", first.key, { value });

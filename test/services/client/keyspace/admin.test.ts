@@ -45,7 +45,7 @@ describe("ensureKeyspace", () => {
         await cluster.end(caller.ensureKeyspace("e")),
         await cluster.end(caller.ensureEnsemble("k", { replicas: 3 })),
         await cluster.end(caller.createEnsemble("k", { members: three })),
-        await cluster.end(caller.createEnsemble("x__shard0of1", { members: three })),
+        await cluster.end(caller.ensureEnsemble("k__shard0of2", { members: three })),
         await cluster.end(caller.deleteEnsemble("k__shard0of2")),
         await cluster.end(caller.deleteEnsemble("k")),
         await cluster.end(caller.deleteKeyspace("e")),

@@ -274,3 +274,18 @@ it("leaders check the keys of a shard against the rules of its keyspace", async 
   await cluster.result(cluster.app.admin.setAccess("ann", { read: ["k/key"] }));
   await cluster.until(() => lock.signal.aborted);
 });
+
+it("leaders check an ensemble that is only named like a shard against its own rules", async () => {
+  const cluster = await KeyspaceCluster.of(3);
+  const name = "k__shard0of2";
+  await cluster.result(cluster.app.admin.ensureEnsemble(name, { replicas: 3 }));
+  await cluster.result(cluster.app.admin.setAccess("ann", { write: ["k/*"] }));
+  await cluster.result(cluster.app.admin.setAccess("bob", { write: [`${name}/*`] }));
+  await cluster.clock.advance(2000);
+  const putAs = (id: string): Promise<string> => {
+    const bus = cluster.network.bus(id, "b", id);
+    const client = createClient({ cluster: "test", id, boot: "b", bus, clock: cluster.clock, random: seededRandom(5) });
+    return cluster.end(client.ensemble(name).put("key", 1));
+  };
+  expect([await putAs("ann"), await putAs("bob")]).toEqual(["FORBIDDEN", "ok"]);
+});
