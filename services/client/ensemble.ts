@@ -129,7 +129,7 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
     ...transactionCalls<T>(name, ports),
     ...lockCalls(name, ports.locks, warn),
   };
-  return withInternals(ensemble, internals);
+  return withInternals(ensemble, { ...internals, open: (one) => makeEnsemble(one, ports) });
 }
 
 /** Wraps a write in the operation `guarded` if it has the option `guard`. Unguarded writes therefore carry no field for a lock. */

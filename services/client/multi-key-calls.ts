@@ -42,7 +42,7 @@ export function multiKeyCalls<T>(
   ports: MultiKeyPorts,
   get: EnsembleClient<T>["get"],
   remove: (key: string, options?: CallOptions) => Promise<void>,
-): Pick<EnsembleClient<T>, MultiKeyCalls> & { readonly internals: EnsembleInternals } {
+): Pick<EnsembleClient<T>, MultiKeyCalls> & { readonly internals: Omit<EnsembleInternals, "open"> } {
   const clear: EnsembleInternals["clear"] = async (selector, options, onDeleted) => {
     checkClearArguments(selector, options);
     let count = 0;

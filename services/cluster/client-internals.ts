@@ -20,6 +20,8 @@ export interface StoreInternals {
   ensembleOf(key: string, options: CallOptions | undefined): Promise<EnsembleName>;
   /** Runs `work` with all ensembles of the store, and again if a keyspace has been replaced by one with other shards. */
   withEnsembles<T>(options: CallOptions, work: (ensembles: readonly EnsembleName[]) => Promise<T>): Promise<T>;
+  /** Returns the calls of one of those ensembles. */
+  open(ensemble: EnsembleName): EnsembleClient;
   /** Yields the locks, elections and semaphores that have a holder or a waiter: those with this name, or all. */
   readClaimedLocks(name: string | undefined, options: CallOptions): AsyncIterable<ClaimedLock>;
   /** Like `EnsembleClient.clear`. @param onDeleted receives the number of entries in each deleted batch. */

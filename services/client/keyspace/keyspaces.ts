@@ -99,6 +99,7 @@ export class Keyspaces {
         return shardIn(await directory.shards(name, options), key);
       },
       withEnsembles: (options, work) => directory.use(name, options, work),
+      open: (shard) => makeEnsemble(shard, this.#ports),
       clear: async (selector, options, onDeleted) => {
         checkClearArguments(selector, options);
         if (hasOneShard(selector)) return routed.clear(selector, options, onDeleted);
