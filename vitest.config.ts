@@ -54,13 +54,15 @@ const notNow = ["test/fixtures/**", ...measurements, ...releaseOnly, ...withRele
 /** `npm run coverage:all`: the machines of every test file are counted. Otherwise nothing is loaded. */
 const recording = process.env["QUORATE_COVERAGE"] === undefined ? [] : ["test/support/record.ts"];
 
+const everyTier = [...recording, "test/support/xstate-warnings.ts"];
+
 /** The timeouts are only for tests that hang, because machines can be slow. */
 const plainTier = {
   testTimeout: 90_000,
   hookTimeout: 90_000,
-  setupFiles: [...recording, "test/support/plain-tier.ts"],
+  setupFiles: [...everyTier, "test/support/plain-tier.ts"],
 };
-const simulationTier = { testTimeout: 600_000, hookTimeout: 600_000, setupFiles: recording };
+const simulationTier = { testTimeout: 600_000, hookTimeout: 600_000, setupFiles: everyTier };
 const endToEndTier = { ...simulationTier, globalSetup: ["test/support/global-setup.ts"] };
 
 /** Projects do not extend the root, because an inherited `maxWorkers` would override `--maxWorkers`. */

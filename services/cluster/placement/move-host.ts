@@ -33,7 +33,7 @@ export class MoveHost {
     this.move = move;
     this.#ports = ports;
     const id = `move:${ensemble}/${self}`;
-    const actions = { request: () => this.#send(), withdraw: () => this.#request?.abort() };
+    const actions = { request: () => this.#sendAfterStep(), withdraw: () => this.#request?.abort() };
     this.#actor = makeChart(hosted(moveMachine, { actions }), {
       ...{ id, clock },
       ended: () => {
@@ -65,9 +65,16 @@ export class MoveHost {
     if (!this.hasEnded) this.#actor.send(event);
   }
 
-  #send(): void {
+  /** A local leader takes the change by a step of its own chart, which must not run inside an action (decision 0001). */
+  #sendAfterStep(): void {
     this.#request = new AbortController();
     const { signal } = this.#request;
+    this.#ports.clock.defer(() => {
+      if (!signal.aborted) this.#send(signal);
+    });
+  }
+
+  #send(signal: AbortSignal): void {
     const answered = (type: "changed" | "refused" | "unanswered"): void => {
       if (!signal.aborted) this.#tell({ type });
     };
