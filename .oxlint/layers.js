@@ -200,6 +200,7 @@ export const layerTable = [
     layers: [
       "#common/",
       "#api/",
+      "#gateway/",
       "#machines/",
       "#services/",
       "#transport/",

@@ -4,18 +4,17 @@ import { checkedAddress, checkKindName, post } from "#actors/operations";
 import { detailsOf } from "#actors/overview";
 import type { Records } from "#actors/records";
 import { QuorateError } from "#common/errors";
-import { durationMsOf } from "#common/input/units";
 import { fencingTokenOf } from "#machines/protocol/operations/lock";
 import type { Clock, Random } from "#machines/protocol/ports";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { valueJson } from "#services/rpc/values/value-text";
 import { drawId } from "#services/runtime/draw-id";
-import { valueOf } from "#services/transfer/records";
 import type { CallOptions, CommitOptions, WriteOptions } from "#services/types/public-types";
 import { claimOf, grantIn, lockText } from "./lock-text.ts";
 import { entryJson, Page, tooLarge } from "./replies.ts";
 import type { CallName } from "./schema.ts";
 import type { Store } from "./store.ts";
+import { addParts, commitParts, expiryOf, type JsonCommit, valueIn, type Write } from "./writes.ts";
 
 export interface CallContext {
   readonly user: string;
@@ -39,23 +38,10 @@ interface Guarded extends Request {
   readonly guard?: string;
 }
 
-interface Write {
-  readonly key: string;
-  readonly value?: unknown;
-  readonly type?: string;
-  readonly ttlMs?: number | string;
-  readonly delete?: boolean;
-}
-
 interface Paged extends Request {
   readonly prefix: string;
   readonly cursor?: string | null;
   readonly limit?: number;
-}
-
-interface Commit extends Guarded {
-  readonly checks?: readonly { readonly key: string; readonly version: string | null }[];
-  readonly writes?: readonly Write[];
 }
 
 interface ToActor extends Request {
@@ -122,10 +108,6 @@ export function timeoutOf({ timeoutMs }: Request): CallOptions {
   return timeoutMs === undefined ? {} : { timeoutMs };
 }
 
-function valueIn({ value, type = "json" }: Write): unknown {
-  return valueOf(value, type, false);
-}
-
 function written({ version }: { readonly version: string }): string {
   return JSON.stringify({ version });
 }
@@ -138,13 +120,6 @@ async function guardedOptions(request: Guarded, { user, store }: CallContext): P
 
 async function writeOptions(request: Guarded & Write, context: CallContext): Promise<WriteOptions> {
   return { ...(await guardedOptions(request, context)), ...expiryOf(request) };
-}
-
-function expiryOf({ ttlMs: given }: Write): { readonly ttlMs?: number } {
-  if (given === undefined) return {};
-  const ttlMs = typeof given === "number" ? given : given.length > 64 ? undefined : durationMsOf(given);
-  if (typeof ttlMs === "number") return { ttlMs };
-  throw invalid(`"ttlMs" takes milliseconds, or a duration such as "30s", not ${formatArgument(given)}`);
 }
 
 async function remove(
@@ -175,21 +150,12 @@ async function list(request: Paged, { store, maxBytes }: CallContext): Promise<s
 /** The most bytes that a reply needs for a version, with its punctuation. */
 const versionBytes = 24;
 
-async function commit(request: Commit, context: CallContext): Promise<string> {
-  const { checks = [], writes = [] } = request;
-  const atomic = context.store.data.atomic();
+async function commit(request: Guarded & JsonCommit, context: CallContext): Promise<string> {
+  const parts = commitParts(request);
+  const atomic = addParts(context.store.data.atomic(), parts);
   let replyBytes = versionBytes;
-  for (const { key, version } of checks) atomic.check(key, version ?? undefined);
-  for (const [index, write] of writes.entries()) {
-    const { key, value, type, ttlMs, delete: isDelete = false } = write;
-    if (isDelete ? [value, type, ttlMs].some((field) => field !== undefined) : value === undefined)
-      throw invalid(`"writes[${index}]" needs either a "value", which may have a "ttlMs", or "delete": true`);
-    if (isDelete) atomic.delete(key);
-    else {
-      atomic.put(key, valueIn(write), expiryOf(write));
-      replyBytes += Buffer.byteLength(JSON.stringify(key)) + versionBytes;
-    }
-  }
+  for (const { key, isDelete } of parts.writes)
+    if (!isDelete) replyBytes += Buffer.byteLength(JSON.stringify(key)) + versionBytes;
   // This is checked first, because an error after the commit would say that it was not applied.
   if (replyBytes > context.maxBytes) throw tooLarge("the list of the commit's versions", context.maxBytes);
   const { versions } = await atomic.commit(await guardedOptions(request, context));

@@ -97,6 +97,12 @@ const write = closed(
   },
 );
 
+/** `quorate kv commit` reads this object, and the call `commit` has its fields. */
+export const commitSchema = closed(
+  {},
+  { checks: arrayOf(check, "The conditions."), writes: arrayOf(write, "The writes.") },
+);
+
 const event = open(
   { type: { type: "string", enum: ["put", "delete", "synced", "reset"], description: "What has happened." } },
   {
@@ -164,7 +170,7 @@ export const callSchemas = {
   },
   commit: {
     summary: "Applies all writes if all checks hold, and else fails with `PRECONDITION_FAILED`.",
-    request: request({}, { checks: arrayOf(check, "The conditions."), writes: arrayOf(write, "The writes."), guard }),
+    request: request({}, { ...commitSchema.properties, guard }),
     reply: open({ versions: { type: "object", description: "The new version of each key that was put." } }),
   },
   changes: {

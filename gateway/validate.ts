@@ -22,35 +22,39 @@ export function hintFor(name: string, known: readonly string[]): string {
 
 /**
  * @param path the place of `value` in the request; empty for the request itself.
+ * @param whole names the value of the empty path.
  * @throws QuorateError INVALID_ARGUMENT
  */
-export function validate(schema: Schema, value: unknown, path = ""): void {
+export function validate(schema: Schema, value: unknown, path = "", whole = "the request"): void {
   const { type, minimum = -Infinity, maximum = Infinity, items } = schema;
   if (type === undefined) return;
   const found = typeOf(value);
   const isOfType = typeof type === "string" ? type === found : found !== undefined && type.includes(found);
   const isInRange = typeof value !== "number" || (value >= minimum && value <= maximum);
   if (!isOfType || !isInRange || schema.enum?.includes(value as string) === false)
-    throw invalid(`${placeOf(path)} must be ${expectation(schema)}, not ${shown(value)}`);
-  if (found === "object") validateFields(schema, value as Readonly<Record<string, unknown>>, path);
+    throw invalid(`${placeOf(path, whole)} must be ${expectation(schema)}, not ${shown(value)}`);
+  if (found === "object") validateFields(schema, value as Readonly<Record<string, unknown>>, path, whole);
   if (found === "array" && items !== undefined)
     for (const [index, item] of (value as unknown[]).entries()) validate(items, item, `${path}[${index}]`);
 }
 
-function validateFields(schema: Schema, fields: Readonly<Record<string, unknown>>, path: string): void {
+function validateFields(schema: Schema, fields: Readonly<Record<string, unknown>>, path: string, whole: string): void {
   const { properties = {}, required = [] } = schema;
   for (const name of Object.keys(fields)) {
     if (Object.hasOwn(properties, name))
       validate(properties[name] as Schema, fields[name], path === "" ? name : `${path}.${name}`);
     else if (schema.additionalProperties === false) {
       const known = Object.keys(properties);
-      const hint = name === "keyspace" ? '; "ensemble" takes the name of a keyspace too' : hintFor(name, known);
+      const hint =
+        name === "keyspace" && known.includes("ensemble")
+          ? '; "ensemble" takes the name of a keyspace too'
+          : hintFor(name, known);
       const advice = `its fields are ${known.join(", ")}${hint}`;
-      throw invalid(`${placeOf(path)} has the unknown field ${formatArgument(name)}; ${advice}`);
+      throw invalid(`${placeOf(path, whole)} has the unknown field ${formatArgument(name)}; ${advice}`);
     }
   }
   const missing = required.find((name) => !Object.hasOwn(fields, name));
-  if (missing !== undefined) throw invalid(`${placeOf(path)} needs the field "${missing}"`);
+  if (missing !== undefined) throw invalid(`${placeOf(path, whole)} needs the field "${missing}"`);
 }
 
 /** Returns undefined for a number that is no safe integer. */
@@ -70,8 +74,8 @@ export function expectation({ type = [], enum: choices, minimum, maximum }: Sche
   return `${kinds.join(" or ")}${from}${maximum === undefined ? "" : ` to ${maximum}`}`;
 }
 
-function placeOf(path: string): string {
-  return path === "" ? "the request" : `"${path}"`;
+function placeOf(path: string, whole: string): string {
+  return path === "" ? whole : `"${path}"`;
 }
 
 function shown(value: unknown): string {

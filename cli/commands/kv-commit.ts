@@ -1,18 +1,18 @@
 /** `quorate kv commit`: checks and writes of several keys, as one atomic commit. */
 import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
-import type { Atomic } from "#services/types/public-types";
+import { addParts, type CommitParts } from "#gateway/writes";
 import { type Terminal, table } from "../terminal/output.ts";
 import { storeNamed } from "#services/client/stores";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
 import { showText, valueJson } from "#services/rpc/values/value-text";
-import { commitExample, type CommitInput, readCommitInput } from "../input/commit-input.ts";
+import { commitExample, readCommitInput } from "../input/commit-input.ts";
 import { checkUserEnsemble } from "../input/user-data.ts";
 
 const help = `
 The commit is one JSON object with the arrays "checks" and "writes":
   {"key":K,"version":V}            a check: the key must have this version, or must not exist if V is null
-  {"key":K,"value":X,"ttlMs":MS}   a write; "ttlMs" is optional
+  {"key":K,"value":X,"ttlMs":MS}   a write; "ttlMs" is optional, and so is "type": json, text, bytes or tagged
   {"key":K,"delete":true}          a delete
 
 Examples:
@@ -46,15 +46,7 @@ export function addKvCommit(kv: Command, terminal: Terminal, connect: Connect): 
     });
 }
 
-function addParts(atomic: Atomic, { checks, writes }: CommitInput): Atomic {
-  for (const { key, version } of checks) atomic.check(key, version);
-  for (const write of writes)
-    if (write.isDelete) atomic.delete(write.key);
-    else atomic.put(write.key, write.value, write.ttlMs === undefined ? {} : { ttlMs: write.ttlMs });
-  return atomic;
-}
-
-function formatResult({ writes }: CommitInput, versions: ReadonlyMap<string, string>): string {
+function formatResult({ writes }: CommitParts, versions: ReadonlyMap<string, string>): string {
   if (writes.length === 0) return "all checks hold\n";
   return table(writes.map(({ key }) => [showText(key), versions.get(key) ?? "deleted"]));
 }

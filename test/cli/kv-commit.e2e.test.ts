@@ -113,6 +113,11 @@ it.skipIf(process.platform !== "linux")("does not wait for a terminal", async ()
   expect(ended).toMatchObject({ code: 2, out: expect.stringContaining("standard input is a terminal") });
 });
 
+it("takes the type of a value, as the gateway does", async () => {
+  expect((await commit('{"writes":[{"key":"typed","value":"AQI=","type":"bytes"}]}')).code).toBe(0);
+  expect([...((await store.get("typed"))!.value as Uint8Array)]).toEqual([1, 2]);
+});
+
 const document = '{\r\n"writes": [{"key": "é😀", "value": {"key": "}\\":", "value": {"key": 1}}}]\r\n}\r\n';
 
 it.each([
@@ -132,16 +137,16 @@ it.each([
   ["not valid UTF-8", Buffer.from('{"writes":[{"key":"é","value":1}]}', "latin1")],
   ["the commit must be an object", "[]"],
   ['the commit has the unknown field "check"', '{"check":[]}'],
-  ['writes[0] has the unknown field "ttl"', '{"writes":[{"key":"a","value":1,"ttl":5}]}'],
+  ['"writes[0]" has the unknown field "ttl"', '{"writes":[{"key":"a","value":1,"ttl":5}]}'],
   ['the field "checks" twice', '{"checks":[{"key":"a","version":null}],"checks":[]}'],
   ['"writes" must be an array', '{"writes":{"a":1}}'],
-  ['checks[0] needs a "version"', '{"checks":[{"key":"a"}]}'],
-  ['"version" of checks[0] is a number', '{"checks":[{"key":"a","version":1.10}]}'],
-  ['writes[1] needs a "key"', '{"writes":[{"key":"a","value":1},{"value":1}]}'],
-  ["writes[0] needs either", '{"writes":[{"key":"a"}]}'],
-  ["writes[0] needs either", '{"writes":[{"key":"a","value":1,"delete":true}]}'],
-  ["writes[0] needs either", '{"writes":[{"key":"a","delete":"false"}]}'],
-  ['"ttlMs" of writes[0]', '{"writes":[{"key":"a","value":1,"ttlMs":"soon"}]}'],
+  ['"checks[0]" needs the field "version"', '{"checks":[{"key":"a"}]}'],
+  ['"checks[0].version" must be a string or null', '{"checks":[{"key":"a","version":1.10}]}'],
+  ['"writes[1]" needs the field "key"', '{"writes":[{"key":"a","value":1},{"value":1}]}'],
+  ['"writes[0]" needs either', '{"writes":[{"key":"a"}]}'],
+  ['"writes[0]" needs either', '{"writes":[{"key":"a","value":1,"delete":true}]}'],
+  ['"writes[0].delete" must be true or false', '{"writes":[{"key":"a","delete":"false"}]}'],
+  ['"writes[0].ttlMs" takes', '{"writes":[{"key":"a","value":1,"ttlMs":"soon"}]}'],
   ["would be stored as Infinity", '{"writes":[{"key":"a","value":1e999}]}'],
   ["too long", `{"writes":[{"key":"a","value":"${"\\n".repeat(8e6)}"}]}`],
   ["nested too deeply", `{"writes":[{"key":"a","value":${"[".repeat(1e5)}12345678901234567890${"]".repeat(1e5)}}]}`],
