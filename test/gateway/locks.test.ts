@@ -59,6 +59,15 @@ it("any gateway renews, guards with and releases a lock, which excludes clients 
   await store.put("k", 2, { guard: next });
 });
 
+it("a guarded delete also checks its version", async () => {
+  const { lock: guard } = await one("acquire", { name: "versions", ttlMs });
+  const [old, current] = [await store.put("versioned", 1), await store.put("versioned", 2)];
+  expect(await codeIn(one("delete", { key: "versioned", version: old.version, guard }))).toBe("PRECONDITION_FAILED");
+  expect(await store.get("versioned")).toMatchObject({ value: 2 });
+  expect(await one("delete", { key: "versioned", version: current.version, guard })).toEqual({});
+  expect(await store.get("versioned")).toBeUndefined();
+});
+
 it("waiters keep their order through a change of leader, and the validity includes the wait", async () => {
   const held = await store.acquire("queue");
   const sentMs = performance.now();
