@@ -231,9 +231,6 @@ async function access(client: QuorateClient, user: string | undefined, options: 
   return { data: rules, words: `${rows.length === 0 ? "" : table([["USER", "READ", "WRITE"], ...rows])}${note}\n` };
 }
 
-/** In the order of the help. */
-export const clusterCommandNames: readonly string[] = [...commands.map(({ name }) => name), "health"];
-
 export function addClusterCommand(program: Command, terminal: Terminal, connect: Connect): void {
   const cluster = program.command("cluster").description("look at a cluster, and change it");
   cluster.addHelpText("after", `\nExamples:\n${commands.map((one) => `  ${one.example}\n`).join("")}`);

@@ -13,8 +13,7 @@ import { escapeControls } from "#common/control-characters";
 import { commandGroups, withCommandFirst } from "../input/leading-options.ts";
 import { CommandEnded, exitCodes, printError, type Terminal } from "../terminal/output.ts";
 import { wholeNumber } from "../input/parse.ts";
-import { ShellSession } from "../shell/session.ts";
-import { clusterCommandNames } from "./cluster.ts";
+import { ShellSession, type ShellCommands } from "../shell/session.ts";
 import {
   type Connect,
   findTarget,
@@ -68,13 +67,21 @@ export function addShellCommand(
   command.action(async () => {
     const options = command.opts<ShellOptions>();
     const failures = await withClient(connect, options, terminal.env, (client) =>
-      converse(client, options, terminal, run, input),
+      converse(client, commandsOf(program), options, terminal, run, input),
     );
     if (failures.length === 0 || input.isTerminal) return;
     printError(terminal, failureOfScript(failures), options.json === true);
     // The exit code is the same for every error, because the other lines have run.
     throw new CommandEnded(exitCodes.failed);
   });
+}
+
+/** These commands need nothing but the shell's connection. */
+const offered = new Set(["kv", "ring", "cluster", "locks"]);
+
+function commandsOf(program: Command): ShellCommands {
+  const groups = program.commands.filter((command) => offered.has(command.name()));
+  return Object.fromEntries(groups.map((group) => [group.name(), group.commands.map((command) => command.name())]));
 }
 
 /** A script's error is retryable only if that of every failed line is. An unknown outcome counts before the other retryable errors. */
@@ -87,6 +94,7 @@ function failureOfScript(codes: readonly ErrorCode[]): QuorateError {
 /** @returns the error codes of the lines that failed. */
 async function converse(
   client: QuorateClient,
+  commands: ShellCommands,
   options: ShellOptions,
   terminal: Terminal,
   run: RunLine,
@@ -99,7 +107,7 @@ async function converse(
   const complain = (text: string): void =>
     input.isTerminal ? terminal.out(shown(text)) : terminal.err(withLine(firstLine, shown(text)));
   const session = new ShellSession({
-    clusterCommands: clusterCommandNames,
+    commands,
     client,
     counts: { n: options.n, r: options.r, w: options.w },
     ...within(options.timeout),

@@ -21,9 +21,11 @@ import {
 } from "./terms.ts";
 import { wordsOf } from "./words.ts";
 
+/** The commands of the command line that the shell offers, with their subcommands. */
+export type ShellCommands = Readonly<Record<string, readonly string[]>>;
+
 export interface ShellSessionOptions {
-  /** The subcommands of `quorate cluster`, in the order of its help. */
-  readonly clusterCommands: readonly string[];
+  readonly commands: ShellCommands;
   readonly client: QuorateClient;
   /** The default n, r and w of a call. */
   readonly counts: { readonly n: number; readonly r: number; readonly w: number };
@@ -44,25 +46,20 @@ export type Evaluated =
   | { readonly kind: "more" }
   | { readonly kind: "quit" };
 
-/** The commands of the command line that the shell offers, with their subcommands. */
-const fixedCommands: Readonly<Record<string, readonly string[]>> = {
-  kv: ["get", "put", "create", "update", "delete", "safe-delete", "touch", "list", "clear", "import", "export"],
-  ring: ["get", "put", "delete"],
-};
 const modules = ["ring", "tanodb"];
 const functions = ["get", "put", "delete", "ping"];
 
-const shellHelp = (clusterCommands: readonly string[]): string => `Statements end with a dot, as in an Erlang shell:
+const commandHelp = ([name, subcommands]: [string, readonly string[]]): string =>
+  `  ${name} ${subcommands.join("|")}`.trimEnd();
+
+const shellHelp = (commands: ShellCommands): string => `Statements end with a dot, as in an Erlang shell:
   K1 = {ns, k1}.            a bucket and a key: atoms, or binaries <<"like this">>
   ring:put(K1, v1).         every vnode's reply; tanodb: is the same
   ring:get(K1, #{r => 2}).  options n, r, w, pr, pw
   ring:delete(K1).  ring:ping(K1).
   b().  f().  f(K1).        the variables; forget them, or one
-Commands are those of the command line:
-  kv get demo alice         kv put|create|update|delete|safe-delete ...
-  ring get users alice      ring put|delete ...
-  cluster status            cluster ${clusterCommands.filter((name) => name !== "status").join("|")}
-  locks                     who holds locks, and who waits
+Commands are those of the command line, as in "kv get demo alice"; each takes --help:
+${Object.entries(commands).map(commandHelp).join("\n")}
   help                      this
   quit                      also q(). and Ctrl-D
 `;
@@ -77,12 +74,12 @@ function mistake(text: string): Evaluated {
 export class ShellSession {
   readonly #options: ShellSessionOptions;
   readonly #variables = new Map<string, ShellTerm>();
-  readonly #commands: typeof fixedCommands;
+  readonly #commands: ShellCommands;
   #pending = "";
 
   constructor(options: ShellSessionOptions) {
     this.#options = options;
-    this.#commands = { ...fixedCommands, cluster: options.clusterCommands, locks: [] };
+    this.#commands = options.commands;
   }
 
   /** Whether a statement waits for its end. */
@@ -102,7 +99,7 @@ export class ShellSession {
       const word = /^\s*([a-z]+)(?=\s|$)/.exec(command)?.[1];
       if (/^\s*(?:$|#(?!\{))/.test(line)) return { kind: "done", text: "" };
       if (word === "quit" || word === "exit") return { kind: "quit" };
-      if (word === "help") return { kind: "done", text: shellHelp(this.#options.clusterCommands) };
+      if (word === "help") return { kind: "done", text: shellHelp(this.#commands) };
       if (word !== undefined && Object.hasOwn(this.#commands, word)) return this.#command(command);
       // No statement begins with two words. One word alone is a mistyped command too, and must not swallow the next
       // line.

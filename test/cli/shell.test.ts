@@ -6,7 +6,6 @@ import { PassThrough } from "node:stream";
 import { describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
 import { parseStatements, SyntaxFault, Unfinished } from "#cli/shell/parser";
-import { clusterCommandNames } from "#cli/commands/cluster";
 import { ShellSession } from "#cli/shell/session";
 import { wordsOf } from "#cli/shell/words";
 import { fromValue, printTerm } from "#cli/shell/terms";
@@ -20,7 +19,7 @@ async function open(names = ["n1", "n2", "n3"]) {
   const cluster = await startRing(names);
   const ran: (readonly string[])[] = [];
   const session = new ShellSession({
-    clusterCommands: clusterCommandNames,
+    commands: { kv: ["get", "safe-delete"], ring: [], cluster: ["status", "step-down", "create-ensemble"], locks: [] },
     ...{ client: cluster.client(), counts: { n: 3, r: 3, w: 3 }, timeoutMs: 5000 },
     run: async (words) => {
       ran.push(words);
@@ -235,6 +234,11 @@ describe("quorate shell and quorate ring", () => {
     } finally {
       rmSync(data, { recursive: true });
     }
+  });
+
+  it("lists the subcommands that the program has", async () => {
+    const { out } = await run(["shell"], "help\n");
+    for (const name of [/kv .*settle/, /kv .*commit/, /ring .*read/, /cluster .*health/]) expect(out).toMatch(name);
   });
 
   it("keeps its history for a person, who finds it again with the arrow key, and completes with Tab", async () => {
