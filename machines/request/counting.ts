@@ -18,17 +18,20 @@ const isSameVnode = (one: Vnode, other: Vnode): boolean => one.partition === oth
 
 /**
  * How many more valid replies a quorum of `size` needs, after those of `nodes`. The vnodes of one node share its disk, so the quorum also needs
- * `size` different nodes, or all of them if the ring has fewer.
+ * `size` different nodes, or all that are `available` if those are fewer.
  * @param nodes the node of each valid reply.
  */
-function shortfall(ring: Ring, list: readonly Placement[], nodes: readonly NodeName[], size: number): number {
+function shortfall(nodes: readonly NodeName[], size: number, available: () => number): number {
   if (nodes.every((node, at) => nodes.indexOf(node) === at)) return size - nodes.length;
-  return Math.max(size - nodes.length, Math.min(size, ownerCount(ring, list)) - new Set(nodes).size);
+  return Math.max(size - nodes.length, Math.min(size, available()) - new Set(nodes).size);
 }
 
-/** The number of nodes that own the partitions of a list. It is below N only if the ring has fewer nodes. */
-function ownerCount(ring: Ring, list: readonly Placement[]): number {
-  return new Set(list.map(({ partition }) => ring.owners[partition])).size;
+/**
+ * The most nodes that a quorum can need: the owners of the list's partitions, which are fewer than N only in a small
+ * ring. A sloppy quorum prefers availability, so it does without the owners that fallbacks have replaced.
+ */
+function nodeCount(ring: Ring, list: readonly Placement[], { primaries }: Tally): number {
+  return new Set(list.map(({ partition, node }) => (primaries === 0 ? node : ring.owners[partition]))).size;
 }
 
 /**
@@ -49,8 +52,9 @@ function remainingIn(ring: Ring, list: readonly Placement[], tally: Tally, isHop
   }
   if (primary.length + incomplete.length === list.length) primary.push(...incomplete);
   all.push(...primary);
-  const ofAll = isWrite(tally) ? shortfall(ring, list, all, tally.required) : tally.required - all.length;
-  return Math.max(0, ofAll, shortfall(ring, list, primary, tally.primaries));
+  const available = (): number => nodeCount(ring, list, tally);
+  const ofAll = isWrite(tally) ? shortfall(all, tally.required, available) : tally.required - all.length;
+  return Math.max(0, ofAll, shortfall(primary, tally.primaries, available));
 }
 
 /** W promises disks, so it counts nodes. What a read promises follows from its primaries alone, so R counts vnodes. */
@@ -78,7 +82,7 @@ export function nodesNeeded(tally: Tally): number | null {
   const { ring, former = ring, list, formerList } = tally;
   const required = isWrite(tally) ? tally.required : tally.primaries;
   const sharesNode = (one: readonly Placement[]): boolean => new Set(one.map(({ node }) => node)).size < one.length;
-  const needed = Math.min(required, Math.max(ownerCount(ring, list), ownerCount(former, formerList)));
+  const needed = Math.min(required, Math.max(nodeCount(ring, list, tally), nodeCount(former, formerList, tally)));
   return needed > 1 && (sharesNode(list) || sharesNode(formerList)) ? needed : null;
 }
 

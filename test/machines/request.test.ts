@@ -188,11 +188,11 @@ describe("a quorum counts nodes (RING.md)", () => {
 
   it.each<[string, Partial<RequestInput>, string[], string]>([
     ["one of two nodes", { ring: two }, ["n1"], "outOfReach"],
-    ["one of two nodes, sloppy", { ring: two, primaries: 0 }, ["n1"], "outOfReach"],
+    ["one of two nodes, sloppy", { ring: two, primaries: 0 }, ["n1"], "met"],
     ["one of two nodes, for one reply", { ring: two, required: 1, primaries: 1 }, ["n1"], "met"],
     ["both of two nodes, for three replies", { ring: two, required: 3, primaries: 3 }, ["n1", "n2"], "met"],
     ["the only node, for three replies", { ring: one, required: 3, primaries: 3 }, ["n1"], "met"],
-    ["one of three nodes, sloppy", { ring: three, primaries: 0 }, ["n1"], "outOfReach"],
+    ["one of three nodes, sloppy", { ring: three, primaries: 0 }, ["n1"], "met"],
     ["two of three nodes", { ring: three }, ["n1", "n2"], "met"],
     ["two of three nodes, for three replies", { ring: three, required: 3 }, ["n1", "n2"], "outOfReach"],
     ["two of three nodes, for three of five", { ring: three, n: 5, required: 3 }, ["n1", "n2"], "outOfReach"],
@@ -206,6 +206,14 @@ describe("a quorum counts nodes (RING.md)", () => {
       for (const down of [[], dead])
         for (let first = 0; first < 6; first += 1)
           expect(outcomeWith(live, { ...parts, op, down, first })).toBe(outcome);
+  });
+
+  it("a sloppy write still waits for a second node that runs", () => {
+    for (let first = 0; first < 6; first += 1) {
+      const { context, reply } = make({ op: "put", ring: two, primaries: 0, first });
+      for (const { node, partition } of openPlacements(context())) if (node === "n1") reply(node, partition);
+      expect(context().outcome).toBe("open");
+    }
   });
 
   it("a read counts nodes only among its primaries", () => {

@@ -253,16 +253,16 @@ describe("a node that is down", () => {
     expect(by(sloppy, "fallback")).toEqual([false, true, true]);
   });
 
-  it.each([[["n1", "n2"]], [three]])("leaves no quorum of two on the last disk of %o", async (names) => {
+  it.each([[["n1", "n2"]], [three]])("leaves only a sloppy quorum on the last disk of %o", async (names) => {
     await start(names);
     const ring = cluster.client().ring<string>("b");
     await cluster.result(ring.put("k", "v", { w: 3 }));
     for (const name of names.slice(1)) cluster.kill(name);
     for (const key of ["a", "b", "c", "d", "e", "f"]) {
-      for (const counts of [{}, { pw: 0 }]) {
-        expect((await failure(ring.put(key, "v", counts))).message).toContain("from 2 different nodes (down: n2");
-        expect((await failure(ring.read(key, counts))).code).toBe("UNAVAILABLE");
-      }
+      expect((await failure(ring.put(key, "v"))).message).toContain("from 2 different nodes (down: n2");
+      expect((await failure(ring.read(key))).code).toBe("UNAVAILABLE");
+      await cluster.result(ring.put(key, "sloppy", { pw: 0 }));
+      expect(await cluster.result(ring.read(key, { pr: 0 }))).toBe("sloppy");
       await cluster.result(ring.put(key, "alone", { w: 1 }));
       expect(await cluster.result(ring.read(key, { r: 1 }))).toBe("alone");
     }
