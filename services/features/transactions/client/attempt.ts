@@ -1,8 +1,8 @@
 /**
  * The `tx` of one attempt of a transaction. It records the version of each key that it reads, and buffers its writes.
  *
- * It also notices work that the function has left unfinished. The function may catch the error of a failed call and go on. But if any rejection goes
- * unhandled after that call, the attempt fails.
+ * It also notices work that the function has left unfinished. The function may catch the error of a failed call and go on. But if that error causes
+ * an unhandled rejection, the attempt fails.
  */
 import type { CommitCheck, CommitWrite } from "#machines/protocol/operations/commit";
 import type { EnsembleName } from "#machines/protocol/identifiers";
@@ -30,7 +30,9 @@ export class Attempt<T> {
   #isOver = false;
   /** The number of calls of `get` and `getMany` that have not ended. */
   #openCalls = 0;
-  /** The error of the first call of the `tx` that has failed, once a rejection has gone unhandled after it. */
+  /** The errors of the failed calls of the `tx`. */
+  #errors: Set<unknown> | undefined;
+  /** The first of them that has caused an unhandled rejection. */
   #failure: { readonly error: unknown } | null = null;
   #stopWatching: (() => void) | null = null;
   #hasLateCall = false;
@@ -92,7 +94,10 @@ export class Attempt<T> {
 
   #noteFailure(error: unknown): void {
     if (this.#isOver) this.#hasLateCall = true;
-    else this.#stopWatching ??= watchUnhandledRejections(() => void (this.#failure = { error }));
+    else {
+      const errors = (this.#errors ??= new Set()).add(error);
+      this.#stopWatching ??= watchUnhandledRejections(errors, (unhandled) => (this.#failure ??= { error: unhandled }));
+    }
   }
 
   #nextTurn(): Promise<void> {

@@ -167,26 +167,32 @@ describe("an attempt fails if its function has left behind", () => {
 
 describe("the watch for unhandled rejections", () => {
   it("has one listener for as long as anybody watches", () => {
-    const stops = [vi.fn(), vi.fn()].map((notice) => watchUnhandledRejections(notice));
+    const stops = [vi.fn(), vi.fn()].map((notice) => watchUnhandledRejections(new Set(), notice));
     expect([watches(), ...stops.map((stop) => (stop(), watches()))]).toEqual([1, 1, 0]);
   });
 
-  it("tells each watcher once, and leaves the rejection to the process's listener", async () => {
-    const notices = [vi.fn(), vi.fn()];
-    for (const notice of notices) watchUnhandledRejections(notice);
-    report("first");
-    expect(watches()).toBe(0);
-    const later = vi.fn();
-    watchUnhandledRejections(later);
-    report("second");
-    await new Promise(setImmediate);
-    expect([...notices, later, listener].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 1, 2]);
+  it.each<[string, (own: Error, foreign: Error) => unknown, boolean]>([
+    ["its second error", (own) => own, true],
+    ["a wrapper of it", (own) => new AggregateError([new Error("outer", { cause: own })]), true],
+    ["a quotation of it", (own) => new Error(`failed: ${own.message}`), true],
+    ["the equal error of another attempt", (_, foreign) => foreign, false],
+    ["no reason", () => undefined, false],
+  ])("after a foreign rejection, judges %s", async (_, reasonOf, fails) => {
+    const [{ attempt, tx, ended }, other] = [start(), start()];
+    expect(() => tx.put("k", undefined)).toThrow(/undefined/);
+    const own = (await ended(tx.get(""))).result as Error;
+    const foreign = (await other.ended(other.tx.get(""))).result as Error;
+    report(new Error("another request"));
+    report(reasonOf(own, foreign));
+    expect((await ended(attempt.finish())).result).toBe(fails ? own : undefined);
+    expect(listener).toHaveBeenCalledTimes(2);
   });
 
   it("raises the rejection again in a process without a listener", async () => {
     process.off("unhandledRejection", listener);
-    watchUnhandledRejections(vi.fn());
+    const stop = watchUnhandledRejections(new Set(), vi.fn());
     report("reason");
+    stop();
     process.on("unhandledRejection", listener);
     await new Promise(setImmediate);
     expect(listener.mock.calls.map(([reason]) => reason)).toEqual(["reason"]);

@@ -88,14 +88,19 @@ it("a function that catches the error of a call goes on, as in release 0.2.0", a
   expect(process.listeners("unhandledRejection")).toEqual([ignore]);
 });
 
-it("an unhandled rejection still ends a process that has no listener of its own", () => {
+it("an unhandled rejection still ends a process that has no handler, and is noticed under one for uncaught exceptions", () => {
   const file = new URL(
     "../../../../dist/services/features/transactions/client/unhandled-rejections.js",
     import.meta.url,
   );
-  const program = `(await import("${file.href}")).watchUnhandledRejections(() => console.log("seen")); Promise.reject(new Error("lost"))`;
+  const program = `(await import("${file.href}")).watchUnhandledRejections(new Set(), () => console.log("seen")); Promise.reject(new Error("lost"))`;
   const run = spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" });
   expect(run).toMatchObject({ status: 1, stdout: "seen\n", stderr: expect.stringContaining("Error: lost") });
+  const surviving = `process.on("uncaughtException", () => {}); const own = new Error("own");
+    (await import("${file.href}")).watchUnhandledRejections(new Set([own]), (error) => console.log(error.message));
+    Promise.reject(new Error("foreign")); Promise.reject(own)`;
+  const second = spawnSync(process.execPath, ["--input-type=module", "-e", surviving], { encoding: "utf8" });
+  expect(second).toMatchObject({ status: 0, stdout: "own\n" });
 });
 
 it("the leftover work of an attempt that has thrown does not fail the next attempt", async () => {
