@@ -7,6 +7,7 @@ import { chartMermaid } from "#visualizer/chart/mermaid";
 import { overviewOf, wholeView } from "#visualizer/chart/parts";
 import { chartSvg } from "#visualizer/chart/svg";
 import { isStateMachine } from "./is-machine.ts";
+import { withChartHash } from "./stored-picture.ts";
 
 export interface DrawOptions {
   /** Default: `svg`. */
@@ -36,7 +37,8 @@ export async function drawMachine(machine: AnyStateMachine | MachineLike, option
   const definition = chartDefinition(machine);
   if (definition.transitions.length > maxTransitions)
     throw invalid(`the machine has ${definition.transitions.length} transitions: at most ${maxTransitions} are drawn`);
-  if (format === "mermaid") return chartMermaid(definition);
+  if (format === "mermaid") return withChartHash(chartMermaid(definition), definition);
   const { layoutChart } = await import("#visualizer/chart/layout");
-  return chartSvg(await layoutChart(definition, overview ? overviewOf(definition, false) : wholeView, "first-sound"));
+  const drawing = await layoutChart(definition, overview ? overviewOf(definition, false) : wholeView, "first-sound");
+  return withChartHash(chartSvg(drawing), definition);
 }

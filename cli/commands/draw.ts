@@ -2,10 +2,12 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Command, Option } from "commander";
+import { judgePicture } from "#api/inspection/stored-picture";
 import { UsageError } from "#common/coded-error";
 import { drawMachine } from "#api/inspection/draw-machine";
 import { QuorateError } from "#common/errors";
 import { freeName } from "#visualizer/active-state";
+import { type ChartDefinition, chartDefinition } from "#visualizer/chart/definition";
 import { visibleText } from "#visualizer/chart/text";
 import { type LoadedModel, loadModels, safeFileName } from "#coverage/project/load";
 import { isFolder, machineFiles } from "#coverage/project/targets";
@@ -23,7 +25,11 @@ interface DrawFlags {
 interface Picture {
   readonly fileName: string;
   readonly text: string;
+  readonly chart: ChartDefinition;
 }
+
+const namesOnly =
+  "has the chart's states and events. An earlier release has drawn it, so only their names were compared: draw it again for a full check";
 
 const examples = `
 FILE is JavaScript or TypeScript, as for "quorate coverage". Every machine that it exports is drawn; FILE#EXPORT selects one.
@@ -59,11 +65,13 @@ async function draw(targets: readonly string[], flags: DrawFlags, terminal: Term
   const outdated: string[] = [];
   try {
     if (check !== true) mkdirSync(out, { recursive: true });
-    for (const { fileName, text } of pictures) {
+    for (const { fileName, text, chart } of pictures) {
       const path = join(out, fileName);
       // Git may check text files out with CRLF.
       const stored = existsSync(path) ? readFileSync(path, "utf8").replaceAll("\r\n", "\n") : null;
-      if (stored === text) terminal.err(`${path} is up to date\n`);
+      const verdict = check === true && stored !== null ? judgePicture(stored, text, chart) : undefined;
+      if (stored === text || verdict === "current") terminal.err(`${path} is up to date\n`);
+      else if (verdict === "sameNames") terminal.err(`${path} ${namesOnly}\n`);
       else if (check === true) outdated.push(`${path} is ${stored === null ? "missing" : "out of date"}`);
       else {
         writeFileSync(path, text);
@@ -114,7 +122,11 @@ async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: T
     // Earlier releases named every picture after the machine's id, and an existing one keeps that name.
     const base = free(flags.out !== undefined && existsSync(join(flags.out, free(name) + ending)) ? name : title);
     used.add(base.toLowerCase());
-    pictures.push({ fileName: base + ending, text: await drawMachine(machine, { format, overview }) });
+    pictures.push({
+      fileName: base + ending,
+      text: await drawMachine(machine, { format, overview }),
+      chart: chartDefinition(machine),
+    });
   }
   return pictures;
 }

@@ -14,6 +14,7 @@ export interface ReleasedCharts {
 /** The newest release comes first. */
 export async function releasedCharts(): Promise<readonly ReleasedCharts[]> {
   const files = {
+    "996bc727": await import("./996bc727.json", { with: { type: "json" } }),
     f145fb24: await import("./f145fb24.json", { with: { type: "json" } }),
     b3d3653: await import("./b3d3653.json", { with: { type: "json" } }),
     "5ade1a5": await import("./5ade1a5.json", { with: { type: "json" } }),

@@ -1,0 +1,70 @@
+/**
+ * Decides whether a stored picture still shows a chart, although another version of Quorate may have drawn it. A
+ * picture carries a hash of its chart for that. One without a hash is compared by the names that it shows.
+ */
+import { createHash } from "node:crypto";
+import type { ChartDefinition } from "#visualizer/chart/definition";
+
+/** `sameNames` means that the picture has no hash, and the chart's states, events and targets. */
+export type PictureVerdict = "current" | "sameNames" | "outdated";
+
+const hashComment = /<!-- chart [0-9a-f]{16} -->(?=<\/svg>\n$)|%% chart [0-9a-f]{16}\n$/;
+
+/**
+ * Adds the hash as a comment. It covers the picture too, so that an edit or a bad merge of the file is noticed. The
+ * hashed fields are a stored format: with other ones, or other texts in them, all stored pictures would be outdated.
+ */
+export function withChartHash(
+  picture: string,
+  { id, type, description, states, transitions }: ChartDefinition,
+): string {
+  const chart = [
+    [id, type, description],
+    states.map((one) => [one.path, one.type, one.initial, one.tags, one.entry, one.exit, one.invokes, one.description]),
+    transitions.map((one) => [one.source, one.eventType, one.guard, one.targets, one.actions, one.kind]),
+  ];
+  const hash = createHash("sha256").update(JSON.stringify(chart)).update(picture).digest("hex").slice(0, 16);
+  return isSvg(picture) ? picture.replace(/<\/svg>\n$/, `<!-- chart ${hash} -->$&`) : `${picture}%% chart ${hash}\n`;
+}
+
+/** @param fresh the picture that this version draws of the chart. */
+export function judgePicture(stored: string, fresh: string, chart: ChartDefinition): PictureVerdict {
+  const picture = stored.replace(hashComment, "");
+  if (picture === fresh.replace(hashComment, "")) return "current";
+  if (picture !== stored) return withChartHash(picture, chart) === stored ? "current" : "outdated";
+  const isWhole = isSvg(fresh) ? isSvg(stored) && stored.endsWith("</svg>\n") : stored.startsWith("stateDiagram-v2\n");
+  const hasMovedHash = /(<!--|%%) chart /.test(stored);
+  return isWhole && !hasMovedHash && namesIn(stored) === namesIn(fresh) ? "sameNames" : "outdated";
+}
+
+function isSvg(picture: string): boolean {
+  return picture.startsWith("<svg");
+}
+
+function namesIn(picture: string): string {
+  return JSON.stringify([...new Set(isSvg(picture) ? svgNames(picture) : mermaidNames(picture))].sort());
+}
+
+function* svgNames(svg: string): Generator<string> {
+  for (const [part] of svg.matchAll(/data-(state|edge)="[^"]*"/g)) yield part;
+  for (const [, title = ""] of svg.matchAll(/<title>([^<]*)</g))
+    for (const [, text = "", way = ""] of title.matchAll(/^(.*): (stays|.* → .*)$/gm)) yield* arrow(text, way);
+  // The root's transitions without a target have no tooltip.
+  for (const [chip] of svg.matchAll(/<rect class="chip".*/g))
+    for (const [, text = ""] of chip.matchAll(/(?<!× <\/tspan>)<tspan class="event">([^<]*)/g)) yield* arrow(text, "");
+}
+
+function* mermaidNames(mermaid: string): Generator<string> {
+  // Releases differ in which identifiers they extend by an underscore, and in when they draw the root, `machine`.
+  for (const [, id = ""] of mermaid.matchAll(/^ *state "(?!any state")[^"]*" as (?!machine$)(\w+?)_?$/gm)) yield id;
+  for (const [, from, to, texts = ""] of mermaid.matchAll(/^ *(\S+?)_? --> (\S+?)_?(?: : (.*))?$/gm))
+    for (const text of texts.split("<br>")) yield* arrow(text, `${from} ${to}`);
+}
+
+/** Reduces `event [guard] / actions` to the event. Release 0.2.0 draws no transition that only blocks its event. */
+function arrow(escaped: string, way: string): string[] {
+  const text = escaped.replace(/&?#(\d+);/g, (_, code: string) => String.fromCharCode(Number(code)));
+  if (text.endsWith(" (ignored)")) return [];
+  const event = text.replace(/ (\[|\/ ).*/s, "").replace(/^(xstate\.snapshot\.|snapshot ).*/s, "snapshot");
+  return [`${event}: ${way}`];
+}

@@ -1,0 +1,49 @@
+/** `draw --check` accepts the pictures of each release. Source: docs/operations/UPGRADING.md, "Programs and their files". */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { judgePicture, withChartHash } from "#api/inspection/stored-picture";
+import { chartDefinition } from "#visualizer/chart/definition";
+import { fixtures, installed, offline } from "./fixtures.ts";
+
+const source = join(fixtures, "drawn.mjs");
+
+function check(out: string, flags: readonly string[], before = "", after = ""): ReturnType<typeof offline> {
+  const file = join(installed().dir, "drawn.mjs");
+  writeFileSync(file, readFileSync(source, "utf8").replaceAll(before, after));
+  return offline("draw", file, "--out", out, "--check", ...flags);
+}
+
+describe.each([[[]], [["--overview"]], [["--format", "mermaid"]]])("draw --check %j", (flags) => {
+  it.each(["f145fb24", "996bc727"])("accepts a picture of %s until a state or an event changes", async (release) => {
+    const out = join(fixtures, "files", release, "pictures");
+    const err = expect.stringContaining(release === "f145fb24" ? "only their names were compared" : out);
+    expect(await check(out, flags)).toMatchObject({ code: 0, err });
+    const changes = [
+      ["broken", "dead"],
+      ['onDone: "off"', 'onDone: "broken"'],
+    ];
+    if (flags[0] !== "--overview") changes.push(["poll:", "ask:"], ["turn <on>", "start"]);
+    for (const change of changes)
+      expect(await check(out, flags, ...change)).toMatchObject({
+        code: 1,
+        err: expect.stringContaining("out of date"),
+      });
+  });
+
+  it("notices a changed action in a picture of this version", async () => {
+    const { dir } = installed();
+    await offline("draw", source, "--out", dir, ...flags);
+    expect([(await check(dir, flags)).code, (await check(dir, flags, "light", "glow")).code]).toEqual([0, 1]);
+  });
+});
+
+it("the hash of a chart stays the same, and makes the picture of another renderer current", async () => {
+  const chart = chartDefinition((await import(source)).oven);
+  const [stored, fresh] = [withChartHash("<svg>old</svg>\n", chart), withChartHash("<svg>new</svg>\n", chart)];
+  expect(stored.trim()).toMatchInlineSnapshot(`"<svg>old<!-- chart 04696a802d3bf78a --></svg>"`);
+  expect(judgePicture(stored, fresh, chart)).toBe("current");
+  expect(judgePicture(stored, fresh, { ...chart, description: "other" })).toBe("outdated");
+  for (const damaged of [stored.replace("old", "edited"), stored.slice(0, 8), ""])
+    expect(judgePicture(damaged, fresh, chart)).toBe("outdated");
+});
