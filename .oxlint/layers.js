@@ -21,6 +21,7 @@ export const layerTable = [
     layers: [],
     packages: ["jsonc-parser", "node:stream", "node:v8", ...files],
   },
+  { name: "common", path: /^common\/xstate-internals\.ts$/, layers: [], packages: ["xstate"] },
   { name: "common", path: /^common\//, layers: [], packages: [] },
   // One module loads msgpackr, in the build that an application's extensions do not reach.
   {
@@ -165,6 +166,7 @@ export const layerTable = [
       "#common/input/",
       "#machines/protocol/",
       "#services/client/",
+      "#services/cluster/client-internals",
       "#services/features/locks/client/",
       "#services/features/watches/client/",
       "#services/rpc/",
@@ -198,6 +200,7 @@ export const layerTable = [
     layers: [
       "#common/",
       "#api/",
+      "#gateway/",
       "#machines/",
       "#services/",
       "#transport/",

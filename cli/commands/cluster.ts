@@ -1,8 +1,8 @@
 /** `quorate cluster`: who is there and who leads what, and how that is changed. */
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
-import { parseShard } from "#machines/protocol/cluster/keyspace";
-import { placementCommandsOf } from "#services/client/placement-commands";
+import { keyspaceOf } from "#machines/protocol/cluster/keyspace";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/types/public-types";
 import { confirm, withYesFlag } from "../terminal/confirm.ts";
 import { type Terminal, table, toJson } from "../terminal/output.ts";
@@ -126,7 +126,7 @@ const commands: readonly ClusterCommand[] = [
     run: async (client, [ensemble = ""], options, terminal) => {
       const { add = [], remove = [], accept, timeout, givenTimeout } = options;
       if (accept === true) {
-        await placementCommandsOf(client.admin).accept(ensemble, within(givenTimeout));
+        await internalsOf(client.admin).accept(ensemble, within(givenTimeout));
         return done(`${ensemble} wants the members that it has`);
       }
       const changes: MemberChange[] = [
@@ -231,9 +231,6 @@ async function access(client: QuorateClient, user: string | undefined, options: 
   return { data: rules, words: `${rows.length === 0 ? "" : table([["USER", "READ", "WRITE"], ...rows])}${note}\n` };
 }
 
-/** In the order of the help. */
-export const clusterCommandNames: readonly string[] = [...commands.map(({ name }) => name), "health"];
-
 export function addClusterCommand(program: Command, terminal: Terminal, connect: Connect): void {
   const cluster = program.command("cluster").description("look at a cluster, and change it");
   cluster.addHelpText("after", `\nExamples:\n${commands.map((one) => `  ${one.example}\n`).join("")}`);
@@ -314,7 +311,7 @@ function showStatus(status: ClusterStatus, showsShards: boolean): string {
     ...healthRows(status),
   ]);
   const rows = Object.entries(status.ensembles).flatMap(([name, { leader, peers }]) => {
-    if (!showsShards && parseShard(name) !== undefined) return [];
+    if (!showsShards && keyspaceOf(name, status.keyspaces) !== undefined) return [];
     if (peers.length === 0) return [[name, "no member answers"]];
     return peers.map(({ id, node, state, epoch, trusted, size }) => [
       name,

@@ -1,7 +1,7 @@
 /** Locks through two gateways that share nothing (G4, G5), beside a Node.js client. */
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { Dispatcher } from "#gateway/dispatcher";
-import { portsOf } from "#services/client/ensemble";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { EnsembleClient } from "#services/types/public-types";
 import { patience, storeOf, useTestCluster } from "#test/support/test-cluster";
 import { type Ask, askDirectly, dispatcherOf, type Json, orThrow } from "./support.ts";
@@ -23,7 +23,7 @@ afterAll(() => Promise.all(gateways.map((gateway) => gateway.stop())));
 const codeIn = async (reply: Promise<Json>): Promise<string> => (await reply).error?.code ?? "ok";
 
 async function untilWaiting(name: string, count: number): Promise<void> {
-  const locks = await portsOf(store).locks.get();
+  const locks = await internalsOf(await cluster().connect()).ports.locks.get();
   await vi.waitUntil(async () => (await locks.holders("demo", "lock", name)).waiting === count, patience);
 }
 
@@ -57,6 +57,15 @@ it("any gateway renews, guards with and releases a lock, which excludes clients 
   await one("release", { lock });
   await store.safeDelete("k", version);
   await store.put("k", 2, { guard: next });
+});
+
+it("a guarded delete also checks its version", async () => {
+  const { lock: guard } = await one("acquire", { name: "versions", ttlMs });
+  const [old, current] = [await store.put("versioned", 1), await store.put("versioned", 2)];
+  expect(await codeIn(one("delete", { key: "versioned", version: old.version, guard }))).toBe("PRECONDITION_FAILED");
+  expect(await store.get("versioned")).toMatchObject({ value: 2 });
+  expect(await one("delete", { key: "versioned", version: current.version, guard })).toEqual({});
+  expect(await store.get("versioned")).toBeUndefined();
 });
 
 it("waiters keep their order through a change of leader, and the validity includes the wait", async () => {

@@ -13,7 +13,7 @@ import { checkCallOptions, type RequestSender } from "../../rpc/requests.ts";
 import type { CallOptions } from "../../types/public-types.ts";
 import type { Directory, Shards } from "./directory.ts";
 import type { KeyspaceSessions } from "./sessions.ts";
-import { checkSameTag, shardIn } from "./tags.ts";
+import { checkSameTag, shardIn } from "../../rpc/tags.ts";
 
 export interface RouterPorts {
   readonly requests: RequestSender;
@@ -42,6 +42,7 @@ export function routerOf(keyspace: string, { requests, directory, sessions }: Ro
       return requests.call({ ...command, ensemble: shard }, options, result);
     };
   return {
+    routesToShards: true,
     call: (command, options, result) => {
       const { op, key, value, version, readRepair } = command;
       const shards = directory.known(keyspace);
