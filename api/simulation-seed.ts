@@ -6,7 +6,7 @@ import type { FaultKind } from "#simulation/nemesis";
 import { simulate, type SimulateOptions, type SimulationResult, type SimulationStats } from "#simulation/run";
 import type { StoreKind } from "#simulation/plan";
 import { drawWorkloads } from "#simulation/workload-plan";
-import type { WorkloadName } from "#simulation/workloads/workload";
+import type { WorkloadName } from "#simulation/workloads/names";
 import { profiles } from "#simulation/profiles";
 import { decodeFrame, encodeFrame, splitMessages } from "#transport/codec";
 

@@ -10,7 +10,7 @@ import { allFaultKinds, type FaultKind } from "#simulation/faults";
 import { type StoreKind, storeKinds } from "#simulation/plan";
 import { type Schedule, simulate as run, type SimulationResult } from "#simulation/run";
 import { shrink as shrinkRun } from "#simulation/shrink";
-import { type WorkloadName, workloadNames } from "#simulation/workloads/workload";
+import { type WorkloadName, workloadNames } from "#simulation/workloads/names";
 import { optionsOf, type Seed } from "./simulation-seed.ts";
 
 export { QuorateError } from "#common/errors";

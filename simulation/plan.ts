@@ -21,7 +21,7 @@ import { planOperator } from "./operator-plan.ts";
 import { streamOf, type SeededRandom } from "./random.ts";
 import { drawProfile, type Profile } from "./profiles.ts";
 import { keyName, planWorkload, sizesOf, type PlannedOperation } from "./workloads/keys/operations.ts";
-import type { WorkloadName } from "./workloads/workload.ts";
+import type { WorkloadName } from "./workloads/names.ts";
 
 /** The workloads share the store `demo`: an ensemble with chosen members, a placed one, or a keyspace. */
 export const storeKinds = ["pinned", "placed", "keyspace"] as const;

@@ -22,7 +22,8 @@ import { modifiers, type WorkloadCounts } from "./workloads/keys/clients.ts";
 import { Keys } from "./workloads/keys/keys.ts";
 import { Stage } from "./workloads/stage.ts";
 import { Waits } from "./workloads/waits.ts";
-import type { Workload, WorkloadName } from "./workloads/workload.ts";
+import type { WorkloadName } from "./workloads/names.ts";
+import type { Workload } from "./workloads/workload.ts";
 
 export type { Schedule } from "./plan.ts";
 
@@ -105,8 +106,8 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   scheduleFaults(stage, workloads);
   // The nemesis does not know which nodes a procedure has cut off. Such workloads bound each of their own waits.
   const service = shaping.length === 0 ? watchService(stage) : undefined;
-  const isOver = (): boolean => options.stopAtFirst === true && cluster.violations.length > 0;
-  await performProcedures(stage, workloads);
+  const isOver = (): boolean => cluster.isStuck || (options.stopAtFirst === true && cluster.violations.length > 0);
+  await performProcedures(stage, workloads, isOver);
   await cluster.runUntil(setup.endMs, isOver);
   if (!isOver()) nemesis.healAll();
   stage.isHealed = true;
@@ -196,13 +197,12 @@ function scheduleFaults({ cluster, nemesis, schedule, fleets }: Stage, workloads
   }
 }
 
-async function performProcedures(stage: Stage, workloads: Workloads): Promise<void> {
+async function performProcedures(stage: Stage, workloads: Workloads, isOver: () => boolean): Promise<void> {
   const { cluster, nemesis, schedule } = stage;
   const planned = schedule.faults.filter(({ kind }) => procedureKinds.includes(kind));
   for (const fault of planned.sort((a, b) => a.atMs - b.atMs)) {
     await cluster.runUntil(fault.atMs);
-    // After a violation no wait takes time, so a procedure would destroy disks that the cluster still needs.
-    if (cluster.violations.length > 0) return;
+    if (isOver()) return;
     const [owner] = ownersOf(fault, workloads);
     stage.procedureEndMs = Infinity;
     if (await owner?.perform?.(fault, stage.random(`procedure/${fault.id}`))) nemesis.counts[fault.kind] += 1;

@@ -10,7 +10,8 @@ import { type SeededRandom, streamOf } from "./random.ts";
 import { canMeet, catalogue, faultsOf, shapesCluster } from "./workloads/catalogue.ts";
 import { nodeNamesOf } from "./workloads/draws.ts";
 import { ensembleOf } from "./workloads/keys/operations.ts";
-import { type DrawnFault, type WorkloadName, workloadNames } from "./workloads/workload.ts";
+import { type WorkloadName, workloadNames } from "./workloads/names.ts";
+import type { DrawnFault } from "./workloads/workload.ts";
 import { ensembleName } from "./cluster.ts";
 
 /** The share of seeds that attack the consensus core alone, with its themes and with nodes of two versions. */

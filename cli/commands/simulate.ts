@@ -8,7 +8,7 @@ import { QuorateError } from "#common/errors";
 import { allFaultKinds } from "#simulation/faults";
 import { storeKinds } from "#simulation/plan";
 import { checkWorkloads } from "#simulation/workload-plan";
-import { workloadNames } from "#simulation/workloads/workload";
+import { workloadNames } from "#simulation/workloads/names";
 import { simulate, type Schedule, type SimulateOptions, type SimulationResult } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";
 import { profiles } from "#simulation/profiles";

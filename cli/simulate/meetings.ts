@@ -1,7 +1,7 @@
 /** Counts how often each workload has met each fault that it can meet. */
 import type { SimulationStats } from "#simulation/run";
 import { allowedFaults } from "#simulation/workloads/catalogue";
-import { workloadNames } from "#simulation/workloads/workload";
+import { workloadNames } from "#simulation/workloads/names";
 
 export class Meetings {
   /** The counts by workload and fault. A workload that has not run is absent, and so is a fault that it cannot meet. */

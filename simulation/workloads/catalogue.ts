@@ -12,7 +12,8 @@ import { handoff } from "./ring/handoff.ts";
 import { ring } from "./ring/quorums.ts";
 import { sharers } from "./sharers.ts";
 import { wipes } from "./wipes.ts";
-import { type WorkloadKind, type WorkloadName, workloadNames } from "./workload.ts";
+import { type WorkloadName, workloadNames } from "./names.ts";
+import type { WorkloadKind } from "./workload.ts";
 
 export const catalogue: Readonly<Record<WorkloadName, WorkloadKind>> = {
   keys,

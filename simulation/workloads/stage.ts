@@ -6,7 +6,6 @@ import { type Fault, type FaultKind, isCoreKind } from "../faults.ts";
 import type { Nemesis } from "../nemesis.ts";
 import type { Schedule, Setup } from "../plan.ts";
 import { type SeededRandom, streamOf } from "../random.ts";
-import type { Fleet } from "./fleet.ts";
 import { KeyClients } from "./keys/clients.ts";
 import { Turns } from "./locks/turns.ts";
 
@@ -57,7 +56,8 @@ export class Stage {
   readonly keys: KeyClients;
   /** The checker of the lock for which clients and JSON callers compete. */
   readonly turns: Turns;
-  readonly fleets: Fleet[] = [];
+  /** The groups of processes that the faults of applications can hit. */
+  readonly fleets: { inflict(fault: Fault): void }[] = [];
   readonly lossListeners: LossListener[] = [];
   /** The number of restores and recoveries that have begun. */
   losses = 0;

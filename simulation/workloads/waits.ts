@@ -23,11 +23,12 @@ export class Waits {
 
   async until(what: string | (() => string), isDone: () => boolean): Promise<void> {
     const cluster = this.#cluster;
-    for (const untilMs = cluster.nowMs + patienceMs; cluster.violations.length === 0 && !isDone();) {
+    for (const untilMs = cluster.nowMs + patienceMs; !cluster.isStuck && !isDone();) {
       await this.pass(cluster.nowMs < untilMs - patienceMs + 200 ? 10 : 100);
       if (cluster.nowMs < untilMs) continue;
       const text = `waited in vain until ${typeof what === "string" ? what : what()}. ${this.#describe()}`;
       cluster.violate({ judge: this.#judge, what: text, atMs: cluster.nowMs });
+      cluster.isStuck = true;
     }
   }
 

@@ -4,22 +4,6 @@ import type { Setup } from "../plan.ts";
 import type { SeededRandom } from "../random.ts";
 import type { Stage } from "./stage.ts";
 
-export const workloadNames = [
-  "keys",
-  "sharers",
-  "bank",
-  "locks",
-  "gateway",
-  "actors",
-  "ring",
-  "handoff",
-  "wipes",
-  "expiry",
-  "placement",
-  "operator",
-] as const;
-export type WorkloadName = (typeof workloadNames)[number];
-
 /** The runner calls the asynchronous methods one at a time, so only they may advance the virtual time. */
 export interface Workload {
   /** How often each event of this workload has occurred. */

@@ -26,6 +26,26 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
     tests: ["test/services/backup", "test/services/client/backup", "test/cli/bulk-parts"],
   },
 
+  actors: {
+    sources: ["actors"],
+    tests: ["test/actors"],
+  },
+
+  gateway: {
+    sources: ["gateway"],
+    tests: ["test/gateway"],
+  },
+
+  placement: {
+    sources: ["services/cluster/placement", "machines/protocol/cluster/planner.ts", "services/node/obsolete-copies.ts"],
+    tests: ["test/services/cluster", "test/machines/planner", "test/services/node/obsolete"],
+  },
+
+  keyspaces: {
+    sources: ["services/client/keyspace"],
+    tests: ["test/services/client/keyspace", "test/gateway/keyspace"],
+  },
+
   import: {
     sources: ["services/transfer", "api/nats-kv"],
     tests: ["test/services/transfer", "test/api/nats-kv", "test/cli/import-export"],

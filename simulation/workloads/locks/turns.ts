@@ -2,8 +2,7 @@
  * Checks the lock for which clients and JSON callers compete, while their processes die and the data is restored: one
  * holder at a time, rising fencing tokens, no write under a superseded grant, and no long wait for a dead process.
  */
-import { homeTag, type SimulatedClient } from "../../cluster.ts";
-import type { Stage } from "../stage.ts";
+import { type Cluster, homeTag, type SimulatedClient } from "../../cluster.ts";
 
 export const lockName = `${homeTag}job`;
 export const lockTtlMs = 3000;
@@ -17,8 +16,18 @@ export interface Grant {
   isHeld(): boolean;
 }
 
+/** What the checker needs of the stage. */
+interface TurnsWitness {
+  readonly cluster: Cluster;
+  readonly losses: number;
+  readonly isLosing: boolean;
+  isCalmSince(sinceMs: number): boolean;
+  after(delayMs: number, run: () => void): void;
+  found(judge: "locks", what: string): void;
+}
+
 export class Turns {
-  readonly #stage: Stage;
+  readonly #stage: TurnsWitness;
   /** The grants with their holders, and the number of losses that had ended when they were requested. */
   #held: { readonly grant: Grant; readonly client: SimulatedClient; readonly era: number }[] = [];
   /** The clients that want the lock, and since when. */
@@ -27,7 +36,7 @@ export class Turns {
   /** The last time at which a living process held the lock. */
   #usedMs: number | undefined;
 
-  constructor(stage: Stage) {
+  constructor(stage: TurnsWitness) {
     this.#stage = stage;
   }
 

@@ -1,0 +1,16 @@
+/** The names of the workloads, in the order in which those of applications finish. catalogue.ts has each. */
+export const workloadNames = [
+  "keys",
+  "sharers",
+  "bank",
+  "locks",
+  "gateway",
+  "actors",
+  "ring",
+  "handoff",
+  "wipes",
+  "expiry",
+  "placement",
+  "operator",
+] as const;
+export type WorkloadName = (typeof workloadNames)[number];
