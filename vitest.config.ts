@@ -132,7 +132,7 @@ const tiers = [
   project({ ...simulationTier, name: "slow isolated", include: isolatedSimulation, isolate: true }),
   // Quorate's own charts run on the other end of the range in "dependencies".
   project({ ...plainTier, name: "slow oldest xstate", include: oldestXstateFiles, isolate: true }, [
-    { find: /^xstate(?=$|\/)/, replacement: "xstate-oldest" },
+    { find: /^(?:quorate-)?xstate(?=$|\/)/, replacement: "xstate-oldest" },
   ]),
   {
     ...project({ ...simulationTier, name: "slow xstate 5.13", include: usersMachineFiles }),

@@ -143,7 +143,18 @@ export const layerTable = [
     name: "coverage",
     path: /^coverage\//,
     layers: ["#common/", "#machines/protocol/trace"],
-    packages: ["xstate", "acorn", "node:assert", "node:inspector", "node:util", "node:module", "node:path", ...files],
+    packages: [
+      "xstate",
+      "acorn",
+      "node:assert",
+      "node:async_hooks",
+      "node:vm",
+      "node:inspector",
+      "node:util",
+      "node:module",
+      "node:path",
+      ...files,
+    ],
   },
   {
     name: "simulation",
@@ -267,6 +278,7 @@ export function judgeImport(path, specifier) {
     return `${layer.name} may not import ${specifier}`;
   }
   if (layer.packages === "any") return undefined;
+  if (specifier === "quorate-xstate" && layer.packages.includes("xstate")) return undefined;
   if (layer.packages.some((allowed) => specifier === allowed || specifier.startsWith(`${allowed}/`))) return undefined;
   return `${layer.name} may not import the package ${specifier}`;
 }

@@ -1,6 +1,6 @@
 /** Carries out the statechart of a worker (machines/worker): its session, and its two lanes of jobs. */
 import { setMaxListeners } from "node:events";
-import { type Actor, createActor } from "xstate";
+import { type Actor, createActor } from "quorate-xstate";
 import type { TimerHandle } from "#machines/protocol/ports";
 import { workerMachine } from "#machines/worker/machine";
 import type { Session } from "#services/types/public-types";

@@ -2,13 +2,8 @@
  * An instrumented copy of the user's machine: each transition has an id, and each guard records its results. XState builds the copy
  * from the same configuration (`provide`), so the user's machine is never modified.
  */
-import {
-  fromPromise,
-  type AnyMachineSnapshot,
-  type AnyStateMachine,
-  type AnyStateNode,
-  type AnyTransitionDefinition,
-} from "xstate";
+import { fromPromise } from "quorate-xstate";
+import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import {
   evaluateBuiltInGuard,
   type GuardArgs,

@@ -5,7 +5,8 @@
  * The stepper calls `machine.transition` with its own actor scope. The machine may come from another copy of XState:
  * the actors that are created here use it only through the interface of all actor logic.
  */
-import { createActor, fromTransition, type AnyActorRef, type AnyMachineSnapshot, type InspectionEvent } from "xstate";
+import { createActor, fromTransition } from "quorate-xstate";
+import type { AnyActorRef, AnyMachineSnapshot, InspectionEvent } from "xstate";
 import {
   transitionsTaken,
   allowDuplicateSystemIds,

@@ -1,5 +1,5 @@
 /** Reads the chart of a machine from the JSON of its configuration, as the client of @statelyai/inspect sends it. */
-import { createMachine } from "xstate";
+import { createMachine } from "quorate-xstate";
 import { type ChartDefinition, chartDefinition } from "./chart/definition.ts";
 
 type Config = Readonly<Record<string, unknown>>;

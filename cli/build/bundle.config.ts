@@ -3,7 +3,7 @@ import { defineConfig, type Plugin } from "vite";
 
 /** The CommonJS packages that a node loads. */
 const required = [
-  "xstate",
+  "quorate-xstate",
   "pino",
   "commander",
   "level",

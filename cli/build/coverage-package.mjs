@@ -13,7 +13,7 @@ const name = "quorate-coverage";
 /** The entries that a written test imports. */
 const required = ["coverage/coverage.js", "coverage/browser.js"];
 const entries = ["cli/coverage/main.js", "api/record.js", "coverage/project/loader/compiler-thread.js"];
-const packages = ["@sveltejs/acorn-typescript", "acorn", "commander", "esbuild", "xstate"];
+const packages = ["@sveltejs/acorn-typescript", "acorn", "commander", "esbuild", "quorate-xstate", "xstate"];
 /** What needs a cluster. The command says so. */
 const left = new Set(["cli/charts/recording.js"]);
 

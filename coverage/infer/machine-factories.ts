@@ -1,5 +1,6 @@
 /** Captures machines that are not exported: those that a module creates while it loads, and those that a factory creates. */
-import { createActor, type AnyStateMachine } from "xstate";
+import { createActor } from "quorate-xstate";
+import type { AnyStateMachine } from "xstate";
 import { observeNewMachines } from "#common/xstate-internals";
 import { probe, recordingProxy, type Uses } from "./recording-proxy.ts";
 import { Executor } from "./executor.ts";

@@ -66,7 +66,7 @@ type GraphOptions = Parameters<typeof XStateGraph.getShortestPaths<AnyStateMachi
  * own methods, so the machine may come from another copy of XState.
  */
 function xstateGraph(): typeof XStateGraph {
-  return createRequire(import.meta.url)("xstate/graph") as typeof XStateGraph;
+  return createRequire(import.meta.url)("quorate-xstate/graph") as typeof XStateGraph;
 }
 
 /** Builds the xstate/graph paths of every start. An error thrown by xstate/graph is reported in the suite's `note`. */

@@ -1,5 +1,6 @@
 /** Generates mutants: copies of a chart with one fault each. A suite that misses a mutant would miss the same real fault. */
-import { not, type AnyStateMachine, type AnyStateNode, type AnyTransitionDefinition } from "xstate";
+import { not } from "quorate-xstate";
+import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { definitionsOf, nameTransition, nodesBelow, pathOf, type EditNodes } from "../chart.ts";
 import { proveTransient, proveDeletionEquivalent } from "./equivalent.ts";
 import { matches } from "../plan/declared.ts";

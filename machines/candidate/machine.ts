@@ -1,5 +1,5 @@
 /** A candidate of an election, from term to term. It runs in the client. Each campaign is a claim for a lock (machines/lock). */
-import { setup } from "xstate";
+import { setup } from "quorate-xstate";
 
 export type CandidateEvent =
   | { readonly type: "elected" }

@@ -14,7 +14,7 @@
  * It is complete only when every newer leaf has got its object (PROTOCOL R16). `corrupted` says that this peer's own tree is
  * damaged. Types and changes are in the files beside.
  */
-import { assign, setup } from "xstate";
+import { assign, setup } from "quorate-xstate";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { handleReply, sendAll, type QuorumEnd } from "../protocol/consensus/quorum-messaging.ts";
 import * as steps from "./steps.ts";

@@ -4,7 +4,7 @@
  *
  * There is one actor for each other node. It keeps nothing on disk: after a crash of either side, the comparison skips what has arrived.
  */
-import { assign, setup } from "xstate";
+import { assign, setup } from "quorate-xstate";
 
 export interface HandoffContext {
   /** The number of local entries in the ranges that differ. */

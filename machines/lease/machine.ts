@@ -6,7 +6,7 @@
  * events. `durationMs` is what is left of it when the event is sent, so the drawn state is never ahead of the truth by more
  * than a timer's lateness, and no read trusts the drawn state.
  */
-import { assign, setup } from "xstate";
+import { assign, setup } from "quorate-xstate";
 
 export interface LeaseContext {
   readonly durationMs: number;

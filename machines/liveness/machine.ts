@@ -5,7 +5,7 @@
  * One for each other node. While the other node is silent, the leaders here do without its members, or stop leading. The host counts the beats:
  * while nothing changes, the chart takes no steps.
  */
-import { setup } from "xstate";
+import { setup } from "quorate-xstate";
 
 export type LivenessEvent =
   /** The first beat is sent: this node leads something with a member there. */

@@ -2,7 +2,7 @@
  * One claim for a lock, from the first question to its end. Locks, permits of a semaphore and terms of an election are claims. It runs in the
  * client; the leader alone decides who holds the lock (services/features/locks/locks).
  */
-import { assign, setup } from "xstate";
+import { assign, setup } from "quorate-xstate";
 import type { Token } from "../protocol/operations/lock.ts";
 
 export interface LockContext {

@@ -9,7 +9,7 @@
  * What it knows is durable before it is acted on: `save` stands before `apply` and `answer`, and the host's outbox keeps that
  * order. Effects are named actions with plain data; without a host they do nothing.
  */
-import { assign, setup } from "xstate";
+import { assign, setup } from "quorate-xstate";
 import type { ClusterState } from "../protocol/cluster/cluster-state.ts";
 import type { ErrorCode } from "#common/errors";
 import * as c from "./context.ts";

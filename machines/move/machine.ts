@@ -5,7 +5,7 @@
  * carries the change out, and its views say how far it has come. So the actor keeps nothing on disk, and that of the
  * next leader of the root ensemble reaches the same state with its first survey.
  */
-import { setup } from "xstate";
+import { setup } from "quorate-xstate";
 
 /** What a survey shows of the move's ensemble. */
 export type MoveStage =

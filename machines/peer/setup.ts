@@ -2,7 +2,7 @@
  * What the peer's chart is made of: delays, guards, changes and effects by name, and the pieces that several states share.
  * The chart itself is machine.ts. Effects do nothing here: the host provides them (`machine.provide`).
  */
-import { assign, setup } from "xstate";
+import { assign, setup } from "quorate-xstate";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { membersOf } from "../protocol/consensus/fact.ts";
 import { drainTimeoutMs } from "#machines/protocol/settings";

@@ -12,7 +12,7 @@
  * Unlike in riak_core, a node found to be gone is replaced by a fallback while waiting, and a request that can no
  * longer get its replies stops at once. One actor a request: nothing of another can reach it.
  */
-import { assign, enqueueActions, setup } from "xstate";
+import { assign, enqueueActions, setup } from "quorate-xstate";
 import { invariant } from "#common/errors";
 import {
   afterNodeGone,

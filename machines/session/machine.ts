@@ -2,7 +2,7 @@
  * A client's session: it lives as long as the client renews it in time. The signal of the session is given when it may have ended, by the client's
  * own clocks (services/features/locks/client/session).
  */
-import { assign, setup } from "xstate";
+import { assign, setup } from "quorate-xstate";
 
 export interface SessionContext {
   /** What is left of it since the last renewal. */

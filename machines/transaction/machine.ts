@@ -1,5 +1,5 @@
 /** One call of `transaction`, from its first attempt to its outcome. It runs in the client. */
-import { setup } from "xstate";
+import { setup } from "quorate-xstate";
 
 export type TransactionEvent =
   /** The caller's function has returned. */

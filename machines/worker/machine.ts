@@ -1,5 +1,5 @@
 /** A worker of durable actors, from its start to its stop. It runs in the application (actors/worker.ts). */
-import { setup } from "xstate";
+import { setup } from "quorate-xstate";
 
 export type WorkerEvent =
   /** It has a session, which owns its claims on effects. */

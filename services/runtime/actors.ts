@@ -6,7 +6,7 @@ import {
   type AnyStateMachine,
   type Actor,
   type InputFrom,
-} from "xstate";
+} from "quorate-xstate";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 
 /** Adapts the `Clock` port to XState's clock interface. */

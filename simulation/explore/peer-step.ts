@@ -4,7 +4,7 @@
  * In services/consensus/peer-host and services/runtime/outbox, the writes of a turn are durable before its messages
  * leave. So a step is atomic: a crash before its flush equals a crash before the step, with the message lost.
  */
-import { createActor } from "xstate";
+import { createActor } from "quorate-xstate";
 import { inertScope } from "#common/xstate-internals";
 import type { AnswerParams, AskParams, ExchangeParams, PeerContext, PeerEvent } from "#machines/peer/types";
 import type { PeerMachine } from "#machines/peer/machine";

@@ -1,5 +1,5 @@
 /** Computes the steps of a peer, and caches them by state and event. */
-import { getNextTransitions } from "xstate";
+import { getNextTransitions } from "quorate-xstate";
 import type { PeerMachine } from "#machines/peer/machine";
 import type { AnswerParams, PeerEvent } from "#machines/peer/types";
 import { judgeAcceptance, judgeCell, judgeStep } from "./judge-step.ts";

@@ -76,7 +76,7 @@ function packagesOf(loaded: readonly string[]): string[] {
 
 it("quorate/coverage loads no package but xstate: no NATS, no LevelDB", () => {
   const loaded = loadedByNode("--input-type=module", "--eval", 'import "quorate/coverage"');
-  expect(packagesOf(loaded)).toEqual(["xstate"]);
+  expect(packagesOf(loaded)).toEqual(["quorate-xstate"]);
   expect(
     loaded.filter((url) => /\/dist\/(?!coverage\/|common\/)/.test(url) && !url.includes("/node_modules/")),
   ).toEqual([]);
@@ -85,7 +85,7 @@ it("quorate/coverage loads no package but xstate: no NATS, no LevelDB", () => {
 it("quorate/testing loads neither NATS nor LevelDB, and quorate loads no part of it", () => {
   const loaded = (entry: string) => loadedByNode("--input-type=module", "--eval", `import "${entry}"`);
   const testing = loaded("quorate/testing");
-  expect(packagesOf(testing)).toEqual(["msgpackr", "xstate"]);
+  expect(packagesOf(testing)).toEqual(["msgpackr", "quorate-xstate"]);
   expect(testing.filter((url) => /\/dist\//.test(url) && !url.includes("/node_modules/"))).toHaveLength(1);
   expect(loaded("quorate").filter((url) => /\/dist\/.*(test-cluster\/|memory-|services\/node\/)/.test(url))).toEqual(
     [],
@@ -141,7 +141,7 @@ it.each([
 
 it("the command quorate coverage needs no NATS and no LevelDB either", () => {
   const loaded = loadedBy("coverage", "test/coverage/kinds/session.mjs");
-  expect(packagesOf(loaded)).toEqual(["acorn", "commander", "xstate"]);
+  expect(packagesOf(loaded)).toEqual(["acorn", "commander", "quorate-xstate"]);
   expect(loaded.some((url) => /\/dist\/(simulation|transport|services\/(kv|storage|node))\//.test(url))).toBe(false);
 });
 

@@ -15,7 +15,15 @@ let dir: string;
 beforeAll(async () => {
   dir = await mkdtemp(join(tmpdir(), "quorate-light-"));
   await mkdir(join(dir, "node_modules/@sveltejs"), { recursive: true });
-  for (const name of ["@sveltejs/acorn-typescript", "acorn", "commander", "esbuild", "vitest", "xstate"])
+  for (const name of [
+    "@sveltejs/acorn-typescript",
+    "acorn",
+    "commander",
+    "esbuild",
+    "vitest",
+    "quorate-xstate",
+    "xstate",
+  ])
     await symlink(join(root, "node_modules", name), join(dir, "node_modules", name));
   // A copy: a link would find the packages of this repository.
   await cp(join(root, "dist/quorate-coverage"), join(dir, "node_modules/quorate-coverage"), { recursive: true });
@@ -34,7 +42,14 @@ const run = (...args: readonly string[]): Promise<{ readonly stdout: string }> =
 it("needs no package of the store", async () => {
   const text = await readFile(join(dir, "node_modules/quorate-coverage/package.json"), "utf8");
   const { dependencies } = JSON.parse(text) as { readonly dependencies: object };
-  expect(Object.keys(dependencies)).toEqual(["@sveltejs/acorn-typescript", "acorn", "commander", "esbuild", "xstate"]);
+  expect(Object.keys(dependencies)).toEqual([
+    "@sveltejs/acorn-typescript",
+    "acorn",
+    "commander",
+    "esbuild",
+    "quorate-xstate",
+    "xstate",
+  ]);
 });
 
 it("writes tests that pass, and says what it does not have", { timeout: 600_000 }, async () => {

@@ -39,7 +39,8 @@ afterAll(() => rmSync(dir, { recursive: true, force: true }));
 it.each([".", "dist/quorate-coverage"])("the package in %s asks for no version of the project's XState", (folder) => {
   const text = readFileSync(join(root, folder, "package.json"), "utf8");
   const { dependencies, peerDependencies } = JSON.parse(text) as Record<string, object>;
-  expect(dependencies).toHaveProperty("xstate");
+  // npm raises a project's locked version if a newer one satisfies both ranges.
+  expect(dependencies).toHaveProperty("xstate", "^5.0.0");
   expect(Object.keys(peerDependencies ?? {}).filter((name) => /xstate|stately/.test(name))).toEqual([]);
 });
 

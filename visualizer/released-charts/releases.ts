@@ -2,7 +2,7 @@
  * The statecharts of earlier releases. A recording of the simulator has only the names of states and transitions, and those mean something only
  * in the charts that it ran. The JSON files are made by test/fixtures/releases/save-charts.mjs, and never change.
  */
-import { type AnyStateMachine, createMachine } from "xstate";
+import { type AnyStateMachine, createMachine } from "quorate-xstate";
 import type { ChartDefinition, ChartState } from "../chart/definition.ts";
 import type { Definitions } from "../stream.ts";
 
