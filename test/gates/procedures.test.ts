@@ -31,6 +31,9 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     Upgrading: { reference: "It leads from each release to its section." },
     "Until finalize": { reference: "It lists the features that an upgrade holds back." },
     "While releases are mixed": { reference: "It lists what old nodes and clients lack." },
+    "From 996bc727": {
+      reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
+    },
     "From f145fb24": {
       reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
     },

@@ -1,20 +1,46 @@
 /** A program of a release runs with the built package. Source: docs/operations/UPGRADING.md, "Programs and their files". */
 import { execFile } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { transformSync } from "esbuild";
-import { expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { findNatsServer } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
 import { fixtures, installed } from "./fixtures.ts";
 
-it.skipIf(findNatsServer() === undefined)("runs the program of f145fb24", async () => {
+/** Installs the program of a release beside a NATS server. `run` expects it to reach its end. */
+async function programOf(release: string) {
   const nats = await startTestNats();
   onTestFinished(() => nats.stop());
   const { dir, command } = installed();
-  const source = readFileSync(join(fixtures, "programs/f145fb24.ts"), "utf8");
+  const source = readFileSync(join(fixtures, `programs/${release}.ts`), "utf8");
   writeFileSync(join(dir, "program.js"), transformSync(source, { loader: "ts" }).code);
-  const { stdout } = await promisify(execFile)(process.execPath, ["program.js", command, nats.url], { cwd: dir });
-  expect(stdout).toBe("done\n");
+  const run = async (argument: string): Promise<void> => {
+    const options = { cwd: dir, timeout: 300_000 };
+    const { stdout } = await promisify(execFile)(process.execPath, ["program.js", argument, nats.url], options);
+    expect(stdout).toBe("done\n");
+  };
+  return { dir, command, run };
+}
+
+describe.skipIf(findNatsServer() === undefined)("the program", () => {
+  it("of f145fb24 runs", async () => {
+    const { command, run } = await programOf("f145fb24");
+    await run(command);
+  });
+
+  it("of 996bc727 runs", async () => {
+    const { run } = await programOf("996bc727");
+    for (const phase of ["begin", "resume"]) await run(phase);
+  });
+
+  it.each(["resume", "restore"])(
+    "of 996bc727 can %s the keyspace, the actors and the gateway's state of that release",
+    async (phase) => {
+      const { dir, run } = await programOf("996bc727");
+      cpSync(join(fixtures, "996bc727/shop"), join(dir, "shop"), { recursive: true });
+      await run(phase);
+    },
+  );
 });

@@ -18,8 +18,8 @@ it("has exactly the entries, exports, types, commands and flags of the committed
   expect(unlisted, 'these names are new: run "npm run api:update"').toEqual([]);
 });
 
-it("has every name of f145fb24 in the committed list", () => {
-  const released = gunzipSync(readFileSync(join(fixtures, "files/f145fb24/public-api.txt.gz")));
+it.each(["f145fb24", "996bc727"])("has every name of %s in the committed list", (release) => {
+  const released = gunzipSync(readFileSync(join(fixtures, "files", release, "public-api.txt.gz")));
   const [names, listed] = [released.toString().trim().split("\n"), new Set(listedNames())];
   expect(names).toContain("entry quorate/testing");
   expect(names.filter((name) => !listed.has(name))).toEqual([]);

@@ -22,6 +22,8 @@ const releases = [
   { release: "format-3", inRing: values, more: new Map([["expires", "later"]]) },
   format5,
   { ...format5, name: "killed" },
+  { ...format5, release: "996bc727" },
+  { ...format5, release: "996bc727", name: "killed" },
 ].map((one) => ({ name: "n1", ...one, inMain: new Map([...one.inRing, ["large", large], ...one.more]) }));
 
 async function listed(client: QuorateClient, ensemble: string) {
@@ -63,7 +65,9 @@ describe.each(releases)("the data directory $name of $release", ({ release, name
     const before = fingerprint(dir);
     const verified = await offline("verify", dir, "--json");
     expect(JSON.parse(verified.out)).toMatchObject({ sound: true, closedCleanly: name !== "killed", node: "n1" });
-    const err = release === "format-5" ? expect.stringMatching(/^warning.*lacks the cluster's access rules\n$/) : "";
+    const err = ["format-5", "996bc727"].includes(release)
+      ? expect.stringMatching(/^warning.*lacks the cluster's access rules\n$/)
+      : "";
     expect(await offline("dump", dir, "--out", file)).toMatchObject({ code: 0, err });
     expect(fingerprint(dir)).toBe(before);
     const { client, quorate } = await startOn(dir);
@@ -77,6 +81,7 @@ describe.each(releases)("the data directory $name of $release", ({ release, name
 it.each([
   ["format-3", 2],
   ["format-5", 3],
+  ["996bc727", 3],
 ])("the locks, the counter and the expiry of %s go on", async (release, permits) => {
   // A counter remembers an id for a day by the wall clock, so that clock is set back to before the fixtures were written.
   const backMs = Date.now() - Date.UTC(2026, 0);
@@ -117,31 +122,40 @@ it.each(["format-3", "format-5"])("a TTL of %s counts down through a restart, an
   expect(await leftOn((await startOn(dir)).client)).toBeLessThan(atFirst - 900);
 });
 
-it("a node of format-5 that was killed has its access rules, the size of its semaphore, and its fencing tokens", async () => {
-  const { client } = await startOn(copyOf("format-5", "killed"));
-  const main = client.ensemble("main");
-  expect(await client.admin.access()).toEqual(accessRules);
-  await expect(main.semaphore("semaphore", 2).available()).rejects.toThrow("has 3 permits");
-  expect((await main.acquire("held")).fencingToken).toBeGreaterThan(BigInt(factsOf("format-5").heldToken));
-});
+it.each(["format-5", "996bc727"])(
+  "a node of %s that was killed has its access rules, the size of its semaphore, and its fencing tokens",
+  async (release) => {
+    const { client } = await startOn(copyOf(release, "killed"));
+    const main = client.ensemble("main");
+    expect(await client.admin.access()).toEqual(accessRules);
+    await expect(main.semaphore("semaphore", 2).available()).rejects.toThrow("has 3 permits");
+    expect((await main.acquire("held")).fencingToken).toBeGreaterThan(BigInt(factsOf(release).heldToken));
+  },
+);
 
-it.each(releases.slice(1, 3))("the backup file of $release without the ring restores", async ({ release, inMain }) => {
-  const { client, quorate } = await startOn(copyOf("format-2"));
-  const restored = await quorate("restore", join(fixtures, release, "main.backup"), "--as", "main=restored");
-  expect(restored).toMatchObject({ code: 0, err: "" });
-  expect(await listed(client, "restored")).toEqual(inMain);
-  await expectCounterAndExpiry(client, "restored");
-});
+it.each(releases.slice(1).filter(({ name }) => name === "n1"))(
+  "the backup file of $release without the ring restores",
+  async ({ release, inMain }) => {
+    const { client, quorate } = await startOn(copyOf("format-2"));
+    const restored = await quorate("restore", join(fixtures, release, "main.backup"), "--as", "main=restored");
+    expect(restored).toMatchObject({ code: 0, err: "" });
+    expect(await listed(client, "restored")).toEqual(inMain);
+    await expectCounterAndExpiry(client, "restored");
+  },
+);
 
-it("the backup file of format-5 with the ring and the access rules restores into a new cluster", async () => {
-  const { client, quorate } = await startOn(scratch(), { isNew: true });
-  const restored = await quorate("restore", join(fixtures, "format-5/all.backup"), "--access");
-  expect(restored).toMatchObject({ code: 0, err: "" });
-  expect(await listed(client, "main")).toEqual(releases[2]?.inMain);
-  expect(await listed(client, "fixed")).toEqual(new Map([["key", "fixed"]]));
-  await expectCounterAndExpiry(client, "main");
-  const ring = client.ring("bucket", oneReplica);
-  for (const [key, value] of format5.inRing) expect(await ring.read(key)).toEqual(value);
-  expect(await ring.read("deleted")).toBeUndefined();
-  expect(await client.admin.access()).toEqual(accessRules);
-});
+it.each(["format-5", "996bc727"])(
+  "the backup file of %s with the ring and the access rules restores into a new cluster",
+  async (release) => {
+    const { client, quorate } = await startOn(scratch(), { isNew: true });
+    const restored = await quorate("restore", join(fixtures, release, "all.backup"), "--access");
+    expect(restored).toMatchObject({ code: 0, err: "" });
+    expect(await listed(client, "main")).toEqual(releases[2]?.inMain);
+    expect(await listed(client, "fixed")).toEqual(new Map([["key", "fixed"]]));
+    await expectCounterAndExpiry(client, "main");
+    const ring = client.ring("bucket", oneReplica);
+    for (const [key, value] of format5.inRing) expect(await ring.read(key)).toEqual(value);
+    expect(await ring.read("deleted")).toBeUndefined();
+    expect(await client.admin.access()).toEqual(accessRules);
+  },
+);

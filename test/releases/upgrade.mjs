@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path";
 import { cacheDirOf } from "#cli/up/debian-packages";
 
-const releases = ["5ade1a5", "b3d3653", "f145fb24"];
+const releases = ["5ade1a5", "b3d3653", "f145fb24", "996bc727"];
 const tests = ["test/procedures/releases", "test/acceptance/upgrade.e2e.test.ts"];
 const root = join(import.meta.dirname, "../..");
 const folder = resolve(process.env.QUORATE_RELEASES || join(cacheDirOf(process.env), "releases"));

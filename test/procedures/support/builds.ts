@@ -31,7 +31,7 @@ export const thisBuild: Build = {
   kinds: allKinds,
 };
 
-export type Release = "5ade1a5" | "b3d3653" | "f145fb24";
+export type Release = "5ade1a5" | "b3d3653" | "f145fb24" | "996bc727";
 
 export async function release(name: Release): Promise<Build> {
   const releases = process.env["QUORATE_RELEASES"];
@@ -43,7 +43,7 @@ export async function release(name: Release): Promise<Build> {
     name,
     command: join(checkout, bin.quorate),
     connect: entry.connect,
-    settings: name === "f145fb24" ? thisBuild.settings : patient,
+    settings: name === "5ade1a5" || name === "b3d3653" ? patient : thisBuild.settings,
     kinds: name === "5ade1a5" ? ["entries", "ring"] : allKinds,
   };
 }
