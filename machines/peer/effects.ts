@@ -21,11 +21,14 @@ export function nack(context: PeerContext, event: ReplyAddress, reason: NackReas
 export function answerProbe(context: PeerContext, event: PeerEventOf<"probe">): AnswerParams {
   const leads = context.leader === context.self;
   const lastContactAt = Math.max(context.leaderContactAt, event.contactAt);
+  const ageMs = Math.max(0, Math.floor(event.at - lastContactAt));
+  // This peer judges the age by its own timeout. A prober with a shorter one would otherwise depose a sound leader.
+  const isRecent = ageMs * 2 <= context.settings.followerTimeoutMs;
   return answer(context, event, {
     kind: "probed",
     fact: context.fact,
     leader: context.leader,
-    leaderAgeMs: leads || context.leader === "" ? 0 : Math.max(0, Math.floor(event.at - lastContactAt)),
+    leaderAgeMs: leads || context.leader === "" || isRecent ? 0 : ageMs,
     trusted: context.trusted,
   });
 }

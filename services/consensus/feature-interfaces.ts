@@ -116,6 +116,8 @@ export interface LeaderFeatures {
   startupRefusal(): Result | null;
   /** Returns the keys whose tombstones must not be reaped yet. */
   pinnedKeys(): ReadonlySet<string>;
+  /** Called when the leader has taken its last request before a handover. It completes the writes that this call submits. */
+  handOver(): void;
   close(): void;
 }
 
@@ -176,8 +178,6 @@ export interface WriteObserver {
 export interface ExpiryPolicy {
   /** Called once, when the leader has synced with a quorum. */
   start(): void;
-  /** Called when the leader is about to hand over. The leader completes the writes that this call submits. */
-  handOver(): void;
   /** Whether the object's TTL has passed. If so, the leader replaces the object by a replicated tombstone before it runs an operation on the key. */
   isExpired(object: StoredObject): boolean;
   /** Returns the object's value in the form in which a client receives it. */
@@ -216,11 +216,11 @@ export const noFeatures: PeerFeatures = {
       delaysWrite: () => false,
       stamp: (value) => value,
       start: ignore,
-      handOver: ignore,
       written: ignore,
     },
     startupRefusal: () => null,
     pinnedKeys: () => new Set(),
+    handOver: ignore,
     close: ignore,
   }),
   close: ignore,

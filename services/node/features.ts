@@ -87,6 +87,10 @@ export function nodeFeatures(
           expiry: features.expiries,
           startupRefusal: () => features.recovery.refusal(),
           pinnedKeys: () => features.record.namedKeys(),
+          handOver() {
+            features.expiries.handOver();
+            features.locks.handOver();
+          },
           close() {
             locks = null;
             skips?.leaders.delete(catchUp);
@@ -172,7 +176,7 @@ function createFeatureSet(
     leader,
     record,
     expiry: expiries,
-    fence: (lock, id, then) => locks.fence(lock, id, then),
+    fence: (...args) => locks.fence(...args),
     respond: (operation, result) => watches.respondWhenSent(operation, result),
   });
   return { locks, expiries, lists, watches, commits, record, recovery };

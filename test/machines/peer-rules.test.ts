@@ -457,3 +457,16 @@ describe("any run of messages", () => {
     },
   );
 });
+
+it.each([
+  [200, "following"],
+  [300, "election"],
+])("a member's own timeout decides if a leader is alive: after %i ms, a faster prober is in %s", (ageMs, state) => {
+  const member = new PeerHarness({ self: "c" }).toFollowing("b", 5);
+  const [answer] = answersOf(
+    member.send({ type: "probe", from: "a", req: 1, at: member.clock.now() + ageMs, contactAt: 0 }),
+  );
+  const prober = new PeerHarness({ settings: { followerTimeoutMs: 160 } }).toProbe();
+  if (answer !== undefined) prober.answer("c", answer.body, 5);
+  expect(prober.state).toBe(state);
+});

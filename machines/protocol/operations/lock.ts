@@ -21,6 +21,9 @@ export function lockKey(kind: LockKind, name: string): string {
  */
 export const countersStart = lockKey("counter", "");
 
+/** The key under which a leader hands over the ages of its sessions. It sorts before all counters and locks. */
+export const sessionAgesKey = `${reserved}ages`;
+
 /** Whether a key holds user data, which is an entry or a counter. */
 export function isData(key: string): boolean {
   return !isLockKey(key) || key.startsWith(countersStart);
@@ -64,6 +67,11 @@ export const maxSessionMs = 24 * 3600 * 1000;
 export const revokedGraceMs = 10_000;
 /** The maximum encoded length of the value that a candidate publishes. */
 export const maxPublishedLength = 8192;
+
+/** The error message for a user who names the claim of another. */
+export function foreignLock(user: string): string {
+  return `the lock belongs to another user than ${user}`;
+}
 
 /** The error message for a caller whose number of permits differs from the semaphore's. */
 export function permitsMismatch(stored: number, requested: number): string {

@@ -216,7 +216,7 @@ export class KvLeader {
     this.#reaper.stop();
     for (const operation of this.#queues.takeWaiting()) operation.respond(steppedDown);
     this.#ports.budget.cancel(this);
-    if (this.#hasServed) this.#features.expiry.handOver();
+    if (this.#hasServed) this.#features.handOver();
     this.#drain.begin(drained);
   }
 

@@ -3,7 +3,7 @@
  * copy, and fetches them when it has room again. It always stores deletions and locks. See decision 0035.
  */
 import type { Ballot } from "#machines/protocol/consensus/ballot";
-import { isHoldable } from "#machines/protocol/operations/lock";
+import { isHoldable, sessionAgesKey } from "#machines/protocol/operations/lock";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Clock, LeafResult } from "#machines/protocol/ports";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
@@ -86,7 +86,7 @@ export class ReplicaRoom {
     const { space } = this.#ports;
     if (object.value === null || space.admit(bytesOf(object), "usual")) return true;
     const { key, hash } = object;
-    if (isHoldable(key) || key === reapFloorKey) return true;
+    if (isHoldable(key) || key === reapFloorKey || key === sessionAgesKey) return true;
     // A counter, the commit record and a value with a new ballot only replace their earlier copy.
     const isRewrite = present.kind === "found" && (isInternalKey(key) || sameHash(hash, present.entry.hash));
     return isRewrite && space.admit(bytesOf(object), "urgent");

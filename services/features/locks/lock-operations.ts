@@ -7,6 +7,7 @@ import { isName } from "#machines/protocol/identifiers";
 import { valueIn } from "#machines/protocol/operations/expiry";
 import {
   decodeGuarded,
+  foreignLock,
   isHoldable,
   kindOfLock,
   type LockCommand,
@@ -15,6 +16,7 @@ import {
   nameOfLock,
   readLockCommand,
   readRenewal,
+  sessionAgesKey,
   toJsonBytes,
 } from "#machines/protocol/operations/lock";
 import { type ResponseCode, responseCodes } from "#machines/protocol/messages";
@@ -27,6 +29,7 @@ import { type CounterPorts, Counters, countIn } from "./counter.ts";
 import type { Operation, Precondition } from "../../consensus/leader/operation.ts";
 import { maxSessions } from "./lock-sessions.ts";
 import { Locks } from "./locks.ts";
+import { decodeAges, encodeAges, type SessionAges } from "./session-ages.ts";
 import { SessionRights } from "./session-rights.ts";
 import { type ReadKeys, storedLockLoader } from "./stored-locks.ts";
 
@@ -63,6 +66,14 @@ export class LockOperations {
 
   close(): void {
     this.#lazyLocks?.close();
+  }
+
+  /** Stores the ages of the sessions for the next leader, unless the ensemble has never had one. */
+  handOver(): void {
+    const { leader, read } = this.#ports;
+    if (this.#lazyLocks === null && read(sessionAgesKey).kind === "absent") return;
+    const value = encodeAges(leader.epoch, this.#locks.sessionAges(), this.#maxBytes());
+    leader.submit({ key: sessionAgesKey, op: "put", value }, () => undefined);
   }
 
   /** Describes the locks for the inspector; undefined if there are none. The first call also loads the stored locks, for later reports. */
@@ -106,7 +117,7 @@ export class LockOperations {
     if (command === null || !isFitting(command, kindOfLock(key))) return { result: malformed };
     // A user who has lost the write right may still release an existing claim, but must cause no other write.
     const isAllowed = command.do !== "release" || coversKey(writable?.() ?? allKeys, nameOfLock(key));
-    if (!isAllowed && !this.#locks.isClaimed(key, present, command))
+    if (!isAllowed && !this.#locks.isClaimed(key, present, command, user))
       return { result: forbidden(user, ensemble, nameOfLock(key)) };
     // Clear the mark of the queued sweep now, because a sweep makes at most one grant and may have to queue another sweep for the next waiter.
     if (command.do === "sweep") this.#sweeping.delete(key);
@@ -127,7 +138,7 @@ export class LockOperations {
       return sum.value === null ? { result } : { result, value: sum.value, space };
     }
     try {
-      const { outcome, ...rest } = this.#locks.decide(key, present, command, ballot);
+      const { outcome, ...rest } = this.#locks.decide(key, present, command, ballot, user);
       return { result: ok(outcome), ...rest };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
@@ -148,7 +159,7 @@ export class LockOperations {
     const bytes = read.value === null ? 0 : valueIn(read.value).length;
     if (bytes > maxValueBytes) return then(refusal("INVALID_ARGUMENT", valueTooLarge(bytes, maxValueBytes)));
     const request = { ...operation.request, op, version, value: read.value };
-    return this.fence(lock, id, (precondition) =>
+    return this.fence(lock, id, operation.user ?? "", (precondition) =>
       then(typeof precondition === "function" ? { ...operation, request, precondition } : precondition),
     );
   }
@@ -157,8 +168,9 @@ export class LockOperations {
    * Calls `then` with a write precondition that the claim `id` holds the lock, or with a refusal if the lock cannot be read. The lock's record is
    * read first if this leader has not cached it.
    */
-  fence(lock: string, id: string, then: (precondition: Precondition | Result) => void): void {
+  fence(lock: string, id: string, user: string, then: (precondition: Precondition | Result) => void): void {
     const precondition: Precondition = () => {
+      if (this.#locks.isForeign(lock, id, user)) return refusal("FORBIDDEN", foreignLock(user));
       if (this.#locks.isHeldBy(lock, id) === true) return null;
       return this.#locks.isDoubtful(lock) ? unavailable("a write of the lock is in doubt; ask again") : lockLost;
     };
@@ -173,11 +185,17 @@ export class LockOperations {
       clock: this.#ports.clock,
       epoch: this.#ports.leader.epoch,
       sinceMs: this.#sinceMs,
+      ages: this.#inheritedAges(),
       clockDrift: this.#ports.settings().clockDrift,
       maxBytes: () => this.#maxBytes(),
       sweep: (key) => this.#sweep(key),
     });
     return this.#lazyLocks;
+  }
+
+  #inheritedAges(): SessionAges {
+    const read = this.#ports.read(sessionAgesKey);
+    return decodeAges(read.kind === "found" ? read.object.value : null, this.#ports.leader.epoch);
   }
 
   /** The size limit of a lock's or a counter's record, which has to fit into one message. */

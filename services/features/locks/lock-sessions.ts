@@ -1,10 +1,12 @@
 /**
- * The sessions at one leader. A session is only a name that its client renews, and is not stored. A new leader does not know when a session was last
- * renewed, so it gives each one its full lifetime from the start of its epoch.
+ * The sessions at one leader. A session is a name that its client renews. Each user has its own names, so nobody can
+ * renew or end the session of another. A new leader gives each session its full lifetime from the start of its epoch,
+ * unless its predecessor has handed over the sessions' ages (session-ages.ts).
  *
  * A session never expires early. A pause of the leader's process adds at most `maxStepMs` to a session's age, because renewals may be waiting unread
  * in the socket.
  */
+import { hash } from "node:crypto";
 import { allKeys, type Prefixes } from "#machines/protocol/cluster/access";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import {
@@ -16,6 +18,12 @@ import {
 } from "#machines/protocol/operations/lock";
 import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { PerUserLimit } from "../../runtime/per-user-limit.ts";
+import { type SessionAge, type SessionAges, unknownAges } from "./session-ages.ts";
+
+/** Returns the _owner_ of a user's sessions and claims: a hash, so that its size in a lock's record is fixed. */
+export function ownerOf(user: string): string {
+  return hash("sha256", user, "base64url").slice(0, 8);
+}
 
 /** A claim that waits in the queue of a lock. */
 export interface Waiter {
@@ -23,6 +31,8 @@ export interface Waiter {
   readonly key: string;
   readonly session: string;
   readonly user: string;
+  /** The owner of the session. */
+  readonly by: string;
   readonly id: string;
   readonly ttlMs: number;
   /** The size of the semaphore, as far as this leader knows it. */
@@ -32,14 +42,21 @@ export interface Waiter {
   readonly ticket: number;
 }
 
-export interface LockSession {
+/** What a leader knows of any session: one that it has renewed, inherited or closed. */
+interface Lifetime {
+  readonly name: string;
+  readonly owner: string;
+  ttlMs: number;
+  /** The time of the last renewal, on the session clock (`#elapsedMs`). It is negative for an inherited session. */
+  renewedMs: number;
+}
+
+/** A session that this leader has renewed. */
+export interface LockSession extends Lifetime {
   /** The user who has opened the session. */
   readonly user: string;
   /** The name of the client's machine; empty if it sends none. */
   readonly host: string;
-  ttlMs: number;
-  /** The time of the last renewal, on the session clock (`#elapsedMs`). */
-  renewedMs: number;
   /** The session's waiting claims, by their ids. */
   readonly places: Map<string, Waiter>;
   /** The ids of claims that the client has released. A delayed `acquire` must not bring them back. */
@@ -69,21 +86,28 @@ export interface SessionTime {
   readonly sinceMs: number;
   /** The setting `clockDrift`: the share by which two clocks' rates may differ. */
   readonly clockDrift: number;
+  /** The ages of the sessions at the start of the epoch. */
+  readonly ages?: SessionAges;
 }
 
 export class LockSessions {
   readonly #clock: Clock;
   readonly #stepped: () => void;
   readonly #lost: (session: LockSession) => void;
-  /** The live sessions by name. */
-  readonly #sessions = new Map<string, LockSession>();
+  /** The sessions of the next three fields by name. A name has at most one for each owner. */
+  readonly #byName = new Map<string, readonly Lifetime[]>();
+  /** The live sessions that this leader has renewed. */
+  readonly #sessions = new Set<LockSession>();
+  readonly #inherited = new Set<Lifetime>();
   /**
    * Sessions that their clients have closed, each with the time until which it is remembered. Without this record, a closed session would look like
    * one from an earlier epoch, which counts as alive for its full TTL.
    */
-  readonly #ended = new Map<string, number>();
+  readonly #ended = new Map<Lifetime, number>();
+  /** The age of all other sessions at the start of the epoch. */
+  readonly #silentMs: number;
   readonly #perUser = new PerUserLimit(maxSessions);
-  /** The ids of claims that were released before this leader saw a renewal of their session. */
+  /** The owners and ids of claims that were released before this leader saw a renewal of their session. */
   readonly #closed = new Set<string>();
   /**
    * The rate of the session clock (`#elapsedMs`) relative to the monotonic clock. Clients assume the default clock drift, so if a larger drift is
@@ -96,7 +120,11 @@ export class LockSessions {
   #elapsedMs: number;
 
   /** @param stepped called after each timer tick. @param lost called when a session has expired or was closed. */
-  constructor({ clock, sinceMs, clockDrift }: SessionTime, stepped: () => void, lost: (session: LockSession) => void) {
+  constructor(
+    { clock, sinceMs, clockDrift, ages = unknownAges }: SessionTime,
+    stepped: () => void,
+    lost: (session: LockSession) => void,
+  ) {
     this.#clock = clock;
     this.#stepped = stepped;
     this.#lost = lost;
@@ -104,25 +132,43 @@ export class LockSessions {
     this.#lastMs = clock.now();
     // This table is created at the epoch's first lock request. The time before that counts in full, because no session was renewed during it.
     this.#elapsedMs = (this.#lastMs - sinceMs) * this.#rate;
+    this.#silentMs = ages.silentMs;
+    for (const [name, owner, ttlMs, ageMs] of ages.listed)
+      this.#inherited.add(this.#add({ name, owner, ttlMs, renewedMs: -ageMs }));
     this.#timer = clock.setTimer(() => this.#step(), stepMs);
   }
 
   close(): void {
     this.#clock.clearTimer(this.#timer);
-    this.#sessions.clear();
+    for (const session of this.#sessions) this.#remove(session);
   }
 
   get size(): number {
     return this.#sessions.size;
   }
 
-  get(name: string): LockSession | undefined {
-    return this.#sessions.get(name);
+  /** @param owner is undefined for an entry, and for a holder that an older release has stored. Any owner matches then. */
+  get(name: string, owner?: string): LockSession | undefined {
+    return this.#find(name, owner).find((one) => this.#isRenewed(one));
   }
 
-  /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader has seen no renewal of the session. */
-  isAlive(name: string, ttlMs: number): boolean {
-    return this.#sessions.has(name) || (!this.#ended.has(name) && this.#elapsedMs < ttlMs);
+  /** Whether a session is still valid. @param ttlMs the lifetime to assume if this leader knows nothing of it. */
+  isAlive(name: string, ttlMs: number, owner?: string): boolean {
+    const known = this.#find(name, owner);
+    if (known.length === 0) return this.#silentMs + this.#elapsedMs < ttlMs;
+    return known.some((one) => !this.#isOver(one));
+  }
+
+  /** Returns the ages for the next leader. No session may be renewed afterwards. */
+  ages(): SessionAges {
+    const nowMs = this.#elapsedMs + this.#sinceStep();
+    const listed = [...this.#sessions, ...this.#inherited].map(({ name, owner, ttlMs, renewedMs }): SessionAge => [
+      name,
+      owner,
+      ttlMs,
+      Math.floor(nowMs - renewedMs),
+    ]);
+    return { silentMs: Math.floor(this.#silentMs + nowMs), listed };
   }
 
   /** Whether clients may still reclaim their queue positions with the tickets (position numbers) that an earlier leader gave them. */
@@ -138,15 +184,16 @@ export class LockSessions {
     user: string,
     writable = (): Prefixes => allKeys,
   ): Renewed | null {
-    if (ttlMs === 0) this.#end(name);
+    const owner = ownerOf(user);
+    if (ttlMs === 0) this.#end(name, owner);
     // A delayed renewal does not reopen a closed session.
-    if (this.#ended.has(name)) return { granted: [] };
-    let session = this.#sessions.get(name);
+    if (this.#find(name, owner).some((one) => this.#ended.has(one))) return { granted: [] };
+    let session = this.get(name, owner);
     if (session === undefined) {
       if (!this.#perUser.acquire(user)) return null;
       const claims = { places: new Map(), closed: new Set<string>(), granted: new Map() };
-      session = { user, host, ttlMs, renewedMs: 0, ...claims, notify, writable };
-      this.#sessions.set(name, session);
+      session = { name, owner, user, host, ttlMs, renewedMs: 0, ...claims, notify, writable };
+      this.#sessions.add(this.#add(session));
     }
     session.ttlMs = ttlMs;
     session.notify = notify;
@@ -160,28 +207,58 @@ export class LockSessions {
   }
 
   /** Records that the client has released this claim. */
-  closeClaim(name: string, id: string): void {
-    const session = this.#sessions.get(name);
+  closeClaim(name: string, id: string, owner: string): void {
+    const session = this.get(name, owner);
     session?.granted.delete(id);
     const closed = session?.closed ?? this.#closed;
-    closed.add(id);
+    closed.add(session === undefined ? owner + id : id);
     if (closed.size > maxClosed) closed.delete(closed.values().next().value ?? "");
   }
 
   isClosed(session: LockSession, id: string): boolean {
-    return session.closed.has(id) || this.#closed.has(id);
+    return session.closed.has(id) || this.#closed.has(session.owner + id);
   }
 
-  #end(name: string): void {
-    const session = this.#sessions.get(name);
+  #find(name: string, owner: string | undefined): readonly Lifetime[] {
+    const known = this.#byName.get(name) ?? [];
+    return owner === undefined ? known : known.filter((one) => one.owner === owner);
+  }
+
+  /** Indexes a session, in the place of what was known of it. */
+  #add<T extends Lifetime>(session: T): T {
+    for (const earlier of this.#find(session.name, session.owner)) this.#remove(earlier);
+    this.#byName.set(session.name, [...this.#find(session.name, undefined), session]);
+    return session;
+  }
+
+  #remove(session: Lifetime): void {
+    const others = this.#find(session.name, undefined).filter((one) => one !== session);
+    if (others.length === 0) this.#byName.delete(session.name);
+    else this.#byName.set(session.name, others);
+    if (this.#isRenewed(session)) this.#sessions.delete(session);
+    this.#inherited.delete(session);
+    this.#ended.delete(session);
+  }
+
+  #isRenewed(session: Lifetime): session is LockSession {
+    return "places" in session;
+  }
+
+  #isOver({ renewedMs, ttlMs }: Lifetime): boolean {
+    return this.#elapsedMs - renewedMs >= ttlMs;
+  }
+
+  #end(name: string, owner: string): void {
+    const session = this.get(name, owner);
+    const ttlMs = this.#find(name, owner)[0]?.ttlMs ?? maxSessionMs;
     const [oldest] = this.#ended.keys();
-    if (this.#ended.size >= maxSessions && oldest !== undefined) this.#ended.delete(oldest);
-    this.#ended.set(name, Math.max(session?.ttlMs ?? maxSessionMs, this.#elapsedMs + lateMs));
-    if (session !== undefined) this.#forget(name, session);
+    if (this.#ended.size >= maxSessions && oldest !== undefined) this.#remove(oldest);
+    this.#ended.set(this.#add({ name, owner, ttlMs, renewedMs: -Infinity }), Math.max(ttlMs, this.#elapsedMs + lateMs));
+    if (session !== undefined) this.#forget(session);
   }
 
-  #forget(name: string, session: LockSession): void {
-    this.#sessions.delete(name);
+  #forget(session: LockSession): void {
+    this.#remove(session);
     this.#perUser.release(session.user);
     this.#lost(session);
   }
@@ -194,9 +271,11 @@ export class LockSessions {
     this.#elapsedMs += this.#sinceStep();
     this.#lastMs = this.#clock.now();
     this.#timer = this.#clock.setTimer(() => this.#step(), stepMs);
-    for (const [name, session] of this.#sessions)
-      if (this.#elapsedMs - session.renewedMs >= session.ttlMs) this.#forget(name, session);
-    for (const [name, untilMs] of this.#ended) if (this.#elapsedMs >= untilMs) this.#ended.delete(name);
+    for (const session of this.#sessions) if (this.#isOver(session)) this.#forget(session);
+    // An expired session is remembered until an unknown one with its lifetime counts as expired too.
+    for (const session of this.#inherited)
+      if (this.#isOver(session) && this.#silentMs + this.#elapsedMs >= session.ttlMs) this.#remove(session);
+    for (const [session, untilMs] of this.#ended) if (this.#elapsedMs >= untilMs) this.#remove(session);
     this.#stepped();
   }
 }

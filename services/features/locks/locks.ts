@@ -7,8 +7,10 @@
  */
 import { allKeys, coversKey, type Prefixes } from "#machines/protocol/cluster/access";
 import type { Ballot } from "#machines/protocol/consensus/ballot";
+import { isRecoveredBetween } from "#machines/protocol/consensus/recovery";
 import { invariant, QuorateError } from "#common/errors";
 import {
+  foreignLock,
   fromJsonBytes,
   kindOfLock,
   nameOfLock,
@@ -26,9 +28,10 @@ import {
   type Token,
 } from "#machines/protocol/operations/lock";
 import type { LocksReport } from "#machines/protocol/trace";
-import { LockSessions, type LockSession, type SessionTime, type Waiter } from "./lock-sessions.ts";
+import { LockSessions, type LockSession, ownerOf, type SessionTime, type Waiter } from "./lock-sessions.ts";
 import { PerUserLimit } from "../../runtime/per-user-limit.ts";
 import { ElectionHistory } from "./election-history.ts";
+import type { SessionAges } from "./session-ages.ts";
 
 interface Holder {
   readonly session: string;
@@ -39,6 +42,8 @@ interface Holder {
   readonly value: string;
   /** The wall-clock time of the grant, for the inspector only. Older versions do not store it. */
   readonly at?: number;
+  /** The owner of the session. Older versions do not store it. */
+  readonly by?: string;
 }
 
 /** The stored value of a lock. */
@@ -73,10 +78,10 @@ const ticketsPerEpoch = 2 ** 21;
 /** The most holders of one lock or semaphore. They are stored as one value, which each grant and release writes again. */
 const maxHolders = 1500;
 /**
- * An upper bound for the size of a holder in the record, without its session, its id and the value that it publishes. The largest takes 122 bytes.
- * With a bound above 138, `maxHolders` would not fit.
+ * An upper bound for the size of a holder in the record, without its session, its id and the value that it publishes. The largest takes 138 bytes.
+ * With a higher bound, `maxHolders` would not fit.
  */
-const holderBytes = 128;
+const holderBytes = 138;
 /** The most waiters of one lock that a response names. */
 const maxNamedWaiters = 1000;
 /** The most locks that are swept for expired holders in one timer step. */
@@ -89,6 +94,7 @@ function publicHolder({ token, weight, value }: Holder): HolderInfo {
 /** The limits of a report for the inspector, which has to fit into one trace record. */
 const reported = { locks: 50, claims: 12, details: 4, nameLength: 100, sessionLength: 6 };
 
+type OwnedClaim = Claim & Pick<Waiter, "by">;
 type Occupant = Pick<Holder, "session" | "id" | "value" | "weight">;
 
 function sizeOf(holders: readonly Occupant[]): number {
@@ -157,6 +163,10 @@ export class Locks {
     return this.#sessions.isAlive(session, ttlMs);
   }
 
+  sessionAges(): SessionAges {
+    return this.#sessions.ages();
+  }
+
   /** Returns the keys of the locks that a session waits for or holds, as far as this leader has read them. */
   claimedBy(session: string): string[] {
     if (this.#heldKeys === null) {
@@ -172,14 +182,24 @@ export class Locks {
   }
 
   /** Whether this claim holds the lock or waits for it. @param value the lock's stored record. */
-  isClaimed(key: string, value: Uint8Array | null, { session, id }: Claim): boolean {
+  isClaimed(key: string, value: Uint8Array | null, { session, id }: Claim, user: string): boolean {
     const isHolder = this.#read(key, value).holders.some((holder) => holder.id === id && holder.session === session);
-    return isHolder || this.#sessions.get(session)?.places.get(id)?.key === key;
+    return isHolder || this.#sessions.get(session, ownerOf(user))?.places.get(id)?.key === key;
   }
 
   /** Whether this claim holds the lock; undefined if the lock's record has to be read first. */
   isHeldBy(key: string, id: string): boolean | undefined {
-    return this.#records.get(key)?.holders.some((holder) => holder.id === id && this.#isAlive(holder));
+    return this.#records
+      .get(key)
+      ?.holders.some((holder) => holder.id === id && this.#isAlive(holder) && !this.#isVoid(holder));
+  }
+
+  /** Whether the cached record has this claim as a holder of another user. */
+  isForeign(key: string, id: string, user: string): boolean {
+    const owners = (this.#records.get(key) ?? freeLock).holders
+      .filter((holder) => holder.id === id)
+      .map(({ session, by }) => by ?? this.#sessions.get(session)?.owner ?? ownerOf(user));
+    return owners.length > 0 && !owners.includes(ownerOf(user));
   }
 
   /** Whether the lock's holders are unknown, because its last write has an unknown outcome. */
@@ -208,10 +228,10 @@ export class Locks {
   /** Names the holders and the first waiters of a lock, as far as they fit into a response. */
   #claimantsOf(key: string, record: LockRecord): NonNullable<LockHolders["claimants"]> {
     let bytesLeft = this.#ports.maxBytes();
-    const named = (claims: readonly Pick<Holder, "session" | "weight" | "at">[]): Claimant[] =>
+    const named = (claims: readonly Pick<Holder, "session" | "weight" | "at" | "by">[]): Claimant[] =>
       claims
-        .map(({ session, weight, at }): Claimant => {
-          const { host = "", user = "" } = this.#sessions.get(session) ?? {};
+        .map(({ session, weight, at, by }): Claimant => {
+          const { host = "", user = "" } = this.#sessions.get(session, by) ?? {};
           const grant = at === undefined ? {} : { grantedAtMs: at };
           return { session: session.slice(0, reported.sessionLength), host, user, weight, ...grant };
         })
@@ -257,10 +277,14 @@ export class Locks {
   decide(
     key: string,
     value: Uint8Array | null,
-    command: Exclude<LockCommand, { do: "add" }>,
+    given: Exclude<LockCommand, { do: "add" }>,
     ballot: Ballot,
+    user: string,
   ): LockDecision {
     const record = this.#read(key, value);
+    const command = { by: ownerOf(user), ...given };
+    if ("id" in command && this.isForeign(key, command.id, user))
+      throw new QuorateError("FORBIDDEN", foreignLock(user));
     const isOwn = ({ id, session }: Holder): boolean =>
       "id" in command && id === command.id && session === command.session;
     const own = record.holders.find((holder) => isOwn(holder) && this.#isAlive(holder));
@@ -270,7 +294,7 @@ export class Locks {
       case "resize":
         return this.#resize(key, { ...record, permits: command.permits, isResized: true }, ballot);
       case "announce": {
-        if (own === undefined) return { outcome: { state: "lost" } };
+        if (own === undefined || this.#isVoid(own)) return { outcome: { state: "lost" } };
         const holders = record.holders.map((one) => (one === own ? { ...own, value: command.value } : one));
         if (sizeOf(holders) > this.#ports.maxBytes())
           throw new QuorateError("INVALID_ARGUMENT", "the holders of this lock publish too much together");
@@ -278,7 +302,7 @@ export class Locks {
       }
       case "release": {
         const place = this.#placeOf(key, command);
-        this.#sessions.closeClaim(command.session, command.id);
+        this.#sessions.closeClaim(command.session, command.id, command.by);
         if (place !== undefined) this.#leave(place);
         const holders = record.holders.filter((holder) => holder !== own);
         // A release writes a tombstone even if this leader has no record of the lock. Another member may have stored a grant whose outcome is
@@ -288,8 +312,13 @@ export class Locks {
         return this.#grantNext(key, { ...record, holders }, ballot, { state: "released" }, { isChanged });
       }
       case "acquire": {
+        // A claim that still asks has never used its void grant. The grant is dropped, and the client starts over.
+        if (own !== undefined && this.#isVoid(own)) {
+          const holders = record.holders.filter((holder) => holder !== own);
+          return this.#write(key, { ...record, holders }, { state: "unknownSession" });
+        }
         if (own !== undefined) return { outcome: { state: "granted", token: own.token } };
-        const session = this.#sessions.get(command.session);
+        const session = this.#sessions.get(command.session, command.by);
         if (session === undefined) return { outcome: { state: "unknownSession" } };
         if (this.#sessions.isClosed(session, command.id)) return { outcome: { state: "released" } };
         const permits = this.#permitsFor(key, record, command);
@@ -325,7 +354,7 @@ export class Locks {
    * Returns the size of the semaphore for this claim.
    * @throws QuorateError INVALID_ARGUMENT if the claim names another size, or its weight exceeds the size after a resize.
    */
-  #permitsFor(key: string, { permits }: LockRecord, command: LockCommand & { do: "acquire" }): number {
+  #permitsFor(key: string, { permits }: LockRecord, command: LockCommand & OwnedClaim & { do: "acquire" }): number {
     if (permits === 0 || permits === command.permits) return command.permits;
     const place = this.#placeOf(key, command);
     // A claim that was queued before a resize still names the earlier size.
@@ -342,8 +371,8 @@ export class Locks {
 
   // ------------------------------------------------------------------------------------------------------------ queue
 
-  #placeOf(key: string, { session, id }: Claim): Waiter | undefined {
-    const place = this.#sessions.get(session)?.places.get(id);
+  #placeOf(key: string, { session, id, by }: OwnedClaim): Waiter | undefined {
+    const place = this.#sessions.get(session, by)?.places.get(id);
     if (place !== undefined && place.key !== key)
       throw new QuorateError("INVALID_ARGUMENT", "this claim waits for another lock");
     return place;
@@ -364,7 +393,7 @@ export class Locks {
     return holders.length <= maxHolders && sizeOf(holders) <= this.#ports.maxBytes();
   }
 
-  #join(key: string, command: LockCommand & { do: "acquire" }, { places, user }: LockSession): Waiter {
+  #join(key: string, command: LockCommand & { do: "acquire" }, { places, user, owner: by }: LockSession): Waiter {
     invariant(!places.has(command.id), "a claim has one place in one queue");
     if (!this.#places.acquire(user))
       throw new QuorateError(
@@ -377,7 +406,7 @@ export class Locks {
     // A ticket from an earlier leader keeps its position. The leader cannot verify it, so it accepts one only shortly after the election.
     const isEarlier = earlier > 0 && earlier < first && this.#sessions.mayReturn;
     const ticket = isEarlier ? earlier : Math.max(first, (queue.at(-1)?.ticket ?? 0) + 1);
-    const waiter: Waiter = { key, session, user, id, ttlMs, permits, weight, value, ticket };
+    const waiter: Waiter = { key, session, user, by, id, ttlMs, permits, weight, value, ticket };
     let at = queue.length;
     while (at > 0 && (queue[at - 1]?.ticket ?? 0) > ticket) at -= 1;
     invariant(isEarlier || at === queue.length, "a new ticket overtakes no waiter");
@@ -388,7 +417,7 @@ export class Locks {
   }
 
   #leave(waiter: Waiter): void {
-    this.#sessions.get(waiter.session)?.places.delete(waiter.id);
+    this.#sessions.get(waiter.session, waiter.by)?.places.delete(waiter.id);
     const queue = this.#queues.get(waiter.key);
     const at = queue?.indexOf(waiter) ?? -1;
     if (queue === undefined || at === -1) return;
@@ -399,8 +428,8 @@ export class Locks {
 
   /** Notifies waiters that turn out to be holders in the stored record, because a grant with an unknown outcome has succeeded. */
   #notifyStored(key: string, { holders }: LockRecord): void {
-    for (const { session, id, token } of holders) {
-      const place = this.#sessions.get(session)?.places.get(id);
+    for (const { session, id, token, by } of holders) {
+      const place = this.#sessions.get(session, by)?.places.get(id);
       if (place?.key !== key) continue;
       this.#leave(place);
       this.#notifyGrant(place, token);
@@ -422,7 +451,7 @@ export class Locks {
       return isSame ? { outcome: otherwise } : this.#write(key, { ...record, holders }, otherwise);
     }
     const permits = record.permits || first.permits;
-    const { session, id, ttlMs, weight, value } = first;
+    const { session, id, ttlMs, weight, value, by } = first;
     invariant(ballot.epoch === this.#ports.epoch, "a fencing token is a ballot of this leader");
     const token: Token = [ballot.epoch, ballot.seq];
     const isCaller = first === caller;
@@ -430,7 +459,7 @@ export class Locks {
     const granted = {
       ...record,
       permits,
-      holders: [...holders, { session, id, ttlMs, weight, value, token, at: Math.round(this.#ports.clock.wall()) }],
+      holders: [...holders, { session, id, ttlMs, weight, value, token, by, at: Math.round(this.#ports.clock.wall()) }],
     };
     invariant(weightOf(this.#liveHolders(granted)) <= permits, "a grant leaves no more live holders than permits");
     const decision = this.#write(key, granted, outcome);
@@ -452,8 +481,8 @@ export class Locks {
    * size.
    */
   #nextHolder(key: string, record: LockRecord): Waiter | undefined {
-    const first = this.#queues.get(key)?.find(({ session, weight, permits }) => {
-      const writable = this.#sessions.get(session)?.writable() ?? allKeys;
+    const first = this.#queues.get(key)?.find(({ session, weight, permits, by }) => {
+      const writable = this.#sessions.get(session, by)?.writable() ?? allKeys;
       return weight <= (record.permits || permits) && coversKey(writable, nameOfLock(key));
     });
     if (first === undefined) return undefined;
@@ -461,8 +490,8 @@ export class Locks {
     return weightOf(holders) <= (record.permits || first.permits) && this.#fits(holders) ? first : undefined;
   }
 
-  #notifyGrant({ session: name, id }: Waiter, token: Token): void {
-    const session = this.#sessions.get(name);
+  #notifyGrant({ session: name, id, by }: Waiter, token: Token): void {
+    const session = this.#sessions.get(name, by);
     if (session === undefined) return;
     session.granted.set(id, token);
     session.notify({ type: "lockGranted", session: name, id, epoch: token[0], seq: token[1] });
@@ -504,8 +533,16 @@ export class Locks {
     else this.#records.set(key, record);
   }
 
-  #isAlive({ session, ttlMs }: Holder): boolean {
-    return this.#sessions.isAlive(session, ttlMs);
+  #isAlive({ session, ttlMs, by }: Holder): boolean {
+    return this.#sessions.isAlive(session, ttlMs, by);
+  }
+
+  /**
+   * Whether a recovery has come after this grant, and so may have lost its release. A void grant guards no write. It
+   * still keeps others out until its session ends, because its holder may not know of the recovery.
+   */
+  #isVoid({ token: [epoch] }: Holder): boolean {
+    return isRecoveredBetween(epoch, this.#ports.epoch);
   }
 
   #liveHolders({ holders }: LockRecord): Holder[] {

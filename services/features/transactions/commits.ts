@@ -24,7 +24,7 @@ export interface CommitPorts {
   readonly record: CommitRecord;
   readonly expiry: Pick<ExpiryPolicy, "isExpired" | "delaysWrite">;
   /** Calls `then` with a write precondition that the claim `id` holds the lock, or with a refusal if the lock cannot be read. */
-  fence(lock: string, id: string, then: (fence: Precondition | Result) => void): void;
+  fence(lock: string, id: string, user: string, then: (fence: Precondition | Result) => void): void;
   /** Responds to a commit that has writes. The response may be delayed while many changes have not been sent to watchers yet. */
   respond(operation: Operation, result: Result): void;
 }
@@ -72,7 +72,7 @@ export class Commits {
       }
       const held = { operation, commit, objects, release };
       if (commit.guard === undefined) return this.#evaluate(held, () => null);
-      return this.#ports.fence(commit.guard.lock, commit.guard.id, (fence) =>
+      return this.#ports.fence(commit.guard.lock, commit.guard.id, operation.user ?? "", (fence) =>
         typeof fence === "function" ? this.#evaluate(held, fence) : refuse(held, fence),
       );
     });

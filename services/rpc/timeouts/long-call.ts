@@ -35,17 +35,22 @@ export class LongCall {
     return this.#signal?.aborted === true ? 0 : Math.max(0, this.#waitEndMs - this.#clock.now());
   }
 
+  /** The time until the deadline. */
+  get leftMs(): number {
+    return Math.max(0, this.#deadlineMs - this.#clock.now());
+  }
+
   /** Sends a request that is safe to repeat, and repeats it after transient errors until the deadline. */
   async request<T>(send: (options: CallOptions) => Promise<T>): Promise<T> {
     const signal = this.#signal;
     for (;;) {
-      const leftMs = this.#deadlineMs - this.#clock.now();
+      const { leftMs } = this;
       if (leftMs <= 0)
         throw requestError("TIMEOUT", "the call did not end in time: ask again, or allow more timeoutMs");
       try {
         return await send({ timeoutMs: Math.min(leftMs, maxRequestMs), ...(signal && { signal }) });
       } catch (error) {
-        if (!isRetryable(error) || this.#deadlineMs - this.#clock.now() <= 2 * retryPauseMs) throw error;
+        if (!isRetryable(error) || this.leftMs <= 2 * retryPauseMs) throw error;
       }
       await this.pause(retryPauseMs);
     }

@@ -50,7 +50,7 @@ export interface DetachedGrant extends DetachedClaim {
 }
 
 const renewIntervalMs = minSessionMs / 3;
-/** How long a failed `acquire` tries to withdraw its claim. It can be short, because the leader also expires the session. */
+/** How long a failed `acquire` waits for its withdrawal. It can be short, because the leader also expires the session. */
 const withdrawTimeoutMs = 1000;
 /** After these errors of a renewal, no later renewal can succeed. */
 const finalCodes: readonly string[] = ["FORBIDDEN", "NO_SUCH_ENSEMBLE", "SPLIT_CLUSTER"];
@@ -74,7 +74,7 @@ export class DetachedLocks {
     checkedLockKey("lock", name);
     const call = new LongCall(this.#ports, options);
     const fixed = { session, id, ttlMs, value, permits: lockPermits, weight: lockPermits, waits: call.waitLeftMs > 0 };
-    let [renewedMs, ticket, isOpen, isGranted] = [0, 0, false, false];
+    let [renewedMs, ticket, isOpen, isGranted, wasLate] = [0, 0, false, false, false];
     const stopListening = this.#ports.locks.onGrant(session, () => {
       isGranted = true;
       call.wake();
@@ -85,11 +85,17 @@ export class DetachedLocks {
       [renewedMs, isGranted] = [this.#ports.clock.now(), false];
       await this.#renewSession(session, ttlMs, request);
       isOpen = true;
-      return this.#command(name, { do: "acquire", ...fixed, ticket }, request);
+      const timeoutMs = Math.max(1, Math.min(request.timeoutMs ?? Infinity, call.leftMs));
+      return this.#command(name, { do: "acquire", ...fixed, ticket }, { ...request, timeoutMs });
     };
     try {
       for (;;) {
         const outcome = await call.request(round);
+        // A round that has waited for the end of an outage has used up much of the TTL, so one more follows.
+        if (outcome.state === "granted" && !wasLate && this.#ports.clock.now() - renewedMs > ttlMs / 3) {
+          wasLate = true;
+          continue;
+        }
         if (outcome.state === "granted")
           return { token: outcome.token, validForMs: counted(renewedMs - call.startMs + ttlMs) };
         if (outcome.state === "unknownSession") continue;
@@ -99,7 +105,7 @@ export class DetachedLocks {
         if (!isGranted) await call.pause(Math.min(renewIntervalMs, call.waitLeftMs));
       }
     } catch (error) {
-      if (isOpen) await this.release(claim, { timeoutMs: withdrawTimeoutMs }).catch(() => undefined);
+      if (isOpen) await this.#withdraw(claim, call.leftMs);
       if (!(error instanceof QuorateError) || error.code !== "UNKNOWN_OUTCOME") throw error;
       throw requestError("TIMEOUT", `waiting for ${formatArgument(name)} failed: the leader did not answer in time`);
     } finally {
@@ -145,11 +151,19 @@ export class DetachedLocks {
     return lock;
   }
 
+  /** Releases the claim of a failed `acquire`, and waits for that for at most `maxMs`. */
+  async #withdraw(claim: DetachedClaim, maxMs: number): Promise<void> {
+    const wait = new LongCall(this.#ports, {});
+    const wake = (): void => wait.wake();
+    this.release(claim, { timeoutMs: this.#ports.timeoutMs }).then(wake, wake);
+    await wait.pause(Math.min(maxMs, withdrawTimeoutMs));
+  }
+
   async #confirm(grant: DetachedGrant, call: LongCall): Promise<void> {
     const command = commandOf(this.#ensemble, "holders", checkedLockKey("lock", grant.name));
     const { epoch, holders } = await call.request((request) => this.#send<LockHolders>(command, request));
     const [grantEpoch, seq] = grant.token;
-    // A recovery may have lost a later grant to another holder.
+    // The leader lists a grant from before a recovery, because it still keeps others out. But it guards no write.
     if (isRecoveredBetween(grantEpoch, epoch)) throw lost(grant, `ensemble ${this.#ensemble} was recovered`);
     if (!holders.some(({ token, value }) => value === grant.mark && token[0] === grantEpoch && token[1] === seq))
       throw lost(grant, "it has expired or was released, and others may hold it now");

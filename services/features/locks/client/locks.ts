@@ -197,7 +197,10 @@ export class ClientLocks {
   async #awaitClaim(claim: ClientClaim, wait: Wait): Promise<string> {
     wait.claim = claim;
     try {
-      return await wait.until(claim.waitWhile("claiming"));
+      const state = await wait.until(claim.waitWhile("claiming"));
+      // After an outage, the grant can arrive when the session has almost expired.
+      if (claim.isHeld && claim.session.isOverdue) await wait.until(claim.session.catchUp());
+      return state;
     } catch (error) {
       void claim.release().catch(() => undefined);
       throw error;

@@ -31,6 +31,7 @@ import { closed, isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { CallOptions, Session } from "../../../types/public-types.ts";
 import type { Requests } from "../../../rpc/requests.ts";
+import { LongCall } from "../../../rpc/timeouts/long-call.ts";
 import { optionsIn, type WaitPorts } from "./waits.ts";
 
 export interface SessionPorts extends WaitPorts {
@@ -57,6 +58,8 @@ export interface SessionClaim {
 export const defaultSessionMs = 10_000;
 /** The interval between renewals: a third of the shortest session lifetime. */
 const renewIntervalMs = minSessionMs / 3;
+/** A session whose last renewal is older than this has missed one. */
+const overdueMs = 1.5 * renewIntervalMs;
 /** How long a closing client waits to end a session. It can be short, because the leader also expires the session. */
 const endTimeoutMs = 1000;
 
@@ -72,6 +75,7 @@ export class OpenSession implements Session {
   #knownGrants: string[] = [];
   #renewedAt: Instant | null = null;
   #renewing: Promise<void> | null = null;
+  #hasResponse = false;
   #epoch = 0;
   /** The id of the ensemble that has answered the first renewal. */
   #ensembleId: string | undefined;
@@ -174,7 +178,10 @@ export class OpenSession implements Session {
     if (ensembleId !== this.#ensembleId) return this.#endWithEnsemble();
     if (this.#epoch > 0 && isRecoveredBetween(this.#epoch, epoch)) return this.#endWithRecovery();
     const leftMs = countedLeaseMs(this.ttlMs, defaultSettings.clockDrift) - elapsedMs(this.#ports.clock, sentAt);
-    if (leftMs <= 0) return;
+    // A first request that has waited for the end of an outage would open a session that is about to expire.
+    const minLeftMs = this.#hasResponse ? 0 : this.ttlMs / 2;
+    this.#hasResponse = true;
+    if (leftMs <= minLeftMs) return;
     this.#renewedAt = sentAt;
     const reported = new Set(knownGrants);
     this.#knownGrants = this.#knownGrants.filter((id) => !reported.has(id));
@@ -194,10 +201,23 @@ export class OpenSession implements Session {
 
   /** Renews the session until it is alive. One renewal may not be enough, because its response can arrive after the lifetime has passed. */
   async open(options: CallOptions): Promise<void> {
-    const { clock } = this.#ports;
-    const deadlineMs = clock.now() + (options.timeoutMs ?? this.#ports.timeoutMs);
-    do await this.renew({ ...options, timeoutMs: Math.max(1, deadlineMs - clock.now()) });
+    // A lost request is sent again after a third of its timeout, so a long timeout is split over several requests.
+    const call = new LongCall(this.#ports, options);
+    do await call.request((request) => this.renew(request));
     while (!this.isAlive && !this.signal.aborted);
+  }
+
+  /** Whether the session is alive, but has missed a renewal. */
+  get isOverdue(): boolean {
+    return this.#renewedAt !== null && this.isAlive && elapsedMs(this.#ports.clock, this.#renewedAt) > overdueMs;
+  }
+
+  /**
+   * Renews an overdue session. That can take two renewals, because the one in flight may date from an outage. On a slow
+   * network, more would not help.
+   */
+  async catchUp(): Promise<void> {
+    for (let left = 2; left > 0 && this.isOverdue; left -= 1) await this.renew().catch(() => undefined);
   }
 
   async end(options?: CallOptions): Promise<void> {

@@ -10,10 +10,10 @@ import {
 } from "#machines/protocol/operations/commit";
 import { requestError, type QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { fromJsonBytes } from "#machines/protocol/operations/lock";
+import { fromJsonBytes, nameOfLock } from "#machines/protocol/operations/lock";
 import type { Clock, Random } from "#machines/protocol/ports";
-import type { Atomic, CommitOptions, EntryOptions } from "../../../types/public-types.ts";
-import { userKeyOf } from "#machines/protocol/operations/stored-key";
+import type { Atomic, CallOptions, CommitOptions, EntryOptions, Lock } from "../../../types/public-types.ts";
+import { storedKey, userKeyOf } from "#machines/protocol/operations/stored-key";
 import { checkedStoredKey, checkVersion, formatArgument, invalid } from "../../../rpc/arguments.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { RequestSender } from "../../../rpc/requests.ts";
@@ -86,6 +86,21 @@ export async function sendCommit(
     throwFailure(response, command);
     return { versions: fromJsonBytes(response.value) as string[] };
   });
+}
+
+/**
+ * Asks the leader whether a lock is held. A commit needs a key, so it checks the one with the lock's name, which
+ * has the lock's shard and rights. The outcome of that check is ignored: a leader evaluates the guard first.
+ * @throws QuorateError LOCK_LOST
+ */
+export async function checkGuard(
+  ensemble: EnsembleName,
+  ports: TransactionPorts,
+  guard: Lock,
+  options: CallOptions,
+): Promise<void> {
+  const key = storedKey(nameOfLock(guardOf(guard, ensemble, ports.requests).key));
+  await sendCommit(ensemble, ports, { checks: [{ key, version: "" }], writes: [] }, { ...options, guard });
 }
 
 /** Creates the error for a commit whose checks have failed. The error's field `keys` lists the keys of those checks. */

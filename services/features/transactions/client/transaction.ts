@@ -3,14 +3,14 @@ import type { CommitConflict } from "#machines/protocol/operations/commit";
 import { type QuorateError, requestError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { TimerHandle } from "#machines/protocol/ports";
-import type { CallOptions, CommitOptions, Transaction } from "../../../types/public-types.ts";
+import type { CallOptions, CommitOptions, Lock, Transaction } from "../../../types/public-types.ts";
 import { type TransactionEvent, transactionMachine } from "#machines/transaction/machine";
 import { onAbort } from "../../../rpc/abort.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { drawId } from "../../../runtime/draw-id.ts";
 import { Attempt } from "./attempt.ts";
 import { TransactionClaim } from "./claim.ts";
-import { conflictError, sendCommit, type TransactionPorts } from "./commit.ts";
+import { checkGuard, conflictError, sendCommit, type TransactionPorts } from "./commit.ts";
 
 /** How long after its deadline a transaction waits for the error of a pending read. */
 const readGraceMs = 50;
@@ -154,8 +154,9 @@ export class TransactionCall<T, R> {
     const { checks } = this.#attempt;
     const writes = withWrites ? this.#attempt.writes : [];
     const first = writes[0] ?? checks[0];
-    if (first === undefined) return this.#send("accepted");
     const { guard } = this.#options;
+    if (first === undefined)
+      return withWrites && guard !== undefined ? this.#checkGuard(guard) : this.#send("accepted");
     const attemptMs = Math.ceil(this.#ports.clock.now() - this.#attemptBeganMs);
     const contender = { id: this.#id, attemptMs, step: "attempt" } as const;
     this.#claim.expect(first.key);
@@ -174,6 +175,16 @@ export class TransactionCall<T, R> {
       if (this.#conflict === null && !this.#isInterrupted) this.#claim.forget();
       this.#error = error;
       return this.#send("requestFailed");
+    }
+  }
+
+  async #checkGuard(guard: Lock): Promise<void> {
+    try {
+      await checkGuard(this.#ensemble, this.#ports, guard, this.#callOptions());
+      this.#send("accepted");
+    } catch (error) {
+      this.#error = error;
+      this.#send("requestFailed");
     }
   }
 

@@ -25,8 +25,6 @@ it.each([3000, 60_000])("with ttlMs %i, a term outlasts a partition by that time
   const running = watched(store.election("main").run(work, { ttlMs, signal: stop.signal }));
   for (const term of [1, 2]) {
     await cluster.until(() => terms.length === term);
-    // A session that was opened during the partition counts from that time, until its first renewal.
-    await cluster.clock.advance(1500);
     setCutOff(true);
     const successor = watched(other.election("main").campaign());
     await cluster.clock.advance(0.98 * ttlMs - 1500);

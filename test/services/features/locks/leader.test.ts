@@ -37,10 +37,16 @@ class Desk {
   /** @param end how the write goes: `doubt` is stored, and the leader does not know. */
   do(command: Parameters<Locks["decide"]>[2], end: "ok" | "doubt" | "never" = "ok"): LockOutcome {
     this.#seq += 1;
-    const { outcome, value, written } = this.locks.decide(key, this.stored, command, {
-      epoch: this.epoch,
-      seq: this.#seq,
-    });
+    const { outcome, value, written } = this.locks.decide(
+      key,
+      this.stored,
+      command,
+      {
+        epoch: this.epoch,
+        seq: this.#seq,
+      },
+      "any",
+    );
     if (value !== undefined && end !== "never") this.stored = value;
     written?.(end === "ok");
     return outcome;
@@ -118,7 +124,7 @@ it("a claim that was given up before the leader knew its session is not granted 
 describe("a grant in doubt", () => {
   it("that only another member has is overwritten by its release", () => {
     const release = { do: "release", session: "of-a", id: "a" } as const;
-    expect(new Desk().locks.decide(key, null, release, { epoch: 5, seq: 1 }).value).toBeNull();
+    expect(new Desk().locks.decide(key, null, release, { epoch: 5, seq: 1 }, "any").value).toBeNull();
   });
 
   it("is told when it turns out to be stored, and is not given twice", () => {
@@ -182,7 +188,7 @@ describe("places in the queue", () => {
     desk.acquire("a");
     const claim = { session: "of-a", id: "a", ttlMs: 10_000, permits: lockPermits, weight: lockPermits };
     const command = { do: "acquire", ...claim, waits: true, ticket: 0, value: "" } as const;
-    const other = () => desk.locks.decide(lockKey("lock", "other"), null, command, { epoch: 5, seq: 99 });
+    const other = () => desk.locks.decide(lockKey("lock", "other"), null, command, { epoch: 5, seq: 99 }, "any");
     expect(other).toThrow("another lock");
   });
 });

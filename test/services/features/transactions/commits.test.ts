@@ -40,7 +40,7 @@ function start() {
       isExpired: ({ key }) => world.expired.has(key),
       delaysWrite: (expiring, then) => expiring !== null && world.delayed.push(then) > 0,
     },
-    fence: (_lock, _id, then) => then(world.fence),
+    fence: (_lock, _id, _user, then) => then(world.fence),
     respond: (operation, result) => operation.respond(result),
   });
   /** @returns the responses so far, each as its code and its value or message. */

@@ -1,0 +1,103 @@
+/** The rules of docs/guides/LOCKS.md hold alike for an ensemble, a keyspace and the gateway. Time is virtual. */
+import { describe, expect, it } from "vitest";
+import { codeOf, watched } from "./clients.ts";
+import { begin, paths } from "./paths.ts";
+
+describe.each(paths)("through %s", (path) => {
+  it("waiters get the lock one at a time and in order, with rising tokens (L5, L10)", async () => {
+    const { cluster, end, take } = await begin(path);
+    const first = await end(take("alice"));
+    const second = watched(take("bob"));
+    await cluster.clock.advance(500);
+    const third = watched(take("alice"));
+    await cluster.clock.advance(1500);
+    expect([second.isOver(), third.isOver()]).toEqual([false, false]);
+    await end(first.release());
+    const next = await end(second.call);
+    expect([next.token > first.token, third.isOver()]).toEqual([true, false]);
+    await end(next.release());
+    expect((await end(third.call)).token).toBeGreaterThan(next.token);
+  });
+
+  it("a lock guards the writes of its user only, until it is released (L6, L14)", async () => {
+    const { end, take, writes } = await begin(path);
+    const held = await end(take("alice"));
+    expect(await writes(held, "alice")).toEqual(["ok"]);
+    expect(await writes(held, "bob")).toEqual(["FORBIDDEN"]);
+    await end(held.release());
+    expect(await writes(held, "alice")).toEqual(["LOCK_LOST"]);
+  });
+
+  it.each(["bob", "stranger"])("%s cannot free the lock of another, also at a new leader (L14)", async (user) => {
+    const { cluster, end, take, writes, releaseAs, home } = await begin(path);
+    const held = await end(take("alice"));
+    expect(await codeOf(cluster, releaseAs(user, held))).toBe("FORBIDDEN");
+    cluster.kill((await cluster.serving(home)).name);
+    expect(await codeOf(cluster, releaseAs(user, held))).toBe("FORBIDDEN");
+    const waiter = watched(take("bob"));
+    await cluster.clock.advance(2000);
+    expect([waiter.isOver(), await writes(held, "alice")]).toEqual([false, ["ok"]]);
+  });
+
+  it("a lock whose release a recovery has lost guards nothing (L6)", async () => {
+    const { cluster, end, take, writes, ops, home } = await begin(path);
+    const held = await end(take("alice"));
+    await cluster.clock.advance(500);
+    cluster.kill("n3");
+    await end(held.release());
+    for (const node of ["n1", "n2"]) cluster.kill(node);
+    cluster.start(["n3"]);
+    await cluster.clock.advance(3000);
+    for (const ensemble of ["root", home]) await end(ops.admin.recover(ensemble, "n3"));
+    expect(await writes(held, "alice")).toEqual(["LOCK_LOST"]);
+  });
+
+  it.each([true, false])(
+    "handovers do not change when a dead holder expires; with a waiter: %s (L8)",
+    async (waits) => {
+      const { cluster, end, take, cutOff, ops, home } = await begin(path);
+      await end(take("alice", 6000));
+      cutOff("alice");
+      const deadMs = cluster.clock.now();
+      const next = (): Promise<number> => take("bob").then(() => cluster.clock.now() - deadMs);
+      const waiter = waits ? next() : undefined;
+      while (cluster.clock.now() - deadMs < 5500) {
+        await cluster.clock.advance(1400);
+        await end(ops.admin.stepDown(home));
+      }
+      const freeMs = await end(waiter ?? next());
+      expect(freeMs).toBeGreaterThan(5900);
+      expect(freeMs).toBeLessThan(8000);
+    },
+  );
+
+  it("the ages of a handover are not used after a later leader has renewed and crashed (L8)", async () => {
+    const { cluster, end, take, cutOff, ops, home } = await begin(path);
+    await end((await end(take("bob"))).release());
+    await cluster.clock.advance(7000);
+    await end(ops.admin.stepDown(home));
+    await end(take("alice", 6000));
+    cutOff("alice");
+    const deadMs = cluster.clock.now();
+    cluster.kill((await cluster.serving(home)).name);
+    await end(take("bob"));
+    expect(cluster.clock.now() - deadMs).toBeGreaterThan(6000);
+  });
+
+  it("a lock that is granted after an outage has most of its lifetime left", async () => {
+    const { cluster, end, take, cutOff } = await begin(path);
+    await end((await end(take("alice"))).release());
+    for (let outageMs = 1800; outageMs < 3000; outageMs += 150) {
+      cutOff("alice");
+      const taking = take("alice", 3000);
+      await cluster.clock.advance(outageMs);
+      cutOff("");
+      const held = await end(taking);
+      cutOff("alice");
+      await cluster.clock.advance(1400);
+      expect([outageMs, held.isValid()]).toEqual([outageMs, true]);
+      cutOff("");
+      await end(held.release());
+    }
+  });
+});
