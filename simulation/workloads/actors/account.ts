@@ -2,7 +2,8 @@
  * The application of the workload `actors`: an account that takes notes and payments, charges each payment at a bank,
  * sends a receipt, and closes when it has been idle. Its context records all that it has done.
  */
-import { type AnyStateMachine, assign, createMachine, forwardTo, fromPromise } from "xstate";
+import { assign, createMachine, forwardTo, fromPromise } from "quorate-xstate";
+import type { AnyStateMachine } from "xstate";
 
 export interface Payment {
   /** Is unique in a run. */
