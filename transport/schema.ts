@@ -64,8 +64,11 @@ import {
   type NodeZone,
   type Placement,
   type PlacementReport,
+  type RepairReport,
+  type Stall,
   type Want,
 } from "#machines/protocol/cluster/placement";
+import type { DiskRoom } from "#machines/protocol/cluster/room";
 import { clientOps } from "#machines/protocol/operations/operations";
 import type { LockGranted } from "#machines/protocol/operations/lock";
 import { maxMembers } from "#machines/protocol/consensus/quorum";
@@ -187,6 +190,14 @@ const placement = {
   zones: f.list(f.tuple<NodeZone>({ name: f.name, zone: f.name }), maxListed),
 };
 
+const repairReport = f.tuple<RepairReport>({
+  kept: f.list(f.name, maxListed),
+  isDeleting: f.bool,
+  lost: f.list(f.name, maxListed),
+  stalls: f.list(f.tuple<Stall>({ ensemble: f.name, node: f.name }), maxListed),
+  disk: f.optional(f.tuple<DiskRoom>({ freeBytes: f.uint, totalBytes: f.uint, reserveBytes: f.uint })),
+});
+
 /** Whole, as `validateState` judges it: a manager may merge what comes out of here. */
 const clusterState = f.judged<ClusterState>(
   f.tuple<ClusterState>({
@@ -304,7 +315,12 @@ const shapes = {
     leaving: f.optional(f.bool),
     findings: f.optional(f.tuple<Findings>({ problems: findings, warnings: findings })),
     placement: f.optional(
-      f.tuple<PlacementReport>({ ...placement, zone: f.nameOrEmpty, leftOut: f.list(f.name, maxListed) }),
+      f.tuple<PlacementReport>({
+        ...placement,
+        zone: f.nameOrEmpty,
+        leftOut: f.list(f.name, maxListed),
+        repair: f.optional(repairReport),
+      }),
     ),
   } satisfies f.MessageFields<Located>,
   admin: {
@@ -352,6 +368,7 @@ const shapes = {
     summary: f.text(64),
     digest: f.orNull(clusterDigest),
     news: f.orNull(clusterState),
+    isShort: f.optional(f.bool),
   } satisfies f.MessageFields<Gossip>,
   members: {
     id: f.uint,

@@ -11,6 +11,8 @@ export interface ClusterFlags extends TargetOptions {
   readonly shards?: number | true;
   readonly accept?: true;
   readonly all?: true;
+  readonly cancel?: true;
+  readonly empty?: true;
   readonly to?: string;
   readonly reuseName?: boolean;
   readonly backend?: string;

@@ -122,21 +122,24 @@ function moveRow({ ensemble, add, remove, reason }: MoveStatus): string[] {
   return [ensemble, remove ?? "-", add ?? "-", reason];
 }
 
-function showPlan({ paused, running, moves, handovers, more, down, leaderless }: ClusterPlan): string {
+function showPlan({ paused, running, moves, handovers, more, down, leaderless, warnings = [] }: ClusterPlan): string {
   const rows = [
     ...running.map((move) => [...moveRow(move), "running"]),
     ...moves.map((move) => [...moveRow(move), ""]),
     ...handovers.map(({ ensemble, from, to }) => [ensemble, from, to, "leader", ""]),
   ];
   const notes = [
-    ...(rows.length === 0 ? ["Nothing can or needs to move now."] : []),
+    ...(rows.length === 0
+      ? [warnings.length + leaderless.length > 0 ? "Nothing can move now." : "Nothing can or needs to move now."]
+      : []),
     ...(more > 0 ? [`${more} more are planned.`] : []),
     ...down.map(({ node, replaceInMs }) =>
       replaceInMs > 0
         ? `${node} is down. It may be replaced in ${Math.ceil(replaceInMs / 1000)} s.`
-        : `${node} is down. It is replaced where a node is free, unless half of the nodes are down.`,
+        : `${node} is down, and is replaced where that is possible. If it is gone for good, call quorate cluster remove ${node}.`,
     ),
     ...leaderless.map((name) => `${name} cannot move, because it has no leader: see quorate cluster health.`),
+    ...warnings.map(({ message }) => `warning: ${message}.`),
     ...(paused ? ["No move starts until quorate cluster resume."] : []),
   ];
   const head = rows.length === 0 ? "" : table([["ENSEMBLE", "FROM", "TO", "REASON", ""], ...rows]);

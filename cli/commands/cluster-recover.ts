@@ -5,7 +5,8 @@ import { messageOf } from "#common/realms";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { formatList } from "#machines/protocol/cluster/root-operations";
 import { nodeOf } from "#machines/protocol/identifiers";
-import { planRecoveries, type Recovery } from "#services/client/recovery-plan";
+import { planEmptyRecoveries, planRecoveries, type Recovery } from "#services/client/recovery-plan";
+import { internalsOf } from "#services/cluster/client-internals";
 import { showText } from "#services/rpc/values/value-text";
 import type { QuorateClient } from "#services/types/public-types";
 import { within } from "../input/target.ts";
@@ -25,6 +26,7 @@ export const recoverCommand: ClusterCommand = {
     command
       .option("--node <node>", "the node whose data stays; with --all by default the newest copy of each ensemble")
       .option("--all", "recover every ensemble that has lost its majority, root first")
+      .option("--empty", "an ensemble or shard of which no copy answers starts again without data")
       .option("-y, --yes", "the warning was read: do it"),
   isLong: true,
   example: "quorate cluster recover accounts --node n2 --yes",
@@ -36,13 +38,38 @@ export const recoverCommand: ClusterCommand = {
     ensemble === undefined ? recoverAll(client, options, terminal) : recover(client, ensemble, options, terminal),
 };
 
+export const discardCommand: ClusterCommand = {
+  name: "discard",
+  does: "delete the copies on a node that a recovery has left out, so that it takes replicas of those ensembles again",
+  takes: [["node", "the node that keeps the copies"]],
+  isLong: true,
+  question: (node) => `The left-out copies on ${node} may hold writes that no other node has. Delete them?`,
+  example: "quorate cluster discard n2",
+  run: async (client, [node = ""], { timeout }) => {
+    const count = await internalsOf(client.admin).discard(node, within(timeout));
+    return {
+      data: { discarded: count },
+      words: `${node} has deleted ${count} left-out ${count === 1 ? "copy" : "copies"}\n`,
+    };
+  },
+};
+
+const restoreAdvice = (names: readonly string[]): string =>
+  `To get the data of a backup back, call quorate restore FILE --merge ${names.map((name) => `--only ${name}`).join(" ")}`;
+
 /** What an operator must know before the data of one node becomes the truth. */
 async function recover(
   client: QuorateClient,
   ensemble: string,
-  { node = "", yes, timeout }: ClusterFlags,
+  { node = "", yes, empty, timeout }: ClusterFlags,
   terminal: Terminal,
 ): Promise<Printed> {
+  if (empty === true) {
+    if (yes !== true)
+      await warn(terminal, `this gives up all data of ${ensemble}. Do it only when its members are gone for good.`);
+    await internalsOf(client.admin).recoverEmpty(ensemble, node, within(timeout));
+    return done(`${ensemble} is empty, and ${node} is its only member. ${restoreAdvice([ensemble])}`);
+  }
   const { ensembles } = await client.status(within(timeout));
   const { views = [], peers = [] } = ensembles[ensemble] ?? {};
   const present = peers.filter(({ state }) => state !== "offline").map((peer) => peer.node);
@@ -72,11 +99,24 @@ async function recoverAll(client: QuorateClient, options: ClusterFlags, terminal
   const status = await client.status(within(timeout));
   if (node !== undefined && !status.nodes.includes(node))
     throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster: ${status.nodes.join(", ")} are`);
-  const { recoveries, withoutCopy } = planRecoveries(status, node);
+  const found = planRecoveries(status, node);
+  const kept = [...(found.withoutCopy.length === 0 ? [] : await internalsOf(client.admin).keptCopies(within(timeout)))];
+  const candidates = new Map(kept.filter(([one]) => status.nodes.includes(one) && one === (node ?? one)));
+  const lost = planRecoveries(status).withoutCopy;
+  // The root ensemble needs no copy, because every node has the cluster state.
+  const root = lost.includes(rootEnsemble) ? [...candidates.keys()].sort().slice(0, 1) : [];
+  const emptied = planEmptyRecoveries(
+    options.empty === true ? lost.filter((name) => name !== rootEnsemble) : [],
+    candidates,
+  );
+  const emptiedNames = emptied.map(({ ensemble }) => ensemble);
+  const recoveries = [...root.map((one) => ({ ensemble: rootEnsemble, node: one })), ...found.recoveries, ...emptied];
+  const withoutCopy = found.withoutCopy.filter((name) => !recoveries.some(({ ensemble }) => ensemble === name));
   if (recoveries.length + withoutCopy.length === 0)
     throw new QuorateError("INVALID_ARGUMENT", "no ensemble has lost its majority: there is nothing to recover");
   const warning =
     `this makes one node the only member of ${formatList(recoveries.map(({ ensemble }) => ensemble))}, with the data that it has. ` +
+    (emptied.length > 0 ? `All data of ${formatList(emptiedNames)} is given up. ` : "") +
     "Writes that only the other members held are lost, and deleted keys can return. Do it only when those are gone for good.";
   if (yes !== true && recoveries.length > 0) await warn(terminal, warning);
   const failures = await recoverEach(client, recoveries, options, new Progress(terminal, options));
@@ -86,12 +126,30 @@ async function recoverAll(client: QuorateClient, options: ClusterFlags, terminal
     const count = `${recoveries.length - failures.size} of ${recoveries.length + withoutCopy.length} ensembles were recovered`;
     throw new QuorateError(
       failures.size > 0 ? "UNKNOWN_OUTCOME" : "UNAVAILABLE",
-      `${count}, but not ${formatList(left)}: ${cause}`,
+      `${count}, but not ${formatList(left)}: ${cause}${
+        failures.size > 0
+          ? ""
+          : withoutCopyAdvice(
+              withoutCopy.filter((name) => lost.includes(name)),
+              kept,
+            )
+      }`,
     );
   }
   const rows = recoveries.map((one) => [one.ensemble, one.node]);
   const next = "Placed ensembles get their replicas back by themselves. quorate cluster health names the pinned ones.";
-  return { data: recoveries, words: `${table([["RECOVERED", "ON"], ...rows])}${next}\n` };
+  const restore = emptied.length > 0 ? `${restoreAdvice(emptiedNames)}\n` : "";
+  return { data: recoveries, words: `${table([["RECOVERED", "ON"], ...rows])}${next}\n${restore}` };
+}
+
+function withoutCopyAdvice(lost: readonly string[], kept: readonly (readonly [string, readonly string[]])[]): string {
+  if (lost.length === 0) return "";
+  const older = lost.flatMap((name) =>
+    kept.flatMap(([node, names]) => (names.includes(name) ? `${name} --node ${node}` : [])),
+  );
+  const useOlder =
+    older.length === 0 ? "" : `. A former member has an older copy: quorate cluster recover ${formatList(older)}`;
+  return `${useOlder}. If all copies are gone for good, add --empty, and then restore a backup with --only and --merge`;
 }
 
 /** @returns the message of each failure, by ensemble. */
@@ -104,10 +162,9 @@ async function recoverEach(
   const failures = new Map<string, string>();
   let ended = 0;
   const work = async (queue: Iterable<Recovery>): Promise<void> => {
-    for (const { ensemble, node } of queue) {
-      await client.admin
-        .recover(ensemble, node, within(timeout))
-        .catch((error: unknown) => failures.set(ensemble, messageOf(error)));
+    for (const { ensemble, node, isEmpty } of queue) {
+      const call = isEmpty === true ? internalsOf(client.admin).recoverEmpty : client.admin.recover;
+      await call(ensemble, node, within(timeout)).catch((error: unknown) => failures.set(ensemble, messageOf(error)));
       ended += 1;
       progress.show(ended / recoveries.length);
     }

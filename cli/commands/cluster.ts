@@ -12,7 +12,7 @@ import { showText } from "#services/rpc/values/value-text";
 import { type ClusterCommand, type ClusterFlags, done, type Printed } from "./cluster-command.ts";
 import { placementCommands, replicasOption, showPlacement, warnOfEvenCount } from "./cluster-placement.ts";
 import { keyspaceCommands, showKeyspaces } from "./cluster-keyspaces.ts";
-import { recoverCommand } from "./cluster-recover.ts";
+import { discardCommand, recoverCommand } from "./cluster-recover.ts";
 import { copyWithProgress } from "../terminal/copy-progress.ts";
 import { addClusterHealth, verdictLines } from "./cluster-health.ts";
 import { removeWithProgress } from "../terminal/removal-progress.ts";
@@ -60,10 +60,15 @@ const commands: readonly ClusterCommand[] = [
     name: "remove",
     does: "take a node out of the cluster: its peers and the ring's data are moved to others first. The default timeout begins again as long as data moves",
     takes: [["node", "the node to take out; it need not run"]],
+    shape: (command) => command.option("--cancel", "end an unfinished removal: the node stays, and takes data again"),
     isLong: true,
     question: (node) => `Remove the node ${node} permanently?`,
     example: "quorate cluster remove n4",
     run: async (client, [node = ""], options, terminal) => {
+      if (options.cancel === true) {
+        await internalsOf(client.admin).cancelRemoval(node, within(options.timeout));
+        return done(`${node} stays in the cluster`);
+      }
       await removeWithProgress(client, node, within(options.givenTimeout), new Progress(terminal, options));
       return done(`${node} was removed; to come back it needs an empty data directory`);
     },
@@ -120,11 +125,22 @@ const commands: readonly ClusterCommand[] = [
         .option("--remove <nodes>", "nodes to remove", nameList)
         .addOption(
           new Option("--accept", "a pinned ensemble wants no more members than it has").conflicts(["add", "remove"]),
+        )
+        .addOption(
+          new Option("--cancel", "abandon a change whose new members still copy").conflicts([
+            "add",
+            "remove",
+            "accept",
+          ]),
         ),
     isLong: true,
     example: "quorate cluster members accounts --add n4 --remove n1",
     run: async (client, [ensemble = ""], options, terminal) => {
       const { add = [], remove = [], accept, timeout, givenTimeout } = options;
+      if (options.cancel === true) {
+        await internalsOf(client.admin).cancelChange(ensemble, within(timeout));
+        return done(`the change was cancelled: ${ensemble} keeps its members`);
+      }
       if (accept === true) {
         await internalsOf(client.admin).accept(ensemble, within(givenTimeout));
         return done(`${ensemble} wants the members that it has`);
@@ -174,6 +190,7 @@ const commands: readonly ClusterCommand[] = [
     },
   },
   recoverCommand,
+  discardCommand,
   {
     name: "step-down",
     does: "tell an ensemble's leader to hand over to another member",
@@ -252,7 +269,8 @@ function addOne(cluster: Command, one: ClusterCommand, terminal: Terminal, conne
       givenTimeout: command.getOptionValueSource("timeout") === "default" ? undefined : flags.timeout,
     };
     one.check?.(command.args, options);
-    if (one.question !== undefined) await confirm(terminal, options, one.question(showText(command.args[0] ?? "")));
+    if (one.question !== undefined && options.cancel !== true)
+      await confirm(terminal, options, one.question(showText(command.args[0] ?? "")));
     const printed = await withClient(connect, options, terminal.env, (client) =>
       one.run(client, command.args, options, terminal),
     );

@@ -34,6 +34,10 @@ export function isLeavingBy(context: ManagerContext, state: ClusterState): boole
   return after !== null && memberNamed(after, context.self)?.leaving === true;
 }
 
+export function isStaying({ record, self }: ManagerContext): boolean {
+  return record !== null && memberNamed(record.state, self)?.leaving === false;
+}
+
 export function isTarget({ change }: ManagerContext, { answer }: ManagerEventOf<"clusterAnswered">): boolean {
   return answer.name === change?.target;
 }

@@ -5,6 +5,7 @@
  *   loading -> disabled -> enabling -> enabled      the first node makes the cluster alone
  *                       -> joining  -> enabled      any other asks the root ensemble to be taken in
  *   enabled -> leaving -> removed                   the root ensemble moves its peers away, then takes it out
+ *              leaving -> enabled                   an operator has cancelled the removal
  *
  * What it knows is durable before it is acted on: `save` stands before `apply` and `answer`, and the host's outbox keeps that
  * order. Effects are named actions with plain data; without a host they do nothing.
@@ -90,6 +91,7 @@ const managerSetup = setup({
     ),
     namesSelf: withState((context, state) => c.isMemberOf(context, state)),
     removesSelf: withState(c.isRemovedBy),
+    isStaying: ({ context }) => c.isStaying(context),
     marksLeaving: withState(c.isLeavingBy),
     isNews: withState(c.isNews),
   },
@@ -432,6 +434,7 @@ export const managerMachine = managerSetup.createMachine({
         gossiped: [removal, merged, { actions: [] }],
         reported: [mergedReport, { actions: [] }],
       },
+      always: { guard: "isStaying", target: "enabled" },
       states: {
         resting: { entry: ["gossip"], after: { gossipInterval: { target: "resting", reenter: true } } },
       },

@@ -17,6 +17,10 @@ const refuseChange = {
   type: "answerChange",
   params: on<"updateMembers", ChangeAnswer>(members.rejectChangeReason),
 } as const;
+const confirmWithdrawal = {
+  type: "answerChange",
+  params: on<"updateMembers", ChangeAnswer>(members.withdrawalDone),
+} as const;
 const answerChange = (answer: (context: PeerArgs["context"]) => ChangeAnswer) =>
   ({ type: "answerChange", params: ({ context }: PeerArgs) => answer(context) }) as const;
 
@@ -133,7 +137,22 @@ const views = peerSetup.createStateConfig({
           { target: "proposed", reenter: true, actions: ["noteSilentPeers"] },
         ],
       },
-      on: { updateMembers: { actions: [refuseChange] } },
+      on: {
+        updateMembers: [
+          {
+            guard: "isWithdrawal",
+            target: "stable",
+            actions: [
+              answerChange(members.changeWithdrawn),
+              confirmWithdrawal,
+              "endChange",
+              "saveRecord",
+              "raiseFactChanged",
+            ],
+          },
+          { actions: [refuseChange] },
+        ],
+      },
     },
     /** Everything needs a quorum of both views. PROTOCOL R12: the new one stands alone when a quorum of it has copied the leader. */
     joint: {

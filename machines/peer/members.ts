@@ -77,6 +77,11 @@ export function mayChange({ fact }: PeerContext, event: PeerEventOf<"updateMembe
   return views.stageOf(fact) === "stable" && views.changeView(views.newestView(fact), event.changes).ok;
 }
 
+/** See `withdrawal`. */
+export function isWithdrawal(_: PeerContext, event: PeerEventOf<"updateMembers">): boolean {
+  return event.changes.length === 0;
+}
+
 /**
  * Whether the views may become joint: the proposal is committed, a quorum of the new view has accepted it, and each new member has a full copy
  * (PROTOCOL R25). A silent member is not awaited, because `mustAbandon` has already ended a change that needs it.
@@ -322,6 +327,14 @@ export function changeAbandoned(context: PeerContext): ChangeAnswer {
   const silent = findSilentPeers(context).map(nodeOf).join(", ");
   const message = `the change was abandoned, because ${silent} did not respond in time: nothing was changed`;
   return { id: context.leadership.change, code: "UNAVAILABLE", message };
+}
+
+export function changeWithdrawn({ leadership }: PeerContext): ChangeAnswer {
+  return { id: leadership.change, code: "UNAVAILABLE", message: "the change was cancelled: nothing was changed" };
+}
+
+export function withdrawalDone(_: PeerContext, { id }: PeerEventOf<"updateMembers">): ChangeAnswer {
+  return { id, code: "ok", message: "" };
 }
 
 /** Leadership ends, for whatever reason: the next leader goes on with what a quorum holds. */

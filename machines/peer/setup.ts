@@ -146,6 +146,7 @@ const base = setup({
     ),
     isGrant: on<"reply", boolean>(members.isGrant),
     isAskedRound: on<"quorumMet", boolean>(members.isAskedRound),
+    isWithdrawal: on<"updateMembers", boolean>(members.isWithdrawal),
     mayChange: on<"updateMembers", boolean>(members.mayChange),
     isCarried: ({ context }) => members.isCarried(context),
     isNotCarried: ({ context }) => !members.isCarried(context),

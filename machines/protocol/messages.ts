@@ -404,6 +404,14 @@ export const adminCommands = [
   /** Creates the keyspace `ensemble` unless it exists. `options` has a `NewKeyspace`. */
   "ensureKeyspace",
   "deleteKeyspace",
+  /** Ends the removal of `node`, which stays in the cluster. */
+  "cancelRemoval",
+  /** Withdraws the ensemble's proposed change of members. */
+  "cancelChange",
+  /** Like `recover`, on a node that has no data of the ensemble. */
+  "recoverEmpty",
+  /** Deletes the node's copies that a recovery has left out, and returns their number. */
+  "discard",
 ] as const;
 export type AdminCommand = (typeof adminCommands)[number];
 
@@ -435,8 +443,9 @@ type AdminWith<Command extends AdminCommand, Field extends keyof AdminRequest = 
 
 /** A command, and exactly the fields that it uses. */
 export type AdminParts =
-  | AdminWith<"enable" | "pause" | "resume" | "plan">
-  | AdminWith<"join" | "remove", "node">
+  | AdminWith<"enable" | "pause" | "resume" | "plan" | "discard">
+  | AdminWith<"cancelChange" | "recoverEmpty", "ensemble">
+  | AdminWith<"join" | "remove" | "cancelRemoval", "node">
   | AdminWith<"stepDown" | "deleteEnsemble" | "deleteKeyspace" | "recover" | "accept", "ensemble">
   | AdminWith<"stepDown" | "place" | "ensureKeyspace", "ensemble" | "options">
   | AdminWith<"createEnsemble", "ensemble" | "add" | "options">
@@ -554,6 +563,8 @@ export interface Gossip {
   readonly digest: ClusterDigest | null;
   /** The entries that the receiver is believed to lack. */
   readonly news: ClusterState | null;
+  /** Present while the sender is short of disk space. The leader of the root ensemble then moves replicas off it. */
+  readonly isShort?: boolean | undefined;
 }
 
 /**

@@ -8,7 +8,8 @@ import { keyspacesFeature, keyspacesNotFinalized, shardsOf } from "#machines/pro
 import { usesPlacement } from "#machines/protocol/cluster/layout";
 import { placementNotFinalized } from "#machines/protocol/cluster/placement-operations";
 import { type ErrorCode, QuorateError } from "#common/errors";
-import type { NodeName } from "#machines/protocol/identifiers";
+import { isMember } from "#machines/protocol/consensus/fact";
+import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import { type AdminDone, type AdminParts, adminRequest, type Membership } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import { type AdminInternals, withInternals } from "../cluster/client-internals.ts";
@@ -44,6 +45,8 @@ import {
 
 /** `finalize` needs the reply of every node, so it gives a busy one this long. The survey ends as soon as all have replied. */
 const finalizeSurveyMs = 3000;
+/** A busy node must not count as lost, so a survey before a destructive command waits this long for it. */
+const patientSurveyMs = 1000;
 
 /** The client waits this much longer than the timeout, so that it receives the more specific error of a node that has timed out itself. */
 const graceMs = 500;
@@ -181,6 +184,36 @@ export class Admin {
         await this.#request(leader, { command: "plan" }, this.#timeout(options), options),
       ) as ClusterPlan;
     },
+    cancelRemoval: async (node, options) => {
+      checkName("the node", node);
+      await this.#surveyUpgraded("cancel a removal", options);
+      await this.#requestViaMember({ command: "cancelRemoval", node }, options);
+    },
+    cancelChange: async (ensemble, options) => {
+      checkName("the ensemble", ensemble);
+      await this.#surveyUpgraded("cancel a change", options);
+      await this.#requestViaMember({ command: "cancelChange", ensemble }, options);
+    },
+    recoverEmpty: async (ensemble, node, options) => {
+      checkName("the ensemble", ensemble);
+      checkName("the node", node);
+      const replies = await this.#surveyUpgraded("empty an ensemble", options, node);
+      const holders = [...statusesOf(replies, ensemble)]
+        .filter(({ peer, views }) => isMember(peer, views))
+        .map(({ peer }) => nodeOf(peer));
+      if (replies.get(node)?.placement?.repair?.kept.includes(ensemble) === true) holders.push(node);
+      if (holders.length > 0) throw invalid(`${ensemble} has a copy on ${holders.join(", ")}, so it was not emptied`);
+      await this.#request(node, { command: "recoverEmpty", ensemble }, checkOptions(options, moveTimeoutMs), options);
+    },
+    discard: async (node, options) => {
+      checkName("the node", node);
+      await this.#surveyUpgraded("discard its copies", options, node);
+      return Number(await this.#request(node, { command: "discard" }, checkOptions(options, moveTimeoutMs), options));
+    },
+    keptCopies: async (options) => {
+      const replies = await this.#ports.discovery.survey("recover", null, options);
+      return new Map([...replies].map(([node, { placement }]) => [node, placement?.repair?.kept ?? []]));
+    },
     raiseEpoch: async (ensemble, aboveEpoch) => {
       const leader = await this.#leaderOf(ensemble, undefined);
       const parts = { command: "stepDown", ensemble, options: JSON.stringify({ aboveEpoch }) } as const;
@@ -220,6 +253,20 @@ export class Admin {
   close(): void {
     this.#closed = true;
     this.#pending.rejectAll(new QuorateError("UNKNOWN_OUTCOME", "the client was closed before the answer came"));
+  }
+
+  /**
+   * Surveys all ensembles before a command that release 0.3.0 would skip without a response.
+   * @param only the one node that has to know the command.
+   * @throws QuorateError CONFIG
+   */
+  async #surveyUpgraded(task: string, options: CallOptions | undefined, only?: NodeName): Promise<SurveyReplies> {
+    const replies = await this.#ports.discovery.survey(task, null, options, patientSurveyMs);
+    checkPlacement(membershipOf(replies));
+    for (const [node, { placement }] of replies)
+      if (node === (only ?? node) && placement !== undefined && placement.repair === undefined)
+        throw new QuorateError("CONFIG", `${node} runs an older release, which cannot ${task}: upgrade it first`);
+    return replies;
   }
 
   async #leaderOf(ensemble: string, options: CallOptions | undefined): Promise<NodeName> {

@@ -1,7 +1,11 @@
 /** Adds to a cluster's status what its nodes report about placement. */
+import type { Finding } from "#machines/protocol/cluster/health";
+import { placementWarnings } from "#machines/protocol/cluster/obstacles";
+import type { Layout, PlanEnsemble, PlanNode } from "#machines/protocol/cluster/planner";
 import type { PlacementReport } from "#machines/protocol/cluster/placement";
 import { compareBallots } from "#machines/protocol/consensus/ballot";
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf, peerLabel } from "#machines/protocol/identifiers";
+import { applySurvey } from "../cluster/placement/survey.ts";
 import { nodesOf } from "../cluster/placement/surveyed-layout.ts";
 import type { SurveyReplies } from "../rpc/discovery/discovery.ts";
 import type { ClusterStatus, EnsembleStatus, MoveStatus } from "../types/public-types.ts";
@@ -32,6 +36,39 @@ function moveStatus(move: PlacementReport["moves"][number], ensemble: EnsembleSt
   const [total, part] = [ensemble?.size?.bytes, ensemble?.peers.find(({ node }) => node === nodes.add)?.size?.bytes];
   const isKnown = total !== undefined && total > 0 && part !== undefined;
   return { ensemble: move.name, ...nodes, reason: move.reason, ...(isKnown && { copied: Math.min(1, part / total) }) };
+}
+
+/** Returns the layout as the planner sees it, from a survey alone. */
+export function layoutOf(status: ClusterStatus, replies: SurveyReplies): Layout {
+  const lost = [...replies.values()].flatMap(({ placement }) => placement?.repair?.lost ?? []);
+  const zones = new Map(Object.entries(status.zones ?? {}));
+  const nodes = status.nodes.map((name): PlanNode => ({
+    name,
+    zone: zones.get(name) ?? "",
+    condition: replies.has(name) ? "ready" : lost.includes(name) ? "lost" : "down",
+    isLeaving: status.leaving?.includes(name) === true,
+  }));
+  const ensembles = Object.entries(status.ensembles).map(([name, { replicas = 0, placed = false }]): PlanEnsemble => ({
+    name,
+    replicas,
+    isPlaced: placed,
+    members: [],
+    complete: [],
+    leader: null,
+    isChanging: false,
+    leftOut: [],
+  }));
+  const isReplaced = (peer: string, name: string): boolean =>
+    replies.has(nodeOf(peer)) &&
+    status.ensembles[name]?.peers.some(({ id, state }) => state === "offline" && id === peerLabel(name, peer)) === true;
+  return applySurvey({ nodes, ensembles }, replies, isReplaced);
+}
+
+export function warningsOfPlacement(layout: Layout, replies: SurveyReplies): Finding[] {
+  return placementWarnings(
+    layout,
+    [...replies.values()].flatMap(({ placement }) => placement?.repair?.stalls ?? []),
+  );
 }
 
 export interface NodeLoad {

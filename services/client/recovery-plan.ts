@@ -5,6 +5,8 @@ import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 export interface Recovery {
   readonly ensemble: EnsembleName;
   readonly node: NodeName;
+  /** The node has no copy, so the ensemble starts without data. */
+  readonly isEmpty?: true;
 }
 
 export interface RecoveryPlan {
@@ -30,6 +32,21 @@ export function hasLostMajority(ensemble: EnsembleName, status: EnsembleStatus):
 /** The words that follow the name of an ensemble which has lost its majority. */
 export const lostMajority =
   "has no leader, because too few of its members answer: start them, or see quorate cluster recover if they are lost for good";
+
+/**
+ * Spreads the ensembles that have no copy over the nodes. A node that keeps an older copy of one is not chosen for it.
+ * @param kept the ensembles of which each candidate keeps a copy.
+ */
+export function planEmptyRecoveries(
+  ensembles: readonly EnsembleName[],
+  kept: ReadonlyMap<NodeName, readonly EnsembleName[]>,
+): Recovery[] {
+  return ensembles.flatMap((ensemble, at) => {
+    const free = [...kept].flatMap(([node, names]) => (names.includes(ensemble) ? [] : node)).sort();
+    const node = free[at % free.length];
+    return node === undefined ? [] : { ensemble, node, isEmpty: true };
+  });
+}
 
 /** @param only the one node whose copies may be used. By default, a complete copy of the highest epoch is. */
 export function planRecoveries({ ensembles }: ClusterStatus, only?: NodeName): RecoveryPlan {

@@ -4,10 +4,13 @@
  */
 import { type ClusterHealth, type Finding, type Findings, mergeFindings } from "#machines/protocol/cluster/health";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { obstacleTo } from "#machines/protocol/cluster/obstacles";
+import type { Layout } from "#machines/protocol/cluster/planner";
 import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
 import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 import type { SurveyReplies } from "../rpc/discovery/discovery.ts";
+import { layoutOf, warningsOfPlacement } from "./placement-status.ts";
 import { hasLostMajority, lostMajority } from "./recovery-plan.ts";
 
 /** A member's findings of these kinds follow from a problem of its whole ensemble, if there is one. */
@@ -28,15 +31,19 @@ export function verdictOf(
   const ofEnsembles = Object.entries(ensembles).flatMap(([name, one]) => ensembleProblems(name, one, down));
   const affected = new Set(ofEnsembles.flatMap(({ node, ensemble }) => (node === undefined ? [ensemble] : [])));
   const own = mergeFindings(nodes.flatMap((node) => replies.get(node) ?? []).map(nodeFindings));
+  const layout = layoutOf(status, replies);
   const { problems, warnings } = mergeFindings([
     { problems: down.map((node) => silenceOf(node, storeFailureOf(node))) },
     { problems: ofEnsembles },
-    { problems: Object.entries(ensembles).flatMap(([name, one]) => missingReplicas(status, replies, name, one)) },
+    {
+      problems: Object.entries(ensembles).flatMap(([name, one]) => missingReplicas(status, replies, layout, name, one)),
+    },
     {
       ...own,
       problems: own.problems.filter(({ kind, ensemble }) => !(consequences.has(kind) && affected.has(ensemble))),
     },
     { problems: ringProblems(status), warnings: clusterWarnings(status) },
+    { warnings: warningsOfPlacement(layout, replies) },
   ]);
   return { healthy: problems.length === 0, problems, warnings };
 }
@@ -70,21 +77,26 @@ function ensembleProblems(ensemble: string, status: EnsembleStatus, down: readon
 function missingReplicas(
   { nodes, leaving = [], paused }: ClusterStatus,
   replies: SurveyReplies,
+  layout: Layout,
   ensemble: string,
   { views: [view = []], replicas = 0, placed }: EnsembleStatus,
 ): Finding[] {
   if (view.length >= replicas) return [];
   const free = nodes.filter((node) => !leaving.includes(node) && !view.some((peer) => nodeOf(peer) === node));
-  const keepers = free.filter((node) => replies.get(node)?.placement?.leftOut.includes(ensemble) === true);
+  const planned = layout.ensembles.find(({ name }) => name === ensemble);
+  const keepers = free.filter((node) => planned?.leftOut.includes(node) === true);
   const usable = free.filter((node) => replies.has(node) && !keepers.includes(node));
   const add = `quorate cluster members ${ensemble} --add`;
   const remedy = (): string => {
     if (placed !== true)
       return `call ${add} ${usable.slice(0, replicas - view.length).join(",") || "NODE"}, or keep it so with --accept`;
     if (paused === true) return "call quorate cluster resume";
-    if (usable.length > 0) return "the cluster is adding them, as quorate cluster plan shows";
+    if (usable.length > 0)
+      return (
+        (planned && obstacleTo(layout, planned, null)) ?? "the cluster is adding them, as quorate cluster plan shows"
+      );
     if (keepers.length > 0)
-      return `start another node. A recovery has left out the copy on ${keepers.join(", ")}: to overwrite it, call ${add} ${keepers.join(",")}`;
+      return `start another node. A recovery has left out the copy on ${keepers.join(", ")}: to overwrite it, call quorate cluster discard ${keepers[0]}`;
     const fewer = `, or call quorate cluster place ${ensemble} --replicas ${view.length}`;
     return `start another node${ensemble === rootEnsemble ? "" : fewer}`;
   };
@@ -138,7 +150,7 @@ function clusterWarnings({ heldBack, leaving = [], paused }: ClusterStatus): Fin
     ...leaving.map((node) => ({
       kind: "node-leaving",
       node,
-      message: `node ${node} is leaving, until quorate cluster remove ${node} succeeds`,
+      message: `node ${node} is leaving, until quorate cluster remove ${node} succeeds or is cancelled with --cancel`,
     })),
   ];
 }

@@ -4,7 +4,7 @@
  * `services/backup` uses them.
  */
 import { invariant } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { ClaimedLock } from "../features/lists/client/claimed-locks.ts";
 import type { Occupancy } from "../features/lists/client/occupancy.ts";
 import type { LockAccess } from "../features/locks/client/calls.ts";
@@ -44,6 +44,16 @@ export interface AdminInternals {
   accept(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   setPaused(isPaused: boolean, options?: CallOptions): Promise<void>;
   plan(options?: CallOptions): Promise<ClusterPlan>;
+  /** Lets a leaving node stay. A `remove` that still waits fails with CANCELLED. */
+  cancelRemoval(node: NodeName, options?: CallOptions): Promise<void>;
+  /** Withdraws a change of members whose new members still copy the data. */
+  cancelChange(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
+  /** Like `AdminClient.recover`, for an ensemble of which no copy answers. It then has no data. */
+  recoverEmpty(ensemble: EnsembleName, node: NodeName, options?: CallOptions): Promise<void>;
+  /** Deletes the node's copies that a recovery has left out, and returns their number. */
+  discard(node: NodeName, options?: CallOptions): Promise<number>;
+  /** Returns, for each node that answers, the ensembles of which it keeps a copy without being a member. */
+  keptCopies(options?: CallOptions): Promise<ReadonlyMap<NodeName, readonly EnsembleName[]>>;
   /**
    * Makes the ensemble's leader stand for election again, above `epoch`. Another member can win the election in a lower
    * epoch.

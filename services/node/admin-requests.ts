@@ -122,7 +122,14 @@ export class AdminRequests {
         return options;
       }
       case "recover":
-        return commands.recover(ensemble, call.timeoutMs);
+      case "recoverEmpty":
+        return commands.recover(ensemble, call.timeoutMs, command === "recoverEmpty");
+      case "discard":
+        return JSON.stringify((await commands.discard(call.timeoutMs)).length);
+      case "cancelRemoval":
+        return calls.change({ type: "stay", node }, call);
+      case "cancelChange":
+        return calls.cancelChange(ensemble, call);
       case "enable":
         return calls.enable(call);
       case "join":

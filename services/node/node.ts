@@ -34,6 +34,7 @@ import { rootBallotOf, RootClient } from "../cluster/manager/root.ts";
 import { AccessControl } from "./access-control.ts";
 import { diskFindings } from "./disk-findings.ts";
 import { NodeWaits } from "./readiness.ts";
+import { statusesOf } from "../rpc/discovery/discovery.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { ObsoleteCopies } from "./obsolete-copies.ts";
 import { Outbox } from "../runtime/outbox.ts";
@@ -221,6 +222,7 @@ class Node implements RunningNode {
         const gate = this.#peers.get(rootEnsemble)?.gate;
         return gate?.serving === true && this.#stopping === null ? gate.epoch : null;
       },
+      isShort: () => this.#deps.space?.isFilling === true,
       survey: () => this.#calls.survey(),
       change: (command) => this.#calls.change(command),
     });
@@ -230,8 +232,12 @@ class Node implements RunningNode {
     const state = this.#manager?.state ?? null;
     if (state === null || !usesPlacement(state)) return undefined;
     const led = this.#placements().map(({ ensemble }) => ensemble);
-    const leftOut = this.#obsolete?.leftOut((id) => this.#peers.withId(id) !== undefined) ?? [];
-    return this.#calls.placement.report(state, led, leftOut);
+    const idle = this.#obsolete?.report((id) => this.#peers.withId(id) !== undefined) ?? {
+      leftOut: [],
+      kept: [],
+      isDeleting: false,
+    };
+    return this.#calls.placement.report(state, led, idle, this.#driver.status());
   }
 
   #makeSupervisor(): Supervisor {
@@ -268,7 +274,11 @@ class Node implements RunningNode {
         bus: this.#identity.bus,
         calls: this.#calls,
         driver: this.#driver,
-        commands: new PeerCommands(name, this.#peers, this.#waits),
+        commands: new PeerCommands(name, this.#peers, this.#waits, {
+          storage,
+          manager: () => this.#manager,
+          obsolete: () => this.#obsolete,
+        }),
         outbox: () => this.#outbox,
         storeFailure: () => this.#storeFailure,
         changeMembers: (ensemble, changes, respond) => this.changeMembers(ensemble, changes, respond),
@@ -339,7 +349,8 @@ class Node implements RunningNode {
     const traffic = this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 };
     const { space } = this.#deps;
     const disk = space?.size && { freeBytes: space.size.freeBytes, reserveBytes: space.reserveBytes };
-    return this.#metrics.format(status, traffic, countCopying(this.#facts(status.membership)), this.#ring?.sent, disk);
+    const copying = countCopying(this.#facts(status.membership));
+    return this.#metrics.format(status, traffic, copying, this.#ring?.sent, disk) + this.#driver.metrics();
   }
 
   #facts(membership: NodeStatus["membership"]): NodeFacts {
@@ -682,7 +693,8 @@ class Node implements RunningNode {
         this.#calls.onGossipTick();
         this.#driver.onGossipTick();
       },
-      heard: (node, boot) => this.#driver.heard(node, boot),
+      heard: (node, boot, isShort) => this.#driver.heard(node, boot, isShort),
+      isShort: () => this.#deps.space?.isFilling === true,
     });
     try {
       manager.start();
@@ -701,6 +713,9 @@ class Node implements RunningNode {
     this.#obsolete = new ObsoleteCopies({
       ...{ clock, log, storage, outbox, record: this.#identity.record },
       isSupervised: (id) => this.#peers.isSupervised(id),
+      survey: async (name) => [
+        ...statusesOf(await this.#root.discovery.surveyOnce(name, this.#timeouts().quorumTimeoutMs), name),
+      ],
       isFixed: (ensemble) => this.#isFixed(ensemble),
     });
     this.#obsolete.check();

@@ -8,9 +8,18 @@ import { type EnsembleId, ensembleNameOf } from "#machines/protocol/cluster/ense
 import { QuorateError } from "#common/errors";
 import type { Fact } from "#machines/protocol/consensus/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { isDeletedEnsemble, isRemovedMember, mayBeLeftOut, parseLabel } from "#machines/protocol/cluster/obsolete-copy";
+import {
+  isDeletedEnsemble,
+  isRemovedMember,
+  leaderWithout,
+  mayBeLeftOut,
+  parseLabel,
+} from "#machines/protocol/cluster/obsolete-copy";
+import { isRecoveredSince } from "#machines/protocol/consensus/recovery";
+import type { PeerStatus } from "#machines/protocol/messages";
 import type { Clock, Log, Storage, TimerHandle } from "#machines/protocol/ports";
 import type { NodeRecord } from "../cluster/identity/node-record.ts";
+import type { IdleCopies } from "../cluster/placement/placement-calls.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import { listEntries } from "../storage/tree/listing.ts";
 
@@ -23,6 +32,8 @@ export interface ObsoleteCopyPorts {
   /** Whether a peer of the ensemble runs, starts or stops on this node. */
   isSupervised(id: EnsembleId): boolean;
   isFixed(ensemble: EnsembleName): boolean;
+  /** Asks all nodes for their peers of the ensemble. */
+  survey(ensemble: EnsembleName): Promise<readonly PeerStatus[]>;
 }
 
 type Verdict = "deleted" | "removed" | "needed";
@@ -31,6 +42,8 @@ const keysPerStep = 512;
 /** The pause after each step leaves the disk to the other ensembles. */
 const pauseMs = 5;
 const retryMs = 60_000;
+/** The pause before the leaders that have not released a copy are asked again. */
+const askAgainMs = 1000;
 
 export class ObsoleteCopies {
   readonly #ports: ObsoleteCopyPorts;
@@ -38,6 +51,9 @@ export class ObsoleteCopies {
   readonly #removals = new Map<string, Fact>();
   /** The labels that need no more work until their peer runs again. */
   readonly #finished = new Set<string>();
+  /** The labels of the left-out copies that an operator has given up. */
+  readonly #discarded = new Set<string>();
+  #isDeleting = false;
   #timer: TimerHandle = null;
   #isRunning = false;
   #isRequested = false;
@@ -65,16 +81,22 @@ export class ObsoleteCopies {
     void this.#deleteAll(labels);
   }
 
-  /** Returns the ensembles of which this node keeps data that a recovery may have left out. */
-  leftOut(isRunning: (id: EnsembleId) => boolean): EnsembleName[] {
-    const { storage, record: node, isFixed } = this.#ports;
-    const known = { state: node.manager?.state ?? null, forgotten: node.forgotten };
-    return storage.labels().flatMap((label) => {
-      const { id, peer } = parseLabel(label);
-      const record = isRunning(id) || isFixed(id) ? undefined : storage.record(label);
-      const isKept = record !== undefined && mayBeLeftOut(known, { id, peer, record });
-      return isKept && storage.topHash(id).some((byte) => byte !== 0) ? ensembleNameOf(id) : [];
-    });
+  /** Describes the data that this node keeps without running a peer for it. */
+  report(isRunning: (id: EnsembleId) => boolean): IdleCopies {
+    const labels = this.#idleLabels(isRunning);
+    const leftOut = labels.filter((label) => this.#mayBeLeftOut(label));
+    return { kept: labels.map(nameOf), leftOut: leftOut.map(nameOf), isDeleting: this.#isDeleting };
+  }
+
+  /**
+   * Gives up the copies that a recovery has left out. Each is still kept until its ensemble's leader releases it.
+   * @returns their ensembles.
+   */
+  discardLeftOut(): EnsembleName[] {
+    const labels = this.#idleLabels(this.#ports.isSupervised).filter((label) => this.#mayBeLeftOut(label));
+    for (const label of labels) this.#discarded.add(label);
+    this.check();
+    return labels.map(nameOf);
   }
 
   close(): void {
@@ -82,10 +104,29 @@ export class ObsoleteCopies {
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
   }
 
+  #idleLabels(isRunning: (id: EnsembleId) => boolean): string[] {
+    return this.#ports.storage.labels().filter((label) => {
+      const { id } = parseLabel(label);
+      return !isRunning(id) && !this.#ports.isFixed(id) && this.#hasData(id);
+    });
+  }
+
+  #hasData(id: EnsembleId): boolean {
+    return this.#ports.storage.topHash(id).some((byte) => byte !== 0);
+  }
+
+  #mayBeLeftOut(label: string): boolean {
+    const { storage, record: node } = this.#ports;
+    const record = storage.record(label);
+    const known = { state: node.manager?.state ?? null, forgotten: node.forgotten };
+    return record !== undefined && mayBeLeftOut(known, { ...parseLabel(label), record });
+  }
+
   #findObsolete(): string[] {
     const { storage, record, isSupervised } = this.#ports;
     const labels = storage.labels();
-    for (const label of this.#finished) if (isSupervised(parseLabel(label).id)) this.#finished.delete(label);
+    for (const set of [this.#finished, this.#discarded])
+      for (const label of set) if (isSupervised(parseLabel(label).id)) set.delete(label);
     if (record.forgotten.length > 0) this.#pruneForgotten();
     return labels.filter((label) => !this.#isFinished(label) && this.#judge(label) !== "needed");
   }
@@ -116,13 +157,20 @@ export class ObsoleteCopies {
       ? { state: null, forgotten: [] }
       : { state: node.manager?.state ?? null, forgotten: node.forgotten };
     if (isDeletedEnsemble(known, id)) return "deleted";
+    if (this.#discarded.has(label)) return "removed";
+    if (!this.#removals.has(label) && mayBeLeftOut(known, { id, peer, record })) return "needed";
     return isRemovedMember(known, { id, peer, record }, this.#removals.get(label)) ? "removed" : "needed";
   }
 
   async #deleteAll(labels: readonly string[]): Promise<void> {
-    let hasFailed = false;
+    let [hasFailed, isWaiting] = [false, false];
+    const attempt = async (label: string): Promise<void> => {
+      if (!(await this.#isReleased(label))) return void (isWaiting = true);
+      this.#isDeleting = true;
+      await this.#delete(label).finally(() => (this.#isDeleting = false));
+    };
     for (const label of labels) {
-      await this.#delete(label).catch((error: unknown) => {
+      await attempt(label).catch((error: unknown) => {
         hasFailed = true;
         if (!this.#isClosed)
           this.#ports.log.write("warn", "an obsolete copy could not be deleted; it is tried again", {
@@ -131,9 +179,27 @@ export class ObsoleteCopies {
           });
       });
     }
-    if (hasFailed) await this.#pause(retryMs);
+    if (hasFailed || isWaiting) await this.#pause(hasFailed ? retryMs : askAgainMs);
     this.#isRunning = false;
-    if (this.#isRequested || hasFailed) this.check();
+    if (this.#isRequested || hasFailed || isWaiting) this.check();
+  }
+
+  /**
+   * Whether the copy may be deleted now. The knowledge of a removal can be old, and all members may have been lost
+   * since. So a removed member asks the ensemble's leader right before it deletes its first key.
+   */
+  async #isReleased(label: string): Promise<boolean> {
+    const { id, peer } = parseLabel(label);
+    const verdict = this.#judge(label);
+    if (verdict !== "removed" || !this.#hasData(id)) return verdict !== "needed";
+    const statuses = await this.#ports.survey(ensembleNameOf(id));
+    const record = this.#isClosed ? undefined : this.#ports.storage.record(label);
+    const leader = record && leaderWithout({ id, peer, record }, statuses);
+    if (record === undefined || leader === undefined) return false;
+    if (this.#discarded.has(label) || !isRecoveredSince(record, leader.epoch)) return true;
+    // The recovery may have begun with less data than this copy has, which now counts as left out.
+    this.#removals.delete(label);
+    return false;
   }
 
   async #delete(label: string): Promise<void> {
@@ -150,6 +216,7 @@ export class ObsoleteCopies {
     }
     await this.#ifObsolete(label, () => storage.release?.(id, keys > 0));
     await this.#ifObsolete(label, (verdict) => {
+      this.#discarded.delete(label);
       this.#removals.delete(label);
       // A removed peer keeps its promises, because it can be added again. A deleted ensemble's id never runs again.
       if (verdict === "removed") this.#finished.add(label);
@@ -181,7 +248,7 @@ export class ObsoleteCopies {
       readPages: (level: number, indices: readonly number[]) => storage.pages(id, level, indices),
       readSegments: (indices: readonly number[]) => storage.segments(id, indices),
     };
-    if (storage.topHash(id).every((byte) => byte === 0)) return 0;
+    if (!this.#hasData(id)) return 0;
     // The store writes a batch's records before its objects, so a peer that lacks a key is never trusted (PROTOCOL R21).
     const record = storage.record(label);
     if (record?.trusted === true) outbox.saveRecord(label, { ...record, trusted: false, copiedEpoch: 0 });
@@ -211,4 +278,8 @@ export class ObsoleteCopies {
       if (!this.#isClosed) this.#timer = this.#ports.clock.setTimer(resolve, ms);
     });
   }
+}
+
+function nameOf(label: string): EnsembleName {
+  return ensembleNameOf(parseLabel(label).id);
 }

@@ -1,18 +1,45 @@
 /** Executes an operator's commands on one peer of this node. Each command resolves only after it has taken effect. */
 import { QuorateError } from "#common/errors";
 import { carriedMembers } from "#machines/peer/members";
+import {
+  emptyState,
+  ensembleNamed,
+  generationOf,
+  memberNamed,
+  peerOf,
+  placedAt,
+  rootEnsemble,
+} from "#machines/protocol/cluster/cluster-state";
+import { lastEpochOf } from "#machines/protocol/cluster/deleted-ensembles";
+import { ensembleIdOf } from "#machines/protocol/cluster/ensemble-id";
+import { formatList } from "#machines/protocol/cluster/root-operations";
+import { initialFact, noPromise } from "#machines/protocol/consensus/fact";
 import { newestView } from "#machines/protocol/consensus/views";
-import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
+import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
+import type { Storage } from "#machines/protocol/ports";
+import type { Manager } from "../cluster/manager/manager.ts";
+import type { ObsoleteCopies } from "./obsolete-copies.ts";
 import type { PeerSet } from "./peer-set.ts";
 import { problemOf } from "./status.ts";
 import type { NodeWaits } from "./readiness.ts";
 
+export interface CommandPorts {
+  readonly storage: Storage;
+  manager(): Manager | undefined;
+  /** Returns null while the manager is not running. */
+  obsolete(): ObsoleteCopies | null;
+}
+
+const discardPollMs = 100;
+
 export class PeerCommands {
+  readonly #ports: CommandPorts;
   readonly #node: NodeName;
   readonly #peers: PeerSet;
   readonly #waits: NodeWaits;
 
-  constructor(node: NodeName, peers: PeerSet, waits: NodeWaits) {
+  constructor(node: NodeName, peers: PeerSet, waits: NodeWaits, ports: CommandPorts) {
+    this.#ports = ports;
     this.#node = node;
     this.#peers = peers;
     this.#waits = waits;
@@ -68,9 +95,63 @@ export class PeerCommands {
       throw new QuorateError("UNAVAILABLE", `${to} has lost the election of ${ensemble} to another member; ask again`);
   }
 
+  /**
+   * Deletes the copies that a recovery has left out.
+   * @returns their ensembles.
+   * @throws QuorateError UNAVAILABLE, UNKNOWN_OUTCOME
+   */
+  async discard(timeoutMs: number): Promise<readonly EnsembleName[]> {
+    const copies = this.#ports.obsolete();
+    if (copies === null) throw new QuorateError("UNAVAILABLE", `${this.#node} is starting or stopping; ask again`);
+    const names = copies.discardLeftOut();
+    for (let waitedMs = 0; ; waitedMs += discardPollMs) {
+      const left = copies.report((id) => this.#peers.isSupervised(id)).kept.filter((name) => names.includes(name));
+      if (left.length === 0) return names;
+      if (waitedMs >= timeoutMs)
+        throw new QuorateError(
+          "UNKNOWN_OUTCOME",
+          `${this.#node} still has ${formatList(left)}: it deletes a copy only while the ensemble has a leader and a majority`,
+        );
+      await this.#waits.untilTimeout(() => false, discardPollMs);
+    }
+  }
+
+  /**
+   * Recovers an ensemble of which this node is no member: from the copy that it has kept, or from nothing. To all other
+   * nodes this is an ordinary recovery, so members that return keep their copies.
+   */
+  #adopt(ensemble: EnsembleName, mayBeEmpty: boolean): void {
+    const [{ storage }, manager] = [this.#ports, this.#ports.manager()];
+    const state = manager?.state ?? undefined;
+    const [info, member] = [state && ensembleNamed(state, ensemble), state && memberNamed(state, this.#node)];
+    const noData = new QuorateError("NO_SUCH_ENSEMBLE", `this node holds no data of ensemble ${ensemble}`);
+    if (state === undefined || info === undefined || member === undefined) throw noData;
+    const [id, peer] = [ensembleIdOf(info), peerOf(member)];
+    // A root ensemble without data begins with the cluster state of this node.
+    if (!mayBeEmpty && ensemble !== rootEnsemble && storage.topHash(id).every((byte) => byte === 0)) throw noData;
+    const stored = storage.record(peerLabel(id, peer)) ?? {
+      promised: noPromise,
+      fact: initialFact([]),
+      trusted: true,
+      restartWaitMs: 0,
+    };
+    const epoch = Math.max(stored.promised.epoch, lastEpochOf(info), placedAt(state, info).epoch);
+    const { viewVsn: vsn, views } = this.#peers.recoverFrom({
+      id,
+      peer,
+      record: { ...stored, promised: { ...noPromise, epoch } },
+    });
+    // The manager would stop a peer that the cluster state does not list.
+    manager?.report({
+      ...emptyState(state.id, true),
+      pending: [{ name: ensemble, vsn, views, ...generationOf(info) }],
+    });
+  }
+
   /** Resolves when the peer serves as the only member. @throws QuorateError as `PeerSet.recover`, and UNKNOWN_OUTCOME */
-  async recover(ensemble: EnsembleName, timeoutMs: number): Promise<void> {
-    this.#peers.recover(ensemble);
+  async recover(ensemble: EnsembleName, timeoutMs: number, mayBeEmpty: boolean): Promise<void> {
+    if (this.#peers.running.has(ensemble) && !mayBeEmpty) this.#peers.recover(ensemble);
+    else if (this.#peers.get(ensemble)?.gate.serving !== true) this.#adopt(ensemble, mayBeEmpty);
     if (await this.#waits.untilTimeout(() => this.#peers.get(ensemble)?.gate.serving === true, timeoutMs)) return;
     const peer = this.#peers.get(ensemble);
     const cause = (peer && problemOf(peer)) ?? "its peer does not run";

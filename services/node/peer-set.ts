@@ -2,6 +2,7 @@
 import { knownFact } from "#machines/peer/guards";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { type EnsembleId, ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
+import type { StoredPeer } from "#machines/protocol/cluster/obsolete-copy";
 import { QuorateError } from "#common/errors";
 import type { Fact, View } from "#machines/protocol/consensus/fact";
 import { recoveredRecord } from "#machines/protocol/consensus/recovery";
@@ -185,21 +186,29 @@ export class PeerSet {
    * @throws QuorateError NO_SUCH_ENSEMBLE, or INVALID_ARGUMENT if the peer is serving.
    */
   recover(ensemble: EnsembleName): void {
-    const { storage, random, log } = this.#options;
+    const { storage } = this.#options;
     const running = this.#running.get(ensemble);
     const record = running === undefined ? undefined : storage.record(peerLabel(running.id, running.peer));
     if (running === undefined || record === undefined)
       throw new QuorateError("NO_SUCH_ENSEMBLE", `this node holds no data of ensemble ${ensemble}`);
     if (this.#hosts.get(ensemble)?.gate.serving === true)
       throw new QuorateError("INVALID_ARGUMENT", `ensemble ${ensemble} is served: there is nothing to recover`);
-    this.drop(ensemble);
-    const label = peerLabel(running.id, running.peer);
+    this.recoverFrom({ id: running.id, peer: running.peer, record });
+  }
+
+  /** Like `recover`, also for a peer that does not run. @returns the fact with which it starts. */
+  recoverFrom({ id, peer, record }: StoredPeer): Fact {
+    const { random, log } = this.#options;
+    this.drop(ensembleNameOf(id));
+    const label = peerLabel(id, peer);
     log.write("warn", "recovered an ensemble: this node's data is the truth now", { peer: label });
     // The restarted peer reads this record once it is durable.
-    this.#options.outbox()?.saveRecord(label, recoveredRecord(record, running.peer, random.below(2 ** 20)));
+    const recovered = recoveredRecord(record, peer, random.below(2 ** 20));
+    this.#options.outbox()?.saveRecord(label, recovered);
     this.#recovered.add(label);
     this.#distrustReasons().delete(label);
-    this.start(running.id, running.peer, []);
+    this.start(id, peer, []);
+    return recovered.fact;
   }
 
   /**

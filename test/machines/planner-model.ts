@@ -8,7 +8,7 @@ export function node(name: string, parts: Partial<PlanNode> = {}): PlanNode {
 export function ensemble(name: string, members: readonly string[], parts: Partial<PlanEnsemble> = {}): PlanEnsemble {
   return {
     ...{ name, members, complete: members, replicas: members.length, leader: members[0] ?? null },
-    ...{ isPlaced: true, isChanging: false, leftOut: [], ...parts },
+    ...{ isPlaced: true, isChanging: false, leftOut: [], bytes: 0, ...parts },
   };
 }
 

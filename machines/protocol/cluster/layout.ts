@@ -12,7 +12,7 @@ import {
   viewsAhead,
 } from "./cluster-state.ts";
 import { noPlacement, type Placement, placementFeature, type Want } from "./placement.ts";
-import type { Layout, NodeCondition, PlanEnsemble } from "./planner.ts";
+import { isDown, type Layout, massOutage, type NodeCondition, type PlanEnsemble } from "./planner.ts";
 
 export function usesPlacement({ features }: Pick<ClusterState, "features">): boolean {
   return features.includes(placementFeature);
@@ -67,5 +67,23 @@ export function storedLayout(
       leftOut: [],
     };
   });
-  return { nodes, ensembles };
+  const sized = (ensemble: PlanEnsemble): PlanEnsemble =>
+    ensemble.name === rootEnsemble && ensemble.isPlaced
+      ? { ...ensemble, replicas: rootReplicas({ nodes, ensembles }, ensemble) }
+      : ensemble;
+  return { nodes, ensembles: ensembles.map(sized) };
+}
+
+/**
+ * A dead member raises the quorum without adding a vote. So the root ensemble wants no replica on a lost node, and does
+ * not grow to an even size while a member is down. It keeps three members, because two survive no failure either.
+ */
+function rootReplicas(layout: Layout, { members, replicas: most }: PlanEnsemble): number {
+  const mayReplace = massOutage(layout).length === 0;
+  const counted = layout.nodes.filter(
+    (node) =>
+      !node.isLeaving && (members.includes(node.name) ? node.condition !== "lost" || !mayReplace : !isDown(node)),
+  );
+  const size = Math.min(most, Math.max(3, counted.length));
+  return size % 2 === 0 && size > members.length && counted.some(isDown) ? size - 1 : size;
 }

@@ -5,8 +5,9 @@
 import { compareBallots, type Ballot } from "../consensus/ballot.ts";
 import { type ClusterState, find, placesOf } from "./cluster-state.ts";
 import { type EnsembleId, ensembleIdOf, ensembleNameOf } from "./ensemble-id.ts";
-import type { Fact, PeerRecord } from "../consensus/fact.ts";
+import type { Fact, PeerRecord, View } from "../consensus/fact.ts";
 import type { PeerId } from "../identifiers.ts";
+import type { PeerStatus } from "../messages.ts";
 import { isRecoveredSince } from "../consensus/recovery.ts";
 import { includesPeer, showsCommittedViews } from "../consensus/views.ts";
 
@@ -81,5 +82,18 @@ export function mayBeLeftOut(known: ClusterKnowledge, stored: StoredPeer): boole
   const info = find(state?.ensembles ?? [], ensembleNameOf(stored.id));
   if (state === null || info === undefined || info.deleted || ensembleIdOf(info) !== stored.id) return false;
   const isListed = placesOf(state, info).includes(stored.peer);
-  return (isListed || isRecoveredSince(stored.record, info.vsn.epoch)) && !isRemovedMember(known, stored);
+  return isRecoveredSince(stored.record, info.vsn.epoch) || (isListed && !isRemovedMember(known, stored));
+}
+
+/**
+ * Returns the leader that says, in a current survey, that it does without this peer. A leader may not have noticed
+ * the loss of its followers yet, so a majority of its members must answer too, with complete copies.
+ */
+export function leaderWithout({ peer, record }: StoredPeer, statuses: readonly PeerStatus[]): PeerStatus | undefined {
+  const epoch = Math.max(record.fact.epoch, ...statuses.map((status) => (status.serving ? status.epoch : 0)));
+  const leader = statuses.find((status) => status.serving && status.epoch === epoch);
+  const complete = statuses.flatMap((status) => (status.trusted && status.epoch === epoch ? status.peer : []));
+  const isEnough = (view: View): boolean =>
+    !view.includes(peer) && 2 * view.filter((member) => complete.includes(member)).length > view.length;
+  return leader?.views.every(isEnough) === true ? leader : undefined;
 }

@@ -4,6 +4,7 @@
  */
 import { type Ballot, zeroBallot } from "../consensus/ballot.ts";
 import { type EnsembleName, isName, isPeerId, type NodeName, type PeerId } from "../identifiers.ts";
+import type { DiskRoom } from "./room.ts";
 
 /** The feature that lets a cluster store this part, and move replicas and leaders by itself. */
 export const placementFeature = "placement";
@@ -65,6 +66,27 @@ export interface PlacementReport {
   readonly zone: string;
   /** The ensembles of which this node keeps a copy that a recovery has left out. */
   readonly leftOut: readonly EnsembleName[];
+  /** Absent from release 0.3.0, which also lacks the admin commands from `cancelRemoval` on. */
+  readonly repair?: RepairReport | undefined;
+}
+
+/** A copy that has made no progress for too long. */
+export interface Stall {
+  readonly ensemble: EnsembleName;
+  readonly node: NodeName;
+}
+
+export interface RepairReport {
+  /** The ensembles of which this node has data, but runs no peer. */
+  readonly kept: readonly EnsembleName[];
+  /** Whether the node is deleting a copy, so that its free space is about to grow. */
+  readonly isDeleting: boolean;
+  /** The nodes that have been down for `replaceAfterMs`. Only the leader of the root ensemble lists any. */
+  readonly lost: readonly NodeName[];
+  /** The recent stalls. Only the leader of the root ensemble lists any. */
+  readonly stalls: readonly Stall[];
+  /** Absent if the size of the file system is unknown. */
+  readonly disk?: DiskRoom | undefined;
 }
 
 /** Returns why the entries are invalid, or null. Their names and their order are validated in cluster-state.ts. */

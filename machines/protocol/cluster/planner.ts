@@ -1,13 +1,15 @@
 /**
- * The planner: a pure function from the nodes and the ensembles to a list of moves. The rules M2 to M6 and M9 are those
- * of docs/operations/PLACEMENT.md, and decision 0036 gives the reasons.
+ * The planner: a pure function from the nodes and the ensembles to a list of moves. The rules M2 to M10 are those of
+ * docs/operations/PLACEMENT.md, and decision 0036 gives the reasons.
  *
- * Each move improves one of three measures, and worsens no earlier one: the missing replicas, the spread over zones,
- * and the balance. So the plan converges, also if only its first moves are carried out before the next plan.
+ * Each move improves one of four measures: the missing replicas, the lack of space, the spread over zones, and the
+ * balance. It worsens no earlier one. So the plan converges, also if only its first moves are carried out.
  */
+import { invariant } from "#common/errors";
 import type { EnsembleName, NodeName } from "../identifiers.ts";
 import { rootEnsemble } from "./cluster-state.ts";
 import type { MoveReason } from "./placement.ts";
+import { afterWriting, bytesAbove, type DiskRoom, type RoomLevel } from "./room.ts";
 
 export type NodeCondition =
   /** The node is ready, and has been up for a while. Only such a node is given work for the sake of balance. */
@@ -26,6 +28,12 @@ export interface PlanNode {
   readonly zone: string;
   readonly condition: NodeCondition;
   readonly isLeaving: boolean;
+  /** The disk as it will be after the running copies. It is absent if its size is unknown. */
+  readonly disk?: DiskRoom | undefined;
+  /** The bytes that the node is about to free. They count against a lack of space, but make no room for a copy yet. */
+  readonly outgoingBytes?: number;
+  /** The number of recent copies to this node that have stalled. */
+  readonly stalls?: number;
 }
 
 export interface PlanEnsemble {
@@ -41,6 +49,10 @@ export interface PlanEnsemble {
   readonly isChanging: boolean;
   /** The nodes that keep a copy which a recovery has left out. A new replica would overwrite it (M9). */
   readonly leftOut: readonly NodeName[];
+  /** The disk space of one copy. It is absent while no member has counted its objects. */
+  readonly bytes?: number | undefined;
+  /** The members whose disk was replaced by one that has no room for their copy. */
+  readonly evicted?: readonly NodeName[];
 }
 
 /** What the planner knows of a cluster. */
@@ -54,7 +66,8 @@ export interface PlannedMove {
   readonly ensemble: EnsembleName;
   readonly add: NodeName | null;
   readonly remove: NodeName | null;
-  readonly reason: MoveReason;
+  /** A move for `space` is stored as one for `balance`, because earlier releases refuse an unknown reason. */
+  readonly reason: MoveReason | "space";
 }
 
 export interface PlanOptions {
@@ -73,8 +86,9 @@ export function planMoves(layout: Layout, options: PlanOptions = {}): readonly P
   let planned: number;
   do {
     planned = draft.moves.length;
-    const byUrgency = draft.ensembles.toSorted((a, b) => spareCopies(a) - spareCopies(b));
+    const byUrgency = draft.ensembles.toSorted((a, b) => spareCopies(a) - spareCopies(b) || largestFirst(a, b));
     for (const ensemble of byUrgency) while (draft.take(ensemble, mendingMove(draft, ensemble)));
+    for (const node of draft.nodes) relieve(draft, node);
     for (const ensemble of draft.ensembles) while (draft.take(ensemble, zoneMove(draft, ensemble)));
     for (const zone of new Set(layout.nodes.map((node) => node.zone))) balance(draft, zone);
   } while (draft.moves.length > planned);
@@ -118,7 +132,34 @@ export function isSettled({ members, complete, leader, isChanging }: PlanEnsembl
   return leader !== null && !isChanging && complete.length === members.length;
 }
 
-function isTarget({ condition, isLeaving }: PlanNode): boolean {
+/** Whether a copy leaves the node's free space above this level. The root ensemble is stored even on a full disk. */
+export function fits({ name, bytes = Infinity }: PlanEnsemble, { disk }: PlanNode, level: RoomLevel): boolean {
+  return name === rootEnsemble || bytes <= bytesAbove(disk, level);
+}
+
+export function isShort({ disk, outgoingBytes = 0 }: PlanNode): boolean {
+  return bytesAbove(disk, "short") + outgoingBytes < 0;
+}
+
+/**
+ * Returns the nodes that are down if they are half of all or more, and otherwise none (M3). A lost node that has been
+ * replaced everywhere is not counted, nor is one that is down and being removed.
+ */
+export function massOutage({ nodes, ensembles }: Layout): readonly PlanNode[] {
+  if (!nodes.some(isDown)) return [];
+  const holders = new Set(ensembles.flatMap(({ members, isPlaced }) => (isPlaced ? members : [])));
+  const up = nodes.filter((node) => !isDown(node));
+  const down = nodes.filter(
+    (node) => isDown(node) && !node.isLeaving && (node.condition === "down" || holders.has(node.name)),
+  );
+  return down.length < up.length ? [] : down;
+}
+
+export function largestFirst(a: PlanEnsemble, b: PlanEnsemble): number {
+  return (b.bytes ?? 0) - (a.bytes ?? 0);
+}
+
+export function isTarget({ condition, isLeaving }: PlanNode): boolean {
   return !isLeaving && (condition === "steady" || condition === "ready");
 }
 
@@ -126,7 +167,7 @@ export function isSteady({ condition, isLeaving }: PlanNode): boolean {
   return !isLeaving && condition === "steady";
 }
 
-function isDown({ condition }: PlanNode): boolean {
+export function isDown({ condition }: PlanNode): boolean {
   return condition === "down" || condition === "lost";
 }
 
@@ -142,6 +183,8 @@ interface DraftNode extends PlanNode {
   readonly placed: Set<DraftEnsemble>;
   /** The number of replicas of pinned ensembles. It only decides between nodes that are otherwise equal. */
   pinned: number;
+  disk?: DiskRoom | undefined;
+  outgoingBytes?: number;
 }
 
 /** The layout as it will be after the moves that are planned so far. */
@@ -161,7 +204,7 @@ class Draft {
     this.nodes = nodes.map((node) => ({ ...node, placed: new Set(), pinned: 0 }));
     this.#byName = new Map(this.nodes.map((node) => [node.name, node]));
     this.#atOnce = atOnce;
-    this.mayReplace = 2 * nodes.filter(isDown).length < nodes.length;
+    this.mayReplace = massOutage({ nodes, ensembles }).length === 0;
     const all = ensembles
       .map((ensemble) => ({ ...ensemble }))
       .sort((a, b) => Number(a.name === rootEnsemble) - Number(b.name === rootEnsemble));
@@ -192,22 +235,41 @@ class Draft {
     return this.nodes.filter((node) => isFreeFor(ensemble, node));
   }
 
-  /** Returns the candidate that goes best with these members: by its zone, and then by its load (M4). */
-  bestOf(candidates: readonly DraftNode[], members: readonly NodeName[], isPlaced = true): DraftNode | undefined {
-    const load = ({ placed, pinned }: DraftNode): number => placed.size + (isPlaced ? 0 : pinned);
-    return lowest(candidates, (node) => [this.inZone(members, node.zone), load(node), node.pinned]);
+  /** Returns the candidate that goes best with these members: by its zone, its room and its load (M4). */
+  bestOf(
+    candidates: readonly DraftNode[],
+    members: readonly NodeName[],
+    ensemble?: PlanEnsemble,
+  ): DraftNode | undefined {
+    return lowest(candidates, (node) => [
+      node.stalls ?? 0,
+      this.inZone(members, node.zone),
+      ensemble === undefined || fits(ensemble, node, "ample") ? 0 : 1,
+      node.placed.size + (ensemble?.isPlaced === false ? node.pinned : 0),
+      node.pinned,
+    ]);
   }
 
   /** Returns the member that the ensemble and the balance miss the least. */
   worstOf(members: readonly NodeName[]): DraftNode | undefined {
     const nodes = members.map((member) => this.node(member));
-    return lowest(nodes, ({ zone, placed }) => [-this.inZone(members, zone), -placed.size]);
+    return lowest(nodes, (node) => [-this.inZone(members, node.zone), isShort(node) ? 0 : 1, -node.placed.size]);
   }
 
   /** Adds a move to the plan, if there is one and it may start. @returns whether it was added. */
   take(ensemble: DraftEnsemble, step: Step | null): boolean {
     if (step === null || this.isFull) return false;
     if (!mayStart(ensemble, step, step.add === null ? undefined : this.node(step.add))) return false;
+    invariant(step.remove === null || ensemble.members.includes(step.remove), "a move removes a member");
+    if (step.add !== null) {
+      const target = this.node(step.add);
+      invariant(
+        isFreeFor(ensemble, target) && fits(ensemble, target, "repair"),
+        "a move's target is free, and has room",
+      );
+      target.disk = afterWriting(target.disk, ensemble.bytes ?? 0);
+    }
+    if (step.remove !== null) this.#release(this.node(step.remove), ensemble.bytes ?? 0);
     if (step.reason === "zone") this.#zoneMoves.set(ensemble, this.moves.length);
     else this.#zoneMoves.delete(ensemble);
     this.moves.push({ ensemble: ensemble.name, ...step });
@@ -224,12 +286,18 @@ class Draft {
     for (const ensemble of source.placed) {
       const at = this.#zoneMoves.get(ensemble) ?? -1;
       const move = at === -1 ? undefined : this.moves[at];
-      if (move?.remove !== target.name) continue;
+      if (move?.remove !== target.name || bytesAbove(target.disk, "short") < 0) continue;
+      this.#release(target, -(ensemble.bytes ?? 0));
+      this.#release(source, ensemble.bytes ?? 0);
       this.moves[at] = { ...move, remove: source.name };
       this.#apply(ensemble, { add: target.name, remove: source.name });
       return true;
     }
     return false;
+  }
+
+  #release(node: DraftNode, bytes: number): void {
+    Object.assign(node, { outgoingBytes: (node.outgoingBytes ?? 0) + bytes });
   }
 
   #apply(ensemble: DraftEnsemble, step: Pick<Step, "add" | "remove">): void {
@@ -250,7 +318,7 @@ class Draft {
   }
 }
 
-function isFreeFor({ members, leftOut }: PlanEnsemble, { name, isLeaving }: PlanNode): boolean {
+export function isFreeFor({ members, leftOut }: PlanEnsemble, { name, isLeaving }: PlanNode): boolean {
   return !isLeaving && !members.includes(name) && !leftOut.includes(name);
 }
 
@@ -267,17 +335,20 @@ function lowest<T>(items: readonly T[], rankOf: (item: T) => readonly number[]):
 
 /** Returns the next move that gives the ensemble its wanted number of replicas, on nodes that stay. */
 function mendingMove(draft: Draft, ensemble: PlanEnsemble): Step | null {
-  const { members, replicas, isPlaced } = ensemble;
+  const { members, replicas, isPlaced, evicted = [] } = ensemble;
+  const isLost = ({ name, condition }: PlanNode): boolean =>
+    (condition === "lost" && draft.mayReplace) || evicted.includes(name);
   const nodes = members.map((member) => draft.node(member));
   const going = nodes
-    .filter(({ isLeaving, condition }) => isLeaving || (isPlaced && condition === "lost" && draft.mayReplace))
+    .filter((node) => node.isLeaving || (isPlaced && isLost(node)))
     .sort((a, b) => Number(isDown(b)) - Number(isDown(a)));
   const [first] = going;
   const staying = members.filter((member) => !going.some(({ name }) => name === member));
   const reason = first === undefined ? "missing" : first.isLeaving ? "leaving" : "lost";
   if (staying.length < (isPlaced ? replicas : members.length)) {
     const free = draft.freeFor(ensemble);
-    const target = draft.bestOf(free.filter(isTarget), staying, isPlaced);
+    const withRoom = free.filter((node) => isTarget(node) && fits(ensemble, node, "repair"));
+    const target = draft.bestOf(withRoom, staying, ensemble);
     if (target !== undefined) return { add: target.name, remove: first?.name ?? null, reason };
     // A running copy is given up only if no node could ever take it.
     const dropped = going.find((node) => node.isLeaving && (isDown(node) || free.length === 0));
@@ -289,6 +360,26 @@ function mendingMove(draft: Draft, ensemble: PlanEnsemble): Step | null {
   return surplus === undefined ? null : { add: null, remove: surplus.name, reason: "surplus" };
 }
 
+/**
+ * Moves replicas off a node that is short of space. The largest go first, so that none of them fits there afterwards.
+ * Only a full node, whose copies fall behind, gives one away at the cost of the spread over zones.
+ */
+function relieve(draft: Draft, source: DraftNode): void {
+  if (!isShort(source)) return;
+  for (const ensemble of [...source.placed].sort(largestFirst)) {
+    if (!isShort(source) || draft.isFull) return;
+    if (ensemble.name === rootEnsemble) continue;
+    const others = ensemble.members.filter((member) => member !== source.name);
+    const isFull = source.condition === "unfit" && bytesAbove(source.disk, "abandon") + (source.outgoingBytes ?? 0) < 0;
+    const most = isFull ? Infinity : draft.inZone(others, source.zone);
+    const candidates = draft
+      .freeFor(ensemble)
+      .filter((node) => isSteady(node) && fits(ensemble, node, "ample") && draft.inZone(others, node.zone) <= most);
+    const target = draft.bestOf(candidates, others);
+    if (target !== undefined) draft.take(ensemble, { add: target.name, remove: source.name, reason: "space" });
+  }
+}
+
 /** Returns the next move that spreads the ensemble more evenly over the zones. */
 function zoneMove(draft: Draft, ensemble: PlanEnsemble): Step | null {
   const { members, isPlaced } = ensemble;
@@ -296,7 +387,10 @@ function zoneMove(draft: Draft, ensemble: PlanEnsemble): Step | null {
   const most = source === undefined ? 0 : draft.inZone(members, source.zone);
   if (source === undefined || most < 2) return null;
   const isBetter = (node: PlanNode): boolean =>
-    node.zone !== source.zone && isSteady(node) && draft.inZone(members, node.zone) <= most - 2;
+    node.zone !== source.zone &&
+    isSteady(node) &&
+    draft.inZone(members, node.zone) <= most - 2 &&
+    fits(ensemble, node, "ample");
   const target = draft.bestOf(draft.freeFor(ensemble).filter(isBetter), members);
   return target === undefined ? null : { add: target.name, remove: source.name, reason: "zone" };
 }
@@ -318,6 +412,12 @@ function balance(draft: Draft, zone: string): void {
 function moveBetween(draft: Draft, source: DraftNode, target: DraftNode): boolean {
   const step: Step = { add: target.name, remove: source.name, reason: "balance" };
   for (const ensemble of source.placed)
-    if (isSettled(ensemble) && isFreeFor(ensemble, target) && draft.take(ensemble, step)) return true;
+    if (
+      isSettled(ensemble) &&
+      isFreeFor(ensemble, target) &&
+      fits(ensemble, target, "ample") &&
+      draft.take(ensemble, step)
+    )
+      return true;
   return false;
 }

@@ -78,8 +78,13 @@ export type RootCommand =
   | { readonly type: "join"; readonly node: NodeName; readonly instance: string; readonly known: ClusterState }
   /** Marks the node as leaving, so that it gets no new peers. */
   | { readonly type: "leave"; readonly node: NodeName }
-  /** Removes a node that has no peers left. `known` is the caller's state, which may have newer views. */
-  | { readonly type: "remove"; readonly node: NodeName; readonly known: ClusterState }
+  /** Cancels a removal. */
+  | { readonly type: "stay"; readonly node: NodeName }
+  /**
+   * Removes a node that has no peers left. `known` is the caller's state, which may have newer views. With `ifLeaving`,
+   * the command is refused after `stay`.
+   */
+  | { readonly type: "remove"; readonly node: NodeName; readonly known: ClusterState; readonly ifLeaving?: boolean }
   | {
       readonly type: "createEnsemble";
       readonly name: EnsembleName;
@@ -129,7 +134,11 @@ export function applyRootCommand(state: ClusterState, command: RootCommand, vsn:
       return join(mergeStates(state, command.known), command.node, command.instance, vsn);
     case "leave":
       return leave(state, command.node, vsn);
+    case "stay":
+      return stay(state, command.node, vsn);
     case "remove":
+      if (command.ifLeaving === true && memberNamed(state, command.node)?.leaving === false)
+        return refused("PRECONDITION_FAILED", removalCancelled(command.node));
       return remove(mergeStates(state, command.known), command.node, vsn);
     case "createEnsemble":
       return refuseName(state, command) ?? create(state, command, generationFor(state, command.name), vsn);
@@ -193,8 +202,8 @@ function withMembers(state: ClusterState, nodes: readonly ClusterMember[], vsn: 
  * because only they have all of it.
  */
 function rebalancedRing(ring: ClusterRing, nodes: readonly ClusterMember[], movesData: boolean): ClusterRing {
-  const stay = nodes.filter(({ leaving }) => !leaving).map(({ name }) => name);
-  const next = claim(ring, stay, ring.spacing);
+  const staying = nodes.filter(({ leaving }) => !leaving).map(({ name }) => name);
+  const next = claim(ring, staying, ring.spacing);
   if (next === ring) return ring;
   return { ...next, spacing: ring.spacing, ...(movesData && { former: ring.former ?? ring.owners }) };
 }
@@ -230,7 +239,8 @@ function join(state: ClusterState, node: NodeName, instance: string, vsn: Ballot
     return refused(
       "ALREADY_MEMBER",
       `node ${node} is a member with another data directory, and ${formatList(needed)} would have no quorum without it. Put that ` +
-        `directory back, or delete ${needed.length > 1 ? "these ensembles" : "this ensemble"} first`,
+        `directory back, or delete ${needed.length > 1 ? "these ensembles" : "this ensemble"} first. If the data is lost for good, ` +
+        "call quorate cluster recover --all",
     );
   const before = find(state.members.nodes, node);
   const incarnation = 1 + Math.max(fenceOf(state, node), before?.incarnation ?? 0);
@@ -263,6 +273,18 @@ function leave(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
   if (member.leaving) return done(state);
   if (!hasRemainingMember(state, node)) return refused("INVALID_ARGUMENT", lastMemberMessage(node));
   return withMembers(state, upsertByName(state.members.nodes, { ...member, leaving: true }), vsn);
+}
+
+function stay(state: ClusterState, node: NodeName, vsn: Ballot): RootOutcome {
+  const member = memberNamed(state, node);
+  if (member === undefined)
+    return refused("NOT_IN_CLUSTER", `node ${node} is not in the cluster, or its removal has finished`);
+  if (!member.leaving) return done(state);
+  return withMembers(state, upsertByName(state.members.nodes, { ...member, leaving: false }), vsn);
+}
+
+export function removalCancelled(node: NodeName): string {
+  return `the removal of ${node} was cancelled: it stays in the cluster`;
 }
 
 /** Whether the cluster has another member that is not leaving. */

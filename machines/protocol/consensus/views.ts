@@ -114,6 +114,12 @@ export interface ViewChange {
   readonly peer: PeerId;
 }
 
+/**
+ * The empty change asks for the present members, and so withdraws a change that is only proposed. In every other stage
+ * it is refused, as it always is by release 0.3.0 and earlier ones.
+ */
+export const withdrawal: readonly ViewChange[] = [];
+
 export type ChangedView =
   | { readonly ok: true; readonly view: View }
   | {

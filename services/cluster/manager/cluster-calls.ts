@@ -7,16 +7,18 @@ import type { AccessRule, Rights } from "#machines/protocol/cluster/access";
 import type { Ballot } from "#machines/protocol/consensus/ballot";
 import {
   ensembleNamed,
+  find,
   keyspaceNamed,
   rootEnsemble,
   type ClusterState,
 } from "#machines/protocol/cluster/cluster-state";
 import { keyspacesFeature, keyspacesNotFinalized } from "#machines/protocol/cluster/keyspace";
-import { stayingNodes, usesPlacement } from "#machines/protocol/cluster/layout";
+import { placementOf, stayingNodes, usesPlacement } from "#machines/protocol/cluster/layout";
 import { QuorateError } from "#common/errors";
 import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { RootCommand, Sighting } from "#machines/protocol/cluster/root-operations";
+import { withdrawal } from "#machines/protocol/consensus/views";
 import type { Settings } from "#machines/protocol/settings";
 import { onAbort } from "../../rpc/abort.ts";
 import { checkName, checkOptions, invalid } from "../../rpc/arguments.ts";
@@ -208,6 +210,27 @@ export class ClusterCalls {
     return this.#ports.root.discovery.surveyOnce(null, planSurveyMs, this.#ports.settings().requestTimeoutMs);
   }
 
+  /** Withdraws a change of members whose new members still copy the data. */
+  async cancelChange(ensemble: EnsembleName, options: CallOptions): Promise<void> {
+    await this.#ports.membership.updateMembers(ensemble, withdrawal, options).catch((error: unknown) => {
+      const code = error instanceof QuorateError ? error.code : null;
+      if (code === "INVALID_ARGUMENT")
+        throw invalid(`${ensemble} is not changing its members: there is nothing to cancel`);
+      if (code !== "CHANGE_IN_PROGRESS") throw error;
+      throw new QuorateError(
+        code,
+        `the new members of ${ensemble} already vote: let the change end, and then reverse it`,
+      );
+    });
+  }
+
+  /** Surveys the nodes. One that does not answer counts as down. */
+  async #layout(): Promise<SurveyedLayout> {
+    const replies = await this.survey();
+    const { rootPeers } = this.#ports.settings();
+    return new SurveyedLayout(this.#member().state, rootPeers, replies, (one) => (replies.has(one) ? "ready" : "down"));
+  }
+
   #changePeers(ensemble: EnsembleName, changes: readonly PeerChange[], options?: CallOptions): Promise<void> {
     const { clock, root, membership } = this.#ports;
     const send = (some: readonly PeerChange[], call: CallOptions): Promise<void> =>
@@ -251,13 +274,7 @@ export class ClusterCalls {
       isMember: () => (this.#ports.manager()?.state ?? null) !== null,
       state: () => this.#member().state,
       sync: () => this.#syncWithRoot(this.#member().state),
-      layout: async () => {
-        const replies = await this.survey();
-        const { rootPeers } = this.#ports.settings();
-        return new SurveyedLayout(this.#member().state, rootPeers, replies, (one) =>
-          replies.has(one) ? "ready" : "down",
-        );
-      },
+      layout: () => this.#layout(),
       change: (command, call) => this.change(command, call),
       updateMembers: (ensemble, changes, call) => this.#changePeers(ensemble, changes, call),
     };
@@ -300,11 +317,21 @@ export class ClusterCalls {
   /** In each ensemble that this node leads, replaces a peer whose data directory was lost with the peer of that node's new incarnation. */
   #replaceLost(state: ClusterState): void {
     const { membership, placements, log } = this.#ports;
+    let survey: Promise<SurveyedLayout> | undefined;
+    const replace = async (ensemble: EnsembleName, changes: readonly PeerChange[]): Promise<void> => {
+      // The driver moves a placed replica elsewhere if the new disk has no room for it (M10).
+      if (find(placementOf(state).wants, ensemble)?.isPlaced === true) {
+        const { evicted = [] } = find((await (survey ??= this.#layout())).ensembles, ensemble) ?? {};
+        if (changes.some(({ peer }) => evicted.includes(nodeOf(peer))))
+          throw new QuorateError("NO_SPACE", "the new disk has no room for the copy");
+      }
+      await membership.updateMembers(ensemble, changes, { timeoutMs: moveTimeoutMs });
+    };
     for (const { ensemble, changes } of planReplacements(state, placements())) {
       if (this.#replacing.has(ensemble)) continue;
       this.#replacing.add(ensemble);
       const fields = { ensemble, changes: changes.map(({ op, peer }) => `${op} ${peer}`) };
-      membership.updateMembers(ensemble, changes, { timeoutMs: moveTimeoutMs }).then(
+      replace(ensemble, changes).then(
         () => {
           this.#replacing.delete(ensemble);
           log.write("info", "a member that lost its data was replaced", fields);

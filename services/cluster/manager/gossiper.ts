@@ -35,6 +35,8 @@ const ensemblesPerMessage = 500;
 export interface GossipPorts {
   readonly self: NodeName;
   readonly random: Random;
+  /** Whether this node is short of disk space. */
+  isShort(): boolean;
   send(node: NodeName, message: Message): void;
 }
 
@@ -95,6 +97,7 @@ export class Gossiper {
       summary: this.#summaryOf(state),
       digest: null,
       news: null,
+      ...(this.#ports.isShort() && { isShort: true }),
       ...parts,
     };
     this.#ports.send(to, message);

@@ -35,7 +35,7 @@ import {
   type EnsembleInfo,
 } from "#machines/protocol/cluster/cluster-state";
 import { ensembleIdOf } from "#machines/protocol/cluster/ensemble-id";
-import { QuorateError } from "#common/errors";
+import { invariant, QuorateError } from "#common/errors";
 import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import type { Batch, Clock, Log, Random } from "#machines/protocol/ports";
 import type { View } from "#machines/protocol/consensus/fact";
@@ -92,7 +92,9 @@ export interface ManagerOptions {
   /** Called at each gossip interval while the node is a member. */
   onGossipTick(): void;
   /** Called for each gossip message of another node. */
-  heard(node: NodeName, boot: string): void;
+  heard(node: NodeName, boot: string, isShort: boolean): void;
+  /** Whether this node is short of disk space. */
+  isShort(): boolean;
 }
 
 interface OpenCall {
@@ -133,6 +135,7 @@ export class Manager {
     this.#gossip = new Gossiper({
       self,
       random: options.random,
+      isShort: options.isShort,
       send: (node, message) => outbox.publish({ kind: "peer", node }, message),
     });
     this.#actor = makeChart(this.#machine(), {
@@ -316,7 +319,7 @@ export class Manager {
         return message.node === batch.sender ? this.#onKnownCluster(message) : undefined;
       case "gossip":
         if (message.node !== batch.sender) return undefined;
-        this.#options.heard(batch.sender, batch.boot);
+        this.#options.heard(batch.sender, batch.boot, message.isShort === true);
         return this.#onGossip(message);
       default:
         return undefined;
@@ -390,6 +393,7 @@ export class Manager {
   #save({ record }: ManagerContext): void {
     if (record === null || record === this.#saved) return;
     const wasMember = this.#saved?.phase === "member";
+    invariant(!wasMember || record.state.id === this.#saved?.state.id, "a member never changes its cluster");
     this.#checkFeatures(record.state);
     const { ended, forgotten } = endedEnsembles(this.#saved?.state.ensembles ?? [], record.state.ensembles);
     this.#saved = record;

@@ -5,6 +5,7 @@
 import {
   ensembleNamed,
   ensemblesIn,
+  find,
   memberNamed,
   peerOf,
   placesOf,
@@ -12,12 +13,13 @@ import {
   type ClusterState,
 } from "#machines/protocol/cluster/cluster-state";
 import { placementOf, wantOf } from "#machines/protocol/cluster/layout";
-import { planMoves } from "#machines/protocol/cluster/planner";
+import { grouped, obstacleTo } from "#machines/protocol/cluster/obstacles";
+import { isDown, planMoves } from "#machines/protocol/cluster/planner";
 import { QuorateError, type ErrorCode } from "#common/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import { ringStillMoving } from "#machines/protocol/ring/ring-status";
-import { formatList, type RootCommand } from "#machines/protocol/cluster/root-operations";
+import { formatList, removalCancelled, type RootCommand } from "#machines/protocol/cluster/root-operations";
 import type { CallOptions } from "../../types/public-types.ts";
 import { changesOf, type SurveyedLayout } from "../placement/surveyed-layout.ts";
 import type { PeerChange } from "./membership.ts";
@@ -47,6 +49,7 @@ export interface RemovalPorts {
  */
 const outdatedPlan: readonly ErrorCode[] = ["NOT_A_MEMBER", "ALREADY_MEMBER", "CHANGE_IN_PROGRESS", "NO_SUCH_ENSEMBLE"];
 const replanMs = 250;
+const maxCauses = 3;
 
 /**
  * Removes the node. After a transient failure, plans again from the newest state until the timeout. A later call
@@ -67,26 +70,53 @@ export async function removeNode(
   const leavingMember = memberNamed(state, node);
   if (leavingMember === undefined) throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
   if (ports.ring !== null) await ports.ring.checkRemoval(node);
+  const progress: Progress = { isMarked: false, layout: undefined };
   for (;;) {
     try {
-      return await attempt(ports, node, rest);
+      return await attempt(ports, node, progress, rest);
     } catch (error) {
       if (!ports.isMember()) throw error;
       // The last step may have succeeded although its response was lost.
       if (memberNamed(ports.state(), node) === undefined) return undefined;
+      checkNotCancelled(ports.state(), node, progress);
       const isOutdated = error instanceof QuorateError && outdatedPlan.includes(error.code);
       // Every step is idempotent, so it can be repeated after a transient error, such as that of a change of leader.
       if (!isOutdated && !isRetryable(error)) throw error;
       if (leftMs() <= replanMs)
-        throw isOutdated || awaitsOnlyRing(ports.state(), node) ? stillHoldsError(ports.state(), node) : error;
+        throw isOutdated || awaitsOnlyRing(ports.state(), node)
+          ? stillHoldsError(ports.state(), node, progress)
+          : error;
     }
     await ports.waitFor(() => false, replanMs, signal);
   }
 }
 
-async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOptions): Promise<void> {
+interface Progress {
+  /** A call marks the node as leaving only once, so that it does not undo a cancellation. */
+  isMarked: boolean;
+  /** The last survey, from which the error at the timeout takes its cause. */
+  layout: SurveyedLayout | undefined;
+}
+
+function checkNotCancelled(state: ClusterState, node: NodeName, { isMarked }: Progress): void {
+  if (isMarked && memberNamed(state, node)?.leaving === false)
+    throw new QuorateError("CANCELLED", removalCancelled(node));
+}
+
+async function attempt(
+  ports: RemovalPorts,
+  node: NodeName,
+  progress: Progress,
+  rest: () => CallOptions,
+): Promise<void> {
   checkNotPaused(ports.state(), node);
-  await ports.change({ type: "leave", node }, rest());
+  if (!progress.isMarked) await ports.change({ type: "leave", node }, rest());
+  Object.assign(progress, { isMarked: true });
+  // A survey waits for the nodes that are down, so it runs beside the removal. It fails only if this node stops.
+  ports.layout().then(
+    (layout) => Object.assign(progress, { layout }),
+    () => undefined,
+  );
   await movePinned(ports, node, rest);
   const hasRingMoved = (state: ClusterState): boolean =>
     ports.ring === null || state.members.ring?.former === undefined;
@@ -95,8 +125,8 @@ async function attempt(ports: RemovalPorts, node: NodeName, rest: () => CallOpti
     !ports.isMember() || (heldBy(ports.state(), node).length === 0 && hasRingMoved(ports.state()));
   const { timeoutMs = 0, signal } = rest();
   if (!(await ports.waitFor(isClear, Math.min(timeoutMs, 8 * replanMs), signal)))
-    throw stillHoldsError(ports.state(), node);
-  await ports.change({ type: "remove", node, known: ports.state() }, rest());
+    throw stillHoldsError(ports.state(), node, progress);
+  await ports.change({ type: "remove", node, known: ports.state(), ifLeaving: true }, rest());
 }
 
 /** Moves the node's replicas of pinned ensembles. The leader of the root ensemble moves all others by itself. */
@@ -105,7 +135,7 @@ async function movePinned(ports: RemovalPorts, node: NodeName, rest: () => CallO
   if (!heldBy(ports.state(), node).some(isPinned)) return;
   const layout = await ports.layout();
   for (const move of planMoves(layout, { drainsPinned: true }))
-    if (move.remove === node && isPinned(move.ensemble))
+    if (move.remove === node && memberNamed(ports.state(), node)?.leaving === true && isPinned(move.ensemble))
       await ports.updateMembers(move.ensemble, changesOf(layout.moveOf(move)), rest());
 }
 
@@ -128,10 +158,23 @@ function awaitsOnlyRing(state: ClusterState, node: NodeName): boolean {
   return isLeaving && heldBy(state, node).length === 0 && state.members.ring?.former !== undefined;
 }
 
-function stillHoldsError(state: ClusterState, node: NodeName): QuorateError {
-  if (awaitsOnlyRing(state, node)) return ringStillMoving(node);
-  const message = `node ${node} still holds peers of ${formatList(heldBy(state, node))}: ask again, or move them with updateMembers or quorate cluster members`;
-  return new QuorateError("CHANGE_IN_PROGRESS", message);
+function stillHoldsError(state: ClusterState, node: NodeName, { layout }: Progress): QuorateError {
+  const down = (layout?.nodes ?? []).flatMap((one) => (isDown(one) && !one.isLeaving ? one.name : []));
+  if (awaitsOnlyRing(state, node)) return ringStillMoving(node, down);
+  const causeOf = (name: EnsembleName): string | null => {
+    const ensemble = find(layout?.ensembles ?? [], name);
+    if (layout === undefined || ensemble === undefined) return null;
+    const copy = layout.copies.find((one) => one.ensemble === name);
+    return copy === undefined ? obstacleTo(layout, ensemble, node) : `${copy.node} still copies the data`;
+  };
+  const held = heldBy(state, node);
+  const causes = grouped(held.map((name) => [causeOf(name), name])).slice(0, maxCauses);
+  const sentences = [
+    `node ${node} still holds peers of ${formatList(held)}: ask again, or move them with updateMembers or quorate cluster members`,
+    ...causes.map(([cause, names]) => `The move of ${names} waits, because ${cause}`),
+    `To keep the node, call quorate cluster remove ${node} --cancel`,
+  ];
+  return new QuorateError("CHANGE_IN_PROGRESS", sentences.join(". "));
 }
 
 function heldBy(state: ClusterState, node: NodeName): readonly EnsembleName[] {

@@ -3,8 +3,14 @@
  * Source: riak_ensemble_root; "Root ensemble".
  */
 import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
-import { emptyState, validateState, rootEnsemble, rootModifierName } from "#machines/protocol/cluster/cluster-state";
-import { QuorateError } from "#common/errors";
+import {
+  emptyState,
+  fenceOf,
+  validateState,
+  rootEnsemble,
+  rootModifierName,
+} from "#machines/protocol/cluster/cluster-state";
+import { invariant, QuorateError } from "#common/errors";
 import { applyRootCommand, type RootCommand } from "#machines/protocol/cluster/root-operations";
 import type { Batch, Bus, Clock, Random, Storage, Subscription } from "#machines/protocol/ports";
 import { Deadlines } from "../../rpc/timeouts/deadlines.ts";
@@ -37,6 +43,14 @@ export const rootModifier: ByteModifier = (value, argument, vsn) => {
   const outcome = applyRootCommand(state, command, vsn);
   if (!outcome.ok) throw new QuorateError(outcome.code, outcome.message);
   if (outcome.state === state) return value;
+  invariant(
+    state.features.every((feature) => outcome.state.features.includes(feature)),
+    "no command disables a feature",
+  );
+  invariant(
+    state.removed.every(({ name, incarnation }) => fenceOf(outcome.state, name) >= incarnation),
+    "no command admits a removed data directory again",
+  );
   // Validate the result of every command, so that the stored state can always be decoded again.
   const fault = validateState(outcome.state);
   if (fault !== null) throw new QuorateError("INVALID_ARGUMENT", `the cluster state would not be sound: ${fault}`);

@@ -7,20 +7,24 @@
  * sends and writes nothing for it.
  */
 import { QuorateError } from "#common/errors";
-import { type ClusterState, find, membersIn } from "#machines/protocol/cluster/cluster-state";
+import { type ClusterState, find, membersIn, rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { placementOf, storedLayout, usesPlacement } from "#machines/protocol/cluster/layout";
 import { planHandovers } from "#machines/protocol/cluster/leader-planner";
-import { maxMoves, type Move } from "#machines/protocol/cluster/placement";
-import { planMoves } from "#machines/protocol/cluster/planner";
+import { maxMoves, type Move, type Stall } from "#machines/protocol/cluster/placement";
+import { isDown, type Layout, planMoves } from "#machines/protocol/cluster/planner";
 import type { RootCommand } from "#machines/protocol/cluster/root-operations";
+import { withdrawal } from "#machines/protocol/consensus/views";
 import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Bus, TimerHandle } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import type { SurveyReplies } from "../../rpc/discovery/discovery.ts";
+import { counter, gauge } from "../../runtime/prometheus.ts";
 import { handOver } from "./handovers.ts";
 import { MoveHost, type MovePorts } from "./move-host.ts";
 import { NodeWatch } from "./node-watch.ts";
 import { type ClusterPlan, planFor } from "./plan.ts";
+import { overflowing, schedule } from "./schedule.ts";
+import { StallWatch } from "./stall-watch.ts";
 import { SurveyedLayout } from "./surveyed-layout.ts";
 
 export interface DriverPorts extends MovePorts {
@@ -30,15 +34,30 @@ export interface DriverPorts extends MovePorts {
   state(): ClusterState | null;
   /** Returns the epoch in which this node serves the root ensemble, or null. */
   rootEpoch(): number | null;
+  /** Whether this node is short of disk space. */
+  isShort(): boolean;
   /** Surveys all ensembles. */
   survey(): Promise<SurveyReplies>;
   change(command: RootCommand): Promise<void>;
+}
+
+/** What the leader of the root ensemble knows without a survey. */
+export interface DriverStatus {
+  readonly rootReplicas: number;
+  readonly lost: readonly NodeName[];
+  readonly stalls: readonly Stall[];
+  /** The number of wanted replicas that are on no running node. */
+  readonly missingReplicas: number;
+  readonly runningMoves: number;
 }
 
 /** What the driver knows during one leadership of the root ensemble. */
 interface Term {
   readonly epoch: number;
   readonly watch: NodeWatch;
+  readonly stalls: StallWatch;
+  /** The ensembles whose move gives way to a repair, which is no fault of its target. */
+  readonly displaced: Set<EnsembleName>;
   readonly moves: Map<EnsembleName, MoveHost>;
   /** The result of the last plan on stored knowledge, and the number of intervals for which that has not changed. */
   stored: {
@@ -60,6 +79,8 @@ interface Term {
 const blockedTicks = 10;
 
 export class PlacementDriver {
+  /** The number of copies that this node has found stalled. */
+  #stalledMoves = 0;
   readonly #ports: DriverPorts;
   #term: Term | null = null;
   #nextHandoverId = 1;
@@ -69,14 +90,41 @@ export class PlacementDriver {
   }
 
   /** Called for each gossip message of another node. */
-  heard(node: NodeName, boot: string): void {
-    this.#term?.watch.heard(node, boot);
+  heard(node: NodeName, boot: string, isShort: boolean): void {
+    this.#term?.watch.heard(node, boot, isShort);
+  }
+
+  /** Returns null unless this node leads the root ensemble. */
+  status(): DriverStatus | null {
+    const [term, state] = [this.#currentTerm(), this.#ports.state()];
+    if (term === null || state === null) return null;
+    const { nodes, ensembles } = this.#storedLayout(term, state);
+    return {
+      rootReplicas: find(ensembles, rootEnsemble)?.replicas ?? 1,
+      lost: nodes.flatMap(({ name, condition }) => (condition === "lost" ? name : [])),
+      stalls: term.stalls.recent,
+      missingReplicas: ensembles.reduce(
+        (sum, { replicas, complete }) => sum + Math.max(0, replicas - complete.length),
+        0,
+      ),
+      runningMoves: placementOf(state).moves.length,
+    };
+  }
+
+  /** Formats the metrics of placement. The gauges are 0 unless this node leads the root ensemble. */
+  metrics(): string {
+    const { missingReplicas = 0, runningMoves = 0 } = this.status() ?? {};
+    return [
+      gauge("quorate_replicas_missing", "Wanted replicas of the cluster that are on no running node.", missingReplicas),
+      gauge("quorate_moves_running", "Moves of replicas that run in the cluster.", runningMoves),
+      counter("quorate_moves_stalled_total", "Moves that were abandoned for lack of progress.", this.#stalledMoves),
+    ].join("");
   }
 
   onGossipTick(): void {
     const [term, state] = [this.#currentTerm(), this.#ports.state()];
     if (term === null || state === null) return;
-    term.watch.heard(this.#ports.self);
+    term.watch.heard(this.#ports.self, undefined, this.#ports.isShort());
     if (this.#hasWork(term, state)) this.#run(term);
   }
 
@@ -84,7 +132,8 @@ export class PlacementDriver {
   async plan(): Promise<ClusterPlan> {
     const term = this.#currentTerm();
     const surveyed = term === null ? null : await this.#survey(term);
-    if (term !== null && surveyed !== null) return planFor(surveyed.state, surveyed.layout, term.watch);
+    if (term !== null && surveyed !== null)
+      return planFor(surveyed.state, surveyed.layout, term.watch, term.stalls.recent);
     throw new QuorateError("UNAVAILABLE", `${this.#ports.self} does not lead the root ensemble; ask again`);
   }
 
@@ -106,22 +155,33 @@ export class PlacementDriver {
     this.stop();
     if (epoch === null) return null;
     const watch = new NodeWatch(clock, settings);
+    const stalls = new StallWatch(clock, settings, (stall) => {
+      this.#stalledMoves += 1;
+      this.#ports.log.write("warn", "a copy makes no progress", { ...stall });
+    });
     const rounds = { end: new AbortController(), timer: null, isInRound: false, isRoundDue: false };
-    this.#term = { epoch, watch, moves: new Map(), stored: null, ...rounds };
+    this.#term = { epoch, watch, stalls, displaced: new Set(), moves: new Map(), stored: null, ...rounds };
     return this.#term;
+  }
+
+  #storedLayout({ watch }: Term, state: ClusterState): Layout {
+    return storedLayout(state, this.#ports.settings().rootPeers, (node) => watch.conditionOf(node));
   }
 
   #hasWork(term: Term, state: ClusterState): boolean {
     const { moves, isPaused } = placementOf(state);
     const nodes = membersIn(state).map(({ name }) => name);
     term.watch.keep(nodes);
-    const conditions = nodes.map((node) => term.watch.conditionOf(node)).join();
+    const conditions = nodes.map((node) => [term.watch.conditionOf(node), term.watch.isShort(node)]).join();
     if (moves.length > 0 || term.moves.size > 0) return true;
     if (isPaused) return false;
     let { stored } = term;
     if (stored?.state !== state || stored.conditions !== conditions) {
-      const layout = storedLayout(state, this.#ports.settings().rootPeers, (node) => term.watch.conditionOf(node));
-      const hasWork = planMoves(layout, { atOnce: 1 }).length > 0 || planHandovers(layout, 1).length > 0;
+      const layout = this.#storedLayout(term, state);
+      const hasWork =
+        planMoves(layout, { atOnce: 1 }).length > 0 ||
+        planHandovers(layout, 1).length > 0 ||
+        dependsOnSizes(layout, term.watch);
       stored = { state, conditions, hasWork, ticks: 0 };
       Object.assign(term, { stored });
     }
@@ -159,16 +219,25 @@ export class PlacementDriver {
     if (surveyed === null) return;
     const { state, layout } = surveyed;
     const { isPaused } = placementOf(state);
+    const stalled = term.stalls.check(layout.copies);
     const [running, ended]: [Move[], EnsembleName[]] = [[], []];
     for (const host of this.#hostMoves(term, state)) {
       const endedMeanwhile = host.hasEnded && !endedBefore.includes(host);
-      host.surveyed(layout.stageOf(host.move));
+      // A stalled move frees its slot even if its change cannot be withdrawn.
+      const isStalled = stalled.some(({ ensemble }) => ensemble === host.move.name);
+      host.surveyed(isStalled ? "blocked" : layout.stageOf(host.move));
       if (host.hasEnded && !endedMeanwhile) ended.push(host.move.name);
       else running.push(host.move);
     }
     const atOnce = isPaused ? 0 : maxMoves - running.length;
     const ahead = layout.after(running);
-    const begun = atOnce > 0 ? planMoves(ahead, { atOnce }).map((move) => layout.moveOf(move)) : [];
+    const { begun, displaced } = isPaused ? { begun: [], displaced: [] } : schedule(layout, running);
+    for (const { ensemble, isJoint } of stalled) if (!isJoint) this.#withdraw(term, ensemble, "it makes no progress");
+    for (const { ensemble, node } of overflowing(layout)) this.#withdraw(term, ensemble, `${node} has no room for it`);
+    for (const { name } of displaced) {
+      term.displaced.add(name);
+      this.#withdraw(term, name, "a repair comes first");
+    }
     if (ended.length + begun.length > 0) {
       const surveyedAtMs = this.#ports.clock.now();
       await this.#ports.change({ type: "setMoves", ended, begun });
@@ -188,6 +257,15 @@ export class PlacementDriver {
     if (await handOver(this.#ports, handovers, firstId, limit)) this.#runSoon(term);
   }
 
+  /** Asks the ensemble's leader to abandon its proposed change. If that fails, the next round asks again. */
+  #withdraw({ end: { signal } }: Term, ensemble: EnsembleName, reason: string): void {
+    const { membership, settings, log } = this.#ports;
+    membership.updateMembers(ensemble, withdrawal, { timeoutMs: settings().gossipMs, signal }).then(
+      () => log.write("info", `a copy was cancelled, because ${reason}`, { ensemble }),
+      (error: unknown) => log.write("debug", "a copy could not be cancelled", { ensemble, error: String(error) }),
+    );
+  }
+
   /** @returns null if the term has ended meanwhile. */
   async #survey(term: Term): Promise<{ readonly state: ClusterState; readonly layout: SurveyedLayout } | null> {
     const replies = await this.#ports.survey();
@@ -195,7 +273,10 @@ export class PlacementDriver {
     if (state === null || this.#currentTerm() !== term) return null;
     for (const [node, { membership }] of replies) if (membership !== null) term.watch.heard(node);
     const { rootPeers } = this.#ports.settings();
-    return { state, layout: new SurveyedLayout(state, rootPeers, replies, (node) => term.watch.conditionOf(node)) };
+    return {
+      state,
+      layout: new SurveyedLayout(state, rootPeers, replies, (node) => term.watch.conditionOf(node), term.stalls.recent),
+    };
   }
 
   /** Makes the actors match the moves of the cluster state, also those that an earlier leader has begun. */
@@ -205,8 +286,12 @@ export class PlacementDriver {
     for (const move of moves) {
       if (term.moves.has(move.name)) continue;
       const ended = (isDone: boolean): void => {
+        if (isDone) term.stalls.forget(move.name);
+        // A node that has had to give a replica away waits before it takes one, in case the estimate of sizes is too low.
+        if (isDone && move.remove !== "" && term.watch.isShort(nodeOf(move.remove)))
+          term.watch.failed(nodeOf(move.remove));
         // After a failure the next round waits for the gossip interval, so that a refused move is not repeated at once.
-        if (isDone) this.#runSoon(term);
+        if (isDone || term.displaced.has(move.name)) this.#runSoon(term);
         else if (move.add !== "") term.watch.failed(nodeOf(move.add));
       };
       term.moves.set(move.name, new MoveHost(this.#ports, move, ended));
@@ -217,7 +302,20 @@ export class PlacementDriver {
   #drop(term: Term, name: EnsembleName): void {
     term.moves.get(name)?.stop();
     term.moves.delete(name);
+    term.displaced.delete(name);
   }
+}
+
+/** Whether there may be work that only a survey can show: a copy to watch, a disk to refill, or one to relieve. */
+function dependsOnSizes({ nodes, ensembles }: Layout, watch: NodeWatch): boolean {
+  const up = new Set(nodes.flatMap((node) => (isDown(node) ? [] : node.name)));
+  const hasRoom = [...up].some((node) => !watch.isShort(node));
+  return ensembles.some(({ name, isPlaced, isChanging, members, complete }) => {
+    const needsRoom = (node: NodeName): boolean => !complete.includes(node) || (hasRoom && watch.isShort(node));
+    return (
+      isPlaced && (isChanging || (name !== rootEnsemble && members.some((node) => up.has(node) && needsRoom(node))))
+    );
+  });
 }
 
 function isSameMove(one: Move, other: Move | undefined): boolean {

@@ -14,6 +14,8 @@ interface Contact {
   boot: string;
   /** How often the node has failed without a long run in between. */
   failures: number;
+  /** Whether the node has said that it is short of disk space. */
+  isShort: boolean;
 }
 
 /** A node is down after this many gossip intervals without a message. */
@@ -31,12 +33,18 @@ export class NodeWatch {
     this.#settings = settings;
   }
 
-  heard(node: NodeName, boot?: string): void {
+  heard(node: NodeName, boot?: string, isShort?: boolean): void {
     const contact = this.#contactOf(node);
     const hasRestarted = boot !== undefined && contact.boot !== "" && boot !== contact.boot;
     if (hasRestarted || this.#isSilent(contact)) this.failed(node);
     contact.heardAtMs = this.#clock.now();
     contact.boot = boot ?? contact.boot;
+    contact.isShort = isShort ?? contact.isShort;
+  }
+
+  isShort(node: NodeName): boolean {
+    const contact = this.#contactOf(node);
+    return contact.isShort && !this.#isSilent(contact);
   }
 
   /** Makes a node wait again until it is steady, because it was away or a move to it has failed. */
@@ -71,7 +79,13 @@ export class NodeWatch {
 
   #contactOf(node: NodeName): Contact {
     const nowMs = this.#clock.now();
-    const contact = this.#contacts.get(node) ?? { heardAtMs: nowMs, upSinceMs: nowMs, boot: "", failures: 0 };
+    const contact = this.#contacts.get(node) ?? {
+      heardAtMs: nowMs,
+      upSinceMs: nowMs,
+      boot: "",
+      failures: 0,
+      isShort: false,
+    };
     this.#contacts.set(node, contact);
     return contact;
   }

@@ -2,7 +2,7 @@
 import { QuorateError } from "#common/errors";
 import { type ClusterState, ensembleNamed, membersIn, rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { placementOf, usesPlacement, wantOf, zoneOf } from "#machines/protocol/cluster/layout";
-import type { PlacementReport, Want } from "#machines/protocol/cluster/placement";
+import type { PlacementReport, RepairReport, Want } from "#machines/protocol/cluster/placement";
 import { placementNotFinalized } from "#machines/protocol/cluster/placement-operations";
 import type { RootCommand } from "#machines/protocol/cluster/root-operations";
 import type { ViewChange } from "#machines/protocol/consensus/views";
@@ -14,6 +14,7 @@ import { type Discovery, servingPeer, surveyMs } from "../../rpc/discovery/disco
 import type { FullNodes } from "../../storage/space/full-nodes.ts";
 import type { CallOptions, ReplicaCount } from "../../types/public-types.ts";
 import { checkReplicaCount } from "../cluster-arguments.ts";
+import type { DriverStatus } from "./driver.ts";
 
 export interface PlacementCallPorts {
   readonly self: NodeName;
@@ -27,6 +28,9 @@ export interface PlacementCallPorts {
   state(): ClusterState;
   change(command: RootCommand, options?: CallOptions): Promise<void>;
 }
+
+/** What a node reports about the copies for which it runs no peer. */
+export type IdleCopies = Pick<PlacementReport, "leftOut"> & Pick<RepairReport, "kept" | "isDeleting">;
 
 export class PlacementCalls {
   readonly #ports: PlacementCallPorts;
@@ -116,10 +120,21 @@ export class PlacementCalls {
   }
 
   /** @param led the ensembles that this node leads. */
-  report(state: ClusterState, led: readonly EnsembleName[], leftOut: readonly EnsembleName[]): PlacementReport {
+  report(
+    state: ClusterState,
+    led: readonly EnsembleName[],
+    { leftOut, kept, isDeleting }: IdleCopies,
+    driver: DriverStatus | null,
+  ): PlacementReport {
     const { vsn, isPaused, moves, zones } = placementOf(state);
-    const wants = led.flatMap((name) => this.#wantOf(name) ?? []);
-    return { vsn, isPaused, moves, zones, zone: this.#ports.zone, wants, leftOut };
+    const wants = led
+      .flatMap((name) => this.#wantOf(name) ?? [])
+      .map((want) =>
+        want.name === rootEnsemble && driver !== null ? { ...want, replicas: driver.rootReplicas } : want,
+      );
+    const { lost = [], stalls = [] } = driver ?? {};
+    const repair = { kept, isDeleting, lost, stalls, disk: this.#ports.fullNodes.space?.room() };
+    return { vsn, isPaused, moves, zones, zone: this.#ports.zone, wants, leftOut, repair };
   }
 
   /** @throws QuorateError INVALID_ARGUMENT until the cluster uses placement. An older leader of `root` would not say why. */

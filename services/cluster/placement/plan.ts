@@ -1,5 +1,8 @@
 /** The plan that `quorate cluster plan` prints. The leader of the root ensemble makes it. */
 import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
+import type { Finding } from "#machines/protocol/cluster/health";
+import { placementWarnings, spaceShortages } from "#machines/protocol/cluster/obstacles";
+import type { Stall } from "#machines/protocol/cluster/placement";
 import { placementOf } from "#machines/protocol/cluster/layout";
 import { planHandovers, type PlannedHandover } from "#machines/protocol/cluster/leader-planner";
 import { planMoves, type PlannedMove } from "#machines/protocol/cluster/planner";
@@ -20,13 +23,21 @@ export interface ClusterPlan {
   readonly down: readonly { readonly node: NodeName; readonly replaceInMs: number }[];
   /** The first of the ensembles that cannot move, because they have no leader. */
   readonly leaderless: readonly EnsembleName[];
+  /** What the moves will not solve, with causes and remedies. A leader of release 0.3.0 sends none. */
+  readonly warnings?: readonly Finding[];
 }
 
 /** With this many entries of the longest names, the plan still fits into the response. */
 const maxListed = 500;
 const maxLeaderless = 5;
+const maxWarnings = 20;
 
-export function planFor(state: ClusterState, surveyed: SurveyedLayout, watch: NodeWatch): ClusterPlan {
+export function planFor(
+  state: ClusterState,
+  surveyed: SurveyedLayout,
+  watch: NodeWatch,
+  stalls: readonly Stall[],
+): ClusterPlan {
   const { isPaused, moves: running } = placementOf(state);
   const { nodes, ensembles } = surveyed.after(running);
   // The plan includes the work for a node that has just come, although the driver waits until that node is steady.
@@ -49,5 +60,6 @@ export function planFor(state: ClusterState, surveyed: SurveyedLayout, watch: No
       .filter(({ condition }) => condition === "down" || condition === "lost")
       .map(({ name }) => ({ node: name, replaceInMs: Math.ceil(watch.msUntilLost(name)) })),
     leaderless: ensembles.flatMap(({ name, leader }) => (leader === null ? name : [])).slice(0, maxLeaderless),
+    warnings: [...spaceShortages(layout), ...placementWarnings(layout, stalls)].slice(0, maxWarnings),
   };
 }

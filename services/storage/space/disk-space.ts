@@ -4,6 +4,7 @@
  * A write makes no system call. Its size is subtracted from the last measurement, and the file system is measured again after each small part of
  * the reserve, so fast writers cannot overrun the reserve between two measurements.
  */
+import { type DiskRoom, recordOverheadBytes } from "#machines/protocol/cluster/room";
 import type { Clock } from "#machines/protocol/ports";
 
 export interface VolumeSize {
@@ -38,8 +39,6 @@ interface Sample {
 const smallReserveBytes = 32 * 2 ** 20;
 /** The temporary files of a compaction must not switch writes off and on. So a change that no write explains counts only after this time. */
 const settleMs = 2000;
-/** The estimated size of a key's frame entry, record and tree entry, without the key itself. */
-const recordOverheadBytes = 160;
 
 /** The thresholds, as multiples of the reserve. */
 const shares = { tight: 3 / 2, resume: 9 / 8, usual: 3 / 4, urgent: 1 / 16, step: 1 / 32 };
@@ -88,6 +87,20 @@ export class DiskSpace {
   /** The free bytes at which a full disk takes writes again. */
   get resumeBytes(): number {
     return shares.resume * this.reserveBytes;
+  }
+
+  /** Measures the disk for the planner. The temporary files of a compaction do not count, and admitted writes do. */
+  room(): DiskRoom | undefined {
+    this.measure();
+    const freeBytes = Math.max(0, Math.floor(this.#expectedBytes));
+    const exact = (bytes: number): number => Math.min(Math.floor(bytes), Number.MAX_SAFE_INTEGER);
+    return (
+      this.size && {
+        freeBytes: exact(freeBytes),
+        totalBytes: exact(this.size.totalBytes),
+        reserveBytes: this.reserveBytes,
+      }
+    );
   }
 
   /** Calls `listener` after each tick, and at once when `isFull` changes. */

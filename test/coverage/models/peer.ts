@@ -223,6 +223,7 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
         { op: "add", peer: thirdOf(context) === "c" ? "d" : "c" },
       ],
     }),
+    withdraw: { id: 10, changes: [] },
     leave: { id: 9, changes: [{ op: "remove", peer: "a" }] },
     unknown: { id: 9, changes: [{ op: "remove", peer: "z" }] },
   },

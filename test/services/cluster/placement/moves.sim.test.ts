@@ -152,10 +152,10 @@ describe("M3", () => {
       0,
       [{ node: dead, replaceInMs: expect.toSatisfy((ms: number) => ms > 0 && ms <= 1000) }],
     ]);
-    await cluster.eventually(async () => (await cluster.loads())[four.indexOf(dead)] === 1);
+    await cluster.eventually(async () => (await cluster.loads())[four.indexOf(dead)] === 0);
     await cluster.result(cluster.commands.setPaused(true));
     const [returned] = cluster.start([dead]);
-    await cluster.until(() => returned?.logs.filter((line) => line.includes("deleted this node's copy")).length === 6);
+    await cluster.until(() => returned?.logs.filter((line) => line.includes("deleted this node's copy")).length === 7);
     await cluster.result(cluster.commands.setPaused(false));
     await cluster.eventually(async () => (await cluster.loads()).join() === "7,7,7,7");
   });
@@ -241,8 +241,8 @@ it("M9: after a recovery new directories get replicas, and a copy that was left 
   cluster.loses = () => false;
   await cluster.clock.advance(5000);
   expect([await cluster.view("e0"), old.storage.read("e0", "k").kind]).toEqual(["n1#2,n3", "found"]);
-  expect((await cluster.problems())[0]).toMatch(/left out the copy on n2: .* quorate cluster members e0 --add n2$/);
-  for (const name of ["e0", "e1", "root"]) await cluster.result(cluster.app.admin.updateMembers(name, [{ add: "n2" }]));
+  expect((await cluster.problems())[0]).toMatch(/left out the copy on n2: .* quorate cluster discard n2$/);
+  expect(await cluster.result(cluster.commands.discard("n2"))).toBe(2);
   await cluster.eventually(async () => (await cluster.problems()).length === 0);
 });
 
