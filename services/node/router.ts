@@ -432,6 +432,8 @@ export class Router {
     const asked = message.ensemble === null ? [...peers.hosts()] : [peers.get(message.ensemble)];
     const found = asked.flatMap((peer) => (message.ensemble === null ? peer?.statusWithSize() : peer?.status()) ?? []);
     const membership = this.#ports.manager()?.membership(message.ensemble) ?? null;
+    // The findings of a node that waits for its cluster tell the client that the ensemble may exist all the same.
+    const isJoining = membership === null && this.#ports.manager()?.phase !== "disabled";
     // The reply does not wait for the disk, because a client waits only 200 ms, which may be less than an fsync takes.
     this.#ports.outbox()?.replyEarly(address, {
       type: "located",
@@ -444,7 +446,7 @@ export class Router {
       requestTimeoutMs: Math.min(Math.ceil(this.#ports.settings().requestTimeoutMs), maxTimeoutMs),
       leaderChanges: message.ensemble === null ? peers.leaderChanges : [],
       ring: message.ensemble === null ? this.#ports.ring()?.status() : undefined,
-      findings: message.ensemble === null ? this.#ports.findings() : undefined,
+      findings: message.ensemble === null || (isJoining && found.length === 0) ? this.#ports.findings() : undefined,
       placement: message.ensemble === null ? this.#ports.placement() : undefined,
       ...(this.#ports.ring()?.isLeaving === true && { leaving: true }),
     });

@@ -40,7 +40,7 @@ interface PlantedBug {
 
 const bugs: readonly PlantedBug[] = [
   {
-    ...{ bug: "requests ignore the former owners during a move", judge: "ring-lost", events: ["ringJoin"], seed: 23 },
+    ...{ bug: "requests ignore the former owners during a move", judge: "ring-lost", events: ["ringJoin"], seed: 25 },
     plant: () =>
       wrap(
         RequestSupervisor.prototype,
@@ -61,7 +61,7 @@ const bugs: readonly PlantedBug[] = [
     plant: () => void vi.spyOn(Pass.prototype, "step").mockResolvedValue(null),
   },
   {
-    ...{ bug: "a handoff skips a part of a large range", judge: "ring-convergence", events: ["ringJoin"], seed: 3 },
+    ...{ bug: "a handoff skips a part of a large range", judge: "ring-convergence", events: ["ringJoin"], seed: 19 },
     plant: () =>
       wrap(
         SumTree.prototype,
@@ -73,15 +73,15 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a node with a lost disk counts as a replica", judge: "ring-lost", events: ["lostRing"], seed: 15 },
+    ...{ bug: "a node with a lost disk counts as a replica", judge: "ring-lost", events: ["lostRing"], seed: 19 },
     plant: () => void vi.spyOn(Handoffs.prototype, "isIncomplete", "get").mockReturnValue(false),
   },
   {
-    ...{ bug: "a node acknowledges before its fsync", judge: "ring-lost", events: ["blackout"], seed: 27 },
+    ...{ bug: "a node acknowledges before its fsync", judge: "ring-lost", events: ["blackout"], seed: 28 },
     plant: () => void vi.spyOn(Replica.prototype, "whenDurable").mockImplementation((callback) => callback(true)),
   },
   {
-    ...{ bug: "tombstones are reaped while a node is away", judge: "ring-returned", events: ["ringOutage"], seed: 17 },
+    ...{ bug: "tombstones are reaped while a node is away", judge: "ring-returned", events: ["ringOutage"], seed: 20 },
     plant: () =>
       wrap(
         NodeCalls.prototype,
@@ -97,7 +97,7 @@ const bugs: readonly PlantedBug[] = [
       ),
   },
   {
-    ...{ bug: "a restarted node is given nothing", judge: "ring-convergence", events: ["lostRing"], seed: 5 },
+    ...{ bug: "a restarted node is given nothing", judge: "ring-convergence", events: ["lostRing"], seed: 6 },
     plant: () =>
       void vi.spyOn(Handoff.prototype, "restart").mockImplementation(function (this: Handoff) {
         this.sync();

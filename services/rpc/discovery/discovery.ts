@@ -10,6 +10,7 @@ import type { CallOptions } from "../../types/public-types.ts";
 import { checkOptions } from "../arguments.ts";
 import { ignoredByKeyReads } from "../shared-options.ts";
 import type { Deadlines } from "../timeouts/deadlines.ts";
+import { isJoining } from "./joining.ts";
 import type { StoreFailures } from "./store-failures.ts";
 import * as callErrors from "../call-errors.ts";
 
@@ -86,7 +87,7 @@ export class Discovery {
   }
 
   /**
-   * Repeats a survey until at least one node replies.
+   * Repeats a survey until at least one node replies. For one ensemble, that must be a node which can know it.
    * @param what names the call in error messages.
    * @throws QuorateError UNAVAILABLE if no node replies before the call's deadline; SPLIT_CLUSTER, CANCELLED, CLOSED.
    */
@@ -99,19 +100,21 @@ export class Discovery {
   ): Promise<SurveyReplies> {
     const { clock, cluster } = this.#ports;
     const deadlineMs = clock.now() + checkOptions(options, this.#ports.timeoutMs, [], ignoredByKeyReads);
-    for (;;) {
+    for (let joining: string | undefined; ;) {
       if (this.#closed) throw callErrors.closed();
       if (options?.signal?.aborted === true) throw new QuorateError("CANCELLED", `${what} was cancelled`);
       const leftMs = deadlineMs - clock.now();
       if (leftMs <= 0) {
         const advice = "check that its nodes run, that NATS is reachable and that the cluster's name is right";
-        const why = this.#ports.failures.describe() ?? `no node of cluster ${cluster} answered: ${advice}`;
+        const why = this.#ports.failures.describe() ?? joining ?? `no node of cluster ${cluster} answered: ${advice}`;
         throw new QuorateError("UNAVAILABLE", `${what}: ${why}`);
       }
       const replies = await this.surveyOnce(ensemble, Math.min(windowMs, leftMs), leftMs, [], isEnough);
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
-      if (replies.size > 0) return replies;
+      if ([...replies.values()].some((reply) => ensemble === null || !isJoining(reply))) return replies;
+      if (replies.size > 0)
+        joining = `no node that answered (${[...replies.keys()].join(", ")}) has joined the cluster yet`;
     }
   }
 

@@ -11,11 +11,13 @@ import type { Located } from "#machines/protocol/messages";
 import type { Batch, Bus, Clock, Random } from "#machines/protocol/ports";
 import { type Instant, readInstant } from "../../runtime/instant.ts";
 import type { Deadline, Deadlines } from "../timeouts/deadlines.ts";
+import { isJoining } from "./joining.ts";
 import type { StoreFailures } from "./store-failures.ts";
 
 /** Describes each state of the peer's chart, for the error message when no peer serves. */
 const stateDescriptions = new Map([
   ["", "holds no peer"],
+  ["joining", "has not joined the cluster yet"],
   ["setup", "is starting"],
   ["probe", "looks for a leader"],
   ["pending", "waits to become a member"],
@@ -185,6 +187,10 @@ export class Locator {
     for (const entry of this.#searching) {
       const { search } = entry;
       if (search === undefined || !search.locateIds.has(located.id)) continue;
+      if (isJoining(located)) {
+        search.peerStates.set(located.node, "joining");
+        continue;
+      }
       if (entry.isKnownToExist && entry.listedBy.get(located.node) === cluster && !ensembles.includes(entry.ensemble)) {
         entry.isKnownToExist = false;
         // The rounds are counted anew, so that any node that still knows the ensemble can object.
