@@ -53,7 +53,7 @@ const portFiles = [
   "coverage/{freeze.ts,frozen/*}", // makes time and chance of others stand still
   "services/storage/database/abstract-level-adapter.ts", // implements the port Database
   "services/backup/{file-format,sorted-spool}.ts", // give temporary files unique names, and a backup its date
-  "services/transfer/tagged-json.ts", // converts dates that are users' values, and reads no clock
+  "services/transfer/{tagged-json,date-text}.ts", // convert dates that are users' values, and read no clock
   "actors/{durable,overview}.ts", // turn stored times into dates, and read no clock
   "gateway/discovery.ts", // formats the time of the port Clock
   "services/rpc/values/value-text.ts", // draws a mark that no user's text can contain

@@ -11,6 +11,10 @@ import { checkClientOptions, refuse } from "./wiring/validate.ts";
 export interface Gateway {
   /** Takes no more requests, answers those in progress, and closes the gateway's own connections. */
   stop(): Promise<void>;
+  /** Asks the nodes, and resolves with the reasons why the gateway cannot serve. It is ready if there is none. */
+  problems(): Promise<string[]>;
+  /** Resolves with the gateway's metrics, in the text format of Prometheus. */
+  metrics(): Promise<string>;
 }
 
 /**

@@ -1,17 +1,19 @@
 /** Executes each validated request with the calls of the user's client, and returns the JSON text of its reply. */
 import { Call } from "#actors/call";
 import { checkedAddress, checkKindName, post } from "#actors/operations";
-import { detailsOf } from "#actors/overview";
+import { type ActorDetails, detailsOf } from "#actors/overview";
 import type { Records } from "#actors/records";
-import { QuorateError } from "#common/errors";
+import { invariant, QuorateError } from "#common/errors";
 import { fencingTokenOf } from "#machines/protocol/operations/lock";
 import type { Clock, Random } from "#machines/protocol/ports";
+import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { valueJson } from "#services/rpc/values/value-text";
 import { drawId } from "#services/runtime/draw-id";
+import { fromTagged, isPlainJson, toTagged } from "#services/transfer/tagged-json";
 import type { CallOptions, CommitOptions, WriteOptions } from "#services/types/public-types";
 import { claimOf, grantIn, lockText } from "./lock-text.ts";
-import { entryJson, Page, tooLarge } from "./replies.ts";
+import { entryText, Page, type Reply, tooLarge } from "./replies.ts";
 import type { CallName } from "./schema.ts";
 import type { Store } from "./store.ts";
 import { addParts, commitParts, expiryOf, type JsonCommit, valueIn, type Write } from "./writes.ts";
@@ -23,8 +25,12 @@ export interface CallContext {
   readonly maxBytes: number;
   readonly clock: Clock;
   readonly random: Random;
-  /** Aborts when the gateway stops. It ends waits, and no write. */
+  /** Aborts when the gateway stops, or a newer wait displaces this one. It ends waits, and no write. */
   readonly stopping: AbortSignal;
+  /** The time that the request has spent in gateways so far. */
+  readonly waitedMs: number;
+  /** Gives up the call's slot for a page (page-slots.ts) before the call ends. */
+  readonly freeSlot: () => void;
   recordsOf(kind: string): Records;
 }
 
@@ -32,6 +38,7 @@ export interface Request {
   readonly ensemble: string;
   readonly timeoutMs?: number;
   readonly waitMs?: number;
+  readonly maxReplyBytes?: number;
 }
 
 interface Guarded extends Request {
@@ -50,12 +57,12 @@ interface ToActor extends Request {
 }
 
 /** Each function declares the request that the call's schema admits. */
-type Handler = (request: never, context: CallContext) => Promise<string>;
+type Handler = (request: never, context: CallContext) => Promise<string | Reply>;
 
 export const handlers: Readonly<Record<CallName, Handler>> = {
   get: async (request: Request & { readonly key: string }, { store, maxBytes }) => {
     const entry = await store.data.get(request.key, timeoutOf(request));
-    const text = JSON.stringify({ entry: entry === undefined ? null : entryJson(entry) });
+    const text = entry === undefined ? '{"entry":null}' : entryText(entry, maxBytes, (json) => ({ entry: json }));
     if (Buffer.byteLength(text) > maxBytes) throw tooLarge(`the entry ${formatArgument(request.key)}`, maxBytes);
     return text;
   },
@@ -93,8 +100,12 @@ export const handlers: Readonly<Record<CallName, Handler>> = {
     const options = { ...timeoutOf(request), ...(once !== undefined && { once }) };
     return JSON.stringify({ total: await context.store.data.counter(name).add(amount, options) });
   },
-  "actor-send": async (request: ToActor & { readonly event: unknown; readonly once?: string }, context) => {
-    const { name, id, event, once } = request;
+  "actor-send": async (
+    request: ToActor & { readonly event: unknown; readonly type?: string; readonly once?: string },
+    context,
+  ) => {
+    const { name, id, once } = request;
+    const event = request.type === "tagged" ? fromTagged(request.event) : request.event;
     checkKindName(name);
     await post(context.recordsOf(name), checkedAddress(id), event, new Call(context.clock, timeoutOf(request)), {
       once,
@@ -143,7 +154,8 @@ async function list(request: Paged, { store, maxBytes }: CallContext): Promise<s
   const listing = store.data.list({ prefix }, options);
   const page = new Page("entries", maxBytes);
   for await (const entry of listing)
-    if (page.size === limit || !page.add(entryJson(entry), entry.key, listing.cursor)) return page.text(page.cursor);
+    if (page.size === limit || !page.add((room) => entryText(entry, room), entry.key, listing.cursor))
+      return page.text(page.cursor);
   return page.text(null);
 }
 
@@ -162,41 +174,61 @@ async function commit(request: Guarded & JsonCommit, context: CallContext): Prom
   return JSON.stringify({ versions: Object.fromEntries(versions) });
 }
 
-async function changes(request: Paged, { store, maxBytes, stopping }: CallContext): Promise<string> {
-  const options = { ...timeoutOf(request), waitMs: request.waitMs ?? 0, signal: stopping };
+async function changes(request: Paged, { store, maxBytes, stopping, freeSlot }: CallContext): Promise<string> {
+  const options = { ...timeoutOf(request), waitMs: request.waitMs ?? 0, signal: stopping, onPause: freeSlot };
   const { steps, cursor } = await store.changes(request.prefix, request.cursor ?? undefined, options);
   const page = new Page("events", maxBytes);
   for (const step of steps) {
     const event = step.event();
-    const [json, key] =
-      event.type === "put"
-        ? [{ ...event, entry: entryJson(event.entry) }, event.entry.key]
-        : [event, "key" in event ? event.key : ""];
-    if (!page.add(json, key, step.cursor())) return page.text(page.cursor);
+    const key = event.type === "put" ? event.entry.key : "key" in event ? event.key : "";
+    const write = (room: number): string =>
+      event.type === "put" ? entryText(event.entry, room, (entry) => ({ ...event, entry })) : JSON.stringify(event);
+    if (!page.add(write, key, step.cursor())) return page.text(page.cursor);
   }
   return page.text(cursor);
 }
 
 async function acquire(
   request: Request & { readonly name: string; readonly ttlMs: number },
-  { user, store, random, stopping }: CallContext,
-): Promise<string> {
+  { user, store, random, stopping, waitedMs }: CallContext,
+): Promise<Reply> {
   const { ensemble, name, ttlMs, waitMs = 0 } = request;
   const origin = { user, ensemble, name, ttlMs, secret: drawId(random, 25) };
   const locks = await store.locksFor(name);
-  const { token, validForMs } = await locks.acquire(claimOf(origin), {
-    ...timeoutOf(request),
-    waitMs,
-    signal: stopping,
-  });
-  return JSON.stringify({ lock: lockText(origin, token), token: String(fencingTokenOf(token)), validForMs });
+  const claim = claimOf(origin);
+  const grant = await locks.acquire(claim, { ...timeoutOf(request), waitMs, signal: stopping });
+  const lock = lockText(origin, grant.token);
+  invariant(grantIn(lock, user, ensemble).id === claim.id, "any gateway finds the claim in the lock's string");
+  const validForMs = grant.validForMs + Math.floor(countedLeaseMs(waitedMs, defaultSettings.clockDrift));
+  return {
+    body: JSON.stringify({ lock, token: String(fencingTokenOf(grant.token)), validForMs }),
+    // If the release fails, the lock expires.
+    undelivered: () => void locks.release(claim, {}).catch(() => undefined),
+  };
+}
+
+/** `context` and `result` show a date or a map as plain JSON, which cannot be written back. `tagged` is exact. */
+function actorText(actor: ActorDetails, maxBytes: number): string {
+  const write = (tag: (value: object) => unknown): string => {
+    const withTagged = (one: Omit<ActorDetails, "children">): object => {
+      const { context, result } = one;
+      const data = { ...(context !== undefined && { context }), ...(result !== undefined && { result }) };
+      return isPlainJson(data) ? one : { ...one, tagged: tag(data) };
+    };
+    return valueJson({ actor: { ...withTagged(actor), children: actor.children.map(withTagged) } });
+  };
+  const text = write(toTagged);
+  return Buffer.byteLength(text) <= maxBytes ? text : write(() => null);
 }
 
 async function getActor(request: ToActor, context: CallContext): Promise<string> {
   checkKindName(request.name);
   const call = new Call(context.clock, timeoutOf(request));
   try {
-    return valueJson({ actor: await detailsOf(context.recordsOf(request.name), checkedAddress(request.id), call) });
+    return actorText(
+      await detailsOf(context.recordsOf(request.name), checkedAddress(request.id), call),
+      context.maxBytes,
+    );
   } catch (error) {
     if (error instanceof QuorateError && error.code === "NO_SUCH_ACTOR") return '{"actor":null}';
     throw error;

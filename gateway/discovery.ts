@@ -3,6 +3,7 @@
  * docs/internals/decisions/0038-gateway.md says why no library makes them.
  */
 import type { Clock } from "#machines/protocol/ports";
+import { header } from "#services/runtime/prometheus";
 import type { ApiSubjects } from "#transport/api-subjects";
 import type { Reply } from "./replies.ts";
 import { type CallName, callNames, interfaceVersion } from "./schema.ts";
@@ -10,6 +11,9 @@ import { type CallName, callNames, interfaceVersion } from "./schema.ts";
 export const serviceName = "quorate";
 /** The default queue group of NATS services. */
 export const queueGroup = "q";
+
+/** Readers parse a time as a signed 64-bit integer, which 1,000 waiting calls fill in 107 days. */
+const maxNanoseconds = 2 ** 63 - 1024;
 
 interface Counts {
   requests: number;
@@ -43,6 +47,22 @@ export class Discovery {
     counts.lastError = error.text.slice(0, error.text.indexOf(":"));
   }
 
+  /** Returns the statistics in the text format of Prometheus. */
+  metrics(): string {
+    const byCall = (name: string, help: string, read: (counts: Counts) => number): string =>
+      header(name, "counter", help) +
+      Array.from(this.#counts, ([call, counts]) => `${name}{call="${call}"} ${read(counts)}\n`).join("");
+    return (
+      byCall("quorate_gateway_requests_total", "Requests that were answered.", ({ requests }) => requests) +
+      byCall("quorate_gateway_errors_total", "Requests that were answered with an error.", ({ errors }) => errors) +
+      byCall(
+        "quorate_gateway_seconds_total",
+        "The time of the requests, with their waits.",
+        ({ totalMs }) => totalMs / 1000,
+      )
+    );
+  }
+
   /** Returns undefined for an unknown verb. */
   answer(verb: string): Reply | undefined {
     const fields = this.#fieldsOf(verb);
@@ -70,7 +90,7 @@ export class Discovery {
       num_requests: requests,
       num_errors: errors,
       last_error: lastError,
-      processing_time: nanoseconds,
+      processing_time: Math.min(nanoseconds, maxNanoseconds),
       average_processing_time: Math.floor(nanoseconds / Math.max(1, requests)),
     };
   }

@@ -6,7 +6,14 @@
  */
 import { createHash } from "node:crypto";
 import { QuorateError } from "#common/errors";
-import { fromJsonBytes, maxSessionMs, minSessionMs, toJsonBytes, type Token } from "#machines/protocol/operations/lock";
+import {
+  foreignLock,
+  fromJsonBytes,
+  maxSessionMs,
+  minSessionMs,
+  toJsonBytes,
+  type Token,
+} from "#machines/protocol/operations/lock";
 import type { DetachedClaim, DetachedGrant } from "#services/features/locks/client/detached-locks";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 
@@ -46,7 +53,7 @@ export function grantIn(text: string, user: string, ensemble: string): DetachedG
   const fields = text.length > 16_384 ? undefined : fromJsonBytes(Buffer.from(text, "base64url"));
   if (!isFields(fields)) throw invalid("the lock is damaged: pass on the string that acquire has returned");
   const [, owner, home, name, ttlMs, secret, ...token] = fields;
-  if (owner !== user) throw new QuorateError("FORBIDDEN", `the lock belongs to another user than ${user}`);
+  if (owner !== user) throw new QuorateError("FORBIDDEN", foreignLock(user));
   if (home !== ensemble)
     throw invalid(`the lock is one of ensemble ${formatArgument(home)}, not of ${formatArgument(ensemble)}`);
   return { ...claimOf({ user, ensemble, name, ttlMs, secret }), token };

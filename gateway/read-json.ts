@@ -12,17 +12,20 @@ const maxSafeLength = 15;
 const numberLiteral = /-?\d[\d.eE+-]*/y;
 
 /**
- * An integer that a number cannot hold becomes a bigint.
+ * Every integer of ±2^53 or beyond becomes a bigint, also a round one, so that ids and nanoseconds have one type.
+ * @param what names the text in an error.
  * @throws QuorateError INVALID_ARGUMENT for malformed JSON, deep nesting, a repeated field, or a number that would be
  *   rounded.
  */
-export function readJson(bytes: Uint8Array): unknown {
+export function readJson(bytes: Uint8Array, what = "the request"): unknown {
   const text = decode(bytes);
   const { repeated, longNumbers } = scan(text);
-  const parsed = parse(text);
+  const parsed = parse(text, what);
   // `JSON.parse` keeps only the last of two fields with one name, which could drop a guard or a check.
   if (repeated !== undefined) throw invalid(`an object in the request has the field ${formatArgument(repeated)} twice`);
-  const bigints = longNumbers.filter(({ literal }) => typeof exactNumber(literal) === "bigint");
+  const bigints = longNumbers.filter(
+    ({ literal }) => !Number.isSafeInteger(exactNumber(literal)) && /^-?\d+$/.test(literal),
+  );
   return bigints.length === 0 ? parsed : withBigints(text, parsed, bigints);
 }
 
@@ -34,12 +37,12 @@ function decode(bytes: Uint8Array): string {
   }
 }
 
-function parse(text: string): unknown {
+function parse(text: string, what: string): unknown {
   if (text === "") throw invalid('the request is empty: send a JSON object, such as {"ensemble":"demo","key":"a"}');
   try {
     return JSON.parse(text);
   } catch {
-    throw invalid(`the request is not JSON${text.length > maxLocatedLength ? "" : formatFault(jsonFaultIn(text))}`);
+    throw invalid(`${what} is not JSON${text.length > maxLocatedLength ? "" : formatFault(jsonFaultIn(text))}`);
   }
 }
 

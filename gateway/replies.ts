@@ -1,13 +1,17 @@
 /** Writes entries, pages and errors as JSON that fits the server's `max_payload`. */
-import { type ErrorCode, QuorateError } from "#common/errors";
+import { type ErrorCode, invariant, QuorateError, requestError } from "#common/errors";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { recordOf } from "#services/transfer/records";
 import type { Entry } from "#services/types/public-types";
+import { pageBytes } from "./limits.ts";
+import { taggedText } from "./tagged-text.ts";
 
 export interface Reply {
   readonly body: string;
   /** The values of the two error headers of NATS services. */
   readonly error?: { readonly status: number; readonly text: string };
+  /** Frees what the reply grants. Call it only if the reply has certainly reached nobody. */
+  readonly undelivered?: () => void;
 }
 
 /** The header `Nats-Service-Error-Code` must be a number. These are the closest statuses of HTTP; the default is 500. */
@@ -28,13 +32,26 @@ const maxHeaderLength = 200;
 /** The room for both headers, which the server counts towards `max_payload`. */
 const headerBytes = maxHeaderLength + 100;
 
-/** The form of `quorate kv export`, with the version. */
-export function entryJson(entry: Entry<unknown>): object {
-  return { ...recordOf(entry), version: entry.version };
+/**
+ * Writes an entry in the form of `quorate kv export`, with the version. If the text exceeds `maxBytes` in the form
+ * `tagged`, it gets the form `tagged-text`, which can be shorter.
+ * @param wrap returns the object that contains the entry.
+ */
+export function entryText(entry: Entry<unknown>, maxBytes: number, wrap = (json: object): object => json): string {
+  const record = { ...recordOf(entry), version: entry.version };
+  const text = JSON.stringify(wrap(record));
+  if (record.type !== "tagged" || Buffer.byteLength(text) <= maxBytes) return text;
+  return JSON.stringify(wrap({ ...record, type: "tagged-text", value: taggedText(record.value) }));
+}
+
+export function busy(limit: string): QuorateError {
+  return requestError("UNAVAILABLE", `a gateway has ${limit}; the call was not applied: ask again later`);
 }
 
 export function tooLarge(what: string, maxBytes: number): QuorateError {
-  return invalid(`${what} does not fit into a reply of ${maxBytes} bytes, which the server's max_payload limits`);
+  return invalid(
+    `${what} does not fit into a reply of ${maxBytes} bytes, which the server's max_payload or maxReplyBytes limits`,
+  );
 }
 
 /** Collects the items of a reply `{ FIELD: [...], cursor }` for as long as they fit. */
@@ -42,17 +59,24 @@ export class Page {
   readonly #field: string;
   readonly #maxBytes: number;
   readonly #items: string[] = [];
+  readonly #emptyBytes: number;
   #bytes: number;
   #cursor = "";
 
   constructor(field: string, maxBytes: number) {
     this.#field = field;
     this.#maxBytes = maxBytes;
-    this.#bytes = `{"${field}":[],"cursor":null}`.length;
+    this.#emptyBytes = `{"${field}":[],"cursor":null}`.length;
+    this.#bytes = this.#emptyBytes;
   }
 
   get size(): number {
     return this.#items.length;
+  }
+
+  /** Only a single item may take a page beyond `pageBytes`. */
+  get #limit(): number {
+    return this.size === 0 ? this.#maxBytes : Math.min(this.#maxBytes, pageBytes);
   }
 
   /** The cursor after the last item. */
@@ -61,14 +85,15 @@ export class Page {
   }
 
   /**
+   * @param write returns the JSON of the item, given the room in an empty page.
    * @param cursor continues after this item. It is ASCII.
    * @returns false if the page is full.
    * @throws QuorateError INVALID_ARGUMENT, with `cursor`, if the item fits into no page.
    */
-  add(item: object, key: string, cursor: string): boolean {
-    const json = JSON.stringify(item);
+  add(write: (maxBytes: number) => string, key: string, cursor: string): boolean {
+    const json = write(this.#maxBytes - this.#emptyBytes - cursor.length - 1);
     const bytes = this.#bytes + Buffer.byteLength(json) + 1;
-    if (bytes + cursor.length > this.#maxBytes) {
+    if (bytes + cursor.length > this.#limit) {
       if (this.size > 0) return false;
       throw Object.assign(tooLarge(`the entry ${formatArgument(key)}`, this.#maxBytes), { cursor });
     }
@@ -79,7 +104,8 @@ export class Page {
 
   /** @param cursor is replaced by that of the last item if it does not fit. */
   text(cursor: string | null): string {
-    const fits = this.size === 0 || this.#bytes + (cursor?.length ?? 0) <= this.#maxBytes;
+    const fits = this.size === 0 || this.#bytes + (cursor?.length ?? 0) <= this.#limit;
+    invariant(cursor !== "", "a page that is not the last has a cursor");
     return `{"${this.#field}":[${this.#items.join(",")}],"cursor":${JSON.stringify(fits ? cursor : this.#cursor)}}`;
   }
 }

@@ -4,7 +4,7 @@
  */
 import { maxTtlMs } from "#machines/protocol/operations/expiry";
 import { maxSessionMs, minSessionMs } from "#machines/protocol/operations/lock";
-import { maxListLimit, maxWaitMs } from "./limits.ts";
+import { maxListLimit, maxWaitMs, minReplyBytes } from "./limits.ts";
 
 /** The version of the interface, which service discovery and the AsyncAPI file report. */
 export const interfaceVersion = "1.0.0";
@@ -47,17 +47,21 @@ export const commonFields = {
     minimum: 1,
     maximum: maxWaitMs,
   }),
+  maxReplyBytes: integer("The `max_payload` of your NATS server, if it is lower than that of the gateway's.", {
+    minimum: minReplyBytes,
+  }),
 };
 
 function request(required: Properties, optional: Properties = {}): Schema {
-  return closed({ ensemble: commonFields.ensemble, ...required }, { ...optional, timeoutMs: commonFields.timeoutMs });
+  const { ensemble, ...common } = commonFields;
+  return closed({ ensemble, ...required }, { ...optional, ...common });
 }
 
 const key = text("The key.");
 const value: Schema = { description: "The value." };
 const type: Schema = {
   type: "string",
-  enum: ["json", "text", "bytes", "tagged"],
+  enum: ["json", "text", "bytes", "tagged", "tagged-text"],
   description: "How `value` is written. Default: `json`.",
 };
 const ttlMs = integer("The entry expires after this time.", { minimum: 1, maximum: maxTtlMs });
@@ -74,7 +78,7 @@ const written = open({ version: text("The entry's new version.") });
 export const entrySchema = open(
   { key, value, version: text("It changes with each write. Compare it only for equality.") },
   {
-    type: { type: "string", enum: ["bytes", "tagged"], description: "Absent if `value` is plain JSON." },
+    type: { type: "string", enum: ["bytes", "tagged", "tagged-text"], description: "Absent if `value` is plain JSON." },
     ttlMs: integer("The time until the entry expires. Absent if it does not."),
   },
 );
@@ -224,7 +228,10 @@ export const callSchemas = {
         ...actor,
         event: { ...open({ type: text("The type of the event.") }), description: "It may have any other fields." },
       },
-      { once },
+      {
+        once,
+        type: { type: "string", enum: ["json", "tagged"], description: "How `event` is written. Default: `json`." },
+      },
     ),
     reply: open({}),
   },
@@ -243,6 +250,11 @@ export const callSchemas = {
           {
             context: { description: "The context." },
             result: { description: "The output or the error of a finished actor." },
+            tagged: {
+              type: ["object", "null"],
+              description:
+                "`context` and `result` in the form `tagged`, unless they are plain JSON. Null if the reply has no room for them.",
+            },
           },
         ),
         type: ["object", "null"],

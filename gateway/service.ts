@@ -1,21 +1,36 @@
 /** Takes the requests from NATS, decides where a reply may go, and publishes it. */
-import { headers, type Msg } from "@nats-io/transport-node";
-import { QuorateError } from "#common/errors";
+import { headers, type Msg, type MsgHdrs, type PublishOptions } from "@nats-io/transport-node";
+import { invariant, QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import { localBytes } from "#machines/protocol/msgpack";
 import { drawId } from "#services/runtime/draw-id";
-import { ApiSubjects, discoverySubjects, isDefaultInbox, verbIn } from "#transport/api-subjects";
+import { counter, gauge } from "#services/runtime/prometheus";
+import { ApiSubjects, discoverySubjects, verbIn } from "#transport/api-subjects";
 import { drainMs, type Link, succeedsWithin } from "#transport/nats/link";
 import type { SubjectSubscription } from "#transport/nats/subscriptions";
 import { Discovery, queueGroup, serviceName } from "./discovery.ts";
 import { Dispatcher, type DispatcherPorts } from "./dispatcher.ts";
-import type { Reply } from "./replies.ts";
+import { maxWaitMs, pageBytes } from "./limits.ts";
+import { Receipts } from "./receipts.ts";
+import { type Reply, statuses } from "./replies.ts";
+import { UnsentReplies } from "./unsent-replies.ts";
 
 const logEveryMs = 60_000;
 /** The most kinds of warnings in that time. Callers choose their user, so it has no bound of its own. */
 const maxLoggedKinds = 32;
 /** How long a start waits for the server to confirm the subscription. */
 const confirmMs = 5000;
+/** A request that a stopping gateway passes on has these headers: the caller's reply subject, and its wait so far. */
+const [inboxHeader, waitedHeader] = ["Quorate-Inbox", "Quorate-Waited-Ms"];
+const noBytes = new Uint8Array();
+
+interface Incoming {
+  readonly user: string;
+  readonly call: string;
+  readonly data: Uint8Array;
+  readonly inbox: string;
+  readonly waitedMs: number;
+}
 
 export class Service {
   readonly #ports: DispatcherPorts;
@@ -25,6 +40,14 @@ export class Service {
   readonly #dispatcher: Dispatcher;
   readonly #discovery: Discovery;
   readonly #subscriptions: SubjectSubscription[] = [];
+  readonly #receipts: Receipts;
+  readonly #unsent: UnsentReplies;
+  /** The requests that are being passed on. */
+  readonly #passing: Promise<unknown>[] = [];
+  /** The membership in the queue group. */
+  #requests: SubjectSubscription | undefined;
+  #isConnected = true;
+  #dropped = 0;
   readonly #logged = new Set<string>();
   #loggedSinceMs = -Infinity;
   #maxPayload = 2 ** 20;
@@ -36,7 +59,12 @@ export class Service {
     this.#link = link;
     this.#id = drawId(ports.random, 22);
     this.#subjects = new ApiSubjects(cluster);
-    this.#dispatcher = new Dispatcher(ports);
+    this.#dispatcher = new Dispatcher({
+      ...ports,
+      onServing: (isServing) => (isServing ? this.#join() : void this.#leave()),
+    });
+    this.#receipts = new Receipts({ ...ports, subjectOf: (id) => this.#subjects.ofReceipt(this.#id, id) });
+    this.#unsent = new UnsentReplies(() => link.connection.flush());
     this.#discovery = new Discovery(this.#id, cluster, this.#subjects, ports.clock);
   }
 
@@ -44,7 +72,10 @@ export class Service {
   async start(): Promise<void> {
     const link = this.#link;
     link.start({
-      status: (status, server) => this.#ports.log.write("warn", `the gateway's connection is ${status}`, { server }),
+      status: (status, server) => {
+        this.#isConnected = status === "connected";
+        this.#ports.log.write("warn", `the gateway's connection is ${status}`, { server });
+      },
       moved: () => undefined,
       error: ({ message }) => {
         // Discovery is optional, and a shared connection also reports the errors of the application.
@@ -54,9 +85,9 @@ export class Service {
     });
     let isRefused = false;
     const { requests } = this.#subjects;
-    const onRefusal = (): boolean => (isRefused = true);
+    this.#join(() => (isRefused = true));
     this.#subscriptions.push(
-      link.subscriptions.add(requests, (message) => this.#onRequest(message), { queue: queueGroup, onRefusal }),
+      link.subscriptions.add(this.#subjects.ofReceipt(this.#id, "*"), (message) => this.#receipts.receive(message)),
       ...discoverySubjects(serviceName, this.#id).map((subject) =>
         link.subscriptions.add(subject, (message) => this.#onDiscovery(message), { onRefusal: () => false }),
       ),
@@ -69,6 +100,26 @@ export class Service {
       : new QuorateError("UNAVAILABLE", "the NATS server has not confirmed the gateway's subscription");
   }
 
+  /** Returns why the gateway is not ready. */
+  async problems(): Promise<string[]> {
+    if (this.#stopping !== undefined) return ["the gateway stops"];
+    return this.#isConnected ? this.#dispatcher.problems() : ["the gateway has no connection to NATS"];
+  }
+
+  async metrics(): Promise<string> {
+    const isReady = (await this.problems()).length === 0;
+    return (
+      gauge("quorate_gateway_ready", "Whether the gateway takes requests, and a node answers it.", Number(isReady)) +
+      gauge("quorate_gateway_open_calls", "Calls in progress, with those that wait.", this.#dispatcher.openCalls) +
+      counter(
+        "quorate_gateway_dropped_total",
+        "Requests whose reply subject is not in their user's inbox.",
+        this.#dropped,
+      ) +
+      this.#discovery.metrics()
+    );
+  }
+
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
@@ -76,43 +127,102 @@ export class Service {
 
   async #stop(): Promise<void> {
     const { clock } = this.#ports;
-    // After the drain, the server gives new requests to the other gateways, or reports that there are no responders.
-    await succeedsWithin(clock, drainMs, Promise.all(this.#subscriptions.map((one) => one.drain())));
-    for (const subscription of this.#subscriptions) subscription.close();
+    await this.#leave();
     await this.#dispatcher.stop();
     // The last replies are published in this turn.
     await new Promise<void>((resolve) => clock.defer(resolve));
+    await Promise.all(this.#passing);
+    this.#receipts.close();
+    for (const subscription of this.#subscriptions) subscription.close();
     if (this.#link.isShared) await succeedsWithin(clock, drainMs, this.#link.connection.flush());
     await this.#link.close();
   }
 
-  #onRequest({ subject, reply = "", data }: Msg): void {
-    const { clock } = this.#ports;
+  #join(onRefusal = (): boolean => true): void {
+    if (this.#stopping !== undefined) return;
+    invariant(this.#requests === undefined, "a gateway is in the queue group once");
+    const options = { queue: queueGroup, onRefusal };
+    this.#requests = this.#link.subscriptions.add(
+      this.#subjects.requests,
+      (message) => this.#onRequest(message),
+      options,
+    );
+  }
+
+  /** Afterwards, the server gives new requests to the other gateways, or reports that there are no responders. */
+  async #leave(): Promise<void> {
+    const requests = this.#requests;
+    if (requests === undefined) return;
+    this.#requests = undefined;
+    await succeedsWithin(this.#ports.clock, drainMs, requests.drain());
+    requests.close();
+  }
+
+  #onRequest(message: Msg): void {
+    const { subject, reply = "", data } = message;
     const request = this.#subjects.parse(subject);
     if (request === null) return this.#warn("a request was dropped, because its user is not a name", {}, "");
     const { user, call } = request;
+    const passed = call === "acquire" && this.#subjects.isReceipt(reply) ? message.headers : undefined;
+    const inbox = passed?.get(inboxHeader) ?? reply;
     // The server does not check a reply subject, and the gateway may publish where the caller may not.
-    if (!this.#subjects.isInbox(user, reply)) {
+    if (!this.#subjects.isInbox(user, inbox)) {
+      this.#dropped += 1;
       const why = "a request was dropped, because its reply subject is not in its user's inbox: set the inbox prefix";
       return this.#warn(why, { user, inboxPrefix: this.#subjects.inboxPrefix(user) }, user);
     }
+    if (passed !== undefined) this.#publish(reply, noBytes);
+    const waitedMs = Math.min(Math.max(0, Number(passed?.get(waitedHeader)) || 0), maxWaitMs);
+    return void this.#serve({ user, call, data, inbox, waitedMs });
+  }
+
+  async #serve(incoming: Incoming): Promise<void> {
+    const { user, call, data, inbox, waitedMs } = incoming;
+    const { clock } = this.#ports;
     const startMs = clock.now();
     this.#maxPayload = this.#link.connection.info?.max_payload ?? this.#maxPayload;
-    return void this.#dispatcher.answer(user, call, data, this.#maxPayload).then((result) => {
-      this.#publish(reply, result);
-      return this.#discovery.record(call, result, clock.now() - startMs);
-    });
+    const result = await this.#dispatcher.answer(user, call, data, this.#maxPayload, waitedMs);
+    const durationMs = clock.now() - startMs;
+    if (this.#stopping !== undefined && call === "acquire" && result.error?.status === statuses.UNAVAILABLE)
+      return void this.#passing.push(this.#passOn({ ...incoming, waitedMs: waitedMs + durationMs }, result));
+    const sent = this.#unsent.send(call, result, (reply) => this.#reply(inbox, reply));
+    return this.#discovery.record(call, sent, durationMs);
+  }
+
+  /** Lets another gateway go on with a wait for a lock. If none confirms that, the caller gets the refusal. */
+  async #passOn({ user, call, data, inbox, waitedMs }: Incoming, refusal: Reply): Promise<void> {
+    const passed = headersOf({ [inboxHeader]: inbox, [waitedHeader]: String(Math.floor(waitedMs)) });
+    const delivery = await this.#receipts.track((reply) =>
+      this.#publish(this.#subjects.ofCall(user, call), data, { reply, headers: passed }),
+    );
+    if (delivery !== "taken") this.#reply(inbox, refusal);
   }
 
   #onDiscovery({ subject, reply = "" }: Msg): void {
-    // The subject names no user, so no user's inbox may get the reply.
-    const result = isDefaultInbox(reply) ? this.#discovery.answer(verbIn(subject)) : undefined;
-    if (result !== undefined) this.#publish(reply, result);
+    const result = this.#subjects.isAnyInbox(reply) ? this.#discovery.answer(verbIn(subject)) : undefined;
+    if (result !== undefined) this.#reply(reply, result);
   }
 
-  #publish(subject: string, { body, error }: Reply): void {
+  #reply(inbox: string, { body, error, undelivered }: Reply): void {
+    invariant(error === undefined || undelivered === undefined, "an error grants nothing");
+    const bytes = Buffer.from(body);
+    if (bytes.length > pageBytes)
+      this.#warn(
+        "a reply exceeds 1 MiB: a caller on a leaf node with a lower max_payload must set maxReplyBytes",
+        {},
+        "",
+      );
+    if (undelivered !== undefined)
+      return void this.#receipts
+        .track((reply) => this.#publish(inbox, bytes, { reply }))
+        .then((delivery) => delivery === "undelivered" && undelivered());
+    const fields = error && { "Nats-Service-Error": error.text, "Nats-Service-Error-Code": String(error.status) };
+    return this.#publish(inbox, bytes, fields && { headers: headersOf(fields) });
+  }
+
+  #publish(subject: string, bytes: Uint8Array, options?: PublishOptions): void {
     try {
-      this.#link.connection.publish(subject, localBytes(Buffer.from(body)), error && { headers: headersOf(error) });
+      this.#link.connection.publish(subject, localBytes(bytes), options);
     } catch (thrown) {
       this.#warn("a reply could not be sent", { error: messageOf(thrown) }, "");
     }
@@ -132,9 +242,8 @@ export class Service {
   }
 }
 
-function headersOf({ status, text }: NonNullable<Reply["error"]>): ReturnType<typeof headers> {
+function headersOf(fields: Readonly<Record<string, string>>): MsgHdrs {
   const result = headers();
-  result.set("Nats-Service-Error", text);
-  result.set("Nats-Service-Error-Code", String(status));
+  for (const [name, value] of Object.entries(fields)) result.set(name, value);
   return result;
 }

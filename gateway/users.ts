@@ -1,57 +1,74 @@
 /** Keeps a client for each user, so that the nodes apply that user's rights and quotas, and limits its calls. */
 import type { Records } from "#actors/records";
-import { type QuorateError, requestError } from "#common/errors";
+import { invariant } from "#common/errors";
+import type { Clock } from "#machines/protocol/ports";
 import type { QuorateClient } from "#services/types/public-types";
-import { callBytes, maxTotalBytes, maxUserBytes, maxUsers, maxWaitingCalls } from "./limits.ts";
+import { callBytes, maxTotalBytes, maxUserBytes, maxUsers } from "./limits.ts";
+import { busy } from "./replies.ts";
+import { Waits } from "./waits.ts";
 
 export interface User {
   readonly client: Promise<QuorateClient>;
   /** The actors' records by ensemble and kind. An actor remembers only its last writers, and each of these is one. */
   readonly records: Map<string, Records>;
+  readonly waits: Waits;
   bytes: number;
-  waiting: number;
+  /** Whether the client could not connect. */
+  hasFailed: boolean;
 }
 
 export class Users {
   readonly #connect: (user: string) => Promise<QuorateClient>;
+  readonly #clock: Clock;
   /** The user whose last call began first comes first. */
   readonly #users = new Map<string, User>();
   readonly #closing = new Set<Promise<void>>();
   #last: User | undefined;
   #bytes = 0;
 
-  constructor(connect: (user: string) => Promise<QuorateClient>) {
+  constructor(connect: (user: string) => Promise<QuorateClient>, clock: Clock) {
     this.#connect = connect;
+    this.#clock = clock;
+  }
+
+  /** The number of users whose client is connected or connecting. */
+  get size(): number {
+    return this.#users.size;
+  }
+
+  /** Whether the user's client has been neither closed nor replaced. */
+  isCurrent(name: string, user: User): boolean {
+    return this.#users.get(name) === user;
   }
 
   /**
    * Runs a call within the limits.
    * @throws QuorateError UNAVAILABLE above a limit.
    */
-  async run<T>(name: string, requestBytes: number, waits: boolean, work: (user: User) => Promise<T>): Promise<T> {
-    const [bytes, waiting] = [requestBytes + callBytes, waits ? 1 : 0];
+  async run<T>(name: string, requestBytes: number, work: (user: User) => Promise<T>): Promise<T> {
+    const bytes = requestBytes + callBytes;
     if (this.#bytes + bytes > maxTotalBytes) throw busy(`at most ${maxTotalBytes} bytes of requests in progress`);
     const user = this.#userOf(name);
     if (user.bytes + bytes > maxUserBytes)
       throw busy(`at most ${maxUserBytes} bytes of one user's requests in progress`);
-    if (user.waiting + waiting > maxWaitingCalls) throw busy(`at most ${maxWaitingCalls} waiting calls of one user`);
-    this.#count(user, bytes, waiting);
+    this.#count(user, bytes);
     try {
       return await work(user);
     } finally {
-      this.#count(user, -bytes, -waiting);
+      this.#count(user, -bytes);
     }
   }
 
+  /** Closes all clients. A later call connects again. */
   async close(): Promise<void> {
     for (const [name, user] of this.#users) this.#remove(name, user);
     await Promise.all(this.#closing);
   }
 
-  #count(user: User, bytes: number, waiting: number): void {
+  #count(user: User, bytes: number): void {
     this.#bytes += bytes;
     user.bytes += bytes;
-    user.waiting += waiting;
+    invariant(user.bytes >= 0 && user.bytes <= this.#bytes, "a call returns the bytes that it has taken");
   }
 
   #userOf(name: string): User {
@@ -70,9 +87,19 @@ export class Users {
       if (idle === undefined) throw busy(`at most ${maxUsers} users with calls in progress`);
       this.#remove(...idle);
     }
-    const user: User = { client: this.#connect(name), records: new Map(), bytes: 0, waiting: 0 };
+    invariant(this.#users.size < maxUsers, "the connections of a gateway are bounded");
+    const user: User = {
+      client: this.#connect(name),
+      records: new Map(),
+      waits: new Waits(this.#clock),
+      bytes: 0,
+      hasFailed: false,
+    };
     // The next call of this user connects again.
-    user.client.catch(() => this.#users.get(name) === user && this.#users.delete(name));
+    user.client.catch(() => {
+      user.hasFailed = true;
+      if (this.isCurrent(name, user)) this.#users.delete(name);
+    });
     return user;
   }
 
@@ -84,8 +111,4 @@ export class Users {
       .finally(() => this.#closing.delete(closing));
     this.#closing.add(closing);
   }
-}
-
-function busy(limit: string): QuorateError {
-  return requestError("UNAVAILABLE", `a gateway has ${limit}; the call was not applied: ask again later`);
 }

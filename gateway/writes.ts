@@ -3,6 +3,7 @@ import { durationMsOf } from "#common/input/units";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { valueOf } from "#services/transfer/records";
 import type { Atomic } from "#services/types/public-types";
+import { fromTaggedText } from "./tagged-text.ts";
 
 export interface Write {
   readonly key: string;
@@ -30,7 +31,7 @@ export interface CommitParts {
 }
 
 export function valueIn({ value, type = "json" }: Write): unknown {
-  return valueOf(value, type, false);
+  return type === "tagged-text" ? fromTaggedText(value) : valueOf(value, type, false);
 }
 
 /** @param field names `ttlMs` in an error. */

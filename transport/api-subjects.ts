@@ -3,6 +3,7 @@
  *
  *   quorate.<cluster>.api.<user>.<call>     from callers to one of the gateways
  *   quorate.<cluster>.inbox.<user>.>        replies to that user
+ *   quorate.<cluster>.receipt.<gateway>.*   tell a gateway whether a message of its own has arrived
  *   $SRV.<verb>[.<service>[.<id>]]          discovery of NATS services
  */
 import { anyUser, isName } from "#machines/protocol/identifiers";
@@ -20,7 +21,7 @@ function isBelow(prefix: string, reply: string): boolean {
 }
 
 /** Whether a reply subject has the prefix that NATS clients use by default. */
-export function isDefaultInbox(reply: string): boolean {
+function isDefaultInbox(reply: string): boolean {
   return isBelow("_INBOX", reply);
 }
 
@@ -48,6 +49,19 @@ export class ApiSubjects {
 
   inboxPrefix(user: string): string {
     return `${this.#prefix}.inbox.${user}`;
+  }
+
+  ofReceipt(gateway: string, id: string): string {
+    return `${this.#prefix}.receipt.${gateway}.${id}`;
+  }
+
+  isReceipt(reply: string): boolean {
+    return isBelow(`${this.#prefix}.receipt`, reply);
+  }
+
+  /** Whether `reply` is in the inbox of some user. */
+  isAnyInbox(reply: string): boolean {
+    return isBelow(`${this.#prefix}.inbox`, reply) || isDefaultInbox(reply);
   }
 
   /** Splits a subject that `requests` covers. Returns null if its user is not a name, as with a literal `*`. */

@@ -16,7 +16,7 @@ export async function serveGateway(
   options: ClientOptions,
   log: Log,
   env?: Environment,
-): Promise<{ stop(): Promise<void> }> {
+): Promise<Pick<Service, "stop" | "problems" | "metrics">> {
   const makeBus = natsBus(options, env);
   const connect = (user: string): Promise<QuorateClient> =>
     assembleClient(
@@ -26,7 +26,7 @@ export async function serveGateway(
   const ports = { connect, log, clock: systemClock, random: systemRandom };
   const service = new Service(options.cluster, await linkOf(options, env), ports);
   await service.start();
-  return { stop: () => service.stop() };
+  return { stop: () => service.stop(), problems: () => service.problems(), metrics: () => service.metrics() };
 }
 
 function linkOf(options: ClientOptions, env: Environment | undefined): Promise<Link> {

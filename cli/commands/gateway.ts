@@ -1,8 +1,9 @@
 /** `quorate gateway`: one gateway in this process, until it is told to stop. */
 import type { Command } from "commander";
-import { duration, name, oneOf } from "../input/parse.ts";
+import { type Address, address, duration, name, oneOf } from "../input/parse.ts";
 import { findTarget, type TargetOptions, withNatsFlags } from "../input/target.ts";
 import { type LogLevel, startLoggingGateway } from "../node/gateway.ts";
+import { serveHealth } from "../node/health.ts";
 import { optimizeEarly } from "../node/optimize-early.ts";
 import { startWithNats } from "../node/start-with-nats.ts";
 import { whenStopRequested } from "../node/stop-request.ts";
@@ -26,6 +27,7 @@ export function addGatewayCommand(program: Command, terminal: Terminal): void {
       oneOf(["debug", "info", "warn", "error", "silent"]),
       "info",
     )
+    .option("--metrics <[host:]port>", "answer /live, /ready and /metrics over HTTP, like 0.0.0.0:9465", address)
     .option("--json", "print JSON, errors too");
   command.addHelpText(
     "after",
@@ -37,17 +39,26 @@ Give it the login of the nodes. Several gateways share the requests. docs/guides
 `,
   );
   command.action(async () => {
-    const options = command.opts<TargetOptions & { readonly logLevel: LogLevel }>();
+    const options = command.opts<TargetOptions & { readonly logLevel: LogLevel; readonly metrics?: Address }>();
     const target = findTarget(options, terminal.env);
     const stopped = whenStopRequested();
-    const gateway = await startWithNats("the gateway", stopped, terminal, () =>
-      startLoggingGateway(target, options.logLevel, terminal.env),
-    );
-    optimizeEarly();
-    terminal.out(
-      options.json === true ? `${toJson({ event: "ready", cluster: target.cluster })}\n` : "gateway ready\n",
-    );
-    await stopped;
-    await gateway.stop();
+    const health = options.metrics && (await serveHealth("the gateway", options.metrics, ["quorate_gateway_ready"]));
+    try {
+      const gateway = await startWithNats("the gateway", stopped, terminal, () =>
+        startLoggingGateway(target, options.logLevel, terminal.env),
+      );
+      health?.started({
+        status: async () => ({ problems: await gateway.problems() }),
+        metrics: () => gateway.metrics(),
+      });
+      optimizeEarly();
+      terminal.out(
+        options.json === true ? `${toJson({ event: "ready", cluster: target.cluster })}\n` : "gateway ready\n",
+      );
+      await stopped;
+      await gateway.stop();
+    } finally {
+      health?.close();
+    }
   });
 }

@@ -7,7 +7,7 @@ import { QuorateError } from "#common/errors";
 import type { Settings } from "#machines/protocol/settings";
 import { type JoinMode, enterCluster, untilReady } from "#services/node/join-cluster";
 import type { EnsembleConfig, NodeOptions, QuorateNode } from "#services/types/public-types";
-import { type Health, serveHealth } from "../node/health.ts";
+import { type Health, type Monitored, serveHealth } from "../node/health.ts";
 import { completeOptions } from "../node/config.ts";
 import { startLoggingGateway } from "../node/gateway.ts";
 import type { NodeReport, Parent } from "../node/parent.ts";
@@ -116,7 +116,7 @@ async function serve(
   start: StartNode,
   stopped: Promise<void>,
   notify: (report: NodeReport) => void,
-  started: (node: QuorateNode) => void,
+  started: (node: Monitored) => void,
 ): Promise<void> {
   const ensembles = options.ensemble ?? {};
   const nodeOptions: NodeOptions = {
@@ -138,6 +138,8 @@ async function serve(
   notify({ type: "started" });
   started(node);
   const gateway = await gatewayBeside(node, options, terminal, stopped);
+  if (gateway !== undefined)
+    started({ status: () => node.status(), metrics: async () => (await node.metrics()) + (await gateway.metrics()) });
   const waiting = new AbortController();
   const ready = announce(node, Object.keys(ensembles), options, terminal, waiting.signal, notify);
   try {

@@ -1,11 +1,16 @@
-/** A node's HTTP endpoints for Kubernetes and Prometheus: `/live`, `/ready` and `/metrics`. */
+/** The HTTP endpoints of a node or a gateway for Kubernetes and Prometheus: `/live`, `/ready` and `/metrics`. */
 import { createServer, type ServerResponse } from "node:http";
 import { QuorateError } from "#common/errors";
-import type { QuorateNode } from "#services/types/public-types";
 import type { Address } from "../input/parse.ts";
 
+/** A node or a gateway. */
+export interface Monitored {
+  status(): { readonly problems: readonly string[] } | Promise<{ readonly problems: readonly string[] }>;
+  metrics(): Promise<string>;
+}
+
 export interface Health {
-  started(node: QuorateNode): void;
+  started(node: Monitored): void;
   /** Marks the node as not ready, because it was told to stop. */
   stops(): void;
   close(): void;
@@ -18,16 +23,22 @@ interface Page {
 
 /**
  * Answers before the node has started, too, so that nobody restarts a node that waits for NATS.
+ * @param gauges are 0 while nothing runs. After a failed scrape, no alert could see that the process is not ready.
  * @throws QuorateError CONFIG when the port is taken, or not allowed.
  */
-export async function serveHealth(name: string, { host, port }: Address): Promise<Health> {
-  let node: QuorateNode | undefined;
+export async function serveHealth(
+  name: string,
+  { host, port }: Address,
+  gauges = ["quorate_ready", "quorate_connected"],
+): Promise<Health> {
+  const notServing = gauges.map((gauge) => `# TYPE ${gauge} gauge\n${gauge} 0\n`).join("");
+  let node: Monitored | undefined;
   let waiting = `${name} starts, or waits for its NATS server`;
   const pages: Readonly<Record<string, () => Page | Promise<Page>>> = {
     // `/live` always succeeds, because a failed process exits by itself, and a hung one does not respond.
     "/live": () => ({ status: 200, text: "live\n" }),
-    "/ready": () => {
-      const problems = node === undefined ? [waiting] : node.status().problems;
+    "/ready": async () => {
+      const problems = node === undefined ? [waiting] : (await node.status()).problems;
       return problems.length === 0
         ? { status: 200, text: "ready\n" }
         : { status: 503, text: `not ready\n${problems.map((problem) => `${problem}\n`).join("")}` };
@@ -60,16 +71,6 @@ export async function serveHealth(name: string, { host, port }: Address): Promis
     },
   };
 }
-
-/**
- * These metrics are served while there is no running node. After a failed scrape, no alert could see that it is not
- * ready.
- */
-const notServing = `# TYPE quorate_ready gauge
-quorate_ready 0
-# TYPE quorate_connected gauge
-quorate_connected 0
-`;
 
 function send(response: ServerResponse, { status, text }: Page): void {
   response.writeHead(status, { "content-type": "text/plain; version=0.0.4; charset=utf-8" }).end(text);

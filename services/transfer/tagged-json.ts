@@ -3,6 +3,7 @@
  * "$date": "2026-01-01T00:00:00.000Z" }`.
  */
 import { formatArgument, invalid } from "../rpc/arguments.ts";
+import { dateOf } from "./date-text.ts";
 
 const views = [
   ...[Int8Array, Uint8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array],
@@ -59,6 +60,10 @@ export function fromTagged(json: unknown): unknown {
   if (tag === "$map" && Array.isArray(content) && content.every((pair) => Array.isArray(pair) && pair.length === 2))
     return new Map(content.map(fromTagged) as [unknown, unknown][]);
   const value = typeof content === "string" ? fromText(tag, content) : undefined;
+  if (value === undefined && tag === "$date" && typeof content === "string")
+    throw invalid(
+      `the tag "$date" is malformed: it takes a date such as "2026-01-31T12:00:00Z", not ${formatArgument(content)}`,
+    );
   if (value === undefined) throw invalid(`the tag ${formatArgument(tag)} is unknown, or its content is malformed`);
   return value;
 }
@@ -66,7 +71,7 @@ export function fromTagged(json: unknown): unknown {
 function fromText(tag: string, text: string): unknown {
   if (tag === "$bigint") return /^-?\d+$/.test(text) ? BigInt(text) : undefined;
   if (tag === "$number") return text === "-0" || String(Number(text)) === text ? Number(text) : undefined;
-  if (tag === "$date") return Number.isNaN(Date.parse(text)) ? undefined : new Date(text);
+  if (tag === "$date") return dateOf(text);
   const bytes = fromBase64(text);
   if (tag === "$bytes" || bytes === undefined) return bytes;
   const { buffer } = new Uint8Array(bytes);

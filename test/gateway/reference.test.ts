@@ -25,7 +25,12 @@ function typeText(schema: Schema): string {
 /** Returns a row for each field, and for the fields of its objects. */
 function rowsOf({ properties = {}, required = [] }: Schema, path = ""): string[] {
   return Object.entries(properties).flatMap(([name, field]) => {
-    if (path === "" && Object.hasOwn(commonFields, name) && Object.keys(properties).length > 2) return [];
+    if (
+      path === "" &&
+      Object.hasOwn(commonFields, name) &&
+      Object.keys(properties).length > Object.keys(commonFields).length
+    )
+      return [];
     const meaning = `${field.description ?? ""}${field.default === undefined ? "" : ` Default: ${field.default}.`}`;
     const row = `| \`${path}${name}\`${required.includes(name) ? "" : ", optional"} | ${typeText(field)} | ${meaning} |`;
     const inner = field.items ?? field;

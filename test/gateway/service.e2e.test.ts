@@ -107,7 +107,7 @@ it("gateways share the requests, and discovery finds each with its statistics", 
   expect([adds[0].num_requests + adds[1].num_requests, adds[0].num_errors + adds[1].num_errors]).toEqual([61, 1]);
 });
 
-it("neither discovery nor a named user gets a reply outside its inbox, even without permissions (G3)", async () => {
+it("discovery replies only to an inbox, and a call only to that of its user, even without permissions (G3)", async () => {
   await start();
   const replied: string[] = [];
   const { connection } = caller;
@@ -119,7 +119,7 @@ it("neither discovery nor a named user gets a reply outside its inbox, even with
   connection.publish("quorate.demo.api.*.get", "", { reply: "quorate.demo.inbox.*.x" });
   connection.publish("quorate.demo.api.alice.get", "", { reply: "quorate.demo.inbox.alice.x" });
   await orThrow(caller.ask("get", { key: "k" }));
-  expect(replied).toEqual(["quorate.demo.inbox.alice.x"]);
+  expect(replied).toEqual(["quorate.demo.inbox.bob.x", "quorate.demo.inbox.alice.x"]);
 });
 
 it("a stopping gateway answers what it has taken, and leaves the application's connection open", async () => {
@@ -136,6 +136,39 @@ it("a stopping gateway answers what it has taken, and leaves the application's c
   expect((await waiting).events).toEqual([]);
   await expect(caller.ask("get", { key: "k" })).rejects.toThrow(/no responders/);
   expect(connection.isClosed()).toBe(false);
+});
+
+const untilOpenCalls = (gateway: Gateway, count: number): Promise<void> =>
+  vi.waitFor(async () => expect(await gateway.metrics()).toContain(`quorate_gateway_open_calls ${count}\n`), patience);
+const claim = { ttlMs: 3_600_000, waitMs: 300_000 };
+
+it("a grant that reaches nobody is released at once", async () => {
+  const gateway = await start();
+  const { lock } = await caller.ask("acquire", { name: "left", ...claim });
+  const body = JSON.stringify({ ensemble: "demo", name: "left", ...claim });
+  for (const reply of ["_INBOX.gone.1", "_INBOX.gone.2"])
+    caller.connection.publish("quorate.demo.api.any.acquire", body, { reply });
+  await untilOpenCalls(gateway, 2);
+  await caller.ask("release", { lock });
+  await untilOpenCalls(gateway, 0);
+  const next = await orThrow(caller.ask("acquire", { name: "left", ...claim }));
+  expect(await caller.ask("renew", { lock: next.lock })).toHaveProperty("validForMs");
+});
+
+it("a stopping gateway passes a wait for a lock on, and the last one refuses it", async () => {
+  const first = await start();
+  const { lock } = await caller.ask("acquire", { name: "passed", ...claim });
+  const waiting = caller.ask("acquire", { name: "passed", ...claim });
+  await untilOpenCalls(first, 1);
+  const second = await start();
+  await first.stop();
+  expect([await first.problems(), await second.problems()]).toEqual([["the gateway stops"], []]);
+  await caller.ask("release", { lock });
+  expect(await waiting).toHaveProperty("token");
+  const refused = caller.ask("acquire", { name: "passed", ...claim });
+  await untilOpenCalls(second, 1);
+  await second.stop();
+  expect((await refused).error.code).toBe("UNAVAILABLE");
 });
 
 it("a gateway serves again after a restart of the NATS server", async () => {

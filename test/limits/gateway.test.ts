@@ -1,8 +1,14 @@
 /** The limits of a gateway. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { afterAll, beforeAll, onTestFinished } from "vitest";
+import { systemClock } from "#api/wiring/system-ports";
 import type { Dispatcher } from "#gateway/dispatcher";
+import { PageSlots } from "#gateway/page-slots";
+import { UnsentReplies } from "#gateway/unsent-replies";
+import { Waits } from "#gateway/waits";
 import { askDirectly, dispatcherOf, type Json, orThrow } from "#test/gateway/support";
+import { ManualClock } from "#test/support/manual-clock";
 import { useTestCluster } from "#test/support/test-cluster";
 import { ApiSubjects } from "#transport/api-subjects";
 import { limit } from "./rows.ts";
@@ -20,7 +26,8 @@ limit("request or reply of the gateway", async ({ figure, at, past }) => {
   await at(ask("get", get.padEnd(figure())));
   await past(ask("get", get.padEnd(figure() + 1)));
   for (let count = 0; count < 9; count += 1) await ask("put", { key: `big/${count}`, value: "x".repeat(500_000) });
-  assert.equal((await ask("list", { prefix: "big/" })).entries.length, Math.floor(figure() / 500_000));
+  assert.equal((await ask("list", { prefix: "big/" })).entries.length, Math.floor(figure(1) / 500_000));
+  assert.equal((await ask("list", { prefix: "big/", maxReplyBytes: 600_000 })).entries.length, 1);
 });
 
 limit("levels of JSON in a request", async ({ figure, at, past }) => {
@@ -72,12 +79,61 @@ const times = (count: number, call: (at: number) => Promise<Json>): Promise<unkn
 
 limit("calls with `waitMs` of one user", async ({ figure, at, past }) => {
   const { askAs, open } = gatedGateway();
-  const wait = (user: string): Promise<Json> => askAs(user, "changes", { prefix: "none", waitMs: 1 });
-  const admitted = [times(figure(), () => wait("a")), wait("b"), askAs("a", "get", get)];
-  await past(wait("a"));
   open();
-  await at(Promise.all(admitted));
-  await at(wait("a"));
+  const claim = { name: "job", ttlMs: 600_000, waitMs: 300_000 };
+  const { lock } = await askAs("a", "acquire", claim);
+  const large = JSON.stringify({ ensemble: "demo", ...claim }).padEnd(figure(1) / 4);
+  const [oldest, ...others] = [0, 1, 2, 3, 4].map(() => askAs("a", "acquire", large));
+  await past(oldest as Promise<Json>);
+  await askAs("a", "release", { lock });
+  await at(Promise.any(others));
+
+  const clock = new ManualClock(0, 0);
+  const waits = new Waits(clock);
+  const ended: number[] = [];
+  const wait = (index: number): void =>
+    void waits.run(index !== 7, 1, new AbortController().signal, async (signal) => {
+      signal.addEventListener("abort", () => ended.push(index));
+      await once(signal, "abort");
+    });
+  for (let index = 0; index <= figure(); index += 1) wait(index);
+  clock.fireAfter(1000);
+  assert.deepEqual(ended, [7], "one wait ends, and a poll before any claim");
+});
+
+limit("pages in progress at a gateway", async ({ figure, at, past }) => {
+  const slots = new PageSlots(systemClock);
+  const take = (user: string, store: string, ms = 0): Promise<() => void> =>
+    slots.take(user, store, systemClock.now() + ms);
+  const free = await take("a", "s");
+  await at(times(figure() - 1, () => take("a", "s")));
+  await past(take("a", "s"));
+  await at(times(figure(1) - figure(), (store) => take("a", `s${store}`)));
+  await past(take("a", "other"), figure(1));
+  await at(times(figure(2) - figure(1), (user) => take(`u${user}`, "s")));
+  await past(take("late", "s"), figure(2));
+  const waiting = take("late", "s", 60_000);
+  free();
+  await at(waiting);
+  // A call that waits for a change holds no slot.
+  const { cursor } = await ask("changes", { prefix: "slot" });
+  const polls = times(figure(), () => ask("changes", { prefix: "slot", cursor, waitMs: 300_000 }));
+  await at(times(2 * figure(), () => ask("list", { prefix: "slot" })));
+  await ask("put", { key: "slot", value: 1 });
+  await at(polls);
+});
+
+limit("unsent replies of a gateway", async ({ figure, at, past }) => {
+  let flush!: () => void;
+  const flushed = new Promise<void>((resolve) => (flush = resolve));
+  const unsent = new UnsentReplies(() => flushed);
+  const body = "{}".padEnd(2 ** 20);
+  const send = (call = "get"): Promise<Json> => orThrow(JSON.parse(unsent.send(call, { body }, () => undefined).body));
+  await at(times(figure() / body.length, () => send()));
+  await past(send());
+  await at(send("commit"));
+  flush();
+  await at(flushed.then(() => send()));
 });
 
 limit("requests in progress at a gateway", async ({ figure, at, past }) => {

@@ -146,7 +146,8 @@ export class Expiries implements ExpiryPolicy {
     const due = this.#entries.get(key) ?? this.#dueOf(value, this.#time.inheritedMs);
     if (due === null) return valueIn(value);
     const { atMs, session } = due;
-    const ttlMs = atMs === null ? 0 : Math.max(1, Math.round(atMs - this.#time.now()));
+    // The allowance for clock drift is left out, because a write of this TTL would add it once more.
+    const ttlMs = atMs === null ? 0 : Math.max(1, Math.round((atMs - this.#time.now()) / this.#time.stretch));
     // A client that knows a session's name can end it, so readers learn only that the entry has a session.
     return withExpiry({ ttlMs, session: session && "hidden", sessionTtlMs: 0 }, valueIn(value));
   }

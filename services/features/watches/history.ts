@@ -1,5 +1,7 @@
 /** A leader's recent changes, from which a watcher can fetch the ones that it has missed. */
 import { invariant } from "#common/errors";
+import { expiryIn, valueIn, withExpiry } from "#machines/protocol/operations/expiry";
+import type { Clock } from "#machines/protocol/ports";
 import type { KeyChange, MissedChange, WatchResponse } from "#machines/protocol/operations/watch";
 
 export const maxChanges = 10_000;
@@ -11,26 +13,42 @@ function bytesOf({ key, value }: KeyChange): number {
   return 100 + 6 * key.length + (value?.length ?? 0);
 }
 
+interface Kept {
+  readonly change: KeyChange;
+  readonly atMs: number;
+}
+
+/** Takes the time that a change has spent in the history from the TTL of its value. */
+function aged(change: KeyChange, ageMs: number): KeyChange {
+  const expiry = expiryIn(change.value);
+  if (change.value === null || expiry === null || expiry.ttlMs === 0) return change;
+  const ttlMs = Math.max(1, Math.round(expiry.ttlMs - ageMs));
+  return { ...change, value: withExpiry({ ...expiry, ttlMs }, valueIn(change.value)) };
+}
+
 export class History {
   /** The changes by position. The positions have no gaps. */
-  readonly #changes = new Map<number, KeyChange>();
+  readonly #changes = new Map<number, Kept>();
+  readonly #clock: Pick<Clock, "now">;
   #last: number;
   #bytes = 0;
 
   /** @param position the position of the last change before this history begins. */
-  constructor(position: number) {
+  constructor(position: number, clock: Pick<Clock, "now">) {
+    this.#clock = clock;
     this.#last = position;
   }
 
   add(change: KeyChange): void {
     invariant(change.position === this.#last + 1, "the history has no gap, so a watcher that resumes misses nothing");
     // The value is copied, because it may be a small view that keeps a large frame in memory.
-    this.#changes.set(change.position, { ...change, value: change.value && new Uint8Array(change.value) });
+    const copy = { ...change, value: change.value && new Uint8Array(change.value) };
+    this.#changes.set(change.position, { change: copy, atMs: this.#clock.now() });
     this.#last = change.position;
     this.#bytes += bytesOf(change);
     while (this.#changes.size > maxChanges || this.#bytes > maxBytes) {
       const oldest = this.#last - this.#changes.size + 1;
-      this.#bytes -= bytesOf(this.#changes.get(oldest) as KeyChange);
+      this.#bytes -= bytesOf((this.#changes.get(oldest) as Kept).change);
       this.#changes.delete(oldest);
     }
   }
@@ -51,8 +69,9 @@ export class History {
 
   *#filtered(since: number, show: (change: KeyChange) => KeyChange | null): Generator<KeyChange> {
     for (let position = since + 1; position <= this.#last; position += 1) {
-      const change = show(this.#changes.get(position) as KeyChange);
-      if (change !== null) yield change;
+      const kept = this.#changes.get(position) as Kept;
+      const change = show(kept.change);
+      if (change !== null) yield aged(change, this.#clock.now() - kept.atMs);
     }
   }
 }

@@ -160,7 +160,7 @@ export class Watches {
   /** Extends the retention of the history, and writes `watchedKey` if it is absent, so that all members cache their recent writes. */
   #keepHistory(): void {
     const { recent, clock } = this.#ports;
-    this.#history ??= new History(this.#position);
+    this.#history ??= new History(this.#position, clock);
     this.#historyUntilMs = clock.now() + historyMs;
     this.#forgetLater();
     if (!recent.isWatched) this.#writeMarker("put");
@@ -171,7 +171,7 @@ export class Watches {
     const { key, version } = object;
     if (!isData(key)) return;
     // The history starts with the epoch's first write, because the previous leader's watchers may resume here.
-    if (this.#position === 0 && this.#ports.recent.isWatched) this.#history ??= new History(0);
+    if (this.#position === 0 && this.#ports.recent.isWatched) this.#history ??= new History(0, this.#ports.clock);
     this.#position += 1;
     if (this.#history === null) return;
     const isDeleted = object.value === null;

@@ -8,6 +8,8 @@ import { isRetryable } from "../call-errors.ts";
 export interface LongCallOptions extends CallOptions {
   /** How long the call may wait for its event. `timeoutMs` counts from the end of this time. */
   readonly waitMs?: number;
+  /** Called whenever the call begins to wait. */
+  readonly onPause?: () => void;
 }
 
 /** A client sends a read again only after a third of its timeout, so with a long one a dead leader would hold up the call. */
@@ -20,11 +22,13 @@ export class LongCall {
   readonly #signal: AbortSignal | undefined;
   readonly #waitEndMs: number;
   readonly #deadlineMs: number;
+  readonly #onPause: (() => void) | undefined;
   #endPause: () => void = () => undefined;
 
   constructor(ports: { readonly clock: Clock; readonly timeoutMs: number }, options: LongCallOptions) {
     this.#clock = ports.clock;
     this.#signal = options.signal;
+    this.#onPause = options.onPause;
     this.startMs = ports.clock.now();
     this.#waitEndMs = this.startMs + (options.waitMs ?? 0);
     this.#deadlineMs = this.#waitEndMs + (options.timeoutMs ?? ports.timeoutMs);
@@ -58,6 +62,7 @@ export class LongCall {
 
   /** Waits for `ms`, or until `wake` is called or the signal aborts. */
   pause(ms: number): Promise<void> {
+    this.#onPause?.();
     return new Promise((resolve) => {
       const end = (): void => {
         this.#clock.clearTimer(timer);

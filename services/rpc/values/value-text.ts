@@ -51,10 +51,16 @@ export function exactNumber(literal: string): number | bigint {
   if (/^-?\d+$/.test(literal)) return isPrintedAlike && BigInt(value) === BigInt(literal) ? value : BigInt(literal);
   if (isPrintedAlike) return value;
   // C prints 0.1 as 0.10000000000000001, which names the same float.
-  if (digits.length <= floatDigits && significantDigits(value.toPrecision(digits.length)) === digits) return value;
+  if (digits.length <= floatDigits && isRoundedTo(value, digits)) return value;
   throw invalid(
     `the number ${formatArgument(literal).slice(1, -1)} would be stored as ${value}: to keep it as text, put it in double quotes`,
   );
+}
+
+/** Whether rounding the float gives these digits. At a tie, JavaScript rounds up, and C rounds to the even digit. */
+function isRoundedTo(value: number, digits: string): boolean {
+  if (significantDigits(value.toPrecision(digits.length)) === digits) return true;
+  return significantDigits(value.toPrecision(100)) === `${digits}5`;
 }
 
 function significantDigits(literal: string): string {

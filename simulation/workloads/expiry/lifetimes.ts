@@ -33,7 +33,7 @@ const roundingMs = 2;
 /** @returns the violation, or null. */
 export function judgeLife(life: Life, read: Reading, gaps: readonly Gap[], clockDrift: number): string | null {
   const { key, ttlMs } = life;
-  const leftMs = (read.expiresInMs ?? 0) / (1 + clockDrift);
+  const leftMs = read.expiresInMs ?? 0;
   const shortMs = ttlMs - leftMs - (read.answeredMs - life.sentMs);
   if (shortMs > roundingMs) return `${key} with a TTL of ${ttlMs} ms ends ${Math.round(shortMs)} ms early`;
   if (read.expiresInMs === null) return null;

@@ -1,5 +1,6 @@
 /** Two gateways in a queue group. The real dispatcher answers each request, and this file stands in for NATS. */
 import { Dispatcher } from "#gateway/dispatcher";
+import type { Reply } from "#gateway/replies";
 import { anyUser } from "#machines/protocol/identifiers";
 import { ensembleName, type SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
@@ -30,8 +31,12 @@ export function dispatcherIn(stage: Stage, client: SimulatedClient, random: Seed
 }
 
 export async function answer<Fields>(dispatcher: Dispatcher, call: string, request: Request): Promise<Answer<Fields>> {
+  return JSON.parse((await replyTo(dispatcher, call, request)).body) as Answer<Fields>;
+}
+
+function replyTo(dispatcher: Dispatcher, call: string, request: Request): Promise<Reply> {
   const body = Buffer.from(JSON.stringify({ ensemble: ensembleName, timeoutMs, ...request }));
-  return JSON.parse((await dispatcher.answer(anyUser, call, body, maxPayload)).body) as Answer<Fields>;
+  return dispatcher.answer(anyUser, call, body, maxPayload);
 }
 
 export class Gateways {
@@ -57,15 +62,18 @@ export class Gateways {
           () => resolve({ error: { code: "UNKNOWN_OUTCOME" } }),
           (request.waitMs ?? 0) + 2 * timeoutMs,
         );
-        const { running } = this.fleet;
+        const running = this.fleet.running.filter((one) => this.#dispatchers.get(one)?.isServing);
         if (!caller.bus.isConnected || !caller.clock.isAlive) return;
         if (running.length === 0) return reply({ error: { code: "UNAVAILABLE" } });
         const gateway = random.pick(running);
         const serve = async (): Promise<void> => {
-          const given = await answer<Fields>(this.#dispatchers.get(gateway) as Dispatcher, call, request);
+          const { body, undelivered } = await replyTo(this.#dispatchers.get(gateway) as Dispatcher, call, request);
+          const given = JSON.parse(body) as Answer<Fields>;
           if (given.error?.code === "INVALID_ARGUMENT")
             stage.found("gateway", `refusal: ${call}: ${JSON.stringify(given)}`);
-          reply(given);
+          // NATS reports that a dead caller has no subscription. It has not noticed yet if one is cut off.
+          if (caller.clock.isAlive) reply(given);
+          else if (undelivered !== undefined) gateway.clock.setTimer(undelivered, 2 * hopMs);
         };
         stage.after(hopMs, () => stage.run(gateway, serve));
       });

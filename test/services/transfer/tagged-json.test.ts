@@ -45,7 +45,7 @@ it.each([[null], [""], [false], [0], [-1.5], [2 ** 53 - 1], [1e21], [[]], [{}], 
 it.each<object>([
   ...[{ $when: "AA==" }, { $when: null }, { $when: {} }, { $when: [] }, { $when: "1" }],
   ...[{ $bigint: "1.5" }, { $bigint: "" }, { $bigint: 1 }, { $number: "1x" }, { $number: "" }, { $number: 1 }],
-  ...[{ $date: "soon" }, { $date: 1 }, { $object: [] }, { $object: null }, { $set: {} }, { $set: "ab" }],
+  ...[{ $date: 1 }, { $object: [] }, { $object: null }, { $set: {} }, { $set: "ab" }],
   ...[{ $map: {} }, { $map: [[1, 2], [3]] }, { $map: [[1, 2, 3]] }, { $map: ["ab"] }],
   ...[{ $bytes: "no!" }, { $ArrayBuffer: "no!" }, { $Uint8Array: "no!" }, { $Int16Array: "AQID" }],
 ])("%j is refused", (json) => {

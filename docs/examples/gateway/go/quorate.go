@@ -40,8 +40,19 @@ func connect() *nats.Conn {
 	return nc
 }
 
-// call sends one request to the ensemble "demo", and decodes the reply into result.
+// call repeats a request that was certainly not applied, as happens while nodes or gateways restart.
 func call(nc *nats.Conn, name string, fields Fields, result any) error {
+	for retries := 0; ; retries++ {
+		err := send(nc, name, fields, result)
+		if retries == 20 || !(errors.Is(err, nats.ErrNoResponders) || hasCode(err, "UNAVAILABLE")) {
+			return err
+		}
+		time.Sleep(500 * time.Millisecond)
+	}
+}
+
+// send sends one request to the ensemble "demo", and decodes the reply into result.
+func send(nc *nats.Conn, name string, fields Fields, result any) error {
 	fields["ensemble"], fields["timeoutMs"] = "demo", 5000
 	body, err := json.Marshal(fields)
 	if err != nil {

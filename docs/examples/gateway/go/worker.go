@@ -14,17 +14,16 @@ func main() {
 		Lock, Token string
 		ValidForMs  time.Duration
 	}
-	sent := time.Now()
 	must(call(nc, "acquire", Fields{"name": "report", "ttlMs": 10000, "waitMs": 60000}, &held))
 	for step := 1; step <= 3; step++ {
+		sent := time.Now()
+		must(call(nc, "renew", Fields{"lock": held.Lock}, &held))
 		// Work outside Quorate must end by this time, or pass held.Token on as a fencing token.
 		if time.Since(sent) >= held.ValidForMs*time.Millisecond {
 			log.Fatal("the lock may have expired")
 		}
 		must(call(nc, "put", Fields{"key": "jobs/report", "value": step, "guard": held.Lock}, nil))
 		fmt.Println("step", step, "with token", held.Token)
-		sent = time.Now()
-		must(call(nc, "renew", Fields{"lock": held.Lock}, &held))
 	}
 	must(call(nc, "release", Fields{"lock": held.Lock}, nil))
 }

@@ -14,7 +14,8 @@ async def main():
             if entry is None:
                 await call(nc, "create", key="balance", value=value)
             else:
-                await call(nc, "update", key="balance", value=value, version=entry["version"])
+                # The whole entry goes back: its type keeps dates and maps, and its ttlMs the expiry.
+                await call(nc, "update", **{**entry, "value": value})
             break
         except QuorateError as error:
             # Only PRECONDITION_FAILED starts over. After a timeout, the write may have been applied.

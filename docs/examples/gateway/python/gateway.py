@@ -1,9 +1,11 @@
 """The part that the three programs share. It needs the package nats-py."""
 
+import asyncio
 import json
 import os
 
 import nats
+import nats.errors
 
 CLUSTER = os.environ.get("QUORATE_CLUSTER", "demo")
 USER = os.environ.get("QUORATE_USER", "any")
@@ -21,6 +23,20 @@ async def connect():
 
 
 async def call(nc, name, /, **fields):
+    """Repeats a request that was certainly not applied, as happens while nodes or gateways restart."""
+    for _ in range(20):
+        try:
+            return await send(nc, name, fields)
+        except nats.errors.NoRespondersError:
+            pass
+        except QuorateError as error:
+            if error.code != "UNAVAILABLE":
+                raise
+        await asyncio.sleep(0.5)
+    return await send(nc, name, fields)
+
+
+async def send(nc, name, fields):
     """Sends one request to the ensemble "demo", and returns the reply."""
     body = json.dumps({"ensemble": "demo", "timeoutMs": 5000, **fields}).encode()
     timeout = fields.get("waitMs", 0) / 1000 + 6

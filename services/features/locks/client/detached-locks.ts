@@ -75,6 +75,7 @@ export class DetachedLocks {
     const call = new LongCall(this.#ports, options);
     const fixed = { session, id, ttlMs, value, permits: lockPermits, weight: lockPermits, waits: call.waitLeftMs > 0 };
     let [renewedMs, ticket, isOpen, isGranted, wasLate] = [0, 0, false, false, false];
+    const cancelled = (): Error => requestError("CANCELLED", `waiting for ${formatArgument(name)} was cancelled`);
     const stopListening = this.#ports.locks.onGrant(session, () => {
       isGranted = true;
       call.wake();
@@ -99,6 +100,7 @@ export class DetachedLocks {
         if (outcome.state === "granted")
           return { token: outcome.token, validForMs: counted(renewedMs - call.startMs + ttlMs) };
         if (outcome.state === "unknownSession") continue;
+        if (options.signal?.aborted === true) throw cancelled();
         if (outcome.state !== "waiting" || call.waitLeftMs === 0)
           throw requestError("TIMEOUT", `the lock ${formatArgument(name)} was not free in time`);
         ticket = outcome.ticket;
@@ -107,6 +109,7 @@ export class DetachedLocks {
     } catch (error) {
       if (isOpen) await this.#withdraw(claim, call.leftMs);
       if (!(error instanceof QuorateError) || error.code !== "UNKNOWN_OUTCOME") throw error;
+      if (options.signal?.aborted === true) throw cancelled();
       throw requestError("TIMEOUT", `waiting for ${formatArgument(name)} failed: the leader did not answer in time`);
     } finally {
       stopListening();

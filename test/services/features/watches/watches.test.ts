@@ -223,7 +223,7 @@ describe("a cursor", () => {
   });
 
   it("is good exactly up to the limit of the history (W2)", () => {
-    const history = new History(0);
+    const history = new History(0, { now: () => 0 });
     for (let position = 1; position <= maxChanges + 1; position += 1)
       history.add({ key: "k", version: "", isDeleted: true, value: null, position });
     const firstAfter = (since: number) => history.after(since, (change) => change)?.missed?.[0]?.position;
