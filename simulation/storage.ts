@@ -20,9 +20,14 @@ import type { SeededRandom } from "./random.ts";
  */
 export const promptTuning: Partial<Tuning> = { checkpointBytes: 0, cacheBytes: 0 };
 
-/** Draws sizes at which a short run has many checkpoints, replays and compactions. */
-export function drawTuning(random: SeededRandom): Partial<Tuning> {
-  const [checkpointBytes, largeValueBytes] = [random.pick([8192, 65_536, 65_536, 2 ** 19]), random.pick([4, 64, 2048])];
+/**
+ * Draws sizes at which a short run has many checkpoints, replays and compactions.
+ * @param hasManyKeys keeps each value in the log larger than its entry in the frame's index, as the real sizes do.
+ *   Otherwise a compacted file would count as garbage again, without end.
+ */
+export function drawTuning(random: SeededRandom, hasManyKeys = false): Partial<Tuning> {
+  const checkpointBytes = random.pick([8192, 65_536, 65_536, 2 ** 19]);
+  const largeValueBytes = random.pick(hasManyKeys ? [300, 300, 2048] : [4, 64, 2048]);
   return { checkpointBytes, largeValueBytes, cacheBytes: random.pick([0, 0, 2 ** 20]) };
 }
 

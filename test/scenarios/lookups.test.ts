@@ -14,6 +14,8 @@ async function formed() {
   let clients = 0;
   const outcomeOf = async (call: (api: SimulatedClient["api"]) => Promise<unknown>) => {
     const { api, clock } = cluster.client(`c${(clients += 1)}`, 2000);
+    // A new clock reads a whole number, which no sum rounds.
+    await waits.pass(7);
     let outcome = "";
     clock.enter(
       () =>

@@ -64,7 +64,7 @@ const strict = { n: 3, r: 2, w: 2 };
 describe("the judge", () => {
   it.each([
     ["r + w = n", 4, { quorums: { n: 3, r: 1, w: 2 }, network }],
-    ["fallbacks that count as primaries", 70, { quorums: { ...strict, pr: 0, pw: 0 }, network }],
+    ["fallbacks that count as primaries", 1, { quorums: { ...strict, pr: 0, pw: 0 }, network }],
   ])(
     "catches %s",
     async (_, knownSeed, options) => {

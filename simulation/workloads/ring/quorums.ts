@@ -119,7 +119,7 @@ class RingWorkload implements Workload {
 
   #after(meanMs: number, untilMs: number, act: () => void): void {
     const atMs = this.#cluster.nowMs + this.#random.exponential(meanMs);
-    if (atMs < untilMs) this.#cluster.time.at(Math.ceil(atMs * 1000), act);
+    if (atMs < untilMs) this.#cluster.at(atMs, act);
   }
 
   #writeAgain(key: string, owner: number, untilMs: number): void {
