@@ -162,11 +162,18 @@ export const layerTable = [
     layers: ["#machines/", "#services/", "#transport/memory-bus", "#actors/", "#gateway/"],
     packages: ["xstate", "node:crypto", "node:path", "node:buffer"],
   },
-  // Durable actors use a client only through its public calls, and share its checks of arguments.
+  // Durable actors use a client's public calls and its shards, and share its checks of arguments and values.
   {
     name: "actors",
     path: /^actors\//,
-    layers: ["#machines/worker/", "#machines/protocol/ports", "#services/types/", "#services/rpc/arguments"],
+    layers: [
+      "#machines/worker/",
+      "#machines/protocol/ports",
+      "#services/types/",
+      "#services/cluster/client-internals",
+      "#services/rpc/arguments",
+      "#services/rpc/values/values",
+    ],
     packages: ["xstate", "node:async_hooks", "node:crypto", "node:events"],
   },
   // The gateway is a client. It uses nothing of a node.

@@ -15,6 +15,8 @@ export const workerTimeoutMs = 6000;
 export class Call {
   readonly signal: AbortSignal | undefined;
   readonly hasTimeout: boolean;
+  /** The span of the call, which the jobs of its commits remember. */
+  trace: string | undefined;
   readonly #clock: Clock;
   readonly #deadline: number;
 

@@ -1,14 +1,24 @@
 /** Finds the stored actors that a changed machine could not continue. It changes nothing, and runs no effect. */
+import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { formatArgument } from "#services/rpc/arguments";
+import type { Code } from "./code.ts";
 import { hasCode, mismatch } from "./errors.ts";
+import { findTear, tornError } from "./families.ts";
 import { idOf } from "./keys.ts";
+import { familyOf, nodesOf } from "./logic.ts";
 import { unlessExpired } from "./record.ts";
 import type { Records } from "./records.ts";
-import type { Code } from "./restore.ts";
 import { Step } from "./step.ts";
 
 const ignore = (): void => undefined;
-const nowhere = { post: ignore, runInline: ignore, log: ignore };
+const nowhere = {
+  post: ignore,
+  runInline: ignore,
+  log: ignore,
+  report: ignore,
+  random: { below: () => 0 },
+  isKeyspace: false,
+};
 
 /**
  * Yields each actor and child, with the reason if it does not fit.
@@ -16,7 +26,7 @@ const nowhere = { post: ignore, runInline: ignore, log: ignore };
  */
 export async function* checkActors(
   records: Records,
-  code: Pick<Code, "machine" | "migrate"> & { readonly version: number | undefined },
+  code: Pick<Code, "machine" | "migrate" | "migrateChildren"> & { readonly version: number | undefined },
 ): AsyncGenerator<{ readonly id: string; readonly problem?: string }> {
   for (const prefix of [records.keys.roots, records.keys.children])
     for await (const { address, record } of records.list(prefix)) {
@@ -24,12 +34,17 @@ export async function* checkActors(
       if (unlessExpired(record, now) === undefined) continue;
       // Nothing reads a finished child through its machine.
       if (record.src.length > 0 && record.status !== "active" && record.jobs.length === 0) continue;
+      const tear = await findTear(records, { address, record });
+      if (tear !== undefined) {
+        yield { id, problem: tornError(address, tear).message };
+        continue;
+      }
       try {
         const version = code.version ?? record.version;
         const { actions } = new Step({ ...code, version, keepMs: 0 }, nowhere, address, record, now).machine
           .implementations;
         for (const job of record.jobs)
-          if (job.kind === "action" && actions[job.name] === undefined)
+          if (job.kind === "action" && job.isOptional !== true && actions[job.name] === undefined)
             throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);
         yield { id };
       } catch (error) {
@@ -37,4 +52,21 @@ export async function* checkActors(
         yield { id, problem: error.message };
       }
     }
+}
+
+/** Describes each invoke, also of a child machine, whose error no state handles. Such an error ends its actor. */
+export function unhandledInvokes(root: AnyStateMachine): string[] {
+  const handles = (node: AnyStateNode | undefined, type: string): boolean =>
+    node !== undefined &&
+    ([...node.transitions.keys()].some(
+      (one) => one === type || (one.endsWith("*") && type.startsWith(one.slice(0, -1))),
+    ) ||
+      handles(node.parent, type));
+  return [...familyOf(root)]
+    .flatMap((machine) => nodesOf(machine.root))
+    .flatMap((node) =>
+      node.invoke
+        .filter(({ id }) => !handles(node, `xstate.error.actor.${id}`))
+        .map(({ src }) => `the state ${formatArgument(node.id)} invokes ${formatArgument(src)} without onError`),
+    );
 }

@@ -1,26 +1,31 @@
 /** Builds the object that `durable()` returns. It checks the arguments of each call. */
-import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import { QuorateError } from "#common/errors";
+import type { AnyStateMachine } from "xstate";
 import type { Clock, Random } from "#machines/protocol/ports";
 import { checkOptions, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import type { CallOptions } from "#services/types/public-types";
-import { Call } from "./call.ts";
-import { actorFinished, describeActor, isFatal, isTransient, noSuchActor } from "./errors.ts";
+import { Call, within } from "./call.ts";
+import { isFatal, isJobFailure, isTransient, NewerActorError } from "./errors.ts";
+import { waitFor, watchSnapshots } from "./follow.ts";
 import { type Address, idOf } from "./keys.ts";
-import { checkMachine } from "./logic.ts";
+import { checkMachine, childLogicOf, familyOf, isMachine } from "./logic.ts";
 import { measureJobs, metricsText } from "./metrics.ts";
 import { checkedAddress, checkEvent, checkKindName, checkOnce, deleteActor, existing } from "./operations.ts";
+import { familyHistory } from "./overview.ts";
+import { checkEffects, checkTable } from "./policy.ts";
 import { type ActorRecord, statePaths, type StateValue, unlessExpired } from "./record.ts";
-import { recordOf, Records } from "./records.ts";
+import { Records } from "./records.ts";
 import { Refs } from "./refs.ts";
 import { type Reporter, Runtime } from "./runtime.ts";
+import type { Tracer } from "./tracing.ts";
 import type { DurableActors, DurableOptions, WorkOptions } from "./types.ts";
+import { unpack } from "./values.ts";
 import { Worker } from "./worker.ts";
 
 export interface Ports {
   readonly clock: Clock;
   readonly random: Random;
   readonly reporter: Reporter;
+  readonly tracer?: Tracer;
   /** Returns what the inspector needs to draw a machine. */
   readonly describe: (machine: AnyStateMachine) => unknown;
   /** Holds the running workers, if a test cluster moves their time. */
@@ -38,6 +43,9 @@ type Actors = DurableActors<AnyStateMachine>;
 const defaultKeepMs = 7 * 86_400_000;
 const defaultConcurrency = 64;
 const maxConcurrency = 1000;
+/** The chart may be in another shard than the actor, so `start` waits for it only once, and only this long. */
+const chartWaitMs = 1000;
+const migratedAtOnce = 32;
 
 function checkNames(what: string, options: unknown, known: readonly string[]): void {
   if (typeof options !== "object" || options === null)
@@ -50,7 +58,16 @@ function checkNames(what: string, options: unknown, known: readonly string[]): v
 /** @throws QuorateError INVALID_ARGUMENT */
 export function checkDurable(machine: unknown, options: DurableOptions): void {
   checkMachine(machine);
-  checkNames("durable", options, ["store", "name", "version", "migrate", "keepMs", "onError"]);
+  checkNames("durable", options, [
+    "store",
+    "name",
+    "version",
+    "migrate",
+    "migrateChildren",
+    "effects",
+    "keepMs",
+    "onError",
+  ]);
   const { store, name = machine.id, version = 1, keepMs = 0 } = options;
   if (typeof (store as Partial<typeof store> | null)?.atomic !== "function")
     throw invalid('the option store must be an ensemble, such as client.ensemble("orders")');
@@ -66,16 +83,32 @@ export function checkDurable(machine: unknown, options: DurableOptions): void {
   for (const option of ["migrate", "onError"] as const)
     if (options[option] !== undefined && typeof options[option] !== "function")
       throw invalid(`the option ${option} must be a function`);
+  if (options.effects !== undefined) checkEffects(machine, options.effects);
+  checkChildMigrations(machine, options.migrateChildren);
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function checkChildMigrations(
+  machine: AnyStateMachine,
+  table: unknown,
+): asserts table is DurableOptions["migrateChildren"] {
+  if (table === undefined) return;
+  const names = [...familyOf(machine)].flatMap(childLogicOf).flatMap(([src, logic]) => (isMachine(logic) ? [src] : []));
+  checkTable("migrateChildren", table, "child machine", names);
+  for (const [name, migrate] of Object.entries(table as object))
+    if (typeof migrate !== "function") throw invalid(`migrateChildren[${formatArgument(name)}] must be a function`);
 }
 
 export function createDurable(machine: AnyStateMachine, options: DurableOptions, ports: Ports): Actors {
-  const { store, name = machine.id, version = 1, migrate, keepMs = defaultKeepMs } = options;
+  const { store, name = machine.id, version = 1, migrate, migrateChildren, effects, keepMs = defaultKeepMs } = options;
   const records = new Records(store, name, ports.clock, ports.random);
-  const runtime = new Runtime({ machine, version, migrate, keepMs }, records, ports.reporter);
+  const code = { machine, version, migrate, migrateChildren, effects, keepMs };
+  const runtime = new Runtime(code, records, ports.reporter, ports.tracer);
   const callOf = (given: CallOptions | undefined, ...others: string[]): Call => {
     checkOptions(given, 1, others, []);
     return new Call(ports.clock, given);
   };
+  let isFirstStart = true;
   let chart: Promise<void> | undefined;
   const storeChart = (call: Call): Promise<void> =>
     (chart ??= writeChart(records, { version, definition: ports.describe(machine) }, call).catch((error: unknown) => {
@@ -87,15 +120,20 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
   return {
     start: async (id, given) => {
       const [address, call] = [checkedAddress(id), callOf(given, "input")];
-      const snapshot = await runtime.start(address, given?.input, call);
-      if (chart === undefined) await storeChart(call);
+      const span = { operation: "step", name: "xstate.init", actor: id } as const;
+      const snapshot = await runtime.traced(span, call, () => runtime.start(address, given?.input, call));
+      if (chart === undefined) await within(ports.clock, isFirstStart ? chartWaitMs : 0, undefined, storeChart(call));
+      isFirstStart = false;
       return snapshot;
     },
     send: async (id, event: unknown, given) => {
-      const [address, call] = [checkedAddress(id), callOf(given, "once")];
+      const [address, call] = [checkedAddress(id), callOf(given, "once", "strict")];
       checkEvent(event);
       checkOnce(given?.once);
-      return runtime.send(address, event, given?.once, call);
+      if (given?.strict !== undefined && typeof given.strict !== "boolean")
+        throw invalid(`strict must be true or false, not ${formatArgument(given.strict)}`);
+      const span = { operation: "step", name: event.type, actor: id } as const;
+      return runtime.traced(span, call, () => runtime.send(address, event, given ?? {}, call));
     },
     get: async (id, given) => {
       const address = checkedAddress(id);
@@ -106,9 +144,11 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
       if (typeof condition !== "function") throw invalid("waitFor takes a function from a snapshot to a boolean");
       return waitFor(runtime, checkedAddress(id), condition, callOf(given));
     },
+    watch: (id, given = {}) => watchSnapshots(runtime, checkedAddress(id), checkedSignal("watch", given)),
+    migrateAll: async (given = {}) => migrateAll(runtime, checkedSignal("migrateAll", given)),
     list: (selector = {}) => {
       checkSelector(machine, selector);
-      return list(runtime, selector);
+      return list(runtime, selector, (error, address) => ports.reporter.error(error, idOf(address)));
     },
     history: (id) => history(runtime, checkedAddress(id)),
     delete: async (id, given) => void (await deleteActor(records, checkedAddress(id), callOf(given))),
@@ -127,6 +167,12 @@ async function writeChart({ store, keys }: Records, chart: StoredChart, call: Ca
   const stored = entry?.value as StoredChart | undefined;
   if ((stored?.version ?? 0) > chart.version || JSON.stringify(stored) === JSON.stringify(chart)) return;
   await store.atomic().check(keys.chart, entry?.version).put(keys.chart, chart).commit(call.next());
+}
+
+function checkedSignal(what: string, options: { readonly signal?: AbortSignal }): AbortSignal | undefined {
+  checkNames(what, options, ["signal"]);
+  checkOptions(options, 1);
+  return options.signal;
 }
 
 function checkedWork(options: WorkOptions): ConstructorParameters<typeof Worker>[1] {
@@ -151,16 +197,25 @@ function checkSelector(machine: AnyStateMachine, selector: Selector): void {
   if (state !== undefined && !has(machine.root)) throw invalid(`the machine has no state ${formatArgument(state)}`);
 }
 
-async function* list(runtime: Runtime, { state, status }: Selector): ReturnType<Actors["list"]> {
+async function* list(
+  runtime: Runtime,
+  { state, status }: Selector,
+  onNewer: (error: unknown, address: Address) => void,
+): ReturnType<Actors["list"]> {
   const isSelected = (value: unknown): boolean =>
     state === undefined || statePaths(value as StateValue).includes(state);
-  for await (const { address, record } of runtime.records.list(runtime.records.keys.roots)) {
+  for await (const { address, record } of runtime.records.list(runtime.records.keys.roots, onNewer)) {
     if (unlessExpired(record, runtime.now) === undefined || (status !== undefined && record.status !== status))
       continue;
     // Only `migrate` can put an actor into another state than the stored one.
     if (record.version >= runtime.code.version && !isSelected(record.value)) continue;
-    const { snapshot } = runtime.open(address, record);
-    if (isSelected(snapshot.value)) yield { id: idOf(address), snapshot };
+    try {
+      const { snapshot } = runtime.open(address, record);
+      if (isSelected(snapshot.value)) yield { id: idOf(address), snapshot };
+    } catch (error) {
+      if (!(error instanceof NewerActorError)) throw error;
+      onNewer(error, address);
+    }
   }
 }
 
@@ -173,36 +228,34 @@ async function* history(runtime: Runtime, address: Address): ReturnType<Actors["
     (to, event) => runtime.post(to, record.life, event),
     () => runtime.open(address, record).snapshot,
   );
-  for (const { at, event, value } of await records.history(address, record))
-    yield { at: new Date(at), event: refs.unpack(event) as { type: string }, value };
+  for (const { at, event, value } of await familyHistory(records, address, record))
+    yield { at: new Date(at), event: unpack(event, refs.of, true) as { type: string }, value };
 }
 
-async function waitFor(
-  runtime: Runtime,
-  address: Address,
-  condition: (snapshot: AnyMachineSnapshot) => boolean,
-  call: Call,
-): Promise<AnyMachineSnapshot> {
-  const { store, keys, clock } = runtime.records;
-  const { signal } = call;
-  const watch = store.watch({ key: keys.actor(address) }, { changes: "every", ...(signal && { signal }) });
-  const timer = call.hasTimeout ? clock.setTimer(() => void watch.close(), call.leftMs) : undefined;
-  try {
-    let exists = false;
-    for await (const event of watch) {
-      if (event.type !== "synced") exists = event.type === "put";
-      if (!exists && event.type !== "reset") throw noSuchActor(address);
-      if (event.type !== "put") continue;
-      // With a `keepMs` of 0 the last snapshot has expired when it arrives, and it still counts.
-      const record = recordOf(event.entry) as ActorRecord;
-      const { snapshot } = runtime.open(address, record);
-      if (condition(snapshot)) return snapshot;
-      if (record.status !== "active") throw actorFinished(address, record);
-    }
-  } finally {
-    if (timer !== undefined) clock.clearTimer(timer);
+async function migrateAll(runtime: Runtime, signal: AbortSignal | undefined): ReturnType<Actors["migrateAll"]> {
+  const { records } = runtime;
+  const result: Awaited<ReturnType<Actors["migrateAll"]>> = { migrated: 0, failed: [] };
+  const fail = (error: unknown, address: Address): void => {
+    if (!isJobFailure(error) && !(error instanceof NewerActorError)) throw error;
+    result.failed.push({ id: idOf(address), error: error as Error });
+  };
+  const migrate = (address: Address): Promise<unknown> =>
+    records
+      .update(address, new Call(records.clock, signal && { signal }), (record: ActorRecord | undefined) => {
+        if (record?.status !== "active") return undefined;
+        const { version, seq } = record;
+        runtime.open(address, record).save();
+        return record.version === version && record.seq === seq
+          ? undefined
+          : { record, committed: () => (result.migrated += 1) };
+      })
+      .catch((error: unknown) => fail(error, address));
+  for (const prefix of [records.keys.roots, records.keys.children]) {
+    const batch: Address[] = [];
+    for await (const { address, record } of records.list(prefix, fail))
+      if (record.status === "active" && batch.push(address) === migratedAtOnce)
+        await Promise.all(batch.splice(0).map(migrate));
+    await Promise.all(batch.map(migrate));
   }
-  if (signal?.aborted === true)
-    throw new QuorateError("CANCELLED", `the wait for ${describeActor(address)} was cancelled`);
-  throw new QuorateError("TIMEOUT", `${describeActor(address)} has not met the condition in time`);
+  return result;
 }

@@ -1,274 +1,359 @@
-/** Runs one invoked promise or named action: it claims the job, runs the user's code, and stores the outcome (A4, A5). */
-import { AsyncLocalStorage } from "node:async_hooks";
-import type { AnyEventObject } from "xstate";
-import { isBuiltInAction, logicNamed, type PromiseLogic, withParent } from "#common/xstate-internals";
-import { formatArgument } from "#services/rpc/arguments";
-import type { Atomic, Session } from "#services/types/public-types";
-import { within, workerTimeoutMs } from "./call.ts";
-import { hasCode, isJobFailure, isTransient, mismatch, NewerActorError } from "./errors.ts";
-import { type Address, childAddress, claimOf, idOf, type Wake } from "./keys.ts";
-import {
-  type ActionPayload,
-  type ActorRecord,
-  type EffectJob,
-  type JobOf,
-  type Outcome,
-  removeJob,
-  runnableEffects,
-  wakeTime,
-} from "./record.ts";
-import type { Decision } from "./records.ts";
-import { Refs } from "./refs.ts";
-import { checkNotNewer, machineOf } from "./restore.ts";
-import { changeOf, type Runtime } from "./runtime.ts";
-import type { Effect } from "./types.ts";
-import { pack } from "./values.ts";
-
-/** The storage is global, because a machine and its worker may load different copies of this module. */
-const storageKey = Symbol.for("quorate.currentEffect");
-const storage = ((globalThis as { [storageKey]?: AsyncLocalStorage<Effect> })[storageKey] ??= new AsyncLocalStorage());
-
 /**
- * Inside an invoked promise or a named action of a durable actor, returns that effect. Its `id` is the same in every
- * attempt, so pass it to other systems as an idempotency key. Elsewhere the result is undefined.
+ * Does the job of an invoked promise or a named action: it claims the job, makes an attempt, and stores the outcome (A4,
+ * A5). The commit of an outcome also claims the effect that follows from it, which then runs in the same slot.
  */
-export function currentEffect(): Effect | undefined {
-  return storage.getStore();
+import { QuorateError } from "#common/errors";
+import { formatArgument } from "#services/rpc/arguments";
+import { decodeValue, encodeValue } from "#services/rpc/values/values";
+import type { Session } from "#services/types/public-types";
+import { actionNamed, Attempt, type Claimed, persist } from "./attempt.ts";
+import { type Call, workerTimeoutMs } from "./call.ts";
+import { dropJob, nameOf } from "./drops.ts";
+import { describeActor, hasCode, isJobFailure, mismatch, NewerActorError } from "./errors.ts";
+import { type Address, claimOf, idOf, latestTime, type Wake } from "./keys.ts";
+import { type ActionPayload, type ActorRecord, type JobOf, type Outcome, pauseAfter, removeJob } from "./record.ts";
+import { type Change, type Decision, type Known, ofJob } from "./records.ts";
+import { checkNotNewer, machineOf } from "./restore.ts";
+import { changeOf, storeResult } from "./results.ts";
+import type { Runtime } from "./runtime.ts";
+import { type EffectJob, firstInput, runnableEffects, wakeTime } from "./schedule.ts";
+import type { Deadlines } from "./supervision.ts";
+import { packOrOmit, salvage } from "./values.ts";
+
+export { currentEffect } from "./attempt.ts";
+
+/** After this many deaths of its workers, a job is failing, and runs alone. */
+const maxDeaths = 3;
+const deathBackoff = { delayMs: 2000, maxDelayMs: 3_600_000 };
+/** After this many effects of one actor, a slot turns to the others. */
+const effectsPerTurn = 16;
+/** An outcome that waits in the record is cut down to these sizes, until it fits. */
+const keptOutcomeBytes = [Infinity, 16_384, 1];
+
+/** A session of a worker, which owns its claims. */
+export interface Lease {
+  readonly session: Session;
+  /** Aborts when the worker gives up its effects, because it has lost the session or has stopped. */
+  readonly givenUp: AbortController;
+  /** The number of runs that have used it. */
+  claims: number;
 }
 
-/** Most effects end sooner than this, and need no watch that tells them that their state was left. */
-const watchAfterMs = 25;
-const retryPauseMs = 200;
+export interface Slot {
+  readonly lease: Lease;
+  readonly deadlines: Deadlines;
+  readonly isAlone: boolean;
+  /** Whether the slot may take a further effect. */
+  readonly mayGoOn: () => boolean;
+}
 
-/** The user's code, with its arguments. */
-type Work = (signal: AbortSignal) => unknown;
+/** Says whether the wake key needs another run, or one without other effects beside it. */
+export type RunResult = "done" | "again" | "alone";
+
+interface Held extends Claimed {
+  /** Returns the record as the claim has stored it. */
+  known: (() => Known) | undefined;
+}
 
 export class EffectRun {
   readonly #runtime: Runtime;
   readonly #wake: Wake;
   readonly #address: Address;
-  readonly #claim: string;
-  readonly #session: Session;
-  /** Aborts when the worker gives up its effects, because it has lost its session or has stopped. */
+  readonly #slot: Slot;
   readonly #givenUp: AbortSignal;
-  /** The events that the effect has sent through references. They are stored before the effect counts as done. */
-  readonly #posts: Promise<void>[] = [];
-  #life = "";
-  #mayHoldClaim = false;
+  /** The value of this run's claims. */
+  readonly #owner: string;
+  /** The claims that may be stored. */
+  readonly #claims = new Set<string>();
+  #next: Held | undefined;
+  #turns = 0;
+  /** A commit of an outcome may have been stored although it has failed. */
+  #isUncertain = false;
 
-  constructor(runtime: Runtime, wake: Wake, session: Session, givenUp: AbortSignal) {
+  constructor(runtime: Runtime, wake: Wake, slot: Slot) {
     this.#runtime = runtime;
     this.#wake = wake;
     this.#address = wake.address;
-    this.#claim = claimOf(wake.key);
-    this.#session = session;
-    this.#givenUp = givenUp;
+    this.#slot = slot;
+    this.#givenUp = slot.lease.givenUp.signal;
+    this.#owner = `${slot.lease.session.id}/${(slot.lease.claims += 1)}`;
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<RunResult> {
     try {
-      const claimed = await this.#take();
-      if (claimed !== undefined) await this.#perform(claimed.record, claimed.job);
+      const result = await this.#take();
+      for (let held = this.#next; held !== undefined; held = this.#next) {
+        this.#next = undefined;
+        this.#turns += 1;
+        await this.#perform(held);
+      }
+      return result;
     } finally {
       // A claim that stayed behind would block the job for as long as the session lives.
-      if (this.#mayHoldClaim && !this.#givenUp.aborted) await this.#persist(() => this.#release());
+      for (const claim of this.#claims)
+        if (!this.#givenUp.aborted) await persist(this.#runtime, this.#givenUp, () => this.#release(claim));
     }
   }
 
-  async #take(): Promise<{ readonly record: ActorRecord; readonly job: EffectJob } | undefined> {
-    const runtime = this.#runtime;
-    const { store } = runtime.records;
+  async #take(): Promise<RunResult> {
+    const [runtime, address, wake] = [this.#runtime, this.#address, this.#wake];
+    const { records } = runtime;
     const call = runtime.workerCall();
-    let claimed: { readonly record: ActorRecord; readonly job: EffectJob } | undefined;
-    let isStray = false;
-    await runtime.records.update(this.#address, call, async (record) => {
-      const job = record && runnableEffects(record).find(({ seq }) => seq === this.#wake.seq);
-      isStray = job === undefined || wakeTime(job) !== this.#wake.due;
-      if (record === undefined || job === undefined || isStray) return undefined;
-      checkNotNewer(runtime.code, this.#address, record);
-      // Each claim changes the record, so the record's version guards this read too.
-      if ((await store.get(this.#claim, call.next())) !== undefined) return undefined;
-      job.attempts = (job.attempts ?? 0) + 1;
-      this.#life = record.life;
-      const also = (commit: Atomic): void => {
-        this.#mayHoldClaim = true;
-        commit.put(this.#claim, this.#session.id, { session: this.#session });
-      };
-      return { record, also, committed: () => (claimed = { record, job }) };
-    });
-    if (isStray) await runtime.dropStray(this.#wake, call);
-    return claimed;
-  }
-
-  async #perform(record: ActorRecord, job: EffectJob): Promise<void> {
-    let outcome: Outcome | undefined;
-    try {
-      if (job.kind === "action") {
-        outcome = await this.#execute(job, await this.#action(record, job));
-        if (outcome?.status === "error") return await this.#fail(job, outcome.value);
-        if (outcome !== undefined) await this.#finish(job, (current) => (removeJob(current, job), { record: current }));
-        return;
-      }
-      const step = this.#runtime.open(this.#address, record);
-      // A migration has left the state that invoked the promise.
-      if (!record.jobs.includes(job))
-        return await this.#finish(job, (current) => changeOf(this.#runtime.open(this.#address, current).save()));
-      outcome =
-        job.outcome === undefined
-          ? await this.#execute(job, this.#promise(record, job))
-          : { status: job.outcome.status, value: step.refs.unpack(job.outcome.value) };
-      if (outcome !== undefined) await this.#deliver(job, outcome);
-    } catch (error) {
-      // The actor was migrated while the promise ran, so a worker with the new code takes the outcome from here.
-      if (error instanceof NewerActorError && outcome !== undefined) return this.#keep(job, outcome);
-      if (!isJobFailure(error)) throw error;
-      // The outcome is kept if it can be stored, so that the promise need not run again when the code is fixed.
-      const kept = outcome === undefined ? undefined : { status: outcome.status, value: pack(outcome.value) };
-      await this.#fail(job, error, kept).catch((refusal: unknown) => {
-        if (!hasCode(refusal, "INVALID_ARGUMENT")) throw refusal;
-        return this.#fail(job, error);
+    const known = await records.fetch(address, call);
+    const job = known.record && runnableEffects(known.record).find(({ seq }) => seq === wake.seq);
+    if (known.record === undefined || job === undefined || wakeTime(job) !== wake.due) {
+      await runtime.dropStray(wake, call);
+      return "done";
+    }
+    checkNotNewer(runtime.code, address, known.record);
+    const [{ life }, { attempts }, time] = [known.record, job, runtime.now];
+    if (job.kind === "promise" && job.outcome !== undefined) {
+      const after = await runtime.attempt(address, life, job, (decide) => records.update(address, call, decide));
+      return records.keysOf(address, after).has(wake.key) ? "again" : "done";
+    }
+    // Each claim counts an attempt, so an unchanged count guards this read.
+    if (attempts !== undefined && (await records.store.get(claimOf(wake.key), call.next())) !== undefined)
+      return "done";
+    if ((job.deaths ?? 0) >= maxDeaths && job.running === undefined && !this.#slot.isAlone) return "alone";
+    const ifUnclaimed = (decide: (record: ActorRecord, own: EffectJob) => Decision) =>
+      ofJob(life, job, (record, own) => {
+        const hasEnded = own.kind === "promise" && own.outcome !== undefined;
+        return own.attempts === attempts && wakeTime(own) === wake.due && !hasEnded ? decide(record, own) : undefined;
       });
-    }
-  }
-
-  #refs(record: ActorRecord): Refs {
-    const send = (to: Address, event: AnyEventObject): void => {
-      const post = this.#runtime.postEvent(to, record.life, event);
-      post.catch((error: unknown) => this.#runtime.report(error, to));
-      this.#posts.push(post);
-    };
-    return new Refs(this.#address, record, send, () => this.#runtime.open(this.#address, record).snapshot);
-  }
-
-  async #action(record: ActorRecord, job: JobOf<"action">): Promise<Work> {
-    const { code, records } = this.#runtime;
-    const action: unknown = machineOf(code, this.#address, record).implementations.actions[job.name];
-    if (typeof action !== "function" || isBuiltInAction(action))
-      throw mismatch(this.#address, record, `there is no action ${formatArgument(job.name)}`);
-    const entry = await records.store.get(records.keys.action(this.#address, job.seq), { timeoutMs: workerTimeoutMs });
-    if (entry === undefined) throw mismatch(this.#address, record, "the arguments of its action were deleted");
-    const payload = entry.value as ActionPayload;
-    const refs = this.#refs(record);
-    return () => {
-      const stored = { value: payload.value, context: refs.unpack(payload.context) };
-      const isOlder = payload.version < code.version && record.src.length === 0;
-      const { context } = (isOlder ? code.migrate?.(stored, payload.version) : undefined) ?? stored;
-      const args = { context, event: refs.unpack(payload.event), self: refs.self, system: refs.system };
-      return action(args, refs.unpack(payload.params)) as unknown;
-    };
-  }
-
-  #promise(record: ActorRecord, job: JobOf<"promise">): Work {
-    const { id = "", src = "" } = record.children.find(({ seq }) => seq === job.child) ?? {};
-    const { config } = logicNamed(machineOf(this.#runtime.code, this.#address, record), src) as PromiseLogic;
-    const refs = this.#refs(record);
-    const self = withParent(refs.of(childAddress(this.#address, record.life, job.child), id), refs.self);
-    return (signal) => config({ input: refs.unpack(job.input), signal, self, system: refs.system, emit: () => {} });
-  }
-
-  /** Returns undefined if the effect was aborted. Whatever it does from then on is no result of the actor. */
-  async #execute(job: EffectJob, work: Work): Promise<Outcome | undefined> {
-    if (this.#givenUp.aborted || this.#session.signal.aborted) return undefined;
-    const { clock } = this.#runtime.records;
-    const [, ...path] = this.#address.split("/");
-    const id = [...(path.length === 0 ? [this.#life] : path), job.seq].join(".");
-    const effect = Object.freeze({ id, attempt: job.attempts ?? 1, actor: idOf(this.#address) });
-    const controller = new AbortController();
-    let end!: (outcome: Outcome | undefined) => void;
-    const ended = new Promise<Outcome | undefined>((resolve) => (end = resolve));
-    const abort = (): void => {
-      end(undefined);
-      controller.abort();
-    };
-    const watching = new AbortController();
-    const timer = clock.setTimer(() => void this.#watchJob(watching.signal, abort), watchAfterMs);
-    this.#givenUp.addEventListener("abort", abort);
-    new Promise((resolve) => resolve(storage.run(effect, work, controller.signal))).then(
-      (value) => end({ status: "done", value }),
-      (value: unknown) => end({ status: "error", value }),
-    );
-    const outcome = await ended;
-    this.#givenUp.removeEventListener("abort", abort);
-    clock.clearTimer(timer);
-    watching.abort();
-    await Promise.all(this.#posts);
-    return outcome;
-  }
-
-  /** Calls `onGone` when the job's wake key is deleted, as by a step that leaves the promise's state. */
-  async #watchJob(signal: AbortSignal, onGone: () => void): Promise<void> {
     try {
-      let exists = false;
-      for await (const { type } of this.#runtime.records.store.watch(
-        { key: this.#wake.key },
-        { signal, values: false },
-      )) {
-        if (type !== "synced") exists = type === "put";
-        if (!exists && type !== "reset" && !signal.aborted) return onGone();
-      }
+      if (job.kind === "promise") await runtime.messages.settleAncestors(address, time, call);
+      await records.update(
+        address,
+        call,
+        ifUnclaimed((record, own) => this.#begin(record, own, time)),
+        known,
+      );
     } catch (error) {
-      if (!signal.aborted && !hasCode(error, "CLOSED")) this.#runtime.report(error, this.#address);
+      if (!isJobFailure(error)) throw error;
+      await records.update(
+        address,
+        call,
+        ifUnclaimed((record, own) => runtime.failure(address, record, own, error)),
+      );
     }
+    return "done";
   }
 
-  #deliver(job: JobOf<"promise">, { status, value }: Outcome): Promise<void> {
-    const endedAt = this.#runtime.now;
-    return this.#finish(job, (record) => {
-      const step = this.#runtime.open(this.#address, record);
-      const overdue = this.#runtime.catchUp(step, endedAt);
-      if (overdue !== undefined) return overdue;
-      removeJob(record, job);
-      return changeOf(step.endChild(job.child, status, value, endedAt));
-    });
-  }
-
-  #keep(job: EffectJob, { status, value }: Outcome): Promise<void> {
-    return this.#finish(job, (record, current) => {
-      Object.assign(current, { outcome: { status, value: pack(value) } });
+  /** Claims a job, unless something else must be stored first. */
+  #begin(record: ActorRecord, job: EffectJob, time: number): Decision {
+    const [runtime, address] = [this.#runtime, this.#address];
+    if (job.kind === "promise") {
+      const step = runtime.open(address, record);
+      const earlier = runtime.catchUp(step, time);
+      if (earlier !== undefined) return earlier;
+      // A migration may have left the state that invoked the promise.
+      if (!step.save().record.jobs.includes(job)) return { record };
+    } else if (actionNamed(machineOf(runtime.code, address, record), job.name) === undefined) {
+      if (job.isOptional !== true || job.attempts !== undefined)
+        throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);
+      dropJob(record, address, job, "neither its sender nor the worker has a function for it");
       return { record };
-    });
-  }
-
-  #fail(job: EffectJob, error: unknown, outcome?: Outcome): Promise<void> {
-    return this.#finish(job, (record, current) => {
-      // Another worker has taken the job over, and its attempt counts.
-      if (current.attempts !== job.attempts) return undefined;
-      if (current.kind === "promise" && outcome !== undefined) current.outcome = outcome;
-      return this.#runtime.failure(this.#address, record, current, error);
-    });
-  }
-
-  /** Stores the end of the attempt, and gives up the claim in the same commit. */
-  async #finish(job: EffectJob, decide: (record: ActorRecord, job: EffectJob) => Decision): Promise<void> {
-    const runtime = this.#runtime;
-    await this.#persist(() =>
-      runtime.updateJob(this.#address, this.#life, job, runtime.workerCall(), (record, current) => {
-        const change = decide(record, current);
-        if (change === undefined || "first" in change || change.again === true) return change;
-        const committed = (): void => {
-          this.#mayHoldClaim = false;
-          change.committed?.();
-        };
-        return { ...change, also: (commit) => void commit.delete(this.#claim), committed };
-      }),
-    );
-  }
-
-  async #release(): Promise<void> {
-    const { store } = this.#runtime.records;
-    const claim = await store.settle(this.#claim, { timeoutMs: workerTimeoutMs });
-    if (claim?.value === this.#session.id) await store.safeDelete(this.#claim, claim.version);
-  }
-
-  /** Repeats a request through an outage, because giving up would run the effect again. */
-  async #persist(request: () => Promise<unknown>): Promise<void> {
-    for (;;) {
-      try {
-        return void (await request());
-      } catch (error) {
-        if (!(isTransient(error) || hasCode(error, "NO_SPACE")) || this.#givenUp.aborted) throw error;
-        await within(this.#runtime.records.clock, retryPauseMs, this.#givenUp);
+    }
+    if (job.running !== undefined && job.running === job.attempts) {
+      delete job.running;
+      job.deaths = (job.deaths ?? 0) + 1;
+      if (job.deaths >= maxDeaths) {
+        const what = `the ${job.kind} ${formatArgument(nameOf(job, record))} of ${describeActor(address)}`;
+        const error = new QuorateError(
+          "EFFECT_STUCK",
+          `${job.deaths} workers have died during ${what}: it is retried alone`,
+        );
+        return runtime.failure(
+          address,
+          record,
+          job,
+          error,
+          runtime.now + pauseAfter(job.deaths - maxDeaths + 1, deathBackoff),
+        );
       }
     }
+    return this.#withClaim({ record }, record, job);
+  }
+
+  #withClaim(change: Change, record: ActorRecord, job: EffectJob): Change {
+    const address = this.#address;
+    const wakeKey = this.#runtime.records.keys.wake("effects", wakeTime(job), address, job.seq);
+    job.running = job.attempts = (job.attempts ?? 0) + 1;
+    if (job.isHung === true) delete job.isHung;
+    let bytes: Uint8Array;
+    // The effect and the next step each get a copy in the stored form, as a read would return it.
+    const copy = () => decodeValue(bytes, wakeKey) as [ActorRecord, ActionPayload?];
+    return {
+      ...change,
+      also: (commit) => {
+        change.also?.(commit);
+        this.#claims.add(claimOf(wakeKey));
+        commit.put(claimOf(wakeKey), this.#owner, { session: this.#slot.lease.session });
+        try {
+          bytes = encodeValue([record, change.payloads?.get(job.seq)], Infinity);
+        } catch {
+          // The commit refuses the same value, and names its path.
+        }
+      },
+      committed: (version) => {
+        const [stored, payload] = copy();
+        const known = version === undefined ? undefined : (): Known => ({ record: copy()[0], version });
+        const own = stored.jobs.find(({ seq }) => seq === job.seq) as EffectJob;
+        this.#next = { address, record: stored, job: own, wakeKey, payload: payload ?? undefined, known };
+        change.committed?.();
+      },
+    };
+  }
+
+  /** Adds the claim of an effect that the change has made runnable, if that needs no check of `#take`. */
+  #withNext(change: Change, before: readonly EffectJob[]): Change {
+    const { record } = change;
+    const { code, now } = this.#runtime;
+    const mayGoOn =
+      this.#turns < effectsPerTurn && !this.#isUncertain && !this.#givenUp.aborted && this.#slot.mayGoOn();
+    if (!mayGoOn || record === null || record.src.length > 0 || record.version > code.version) return change;
+    const next = runnableEffects(record).find((job) => !before.includes(job));
+    if (next === undefined) return change;
+    const isReady =
+      next.kind === "action"
+        ? actionNamed(code.machine, next.name) !== undefined
+        : firstInput(record, now, now) === undefined;
+    return isReady ? this.#withClaim(change, record, next) : change;
+  }
+
+  async #perform(held: Held): Promise<void> {
+    const [runtime, { job }] = [this.#runtime, held];
+    const attempt = new Attempt(runtime, held, this.#givenUp);
+    const outcome = this.#slot.lease.session.signal.aborted ? undefined : await attempt.run(this.#slot.deadlines);
+    if (!attempt.isBrief) held.known = undefined;
+    const call = runtime.workerCall(attempt.trace);
+    // If another worker has taken the job over, only the end of its attempt counts.
+    const ifOwn = (decide: (record: ActorRecord, own: EffectJob) => Decision): Promise<boolean> =>
+      this.#finish(held, call, (record, own) =>
+        own.attempts === job.attempts && own.running !== undefined ? decide(record, own) : undefined,
+      );
+    if (outcome === undefined) return void (await ifOwn((record) => ({ record })));
+    if (outcome.status === "error") {
+      const failed = (job.failed ?? 0) + 1;
+      const isRepeated = failed < attempt.policy.attempts && this.#mayRetry(attempt, outcome.value);
+      if (isRepeated || job.kind === "action")
+        return void (await ifOwn((record, own) => {
+          own.failed = failed;
+          delete own.deaths;
+          const retryAt = isRepeated ? runtime.now + pauseAfter(failed, attempt.policy) : latestTime;
+          return runtime.failure(this.#address, record, own, outcome.value, retryAt);
+        }));
+    }
+    if (job.kind === "action")
+      return void (await this.#finish(held, call, (record, own) => (removeJob(record, own), { record })));
+    const span = {
+      operation: "step",
+      name: `${attempt.name} ${outcome.status}`,
+      actor: idOf(this.#address),
+      cause: { kind: job.kind, ...(attempt.trace !== undefined && { trace: attempt.trace }) },
+    } as const;
+    const isTaken = await runtime.traced(span, call, () => this.#deliver(held, job, outcome, attempt, call));
+    if (!isTaken && outcome.status === "done" && !this.#isUncertain) await attempt.recordLate(outcome.value);
+  }
+
+  #mayRetry({ policy }: Attempt, error: unknown): boolean {
+    try {
+      return policy.retryIf === undefined || Boolean(policy.retryIf(error));
+    } catch (thrown) {
+      this.#runtime.report(thrown, this.#address);
+      return false;
+    }
+  }
+
+  /** Makes the step that takes an outcome, or else stores the outcome. Returns false if the job was gone. */
+  async #deliver(
+    held: Held,
+    job: JobOf<"promise">,
+    live: Outcome,
+    { hasTimedOut }: Attempt,
+    call: Call,
+  ): Promise<boolean> {
+    const [runtime, address] = [this.#runtime, this.#address];
+    const [endedAt, outcome] = [runtime.now, { status: live.status, value: packOrOmit(live.value) }];
+    const counts = (own: EffectJob): boolean =>
+      own.kind === "promise" && own.outcome === undefined && (live.status === "done" || own.attempts === job.attempts);
+    if (hasTimedOut) runtime.report(live.value, address);
+    try {
+      return await storeResult((trim) =>
+        this.#finish(held, call, (record, own) => {
+          if (!counts(own)) return undefined;
+          const step = runtime.open(address, record);
+          if (!record.jobs.includes(own)) return { ...changeOf(step.save()), again: true };
+          const earlier = runtime.catchUp(step, endedAt);
+          if (earlier !== undefined) return earlier;
+          if (hasTimedOut) dropJob(record, address, own, "its last attempt has timed out, so it may have taken effect");
+          else removeJob(record, own);
+          return trim(changeOf(step.endChild(job.child, outcome, endedAt, live)));
+        }),
+      );
+    } catch (error) {
+      // After a migration, a worker with the new code takes the outcome from the record.
+      const isNewer = error instanceof NewerActorError;
+      if (!isNewer && !isJobFailure(error) && error instanceof QuorateError) throw error;
+      for (const maxBytes of keptOutcomeBytes) {
+        const value = salvage(outcome.value, maxBytes);
+        try {
+          return await this.#finish(held, call, (record, own) => {
+            if (!counts(own)) return undefined;
+            Object.assign(own, {
+              outcome: { status: outcome.status, value },
+              endedAt: Math.floor(endedAt),
+              input: undefined,
+            });
+            if (!Object.is(value, outcome.value)) own.isPartial = true;
+            return isNewer ? { record } : runtime.failure(address, record, own, error);
+          });
+        } catch (refusal) {
+          if (!hasCode(refusal, "INVALID_ARGUMENT")) throw refusal;
+        }
+      }
+      // The record has no room at all. The claim stays, so that the promise does not run again.
+      this.#claims.delete(claimOf(held.wakeKey));
+      throw error;
+    }
+  }
+
+  /** Stores the end of the attempt, and gives up the claim in the same commit. Returns whether it has made a commit. */
+  async #finish(
+    held: Held,
+    { trace }: Call,
+    decide: (record: ActorRecord, job: EffectJob) => Decision,
+  ): Promise<boolean> {
+    const runtime = this.#runtime;
+    const claim = claimOf(held.wakeKey);
+    let isStored = false;
+    const finish = ofJob(held.record.life, held.job, (record, own) => {
+      const before = runnableEffects(record);
+      const change = decide(record, own);
+      if (change === undefined || "first" in change || change.again === true) return change;
+      delete own.running;
+      delete own.isHung;
+      const committed = (): void => {
+        isStored = true;
+        this.#claims.delete(claim);
+        change.committed?.();
+      };
+      return this.#withNext({ ...change, also: (commit) => void commit.delete(claim), committed }, before);
+    });
+    await persist(runtime, this.#givenUp, async () => {
+      const known = held.known?.();
+      held.known = undefined;
+      await runtime.records.update(this.#address, runtime.workerCall(trace), finish, known).catch((error: unknown) => {
+        this.#isUncertain ||= hasCode(error, "UNKNOWN_OUTCOME", "LOCK_LOST");
+        throw error;
+      });
+    });
+    return isStored;
+  }
+
+  async #release(key: string): Promise<void> {
+    const { store } = this.#runtime.records;
+    const claim = await store.settle(key, { timeoutMs: workerTimeoutMs });
+    if (claim?.value === this.#owner) await store.safeDelete(key, claim.version);
   }
 }

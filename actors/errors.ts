@@ -33,7 +33,7 @@ export class NewerActorError extends QuorateError {
 export function stepFailed(address: Address, state: string, eventType: string, cause: unknown): QuorateError {
   const where = state === "" ? "" : ` in the state ${formatArgument(state)}`;
   const message = `${describeActor(address)} has thrown${where} on ${formatArgument(eventType)}, so nothing was stored`;
-  return new QuorateError("STEP_FAILED", `${message}: ${messageOf(cause)}`, { cause });
+  return new QuorateError("STEP_FAILED", `${message}: ${textOf(cause)}`, { cause });
 }
 
 /** Refuses what needs a live process (A7). */
@@ -59,4 +59,13 @@ export function isTransient(error: unknown): boolean {
 /** Whether a worker cannot go on. */
 export function isFatal(error: unknown): boolean {
   return hasCode(error, "CLOSED", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "SPLIT_CLUSTER");
+}
+
+/** A user's code can throw a value that has no text, such as an object without a prototype. */
+export function textOf(thrown: unknown): string {
+  try {
+    return String(messageOf(thrown));
+  } catch {
+    return "a value that is no error";
+  }
 }

@@ -1,6 +1,6 @@
 /**
  * Names the keys of one kind of actor. They are a released format, which docs/internals/ACTORS.md describes. All keys
- * of an actor contain its address as their only `{tag}`.
+ * of an actor have the same `{tag}`.
  */
 import { createHash } from "node:crypto";
 
@@ -36,8 +36,32 @@ export function parentOf(address: Address): Address | undefined {
 }
 
 /** The first segment has the family's `life`, so that an id which is used again gets other children. */
-export function childAddress(parent: Address, life: string, seq: number): Address {
-  return parent.includes("/") ? `${parent}/${seq}` : `${parent}/${life}.${seq}`;
+export function childAddress(
+  parent: Address,
+  life: string,
+  child: { readonly seq: number; readonly isColocated?: true },
+): Address {
+  const name = child.isColocated === true ? `c${child.seq}` : child.seq;
+  return parent.includes("/") ? `${parent}/${name}` : `${parent}/${life}.${name}`;
+}
+
+const colocatedSegment = /\/(?:\w+\.)?c\d+(?:\/|$)/;
+
+/** Whether the actor has the tag of an ancestor, and so lives in the same shard. */
+export function isColocated(address: Address): boolean {
+  return colocatedSegment.test(address);
+}
+
+/** Writes an address into a key. The segments of colocated children stand behind the tag. */
+function tagged(address: Address): string {
+  const end = address.search(colocatedSegment);
+  return end === -1 ? `{${address}}` : `{${address.slice(0, end)}}(${address.slice(end + 1)})`;
+}
+
+/** Returns `currentEffect().id`. It must stay the same in all releases, because they share jobs during a deployment. */
+export function effectId(address: Address, life: string, seq: number): string {
+  const [, ...path] = address.split("/");
+  return [...(path.length === 0 ? [life] : path), seq].join(".");
 }
 
 /** Returns the id that the caller gave to this actor, or to its first ancestor. */
@@ -46,10 +70,17 @@ export function idOf(address: Address): string {
 }
 
 export function addressIn(key: string): Address {
-  return key.slice(key.indexOf("{") + 1, key.indexOf("}"));
+  const end = key.indexOf("}");
+  const tag = key.slice(key.indexOf("{") + 1, end);
+  return key[end + 1] === "(" ? `${tag}/${key.slice(end + 2, key.indexOf(")", end))}` : tag;
 }
 
-/** A key that wakes a worker. `seq` is the number of an effect's job, and 0 in the lane `steps`. */
+/** The `seq` of the wake key for a timer that the machine of some process lacks. */
+export const unknownTimerSeq = 1;
+/** The `seq` of the key that `Keys.inbox` names. */
+export const inboxSeq = 2;
+
+/** A key that wakes a worker. `seq` is that of an effect's job. In the lane `steps` it is 0, or one of the two above. */
 export interface Wake {
   readonly key: string;
   readonly due: number;
@@ -59,8 +90,8 @@ export interface Wake {
 
 export function readWake(key: string): Wake {
   const tag = key.indexOf("{");
-  const due = Number(key.slice(tag - timeDigits - 1, tag - 1));
-  return { key, due, address: addressIn(key), seq: Number.parseInt(key.slice(key.indexOf("}") + 2), 10) || 0 };
+  const due = Number(key.slice(tag - timeDigits - 1, tag - 1)) || 0;
+  return { key, due, address: addressIn(key), seq: Number.parseInt(key.slice(key.lastIndexOf("/") + 1), 10) || 0 };
 }
 
 /** A claim stands next to its wake key, so that one list or watch shows both. */
@@ -79,6 +110,8 @@ export class Keys {
   readonly roots: string;
   readonly children: string;
   readonly failures: string;
+  readonly alerts: string;
+  readonly drops: string;
 
   constructor(name: string) {
     this.prefix = `${keyPrefix}${escapeName(name)}/`;
@@ -86,33 +119,53 @@ export class Keys {
     this.roots = `${this.prefix}actor/`;
     this.children = `${this.prefix}child/`;
     this.failures = `${this.prefix}failing/`;
+    this.alerts = `${this.prefix}alert/`;
+    this.drops = `${this.prefix}dropped/`;
   }
 
   actor(address: Address): string {
-    return `${address.includes("/") ? this.children : this.roots}{${address}}`;
+    return `${address.includes("/") ? this.children : this.roots}${tagged(address)}`;
   }
 
-  /** The prefix of the records of all descendants of an actor that is no child. */
-  descendants(address: Address, life: string): string {
-    return `${this.children}{${address}/${life}.`;
+  /** The prefix of the records of a root's descendants: those with its tag, or those with others. */
+  descendants(root: Address, life: string, where: "colocated" | "spread"): string {
+    return `${this.children}{${root}${where === "spread" ? "/" : "}("}${life}.`;
   }
 
   /** Without `slot`, the prefix of all entries of the actor's history. */
   history(address: Address, slot: number | "" = ""): string {
-    return `${this.prefix}history/{${address}}/${slot}`;
+    return `${this.prefix}history/${tagged(address)}/${slot}`;
   }
 
   action(address: Address, seq: number): string {
-    return `${this.prefix}action/{${address}}/${seq}`;
+    return `${this.prefix}action/${tagged(address)}/${seq}`;
   }
 
   receipt(address: Address, once: string): string {
     const hash = createHash("sha256").update(once, "utf16le").digest("base64url");
-    return `${this.prefix}once/{${address}}/${hash}`;
+    return `${this.prefix}once/${tagged(address)}/${hash}`;
   }
 
   failing(address: Address): string {
-    return `${this.failures}{${address}}`;
+    return `${this.failures}${tagged(address)}`;
+  }
+
+  alert(address: Address): string {
+    return this.alerts + tagged(address);
+  }
+
+  dropped(address: Address): string {
+    return this.drops + tagged(address);
+  }
+
+  /** The bound below all keys of a lane. */
+  startOf(lane: LaneName): string {
+    return `${this.prefix}${lane}/`;
+  }
+
+  /** This key has no time, so workers also find the events and messages of a sender whose clock is ahead. */
+  inbox(address: Address): string {
+    return `${this.startOf("steps")}-/${tagged(address)}/${inboxSeq}`;
   }
 
   /** The bound below all wake keys that are due at `time` or later. */
@@ -121,6 +174,6 @@ export class Keys {
   }
 
   wake(lane: LaneName, due: number, address: Address, seq = 0): string {
-    return `${this.dueAt(lane, due)}{${address}}/${seq}`;
+    return `${this.dueAt(lane, due)}${tagged(address)}/${seq}`;
   }
 }

@@ -2,8 +2,9 @@
  * Reads a user's machine: which logic a name stands for, and whether it can be durable. The machine may come from
  * another copy of XState than Quorate's own, so nothing here imports XState's code.
  */
+import { createHash } from "node:crypto";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
-import { type ChildOptions, isPromiseLogic, logicNamed } from "#common/xstate-internals";
+import { type ChildOptions, isInlineSource, isPromiseLogic, logicNamed } from "#common/xstate-internals";
 import { checkMajorVersion } from "#common/xstate-versions";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { notDurable } from "./errors.ts";
@@ -12,18 +13,83 @@ export function isMachine(logic: unknown): logic is AnyStateMachine {
   return typeof logic === "object" && logic !== null && "root" in logic && "getInitialSnapshot" in logic;
 }
 
-/** Returns the machine of a descendant, or undefined if the code does not have it any more. */
-export function machineAt(root: AnyStateMachine, src: readonly string[]): AnyStateMachine | undefined {
-  let machine = root;
-  for (const name of src) {
-    const logic = logicNamed(machine, name);
-    if (!isMachine(logic)) return undefined;
-    machine = logic;
+/** Returns the text of code or of a configuration, without the comments and punctuation that compilers change. */
+function sourceOf(part: unknown, depth = 0): string {
+  if (typeof part === "function") {
+    const builtIn = (part as { type?: unknown }).type;
+    if (typeof builtIn === "string") return builtIn;
+    return String(part).replaceAll(/\/\*.*?\*\/|(?<=\s)\/\/[^\n]*|[\s"'`;,()]/gs, "");
   }
-  return machine;
+  if (typeof part !== "object" || part === null) return String(part);
+  if (depth > 32 || isMachine(part) || isPromiseLogic(part)) return "";
+  return `{${Object.entries(part)
+    .map(([name, inner]) => `${name}:${sourceOf(inner, depth + 1)}`)
+    .join()}}`;
 }
 
-function nodesOf(node: AnyStateNode): AnyStateNode[] {
+function digestOf(part: unknown): string {
+  return createHash("sha256").update(sourceOf(part)).digest("base64url").slice(0, 12);
+}
+
+/** Returns the position in the id that XState gives to an invoke without one. */
+export function positionIn(id: string): string | undefined {
+  return /^\d+\./.exec(id)?.[0];
+}
+
+const inputPrints = new WeakMap<object, string>();
+
+/** Returns a fingerprint of the code or the value of an invoke's `input`. */
+export function inputPrintOf(invoke: { readonly input?: unknown }): string {
+  const print = inputPrints.get(invoke) ?? digestOf(invoke.input);
+  inputPrints.set(invoke, print);
+  return print;
+}
+
+const fingerprints = new WeakMap<AnyStateMachine, ReadonlyMap<string, string>>();
+
+/**
+ * Returns a fingerprint for the `src` of each inline invoke, because that `src` is only a position. It covers a
+ * promise's function and `input`, a machine's id, or the configuration of a machine without an id.
+ */
+export function fingerprintsOf(machine: AnyStateMachine): ReadonlyMap<string, string> {
+  const known = fingerprints.get(machine);
+  if (known !== undefined) return known;
+  const found = new Map<string, string>();
+  for (const { src, input } of nodesOf(machine.root).flatMap((node) => node.invoke)) {
+    if (typeof src !== "string" || !isInlineSource(src)) continue;
+    const logic = logicNamed(machine, src) as { readonly config: unknown };
+    const parts = isMachine(logic)
+      ? (logic.config.id ?? logic.config)
+      : [logic.config, typeof input === "function" && input];
+    found.set(src, digestOf(parts));
+  }
+  fingerprints.set(machine, found);
+  return found;
+}
+
+/** Returns the machine, and each machine that it or a descendant can start. */
+export function familyOf(root: AnyStateMachine): Set<AnyStateMachine> {
+  const family = new Set([root]);
+  for (const machine of family) for (const [, logic] of childLogicOf(machine)) if (isMachine(logic)) family.add(logic);
+  return family;
+}
+
+/** Returns the promises and machines that a machine can start, each with its `src`. */
+export function childLogicOf(machine: AnyStateMachine): (readonly [string, unknown])[] {
+  const sources = [...Object.keys(machine.implementations.actors), ...fingerprintsOf(machine).keys()];
+  return sources.map((src) => [src, logicNamed(machine, src)]);
+}
+
+/** Returns the names of the actions that the machine implements or uses. */
+export function actionNamesOf(machine: AnyStateMachine): string[] {
+  const used = nodesOf(machine.root)
+    .flatMap(actionsOf)
+    .filter((action) => typeof action !== "function");
+  const names = used.map((action) => (typeof action === "string" ? action : (action as { type: string }).type));
+  return [...Object.keys(machine.implementations.actions), ...names];
+}
+
+export function nodesOf(node: AnyStateNode): AnyStateNode[] {
   return [node, ...Object.values(node.states).flatMap(nodesOf)];
 }
 

@@ -3,10 +3,12 @@ import type { AnyEventObject } from "xstate";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { Atomic } from "#services/types/public-types";
 import { Call } from "./call.ts";
-import { actorFinished, noSuchActor } from "./errors.ts";
+import { dropJob } from "./drops.ts";
+import { endActor } from "./endings.ts";
+import { actorFinished, hasCode, noSuchActor } from "./errors.ts";
 import { type Address, escapeName } from "./keys.ts";
-import { type ActorRecord, addJob, endActor, type Job, removeJob, unlessExpired } from "./record.ts";
-import type { Records } from "./records.ts";
+import { type ActorRecord, addJob, isTracked, numberOf, unlessExpired } from "./record.ts";
+import type { Change, Records } from "./records.ts";
 import { checkJobs, countJobs } from "./step.ts";
 import { pack } from "./values.ts";
 
@@ -54,11 +56,17 @@ export class Receipt {
     this.#key = records.keys.receipt(address, once);
   }
 
-  async exists(call: Call): Promise<boolean> {
-    return (await this.#records.store.get(this.#key, call.next())) !== undefined;
+  /** A receipt outlasts its actor, but does not count for a later one with that id. */
+  async exists(record: ActorRecord | undefined, call: Call): Promise<boolean> {
+    const entry = await this.#records.store.get(this.#key, call.next());
+    if (entry === undefined || record === undefined) return entry !== undefined;
+    // A receipt of release 0.3 names no life. It cannot belong to an actor that 0.3 has never written.
+    return entry.value === null ? !isTracked(record) : entry.value === record.life;
   }
 
-  readonly write = (commit: Atomic): void => void commit.put(this.#key, null, { ttlMs: receiptTtlMs });
+  writer({ life }: ActorRecord): (commit: Atomic) => void {
+    return (commit) => void commit.put(this.#key, life, { ttlMs: receiptTtlMs });
+  }
 }
 
 /** @throws QuorateError NO_SUCH_ACTOR */
@@ -86,43 +94,55 @@ export async function post(
   const receipt = once === undefined ? undefined : new Receipt(records, address, once);
   let isNew = true;
   await records.update(address, call, async (stored) => {
-    isNew = (await receipt?.exists(call)) !== true;
+    isNew = (await receipt?.exists(stored, call)) !== true;
     if (!isNew) return undefined;
     const record = existing(records, address, life === undefined || stored?.life === life ? stored : undefined);
     if (record.status !== "active") throw actorFinished(address, record);
     const before = countJobs(record);
     addJob(record, records.clock.wall(), { kind: "event", event: pack(event) });
     checkJobs(address, record, before);
-    return { record, also: receipt?.write };
+    return { record, also: receipt?.writer(record) };
   });
   return isNew;
 }
 
 /**
- * Makes the failing jobs of an actor due at once, or drops them.
- * @param seq selects one job.
- * @returns the jobs that were failing.
+ * Makes the failing jobs of an actor due at once, or drops them. `skip` also clears the actor's alert.
+ * @param number selects one job.
+ * @returns how many jobs and alerts that were.
  */
 export async function resolveFailing(
   records: Records,
   address: Address,
   how: "retry" | "skip",
   call: Call,
-  seq?: number,
-): Promise<Job[]> {
-  let failing: Job[] = [];
+  number?: number,
+): Promise<number> {
+  let count = 0;
   await records.update(address, call, (stored) => {
-    const record = existing(records, address, stored);
-    failing = record.jobs.filter((job) => job.failure !== undefined && (seq === undefined || job.seq === seq));
-    for (const job of failing) {
-      if (how === "skip") removeJob(record, job);
-      else if (job.failure !== undefined) job.failure.retryAt = Math.min(job.failure.retryAt, records.clock.wall());
+    const [record, now] = [existing(records, address, stored), Math.floor(records.clock.wall())];
+    count = 0;
+    for (const job of record.jobs) {
+      if (job.failure === undefined || (number !== undefined && numberOf(job) !== number)) continue;
+      count += 1;
+      if (how === "skip") dropJob(record, address, job, "an operator has skipped it");
+      else if (job.isHung === undefined) job.failure.retryAt = Math.min(job.failure.retryAt, now);
+      else {
+        // Another time replaces the wake key, which aborts the hung attempt.
+        job.failure.retryAt = Math.min(job.failure.retryAt - 1, now);
+        delete job.running;
+      }
     }
-    return failing.length === 0 ? undefined : { record };
+    if (how === "skip" && number === undefined && record.alert !== undefined) {
+      delete record.alert;
+      count += 1;
+    }
+    return count === 0 ? undefined : { record };
   });
-  return failing;
+  return count;
 }
 
+/** Deletes one record with its keys, unless another actor has taken the id since. */
 export async function erase(records: Records, address: Address, life: string, call: Call): Promise<void> {
   await records.update(address, call, (record) => (record?.life === life ? { record: null } : undefined));
 }
@@ -133,26 +153,49 @@ export async function erase(records: Records, address: Address, life: string, ca
  * @returns whether the actor existed.
  */
 export async function deleteActor(records: Records, address: Address, call: Call): Promise<boolean> {
+  let root: ActorRecord | undefined;
   let existed = false;
-  const stopped = await records.update(address, call, (record) => {
-    if (record === undefined) return undefined;
+  let isFull = false;
+  const stop = (record: ActorRecord | undefined): Change | undefined => {
+    // After a lost answer, the id may belong to a new actor already.
+    if (record === undefined || (root !== undefined && record.life !== root.life)) return undefined;
+    root = record;
     existed = unlessExpired(record, records.clock.wall()) !== undefined;
-    if (record.seq === 0) return { record: null };
+    if (!record.children.some(({ isMachine, state }) => isMachine && state !== "ended")) return { record: null };
     record.jobs = record.jobs.filter((job) => job.kind === "message" && job.message.type === "stop");
     if (record.status === "active")
       endActor(record, address, { status: "stopped", value: undefined }, records.clock.wall());
     return { record };
+  };
+  const stopped = await records.update(address, call, stop).catch((error: unknown) => {
+    // A full disk takes only deletions, so the children then go without the stop.
+    isFull = hasCode(error, "NO_SPACE");
+    if (!isFull) throw error;
+    return root;
   });
-  if (stopped === undefined) return existed;
-  const prefix = records.keys.descendants(address, stopped.life);
+  if (root === undefined) return false;
+  await eraseDescendants(records, address, root, call);
+  if (stopped !== undefined) await erase(records, address, root.life, call);
+  if (isFull) await eraseDescendants(records, address, root, call);
+  await forgetDrops(records, address, call);
+  return existed;
+}
+
+/** The key of the metric outlasts an actor that expires, but not one that is deleted. */
+async function forgetDrops({ store, keys }: Records, address: Address, call: Call): Promise<void> {
+  const entry = await store.get(keys.dropped(address), call.next());
+  if (entry !== undefined) await store.atomic().delete(entry.key).commit(call.next());
+}
+
+async function eraseDescendants(records: Records, address: Address, root: ActorRecord, call: Call): Promise<void> {
   // A child can start another one until it is deleted itself.
   for (let isEmpty = false; !isEmpty;) {
     isEmpty = true;
-    for await (const child of records.list(prefix)) {
+    for await (const child of records.descendants(address, root)) {
       isEmpty = false;
-      await erase(records, child.address, stopped.life, call.hasTimeout ? call : new Call(records.clock, call.next()));
+      const own = call.hasTimeout ? call : new Call(records.clock, call.next());
+      await erase(records, child.address, root.life, own);
+      await forgetDrops(records, child.address, own);
     }
   }
-  await erase(records, address, stopped.life, call);
-  return existed;
 }

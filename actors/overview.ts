@@ -1,14 +1,17 @@
 /** Reads stored actors for people, without their machine. The command line and the inspector show the results. */
 import type { Call } from "./call.ts";
-import { type Address, idOf, keyPrefix, unescapeName } from "./keys.ts";
+import { droppedType, nameOf } from "./drops.ts";
+import { type Address, addressIn, idOf, keyPrefix, unescapeName } from "./keys.ts";
 import { existing } from "./operations.ts";
 import {
   type ActorRecord,
+  type HistoryRecord,
   type Job,
-  type Packed,
+  numberOf,
   statePaths,
   stateText,
   type Status,
+  stepCount,
   unlessExpired,
 } from "./record.ts";
 import type { ActorStore, Records } from "./records.ts";
@@ -23,7 +26,7 @@ export async function kindsIn(store: ActorStore, call: Call): Promise<string[]> 
     const [entry] = await store.list({ start, end }, { ...call.next(), limit: 1, values: false }).toArray();
     if (entry === undefined) return kinds;
     const [, name = "", part] = entry.key.split("/");
-    if (name !== "" && /^(action|actor|chart|child)$/.test(part ?? "")) kinds.push(unescapeName(name));
+    if (name !== "" && /^(action|actor|alert|chart|child)$/.test(part ?? "")) kinds.push(unescapeName(name));
     start = part === undefined ? `${entry.key}\0` : `${keyPrefix}${name}0`;
   }
 }
@@ -36,7 +39,12 @@ export interface ActorSummary {
   /** The time of the last step. */
   readonly at: string;
   readonly jobs: number;
+  /** The number of its failing jobs, plus one for an alert. */
   readonly failing: number;
+  /** Says that it has ended in an error, or that its family is torn. */
+  readonly alert?: string;
+  /** The number of inputs that it has dropped. */
+  readonly dropped?: number;
 }
 
 export interface JobSummary {
@@ -49,6 +57,8 @@ export interface JobSummary {
 }
 
 export interface ActorDetails extends Omit<ActorSummary, "jobs"> {
+  /** It differs for each snapshot of each actor. */
+  readonly cursor: string;
   readonly value: unknown;
   readonly context: unknown;
   /** The output or the error of a finished actor. */
@@ -59,40 +69,70 @@ export interface ActorDetails extends Omit<ActorSummary, "jobs"> {
 }
 
 const timeText = (time: number): string => new Date(time).toISOString();
-const typeOf = (event: Packed): string => String((plain(event) as { readonly type?: unknown }).type);
 
-export function summaryOf(id: string, { status, value, version, at, jobs }: ActorRecord): ActorSummary {
-  const failing = jobs.filter(({ failure }) => failure !== undefined).length;
-  return { id, status, state: stateText(value), version, at: timeText(at), jobs: jobs.length, failing };
+export function cursorOf(record: ActorRecord): string {
+  return `${record.life}.${stepCount(record)}`;
+}
+
+export function summaryOf(id: string, { status, value, version, at, jobs, alert, dropped }: ActorRecord): ActorSummary {
+  const failing = jobs.filter(({ failure }) => failure !== undefined).length + (alert === undefined ? 0 : 1);
+  const faults = { ...(alert !== undefined && { alert }), ...(dropped !== undefined && { dropped }) };
+  return { id, status, state: stateText(value), version, at: timeText(at), jobs: jobs.length, failing, ...faults };
 }
 
 function jobSummary(job: Job, record: ActorRecord): JobSummary {
-  const { seq, kind, due, failure } = job;
+  const { kind, due, failure } = job;
   const shown = failure && { failure: { ...failure, retryAt: timeText(failure.retryAt) } };
-  return { number: seq, kind, name: nameOf(job, record), due: timeText(due), ...shown };
-}
-
-function nameOf(job: Job, record: ActorRecord): string {
-  if (job.kind === "action") return job.name;
-  if (job.kind === "promise") return record.children.find(({ seq }) => seq === job.child)?.src ?? "";
-  if (job.kind !== "message") return typeOf(job.event);
-  return job.message.type === "event" ? typeOf(job.message.event) : job.message.type;
+  return { number: numberOf(job), kind, name: nameOf(job, record), due: timeText(due), ...shown };
 }
 
 /** Yields the actors that callers have started, in the order of their keys. */
 export async function* actorsOf(
   records: Records,
+  onNewer?: (error: Error) => void,
 ): AsyncGenerator<{ readonly id: string; readonly record: ActorRecord }> {
-  for await (const { address, record } of records.list(records.keys.roots))
+  for await (const { address, record } of records.list(records.keys.roots, onNewer))
     if (unlessExpired(record, records.clock.wall()) !== undefined) yield { id: idOf(address), record };
 }
 
-/** Returns the addresses of the actors, children included, that have a failing job. */
-export async function failingAddresses({ store, keys }: Records, limit?: number): Promise<Address[]> {
-  const entries = await store
-    .list({ prefix: keys.failures }, { values: false, ...(limit !== undefined && { limit }) })
-    .toArray();
-  return entries.map(({ key }) => key.slice(keys.failures.length + 1, -1));
+/** Returns the addresses in the keys below some prefixes. */
+export async function addressesBelow(
+  { store }: Records,
+  prefixes: readonly string[],
+  limit?: number,
+): Promise<Address[]> {
+  const options = { values: false, ...(limit !== undefined && { limit }) };
+  const entries = await Promise.all(prefixes.map((prefix) => store.list({ prefix }, options).toArray()));
+  return [...new Set(entries.flat().map(({ key }) => addressIn(key)))].slice(0, limit);
+}
+
+/** Returns the addresses of the actors, children included, that have a failing job or an alert. */
+export function failingAddresses(records: Records, limit?: number): Promise<Address[]> {
+  return addressesBelow(records, [records.keys.failures, records.keys.alerts], limit);
+}
+
+/** Returns the history of a root, with the drops of its descendants at their times. */
+export async function familyHistory(records: Records, address: Address, root: ActorRecord): Promise<HistoryRecord[]> {
+  const entries = await records.history(address, root);
+  for await (const child of records.descendants(address, root)) {
+    if (child.record.dropped === undefined) continue;
+    for (const { at, event } of await records.history(child.address, child.record)) {
+      if ((event as { readonly type?: unknown }).type !== droppedType) continue;
+      const index = Math.max(
+        0,
+        entries.findLastIndex((entry) => entry.at <= at),
+      );
+      const { step = root.steps, value = root.value } = entries[index] ?? {};
+      entries.splice(index + 1, 0, {
+        life: root.life,
+        step,
+        at,
+        event: { ...(event as object), child: child.record.id },
+        value,
+      });
+    }
+  }
+  return entries;
 }
 
 /** @throws QuorateError NO_SUCH_ACTOR */
@@ -100,14 +140,14 @@ export async function detailsOf(records: Records, address: Address, call: Call):
   const root = existing(records, address, await records.read(address, call));
   const show = (id: string, record: ActorRecord): Omit<ActorDetails, "children"> => ({
     ...summaryOf(id, record),
+    cursor: cursorOf(record),
     value: record.value,
     context: plain(record.context),
     ...(record.result !== undefined && { result: plain(record.result) }),
     jobs: record.jobs.map((job) => jobSummary(job, record)),
   });
   const stored = new Map<Address, ActorRecord>();
-  for await (const child of records.list(records.keys.descendants(address, root.life)))
-    stored.set(child.address, child.record);
+  for await (const child of records.descendants(address, root)) stored.set(child.address, child.record);
   const pathOf = (child: Address): string => {
     const parent = child.slice(0, child.lastIndexOf("/"));
     return (parent === address ? "" : `${pathOf(parent)} > `) + (stored.get(child)?.id ?? "?");
@@ -130,7 +170,7 @@ export interface StepSummary {
 /** @throws QuorateError NO_SUCH_ACTOR */
 export async function historyOf(records: Records, address: Address, call: Call): Promise<StepSummary[]> {
   const record = existing(records, address, await records.read(address, call));
-  return (await records.history(address, record)).map(({ step, at, event, value }) => ({
+  return (await familyHistory(records, address, record)).map(({ step, at, event, value }) => ({
     step,
     at: timeText(at),
     event: plain(event) as { readonly type: string },

@@ -2,17 +2,19 @@
  * The stored form of an actor, and the changes of it that need no machine. The form is a released format: add fields,
  * but do not rename or remove any.
  */
-import { type Address, childAddress, latestTime, parentOf } from "./keys.ts";
+import type { Random } from "#machines/protocol/ports";
+import { type Address, latestTime } from "./keys.ts";
 
-export const format = 1;
 /** The number of steps that an actor's history keeps. */
 export const historyLength = 100;
 /** With this many jobs and a full history, one commit can still delete the actor. */
 export const maxJobs = 800;
 /** A finished child outlasts every call that could still deliver its start again, which would revive it. */
 const minChildKeepMs = 120_000;
-const minBackoffMs = 250;
-const maxBackoffMs = 30_000;
+export const defaultBackoff = { delayMs: 250, maxDelayMs: 30_000 };
+/** The `seq` of an effect is this base, plus 32 random bits, plus 20 bits of the actor's counter. */
+const effectSeqBase = 2 ** 52;
+const effectNumbers = 2 ** 20;
 const maxFailureLength = 500;
 
 /** A value of the user, with its errors and references replaced as values.ts describes. */
@@ -26,23 +28,49 @@ export interface Outcome {
   readonly value: Packed;
 }
 
+/** The fingerprint of each inline machine in a path of `src` names, and null for each named one. */
+export type Fingerprints = readonly (string | null)[];
+
 export type Message =
-  | { readonly type: "start"; readonly src: readonly string[]; readonly id: string; readonly input: Packed }
+  | {
+      readonly type: "start";
+      readonly src: readonly string[];
+      readonly fingerprints?: Fingerprints;
+      readonly id: string;
+      readonly input: Packed;
+    }
   | { readonly type: "event"; readonly event: Packed }
   | { readonly type: "stop" }
   /** This is the last message of a child to its parent. */
   | ({ readonly type: "end" } & Outcome);
 
+interface TimerBody {
+  readonly kind: "timer";
+  id?: string | undefined;
+  event: Packed;
+  /** The receiver, unless the actor sends the event to itself. */
+  readonly to?: Address | undefined;
+  /** The targets of an `after`, by which it is recognised when its delay changes. */
+  leadsTo?: string;
+  /** The machine that has raised this delayed event has a transition for it. */
+  isHandled?: true;
+  /** The timer is due, but the machine of the last writer lacks it. */
+  isUnknown?: true;
+}
+
 type JobBody =
-  /** `to` is absent if the actor sends the event to itself. */
-  | { readonly kind: "timer"; id?: string | undefined; event: Packed; readonly to?: Address | undefined }
-  /** A sender without the machine has stored this event. */
-  | { readonly kind: "event"; readonly event: Packed }
-  | { readonly kind: "message"; readonly to: Address; readonly message: Message }
-  /** Its `ActionPayload` has a key of its own, so that waiting actions do not enlarge each step. */
-  | { readonly kind: "action"; readonly name: string }
+  | TimerBody
+  /** An effect or a sender without the machine has stored this event. It is set aside if its step has failed. */
+  | { readonly kind: "event"; readonly event: Packed; isSetAside?: true }
+  /** `isAfterEnd` marks a message that an action has sent after its actor had finished. */
+  | { readonly kind: "message"; readonly to: Address; readonly message: Message; readonly isAfterEnd?: true }
+  /**
+   * Its `ActionPayload` has a key of its own, so that waiting actions do not enlarge each step. It is optional if the
+   * machine that has made the step had no implementation.
+   */
+  | { readonly kind: "action"; readonly name: string; readonly isOptional?: true }
   /** `outcome` is stored only if the worker that has it cannot make the step that takes it. */
-  | { readonly kind: "promise"; readonly child: number; readonly input: Packed; outcome?: Outcome };
+  | { readonly kind: "promise"; readonly child: number; input: Packed; outcome?: Outcome; endedAt?: number };
 
 export type Job = JobBody & {
   readonly seq: number;
@@ -50,6 +78,20 @@ export type Job = JobBody & {
   readonly due: number;
   /** How often a worker has started this effect. */
   attempts?: number;
+  /** The attempt that has begun and not ended. If it has no claim, its worker has died. */
+  running?: number;
+  /** The number of attempts that have thrown, rejected or timed out. */
+  failed?: number;
+  /** The number of attempts in a row whose worker has died. */
+  deaths?: number;
+  /** The running attempt was reported as hung. */
+  isHung?: true;
+  /** How many events the effect has sent, for each receiver and type. */
+  sent?: [string, number][];
+  /** Its outcome, or the event of its action, lacks parts that could not be stored. */
+  isPartial?: true;
+  /** The span that has caused the job, as a W3C `traceparent`. */
+  trace?: string;
   failure?: { readonly message: string; readonly count: number; retryAt: number };
 };
 export type JobOf<Kind extends Job["kind"]> = Extract<Job, { readonly kind: Kind }>;
@@ -68,6 +110,14 @@ export interface Child {
   id: string;
   src: string;
   readonly isMachine: boolean;
+  /** It has the tag of its parent, so a keyspace keeps both in one shard. */
+  readonly isColocated?: true;
+  /** Identifies inline logic, whose `src` is only a position. */
+  fingerprint?: string;
+  /** Tells invokes of the same logic apart, if their ids are only positions. */
+  inputPrint?: string;
+  /** One of its own events has made the parent stop it. */
+  hasCausedStop?: true;
   /** Its name in the snapshot's `children`. */
   key?: string | undefined;
   isInvoked: boolean;
@@ -77,20 +127,27 @@ export interface Child {
 }
 
 export interface ActorRecord {
-  readonly format: number;
+  /** See format.ts. */
+  format: number;
   /** A random name that an actor shares with its descendants. It differs each time that an id is used. */
   readonly life: string;
   /** The id that XState knows the actor by. */
   readonly id: string;
   /** The names of the child machines that lead from the kind's machine to this actor's. */
-  readonly src: readonly string[];
+  src: readonly string[];
+  fingerprints?: Fingerprints;
   version: number;
   keepMs: number;
   /** The number of commits. */
   rev: number;
   /** The last commit of each recent writer, as writer, its number for the commit, and `rev`. Oldest first. */
   writers: (readonly [string, number, number])[];
+  /** The number of entries that its history has had. */
   steps: number;
+  /** How many of those entries are drops, and no steps. */
+  dropEntries?: number;
+  /** The number of inputs that it has dropped. */
+  dropped?: number;
   /** The time of the last step. */
   at: number;
   /** The last number that was given to a job or a child. */
@@ -111,6 +168,16 @@ export interface ActorRecord {
   heard: [Address, number][];
   jobs: Job[];
   expiresAt?: number;
+  /** Why the actor counts as failing, apart from its jobs. */
+  alert?: string;
+  /** It equals `rev` unless release 0.3, which does not know this field, has written the record. */
+  trackedRev?: number;
+  /** It has had a child machine with its own tag. */
+  hasColocated?: true;
+  /** It has had a child machine with another tag. */
+  hasSpread?: true;
+  /** Entries of `heard` were deleted, so a missing one does not prove that a message is new. */
+  hasForgotten?: true;
 }
 
 export interface HistoryRecord {
@@ -124,13 +191,39 @@ export interface HistoryRecord {
 export function newRecord(life: string, id: string, src: readonly string[]): ActorRecord {
   const counts = { version: 0, keepMs: 0, rev: 0, steps: 0, at: 0, seq: 0 };
   const lists = { writers: [], remembered: [], spent: [], children: [], heard: [], jobs: [] };
-  return { format, life, id, src, status: "active", value: {}, context: undefined, ...counts, ...lists };
+  return { format: 1, life, id, src, status: "active", value: {}, context: undefined, ...counts, ...lists };
 }
 
 export function addJob(record: ActorRecord, due: number, body: JobBody): number {
   record.seq += 1;
   record.jobs.push({ ...body, seq: record.seq, due: Math.min(Math.ceil(due), latestTime) });
   return record.seq;
+}
+
+/**
+ * Adds a promise or an action. Its `seq` is part of its id, and a restore takes the actor's counter back. So the `seq`
+ * has random bits too. Effects are ordered by their position in `jobs`.
+ */
+export function addEffect(record: ActorRecord, due: number, body: JobBody, random: Random): number {
+  record.seq += 1;
+  const seq = effectSeqBase + random.below(2 ** 32) * effectNumbers + (record.seq % effectNumbers);
+  record.jobs.push({ ...body, seq, due: Math.ceil(due) });
+  return seq;
+}
+
+/** Returns the number by which people name a job. */
+export function numberOf({ seq }: Job): number {
+  return seq < effectSeqBase ? seq : seq % effectNumbers || effectNumbers;
+}
+
+/** Returns the number of steps, which grows with each new snapshot. */
+export function stepCount({ steps, dropEntries = 0 }: ActorRecord): number {
+  return steps - dropEntries;
+}
+
+/** Whether all writers of the record have maintained the fields that release 0.3 lacks. */
+export function isTracked({ rev, trackedRev = 0 }: ActorRecord): boolean {
+  return trackedRev === rev;
 }
 
 export function removeJob(record: ActorRecord, job: Job): void {
@@ -143,64 +236,18 @@ export function isAfterTimer(id: string | undefined): id is string {
   return id?.startsWith("xstate.after.") === true;
 }
 
-export function markFailing(job: Job, message: string, now: number): void {
+/** Returns the pause after this many failures. */
+export function pauseAfter(failures: number, { delayMs, maxDelayMs } = defaultBackoff): number {
+  return Math.min(maxDelayMs, delayMs * 2 ** Math.min(failures - 1, 64));
+}
+
+export function shortened(message: string): string {
+  return message.slice(0, maxFailureLength).toWellFormed();
+}
+
+export function markFailing(job: Job, message: string, retryAt: number): void {
   const count = (job.failure?.count ?? 0) + 1;
-  const retryAt = now + Math.min(maxBackoffMs, minBackoffMs * 2 ** (count - 1));
-  job.failure = { message: message.slice(0, maxFailureLength).toWellFormed(), count, retryAt };
-}
-
-export function wakeTime(job: Job): number {
-  return job.failure?.retryAt ?? job.due;
-}
-
-/** Returns the job that all others of its kind wait for: the earliest timer, or else the oldest job. */
-export function firstJob<Kind extends Job["kind"]>(record: ActorRecord, kind: Kind): JobOf<Kind> | undefined {
-  let first: Job | undefined;
-  for (const job of record.jobs)
-    if (job.kind === kind && (first === undefined || (kind === "timer" && job.due < first.due))) first = job;
-  return first as JobOf<Kind> | undefined;
-}
-
-/** Returns the oldest stored event. A failing one holds back only the stored events behind it (A5). */
-export function waitingEvent(record: ActorRecord): JobOf<"event"> | undefined {
-  const job = firstJob(record, "event");
-  return job?.failure === undefined ? job : undefined;
-}
-
-export type StepJob = JobOf<"message" | "timer" | "event">;
-
-/** Returns the next job of the lane `steps`. At equal times a message is first, as XState delivers it at once. */
-export function nextStepJob(record: ActorRecord): StepJob | undefined {
-  let next: StepJob | undefined;
-  for (const job of [firstJob(record, "message"), firstJob(record, "timer"), firstJob(record, "event")])
-    if (job !== undefined && (next === undefined || wakeTime(job) < wakeTime(next))) next = job;
-  return next;
-}
-
-export type EffectJob = JobOf<"action" | "promise">;
-
-/** Returns the effects that may run side by side: all promises, and the oldest action. */
-export function runnableEffects(record: ActorRecord): EffectJob[] {
-  const action = firstJob(record, "action");
-  return record.jobs.filter((job): job is EffectJob => job.kind === "promise" || job === action);
-}
-
-export function stopChild(record: ActorRecord, address: Address, child: Child, at: number): void {
-  if (child.state !== "running") return;
-  child.state = child.isMachine ? "stopping" : "ended";
-  const to = childAddress(address, record.life, child.seq);
-  if (child.isMachine) addJob(record, at, { kind: "message", to, message: { type: "stop" } });
-  else record.jobs = record.jobs.filter((job) => job.kind !== "promise" || job.child !== child.seq);
-}
-
-/** Ends an actor: it cancels its timers, stops its children and tells its parent. Its named actions still run. */
-export function endActor(record: ActorRecord, address: Address, outcome: Outcome, at: number): void {
-  record.status = outcome.status;
-  record.result = outcome.value;
-  record.jobs = record.jobs.filter(({ kind }) => kind !== "timer" && kind !== "event");
-  for (const child of record.children) stopChild(record, address, child, at);
-  const to = parentOf(address);
-  if (to !== undefined) addJob(record, at, { kind: "message", to, message: { type: "end", ...outcome } });
+  job.failure = { message: shortened(message), count, retryAt: Math.min(Math.ceil(retryAt), latestTime) };
 }
 
 /** Starts `keepMs` if the actor has finished and has no job left (A10). */

@@ -2,30 +2,46 @@
  * Reads and changes the stored actors of one kind. Each change is one commit, which checks the version of the actor's
  * record and keeps its other keys in step with it (A1). Nothing here needs the machine.
  */
-import { QuorateError } from "#common/errors";
+import { invariant, QuorateError } from "#common/errors";
 import type { Clock, Random } from "#machines/protocol/ports";
+import { internalsOf } from "#services/cluster/client-internals";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { Atomic, EnsembleClient, Entry } from "#services/types/public-types";
 import { type Call, within } from "./call.ts";
+import { type Drop, takeDrops } from "./drops.ts";
 import { describeActor, hasCode, isTransient, NewerActorError } from "./errors.ts";
-import { type Address, addressIn, Keys } from "./keys.ts";
+import { formatOf, latestFormat, stepsWakeTime } from "./format.ts";
+import { type Address, addressIn, Keys, unknownTimerSeq } from "./keys.ts";
 import {
   type ActionPayload,
   type ActorRecord,
-  format,
   historyLength,
   type HistoryRecord,
-  nextStepJob,
-  runnableEffects,
+  isTracked,
+  type Job,
   startExpiry,
-  wakeTime,
 } from "./record.ts";
+import { earliestTimer, immediateJob, runnableEffects, wakeTime } from "./schedule.ts";
 
 /** The calls of an ensemble that durable actors use. */
 export type ActorStore = Pick<
   EnsembleClient<unknown>,
-  "get" | "settle" | "put" | "safeDelete" | "atomic" | "list" | "watch" | "session"
+  "name" | "get" | "settle" | "put" | "safeDelete" | "atomic" | "list" | "watch" | "session"
 >;
+
+/** An ensemble, or one shard of a keyspace. */
+export type Shard = Pick<ActorStore, "name" | "list" | "watch">;
+
+/** A record as it was read or written. An update that starts from it saves a read, unless it is out of date. */
+export interface Known {
+  readonly record: ActorRecord | undefined;
+  readonly version: string | undefined;
+}
+
+export interface Listed {
+  readonly address: Address;
+  readonly record: ActorRecord;
+}
 
 export interface Change {
   /** The record to store. Null deletes the actor. */
@@ -34,16 +50,18 @@ export interface Change {
   readonly payloads?: ReadonlyMap<number, ActionPayload>;
   /** Adds further checks and writes to the commit. */
   readonly also?: ((commit: Atomic) => void) | undefined;
-  /** Is called once, if the commit is known to be stored. */
-  readonly committed?: () => void;
+  /** Is called once, if the commit is known to be stored. The record's version is missing if the answer was lost. */
+  readonly committed?: (version?: string) => void;
   /** Asks for another decision after this commit, before any other call of this process changes the actor. */
   readonly again?: boolean;
 }
 
 /** Makes other changes of the actor first, while the call keeps its place in the queue. The decision is then repeated. */
 export interface Detour {
-  first(update: (decide: Decide) => Promise<unknown>): Promise<void>;
+  first(update: Update): Promise<void>;
 }
+
+export type Update = (decide: Decide) => Promise<ActorRecord | undefined>;
 
 export type Decision = Change | Detour | undefined;
 
@@ -54,12 +72,16 @@ export type Decide = (record: ActorRecord | undefined) => Decision | Promise<Dec
 const maxWriters = 64;
 const maxConflictPauseMs = 64;
 const settlePauseMs = 20;
+/** An actor's drops count in the metric for this long after the last one. */
+const droppedTtlMs = 86_400_000;
 
 export class Records {
   readonly store: ActorStore;
   readonly keys: Keys;
   readonly clock: Clock;
   readonly random: Random;
+  /** Receives each drop that this process has stored. */
+  onDropped: ((address: Address, drop: Drop) => void) | undefined;
   readonly #writer: string;
   #commits = 0;
   /** The end of the queue of each actor that this process is changing. */
@@ -87,9 +109,41 @@ export class Records {
     return recordOf(await this.store.get(this.keys.actor(address), call.next()));
   }
 
-  async *list(prefix: string): AsyncGenerator<{ readonly address: Address; readonly record: ActorRecord }> {
-    for await (const entry of this.store.list({ prefix }))
-      yield { address: addressIn(entry.key), record: recordOf(entry) as ActorRecord };
+  async fetch(address: Address, call: Call): Promise<Known> {
+    const entry = await this.store.get(this.keys.actor(address), call.next());
+    return { record: recordOf(entry), version: entry?.version };
+  }
+
+  get isKeyspace(): boolean {
+    // A user's own wrapper of an ensemble has only the public calls.
+    return "shardOf" in this.store;
+  }
+
+  /** Returns the parts of the store that can fail independently. */
+  async shards(call: Call): Promise<readonly Shard[]> {
+    if (!this.isKeyspace) return [this.store];
+    const internals = internalsOf(this.store);
+    return internals.withEnsembles(call.next(), async (names) => names.map((name) => internals.open(name)));
+  }
+
+  /** @param onNewer gets the error for each record of a later release, which is then left out. */
+  async *list(prefix: string, onNewer?: (error: QuorateError, address: Address) => void): AsyncGenerator<Listed> {
+    for await (const entry of this.store.list({ prefix })) {
+      const address = addressIn(entry.key);
+      try {
+        yield { address, record: recordOf(entry) as ActorRecord };
+      } catch (error) {
+        if (onNewer === undefined || !(error instanceof NewerActorError)) throw error;
+        onNewer(error, address);
+      }
+    }
+  }
+
+  /** Yields the stored descendants of a root. It asks other shards only if the family may be spread over them. */
+  async *descendants(address: Address, root: ActorRecord): AsyncGenerator<Listed> {
+    if (root.hasColocated === true) yield* this.list(this.keys.descendants(address, root.life, "colocated"));
+    if (root.hasSpread === true || (root.seq > 0 && !isTracked(root)))
+      yield* this.list(this.keys.descendants(address, root.life, "spread"));
   }
 
   /** Returns the kept steps of an actor, oldest first. */
@@ -106,7 +160,7 @@ export class Records {
    * @returns the record as it is stored afterwards.
    * @throws QuorateError UNKNOWN_OUTCOME only if the outcome could not be found in time; the errors of `decide`.
    */
-  async update(address: Address, call: Call, decide: Decide): Promise<ActorRecord | undefined> {
+  async update(address: Address, call: Call, decide: Decide, known?: Known): Promise<ActorRecord | undefined> {
     const before = this.#queues.get(address);
     let leave!: () => void;
     const own = new Promise<void>((resolve) => (leave = resolve));
@@ -115,29 +169,39 @@ export class Records {
     void end.then(() => this.#queues.get(address) === end && this.#queues.delete(address));
     try {
       if (before !== undefined) await call.wait(before);
-      return await this.#update(address, call, decide);
+      return await this.#update(address, call, decide, before === undefined ? known : undefined);
     } finally {
       leave();
     }
   }
 
-  async #update(address: Address, call: Call, decide: Decide): Promise<ActorRecord | undefined> {
-    for (let pauseMs = 1; ;) {
-      const entry = await this.store.get(this.keys.actor(address), call.next());
-      const record = recordOf(entry);
+  async #update(address: Address, call: Call, decide: Decide, known?: Known): Promise<ActorRecord | undefined> {
+    for (let pauseMs = 1, guess = known; ; guess = undefined) {
+      const { record, version } = guess ?? (await this.fetch(address, call));
       const owned = this.keysOf(address, record);
       const { life, steps = 0 } = record ?? {};
-      const change = await decide(record);
+      const olderJobs = call.trace === undefined ? undefined : new Set(record?.jobs);
+      let change: Decision;
+      try {
+        change = await decide(record);
+      } catch (error) {
+        if (guess === undefined) throw error;
+      }
+      // Only a commit checks the version, so any other result of a guess needs a read.
+      if (change === undefined && guess !== undefined) continue;
       if (change === undefined) return record;
       if ("first" in change) {
         await change.first((other) => this.#update(address, call, other));
         continue;
       }
-      const commit = this.store.atomic().check(this.keys.actor(address), entry?.version);
-      if (change.record?.life !== life) this.#deleteHistory(commit, address, steps, change);
-      this.#write(commit, address, owned, change);
-      if (await this.#commit(commit, address, entry, change, call)) {
-        change.committed?.();
+      if (call.trace !== undefined)
+        for (const job of change.record?.jobs ?? []) if (olderJobs?.has(job) === false) job.trace = call.trace;
+      const commit = this.store.atomic().check(this.keys.actor(address), version);
+      const drops = this.#write(commit, address, owned, change, change.record?.life === life ? 0 : steps);
+      const stored = await this.#commit(commit, address, version, change, call);
+      if (stored !== false) {
+        change.committed?.(stored === true ? undefined : stored);
+        for (const drop of drops) this.onDropped?.(address, drop);
         if (change.again !== true) return change.record ?? undefined;
         continue;
       }
@@ -148,34 +212,53 @@ export class Records {
     }
   }
 
-  /** Returns the keys that follow from a record: those that wake workers, and those of actions and failures. */
-  keysOf(address: Address, record: ActorRecord | null | undefined): Set<string> {
+  /**
+   * Returns the keys that follow from a record: those that wake workers, and those of actions and failures. The value
+   * of an effect's wake key is true if its time is no deadline.
+   */
+  keysOf(address: Address, record: ActorRecord | null | undefined): Map<string, true | null> {
     const { keys } = this;
-    const owned = new Set<string>();
+    const owned = new Map<string, true | null>();
     if (record === undefined || record === null) return owned;
-    const next = nextStepJob(record);
-    const due = next === undefined ? record.expiresAt : wakeTime(next);
-    if (due !== undefined) owned.add(keys.wake("steps", due, address));
-    for (const job of runnableEffects(record)) owned.add(keys.wake("effects", wakeTime(job), address, job.seq));
+    const due = stepsWakeTime(record) ?? record.expiresAt;
+    if (due !== undefined) owned.set(keys.wake("steps", due, address), null);
+    const unknown = earliestTimer(record, "unknown");
+    if (unknown !== undefined) owned.set(keys.wake("steps", unknown.due, address, unknownTimerSeq), null);
+    if (immediateJob(record) !== undefined) owned.set(keys.inbox(address), null);
+    if (record.alert !== undefined) owned.set(keys.alert(address), null);
+    for (const job of runnableEffects(record))
+      owned.set(keys.wake("effects", wakeTime(job), address, job.seq), job.failure === undefined || null);
     for (const job of record.jobs) {
-      if (job.kind === "action") owned.add(keys.action(address, job.seq));
-      if (job.failure !== undefined) owned.add(keys.failing(address));
+      if (job.kind === "action") owned.set(keys.action(address, job.seq), null);
+      if (job.failure !== undefined) owned.set(keys.failing(address), null);
     }
     return owned;
   }
 
-  #deleteHistory(commit: Atomic, address: Address, steps: number, { history }: Change): void {
-    for (let step = 1; step <= Math.min(steps, historyLength); step += 1)
-      if (step !== history?.step) commit.delete(this.keys.history(address, step % historyLength));
-  }
-
-  #write(commit: Atomic, address: Address, before: ReadonlySet<string>, change: Change): void {
+  #write(
+    commit: Atomic,
+    address: Address,
+    before: ReadonlyMap<string, unknown>,
+    change: Change,
+    formerSteps: number,
+  ): readonly Drop[] {
     const { keys } = this;
     const { record, history, payloads } = change;
-    if (history !== undefined) commit.put(keys.history(address, history.step % historyLength), history);
+    const now = this.clock.wall();
+    const { drops, entries } = takeDrops(record, now);
+    for (const entry of history === undefined ? entries : [history, ...entries])
+      commit.put(keys.history(address, entry.step % historyLength), entry);
+    // The history of a former actor with this id goes, except for the slots that the new one has just taken.
+    for (let step = (record?.steps ?? 0) + 1; step <= Math.min(formerSteps, historyLength); step += 1)
+      commit.delete(keys.history(address, step % historyLength));
+    if (drops.length > 0) commit.put(keys.dropped(address), record?.dropped, { ttlMs: droppedTtlMs });
     if (record === null) commit.delete(keys.actor(address));
     else {
-      startExpiry(record, this.clock.wall());
+      invariant(record.steps > 0, "a stored actor has made its first step");
+      invariant(record.expiresAt === undefined || record.jobs.length === 0, "an actor with a job does not expire");
+      startExpiry(record, now);
+      record.format = formatOf(address, record);
+      if (isTracked(record)) record.trackedRev = record.rev + 1;
       record.rev += 1;
       this.#commits += 1;
       const others = record.writers.filter(([writer]) => writer !== this.#writer).slice(1 - maxWriters);
@@ -184,22 +267,29 @@ export class Records {
     }
     const after = this.keysOf(address, record);
     const values = new Map(Array.from(payloads ?? [], ([seq, payload]) => [keys.action(address, seq), payload]));
-    for (const key of before) if (!after.has(key)) commit.delete(key);
-    for (const key of after) if (!before.has(key)) commit.put(key, values.get(key) ?? null);
+    for (const key of before.keys()) if (!after.has(key)) commit.delete(key);
+    // In this order, a watch never shows a claimed wake key without its claim.
     change.also?.(commit);
+    for (const [key, value] of after) if (!before.has(key)) commit.put(key, values.get(key) ?? value);
+    return drops;
   }
 
-  /** Returns whether the commit is stored. If it is not, it never will be. */
-  async #commit(commit: Atomic, address: Address, read: Entry<unknown> | undefined, change: Change, call: Call) {
+  /** Returns false if the commit is not stored, and never will be. Otherwise it returns the record's version, or true. */
+  async #commit(
+    commit: Atomic,
+    address: Address,
+    read: string | undefined,
+    change: Change,
+    call: Call,
+  ): Promise<string | boolean> {
     try {
-      await commit.commit(call.next());
-      return true;
+      return (await commit.commit(call.next())).versions.get(this.keys.actor(address)) ?? true;
     } catch (error) {
       if (hasCode(error, "PRECONDITION_FAILED")) return false;
       if (hasCode(error, "INVALID_ARGUMENT")) throw unstorable(address, error);
       if (!hasCode(error, "UNKNOWN_OUTCOME")) throw error;
       const settled = await this.#settle(address, call, error);
-      if (settled !== undefined && settled.version === read?.version) return false;
+      if (settled !== undefined && settled.version === read) return false;
       // A deletion is decided again, which is harmless.
       if (change.record === null) return false;
       const found = findCommit(recordOf(settled), change.record);
@@ -221,6 +311,18 @@ export class Records {
   }
 }
 
+/** Makes a decision about a job, unless another process has finished it or the actor was deleted. */
+export function ofJob<J extends Job>(
+  life: string,
+  { seq }: J,
+  decide: (record: ActorRecord, job: J) => Decision,
+): Decide {
+  return (record) => {
+    const job = record?.life === life ? record.jobs.find((one) => one.seq === seq) : undefined;
+    return record === undefined || job === undefined ? undefined : decide(record, job as J);
+  };
+}
+
 /** Returns whether `written` is among the commits that have led to `stored`, or undefined if that cannot be told. */
 function findCommit(stored: ActorRecord | undefined, written: ActorRecord): boolean | undefined {
   if (stored?.life !== written.life) return undefined;
@@ -240,9 +342,9 @@ function unstorable(address: Address, cause: QuorateError): QuorateError {
 export function recordOf(entry: Entry<unknown> | undefined): ActorRecord | undefined {
   if (entry === undefined) return undefined;
   const record = Object(entry.value) as ActorRecord;
-  if (record.format > format)
+  if (record.format > latestFormat)
     throw new NewerActorError(addressIn(entry.key), record, "was stored by a later release of Quorate");
-  if (record.format !== format || !Array.isArray(record.jobs))
+  if (!(record.format >= 1) || !Array.isArray(record.jobs))
     throw new QuorateError("CORRUPT", `the key ${formatArgument(entry.key)} holds no durable actor: delete it`);
   return record;
 }

@@ -35,7 +35,7 @@ export class Refs {
     const parent = parentOf(address);
     this.self = Object.assign(this.of(address, record.id), { getSnapshot: ownSnapshot });
     withParent(this.self, parent === undefined ? undefined : this.of(parent, "parent"));
-    for (const { seq, id } of record.children) this.of(childAddress(address, record.life, seq), id);
+    for (const child of record.children) this.of(childAddress(address, record.life, child), child.id);
   }
 
   readonly of = (address: Address, id: string): Ref =>

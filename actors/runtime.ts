@@ -1,32 +1,34 @@
-/** Makes the steps of one kind of actor: for callers, and for the timers, events and messages that workers find due. */
+/** Makes the steps of one kind of actor: for callers, and for the timers, events and results that its records hold. */
 import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import { messageOf } from "#common/realms";
+import { invariant, QuorateError } from "#common/errors";
 import type { ExecutableAction } from "#common/xstate-internals";
+import type { Random } from "#machines/protocol/ports";
 import { formatArgument } from "#services/rpc/arguments";
 import { Call, workerTimeoutMs } from "./call.ts";
-import { actorFinished, hasCode, isJobFailure, NewerActorError } from "./errors.ts";
-import { type Address, childAddress, idOf, parentOf, type Wake } from "./keys.ts";
+import type { Code } from "./code.ts";
+import { type Drop, drop, dropJob, droppedError, nameOf } from "./drops.ts";
+import { actorFinished, describeActor, hasCode, isJobFailure, NewerActorError, textOf } from "./errors.ts";
+import { type Address, idOf, unknownTimerSeq, type Wake } from "./keys.ts";
 import { stateOfAction } from "./logic.ts";
-import { erase, existing, post, Receipt } from "./operations.ts";
+import { Messages } from "./messages.ts";
+import { erase, existing, Receipt } from "./operations.ts";
 import {
   type ActorRecord,
   addJob,
-  endActor,
-  firstJob,
   type Job,
-  type JobOf,
   markFailing,
   newRecord,
-  nextStepJob,
+  pauseAfter,
   removeJob,
-  type StepJob,
+  stateText,
   unlessExpired,
-  waitingEvent,
-  wakeTime,
 } from "./record.ts";
-import type { Change, Decide, Decision, Detour, Records } from "./records.ts";
-import { checkNotNewer, type Code } from "./restore.ts";
+import { type Change, type Decision, type Known, ofJob, type Records, type Update } from "./records.ts";
+import { checkNotNewer } from "./restore.ts";
+import { changeOf, storeResult } from "./results.ts";
+import { dueStepJob, firstInput, type Input, timeOf, waitingEvent, wakeTime } from "./schedule.ts";
 import { Step, type Surroundings } from "./step.ts";
+import type { Tracer } from "./tracing.ts";
 
 /** How the runtime reaches the people who run it. */
 export interface Reporter {
@@ -37,30 +39,54 @@ export interface Reporter {
 
 /** After this many jobs of one actor, a worker turns to the others. */
 const jobsPerTurn = 100;
+/** Beyond this number, the oldest event that was set aside is dropped, so that bad events cannot fill an actor. */
+const maxSetAside = 100;
+const maxDeclined = 100_000;
 
 export class Runtime implements Surroundings {
   readonly code: Code;
   readonly records: Records;
+  readonly random: Random;
+  readonly messages: Messages = new Messages(this);
   readonly #reporter: Reporter;
+  readonly #tracer: Tracer | undefined;
+  /** The wake keys of timers that this machine lacks too, whose actors need not be read again. */
+  readonly #declined = new Set<string>();
   readonly #warnedActions = new WeakSet<object>();
   readonly #warnedStates = new Set<string>();
 
-  constructor(code: Code, records: Records, reporter: Reporter) {
+  constructor(code: Code, records: Records, reporter: Reporter, tracer?: Tracer) {
     this.code = code;
     this.records = records;
+    this.random = records.random;
     this.#reporter = reporter;
+    this.#tracer = tracer;
+    records.onDropped = (address, dropped) => this.report(droppedError(address, dropped), address);
   }
 
   get now(): number {
     return this.records.clock.wall();
   }
 
-  workerCall(): Call {
-    return new Call(this.records.clock, { timeoutMs: workerTimeoutMs });
+  get isKeyspace(): boolean {
+    return this.records.isKeyspace;
+  }
+
+  workerCall(trace?: string): Call {
+    return Object.assign(new Call(this.records.clock, { timeoutMs: workerTimeoutMs }), { trace });
   }
 
   open(address: Address, record: ActorRecord): Step {
     return new Step(this.code, this, address, record, this.now);
+  }
+
+  /** Runs `work` in a span, if the application records any. The jobs that `call` stores are linked to that span. */
+  traced<T>(span: Parameters<Tracer["run"]>[0], call: Call, work: () => Promise<T>): Promise<T> {
+    if (this.#tracer?.isRecording() !== true) return work();
+    return this.#tracer.run(span, (trace) => {
+      call.trace = trace;
+      return work();
+    });
   }
 
   async start(address: Address, input: unknown, call: Call): Promise<AnyMachineSnapshot> {
@@ -76,7 +102,7 @@ export class Runtime implements Surroundings {
   async send(
     address: Address,
     event: AnyEventObject,
-    once: string | undefined,
+    { once, strict }: { readonly once?: string; readonly strict?: boolean },
     call: Call,
   ): Promise<AnyMachineSnapshot> {
     const receipt = once === undefined ? undefined : new Receipt(this.records, address, once);
@@ -88,51 +114,102 @@ export class Runtime implements Surroundings {
       // The numbers tell which stored events precede this call, because their senders' clocks may be ahead.
       lastSeq ??= stored?.seq;
       const earlier = stored && waitingEvent(stored);
-      if (stored !== undefined && earlier !== undefined && earlier.seq <= (lastSeq ?? 0))
-        return this.#applyFirst(this.open(address, stored), earlier);
-      if (receipt !== undefined && (await receipt.exists(call))) return undefined;
+      if (stored !== undefined && earlier !== undefined && earlier.seq <= (lastSeq ?? 0)) {
+        const first = this.catchUp(this.open(address, stored), earlier.due);
+        invariant(first !== undefined, "a waiting event is an input at its own time");
+        return first;
+      }
+      if (receipt !== undefined && (await receipt.exists(stored, call))) return undefined;
       const record = existing(this.records, address, stored);
       if (record.status !== "active") throw actorFinished(address, record);
       sentAt ??= this.now;
       step = this.open(address, record);
-      return this.fireOverdue(step, sentAt) ?? { ...changeOf(step.apply(event, sentAt)), also: receipt?.write };
+      const first = this.catchUp(step, sentAt);
+      if (first !== undefined) return first;
+      if (!step.apply(event, sentAt).hasTakenTransition && strict === true) {
+        const where = `${describeActor(address)} in the state ${formatArgument(stateText(record.value))}`;
+        throw new QuorateError("EVENT_IGNORED", `${where} has no transition that takes ${formatArgument(event.type)}`);
+      }
+      return { ...changeOf(step), also: receipt?.writer(record) };
     });
     // The commit with the receipt may have come after the actor was read.
     step ??= this.open(address, existing(this.records, address, await this.records.read(address, call)));
     return step.snapshot;
   }
 
-  /** Returns what must precede an event of this time: a stored event (A2), or an overdue timer (A3). */
+  /** Returns what must precede an input of this time: a stored event or result (A2), or an overdue timer (A3). */
   catchUp(step: Step, time: number): Decision {
-    const earlier = waitingEvent(step.record);
-    return earlier !== undefined && earlier.due <= Math.ceil(time)
-      ? this.#applyFirst(step, earlier)
-      : this.fireOverdue(step, time);
+    const { address, record } = step;
+    const first = firstInput(record, time, step.now);
+    if (first === undefined || first.kind === "timer") return this.fireOverdue(step, time);
+    return { first: async (update) => void (await this.attempt(address, record.life, first, update, true)) };
   }
 
-  #applyFirst({ address, record }: Step, job: JobOf<"event">): Detour {
-    return {
-      first: (update) =>
-        this.#orFailing(address, record.life, job, update, () =>
-          update(ofJob(record.life, job, (current, own) => this.#take(address, current, own))),
-        ),
-    };
-  }
-
-  /** Returns the change that fires the actor's first timer, if that is due at `time`. */
+  /** Returns the change that fires a timer, if that is the actor's first input until `time`. */
   fireOverdue(step: Step, time: number): Change | undefined {
-    const timer = firstJob(step.record, "timer");
-    if (timer === undefined || timer.due > Math.min(time, step.now)) return undefined;
-    const { record, refs } = step;
-    removeJob(record, timer);
-    if (timer.to === undefined) step.apply(refs.unpack(timer.event) as AnyEventObject, timer.due);
-    else
-      addJob(step.save().record, timer.due, {
-        kind: "message",
-        to: timer.to,
-        message: { type: "event", event: timer.event },
-      });
-    return { ...changeOf(step), again: true };
+    const timer = firstInput(step.record, time, step.now);
+    return timer?.kind === "timer" ? { ...changeOf(this.#apply(step, timer)), again: true } : undefined;
+  }
+
+  #apply(step: Step, job: Input): Step {
+    removeJob(step.record, job);
+    if (job.kind === "promise") {
+      invariant(job.outcome !== undefined, "only a promise that has ended is an input");
+      return step.endChild(job.child, job.outcome, Math.min(job.endedAt ?? step.now, step.now));
+    }
+    invariant(job.kind !== "timer" || job.due <= step.now, "no timer fires before its deadline");
+    if (job.kind === "event" || job.to === undefined)
+      return step.apply(step.refs.unpack(job.event) as AnyEventObject, Math.min(job.due, step.now));
+    addJob(step.record, job.due, { kind: "message", to: job.to, message: { type: "event", event: job.event } });
+    return step.save();
+  }
+
+  /**
+   * Applies a stored input, or the one that must precede it. If the step fails, that input is shown as failing.
+   * @param isFirst says that the caller has found nothing that must precede it.
+   */
+  async attempt(
+    address: Address,
+    life: string,
+    job: Input,
+    update: Update,
+    isFirst = false,
+  ): Promise<ActorRecord | undefined> {
+    let tried = job;
+    let hasOpened = false;
+    try {
+      return await storeResult((trim) =>
+        update(
+          ofJob(life, job, (record, own) => {
+            const step = this.open(address, record);
+            const time = own.kind === "event" && own.isSetAside === true ? step.now : timeOf(own);
+            const next =
+              (isFirst ? undefined : firstInput(record, time, step.now)) ?? (own.kind === "timer" ? undefined : own);
+            // The machine has changed, and the record must be stored as it was adapted.
+            if (next === undefined || !record.jobs.includes(next)) return changeOf(step.save());
+            [tried, hasOpened] = [next, true];
+            const change = changeOf(this.#apply(step, next));
+            return next.kind === "promise" ? trim(change) : change;
+          }),
+        ),
+      );
+    } catch (error) {
+      if (!isJobFailure(error)) throw error;
+      return update(
+        ofJob(life, job, (record, own) => {
+          // If the earlier input is waiting for its next try, this job waits too, or the worker would spin.
+          const earlier = record.jobs.find((one) => one.seq === tried.seq && wakeTime(one) <= this.now);
+          const [blamed, asRead] = earlier === undefined ? [own, job] : [earlier, tried];
+          // Of the processes that have tried the job at the same time, only one counts the failure.
+          if (blamed.failure?.count !== asRead.failure?.count) return undefined;
+          if (blamed.kind === "event" && blamed.seq === tried.seq && hasOpened) blamed.isSetAside = true;
+          const aside = record.jobs.filter((one) => one.kind === "event" && one.isSetAside === true);
+          for (const one of aside.slice(0, -maxSetAside))
+            dropJob(record, address, one, `more than ${maxSetAside} events of the actor are failing`);
+          return this.failure(address, record, blamed, error);
+        }),
+      );
+    }
   }
 
   /**
@@ -141,154 +218,93 @@ export class Runtime implements Surroundings {
    */
   async serve(wake: Wake, until: number): Promise<boolean> {
     const { address } = wake;
+    if (this.#declined.has(wake.key)) return false;
+    if (wake.seq === unknownTimerSeq) await this.#adoptTimers(wake);
     for (let done = 0; done < jobsPerTurn; done += 1) {
       const call = this.workerCall();
-      const record = await this.records.read(address, call);
+      const known = await this.records.fetch(address, call);
+      const { record } = known;
       if (record !== undefined) checkNotNewer(this.code, address, record);
-      const job = record === undefined ? undefined : nextStepJob(record);
-      if (record !== undefined && job !== undefined && wakeTime(job) <= until) {
-        await this.#attempt(address, record.life, job, call);
+      const job = record && dueStepJob(record, until, this.now);
+      if (record !== undefined && job !== undefined) {
+        const span = { operation: "step", name: nameOf(job, record), actor: idOf(address), cause: job } as const;
+        const after = await this.traced(span, call, () =>
+          job.kind === "message"
+            ? this.messages.deliver(address, record.life, job, call)
+            : this.#serveInput(address, record.life, job, known, call),
+        );
+        if (after?.status === "active" && dueStepJob(after, until, this.now) === undefined) return false;
         continue;
       }
       if (record?.expiresAt !== undefined && record.expiresAt <= until) return this.#expire(address, record, call);
-      if (done === 0) await this.dropStray(wake, call);
+      if (done > 0) return false;
+      if (!this.records.keysOf(address, record).has(wake.key)) await this.dropStray(wake, call);
+      // Release 0.3 wakes workers for a timer that waits for a failing input. A commit corrects the wake key.
+      else if (record?.format === 1 && wake.seq === 0 && wake.due <= until)
+        await this.records.update(address, call, (current) => current && { record: current });
       return false;
     }
     return true;
   }
 
-  /** Deletes a wake key that its actor does not account for, as after somebody has deleted the record by hand. */
-  async dropStray({ key, address }: Wake, call: Call): Promise<void> {
+  async #serveInput(
+    address: Address,
+    life: string,
+    job: Input,
+    known: Known,
+    call: Call,
+  ): Promise<ActorRecord | undefined> {
+    if (job.kind === "timer") await this.messages.hearAncestors(address, job.due, call);
+    const guesses = address.includes("/") ? [] : [known];
+    return this.attempt(address, life, job, (decide) => this.records.update(address, call, decide, guesses.pop()));
+  }
+
+  /** Takes over the timers that the machine of another process lacks, if this one has them. */
+  async #adoptTimers({ address, key }: Wake): Promise<void> {
+    const count = ({ jobs }: ActorRecord): number =>
+      jobs.filter((job) => job.kind === "timer" && job.isUnknown === true).length;
+    await this.records
+      .update(address, this.workerCall(), (record) => {
+        if (record === undefined) return undefined;
+        const before = count(record);
+        const step = this.open(address, record);
+        if (count(record) < before) return changeOf(step.save());
+        if (before > 0 && this.#declined.size < maxDeclined) this.#declined.add(key);
+        return undefined;
+      })
+      .catch((error: unknown) => {
+        if (!hasCode(error, "ACTOR_MISMATCH")) throw error;
+        this.report(error, address);
+      });
+  }
+
+  /** Deletes a key that its actor does not account for, as after somebody has deleted the record by hand. */
+  async dropStray({ key, address }: Pick<Wake, "key" | "address">, call: Call): Promise<void> {
     const { records } = this;
     const entry = await records.store.get(key, call.next());
     if (entry === undefined || records.keysOf(address, await records.read(address, call)).has(key)) return;
     await records.store.safeDelete(key, entry.version, call.next());
   }
 
-  updateJob<J extends Job>(
-    address: Address,
-    life: string,
-    job: J,
-    call: Call,
-    decide: (record: ActorRecord, job: J) => Decision,
-  ): Promise<ActorRecord | undefined> {
-    return this.records.update(address, call, ofJob(life, job, decide));
-  }
-
   /** Returns the change that shows a job as failing, and repeats it later (A5, A8). */
-  failure(address: Address, record: ActorRecord, job: Job, error: unknown): Change {
-    markFailing(job, textOf(error), this.now);
+  failure(address: Address, record: ActorRecord, job: Job, error: unknown, retryAt?: number): Change {
+    markFailing(job, textOf(error), retryAt ?? this.now + pauseAfter((job.failure?.count ?? 0) + 1));
     return { record, committed: () => this.report(error, address) };
   }
 
-  #attempt(address: Address, life: string, job: StepJob, call: Call): Promise<void> {
-    const update = (decide: Decide): Promise<unknown> => this.records.update(address, call, decide);
-    return this.#orFailing(address, life, job, update, async () => {
-      if (job.kind === "message") return this.#deliver(address, life, job, call);
-      if (job.kind === "timer") await this.#hearAncestors(address, job.due, call);
-      await update(ofJob(life, job, (record, current) => this.#take(address, record, current)));
-    });
-  }
-
-  #take(address: Address, record: ActorRecord, job: JobOf<"timer" | "event">): Change {
-    const step = this.open(address, record);
-    const overdue = this.fireOverdue(step, job.due);
-    // A changed machine may have dropped the timer, and the record must then be stored without it.
-    if (job.kind === "timer") return { ...(overdue ?? changeOf(step.save())), again: false };
-    if (overdue !== undefined) return overdue;
-    removeJob(record, job);
-    return step.apply(step.refs.unpack(job.event) as AnyEventObject, job.due);
-  }
-
-  /** Runs `attempt`, and shows the job as failing if the job itself is the cause of its error. */
-  async #orFailing(
-    address: Address,
-    life: string,
-    job: StepJob,
-    update: (decide: Decide) => Promise<unknown>,
-    attempt: () => Promise<unknown>,
-  ): Promise<void> {
-    try {
-      await attempt();
-    } catch (error) {
-      if (!isJobFailure(error)) throw error;
-      // Of the processes that have tried the job at the same time, only one counts the failure.
-      await update(
-        ofJob(life, job, (record, current) =>
-          current.failure?.count === job.failure?.count ? this.failure(address, record, current, error) : undefined,
-        ),
-      );
-    }
-  }
-
-  /** Delivers what the ancestors have sent until `time`, so that a child which they have stopped fires no timer. */
-  async #hearAncestors(address: Address, time: number, call: Call): Promise<void> {
-    const parent = parentOf(address);
-    if (parent === undefined) return;
-    await this.#hearAncestors(parent, time, call);
-    for (;;) {
-      const record = await this.records.read(parent, call);
-      const isForChild = (job: Job): boolean => job.kind === "message" && job.to === address && job.due < time;
-      const first = record?.jobs.some(isForChild) === true ? firstJob(record, "message") : undefined;
-      if (record === undefined || first === undefined || first.failure !== undefined) return;
-      await this.#attempt(parent, record.life, first, call);
-    }
-  }
-
-  /** The receiver stores the message's number with its step, so a crash before the job is removed does no harm (A7). */
-  async #deliver(from: Address, life: string, job: JobOf<"message">, call: Call): Promise<void> {
-    const receive = (sender: Address, one: JobOf<"message">): Promise<ActorRecord | undefined> =>
-      this.records.update(one.to, call, (record) => this.#receive(sender, life, one, record));
-    if ((await receive(from, job)) === undefined) {
-      // The sender can have got its reference from a parent that has not yet delivered the receiver's start.
-      const start = await this.#pendingStart(job.to, call);
-      if (start !== undefined) await receive(parentOf(job.to) ?? "", start);
-      if (job.to.includes("/")) await receive(from, job);
-    }
-    const sender = await this.updateJob(from, life, job, call, (record) => {
-      removeJob(record, job);
+  /** Records a drop in a commit of its own. If the actor is gone, only `onError` gets it. */
+  async recordDrop(address: Address, life: string, dropped: Drop): Promise<void> {
+    const stored = await this.records.update(address, this.workerCall(), (record) => {
+      if (record?.life !== life) return undefined;
+      drop(record, dropped);
       return { record };
     });
-    // The parent was deleted while its child was being started.
-    if (sender?.life !== life && job.message.type === "start") await erase(this.records, job.to, life, call);
-  }
-
-  #receive(from: Address, life: string, job: JobOf<"message">, record: ActorRecord | undefined): Decision {
-    const { to, message, seq, due } = job;
-    if (message.type === "start") {
-      if (record !== undefined) return undefined;
-      const step = this.open(to, newRecord(life, message.id, message.src));
-      return step.begin(step.refs.unpack(message.input), due);
-    }
-    if (record?.life !== life || record.status !== "active") return undefined;
-    const child = record.children.find((one) => childAddress(to, life, one.seq) === from);
-    const heard = record.heard.find(([sender]) => sender === from);
-    // A child is forgotten only after its last message.
-    if (seq <= (parentOf(from) === to ? (child?.heard ?? Infinity) : (heard?.[1] ?? 0))) return undefined;
-    const step = this.open(to, record);
-    const overdue = this.catchUp(step, due - 1);
-    if (overdue !== undefined) return overdue;
-    if (child !== undefined) child.heard = seq;
-    else if (heard === undefined) record.heard.push([from, seq]);
-    else heard[1] = seq;
-    if (message.type === "event") return step.apply(step.refs.unpack(message.event) as AnyEventObject, due);
-    if (message.type === "end")
-      return step.endChild(child?.seq ?? 0, message.status, step.refs.unpack(message.value), due);
-    endActor(step.save().record, to, { status: "stopped", value: undefined }, due);
-    return { record };
-  }
-
-  async #pendingStart(address: Address, call: Call): Promise<JobOf<"message"> | undefined> {
-    const parent = parentOf(address);
-    const record = parent === undefined ? undefined : await this.records.read(parent, call);
-    return record?.jobs.find(
-      (job): job is JobOf<"message"> => job.kind === "message" && job.to === address && job.message.type === "start",
-    );
+    if (stored?.life !== life) this.report(droppedError(address, dropped), address);
   }
 
   async #expire(address: Address, { life }: ActorRecord, call: Call): Promise<boolean> {
     // A start that is delivered again would revive a deleted child, so the child then waits for another `keepMs`.
-    if ((await this.#pendingStart(address, call)) === undefined) await erase(this.records, address, life, call);
+    if ((await this.messages.pendingStart(address, call)) === undefined) await erase(this.records, address, life, call);
     else
       await this.records.update(address, call, (record) => {
         delete record?.expiresAt;
@@ -302,23 +318,7 @@ export class Runtime implements Surroundings {
   }
 
   post(to: Address, life: string, event: AnyEventObject): void {
-    this.postEvent(to, life, event).catch((error: unknown) => this.report(error, to));
-  }
-
-  /** As in XState, an event for an actor that has ended is dropped. */
-  async postEvent(to: Address, life: string, event: AnyEventObject): Promise<void> {
-    const call = new Call(this.records.clock);
-    const tryPost = (): Promise<unknown> => post(this.records, to, event, call, { life });
-    try {
-      await tryPost().catch(async (error: unknown) => {
-        if (!hasCode(error, "NO_SUCH_ACTOR")) throw error;
-        const start = await this.#pendingStart(to, call);
-        if (start !== undefined) await this.#deliver(parentOf(to) ?? "", life, start, call);
-        await tryPost();
-      });
-    } catch (error) {
-      if (!hasCode(error, "NO_SUCH_ACTOR", "ACTOR_FINISHED")) throw error;
-    }
+    this.messages.post(to, life, event).catch((error: unknown) => this.report(error, to));
   }
 
   runInline(machine: AnyStateMachine, address: Address, { exec, info, params }: ExecutableAction, state: string): void {
@@ -340,26 +340,5 @@ export class Runtime implements Surroundings {
 
   log(...values: unknown[]): void {
     this.#reporter.log(...values);
-  }
-}
-
-/** Makes a decision about a job, unless another process has finished it or the actor was deleted. */
-function ofJob<J extends Job>(life: string, { seq }: J, decide: (record: ActorRecord, job: J) => Decision): Decide {
-  return (record) => {
-    const job = record?.life === life ? record.jobs.find((one) => one.seq === seq) : undefined;
-    return record === undefined || job === undefined ? undefined : decide(record, job as J);
-  };
-}
-
-export function changeOf({ record, history, payloads, committed }: Step): Change {
-  return { record, history, payloads, committed };
-}
-
-/** A user's code can throw a value that has no text, such as an object without a prototype. */
-function textOf(thrown: unknown): string {
-  try {
-    return String(messageOf(thrown));
-  } catch {
-    return "a value that is no error";
   }
 }

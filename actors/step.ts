@@ -2,7 +2,14 @@
  * Computes one step of an actor without side effects (A1). XState computes the next snapshot in an actor scope that
  * turns its timers, messages, children and actions into jobs of the record.
  */
-import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from "xstate";
+import type {
+  AnyEventObject,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyStateNode,
+  AnyTransitionDefinition,
+} from "xstate";
+import { invariant, QuorateError } from "#common/errors";
 import {
   activeNodes,
   type ChildOptions,
@@ -12,33 +19,43 @@ import {
   makeInert,
   type NewActor,
 } from "#common/xstate-internals";
+import type { Random } from "#machines/protocol/ports";
 import { formatArgument, invalid } from "#services/rpc/arguments";
-import { describeActor, hasCode, notDurable, stepFailed } from "./errors.ts";
+import { describeTimer, endUnknownTimers } from "./adapt-timers.ts";
+import type { Code } from "./code.ts";
+import { drop } from "./drops.ts";
+import { endActor, stopChild } from "./endings.ts";
+import { describeActor, hasCode, notDurable, stepFailed, textOf } from "./errors.ts";
 import { type Address, childAddress } from "./keys.ts";
-import { checkChild, isMachine } from "./logic.ts";
+import { checkChild, fingerprintsOf, inputPrintOf, isMachine, positionIn } from "./logic.ts";
 import {
   type ActionPayload,
   type ActorRecord,
+  addEffect,
   addJob,
   type Child,
-  endActor,
   type HistoryRecord,
   type Job,
   maxJobs,
   type Outcome,
+  type Packed,
+  shortened,
   stateText,
   type StateValue,
-  stopChild,
 } from "./record.ts";
 import { type Ref, Refs } from "./refs.ts";
-import { type Code, machineOf, restore } from "./restore.ts";
+import { machineOf, restore } from "./restore.ts";
 import { addressOf, pack } from "./values.ts";
 
 /** A step with more microsteps counts as endless. The count includes the events that the actor sends to itself. */
 export const maxMicrosteps = 10_000;
 
-/** What the references of an actor do after its step. */
+/** What a step needs from its process. */
 export interface Surroundings {
+  readonly random: Random;
+  /** Whether new children get the tag of their parent. */
+  readonly isKeyspace: boolean;
+  report(error: unknown, address: Address): void;
   /** Stores an event that an effect, an inline action or the holder of a snapshot has sent through a reference. */
   post(to: Address, life: string, event: AnyEventObject): void;
   /** Runs an action that has no name, after the commit. */
@@ -57,6 +74,9 @@ export class Step {
   readonly now: number;
   history: HistoryRecord | undefined;
   snapshot!: AnyMachineSnapshot;
+  hasTakenTransition = false;
+  /** The event of the step, with its stored form. */
+  #cause: { readonly event: unknown; readonly packed: Packed } | undefined;
   readonly #code: Code;
   readonly #around: Surroundings;
   readonly #jobsBefore: number;
@@ -95,7 +115,7 @@ export class Step {
       child.key = id;
       this.#startChild(child);
     };
-    this.snapshot = restore({ code, machine: this.machine, address, record, refs: this.refs, invoke });
+    this.snapshot = restore({ code, machine: this.machine, address, record, refs: this.refs, now, invoke });
     this.#value = this.snapshot.value as StateValue;
   }
 
@@ -114,14 +134,20 @@ export class Step {
     return this.#compute(event, causedAt, (scope) => this.machine.transition(this.snapshot, event, scope));
   }
 
-  /** Takes the outcome of a child. It is dropped if the child was stopped before. */
-  endChild(seq: number, status: Outcome["status"], value: unknown, causedAt: number): this {
+  /**
+   * Takes the outcome of a child. It makes no step if the child was stopped before.
+   * @param live has the value itself, if this process has run the promise.
+   */
+  endChild(seq: number, { status, value }: Outcome, causedAt: number, live?: Outcome): this {
     const child = this.record.children.find((one) => one.seq === seq);
     const wasRunning = child?.state === "running";
     if (child !== undefined) child.state = "ended";
     if (!wasRunning || status === "stopped") return this.save();
-    const type = `xstate.${status}.actor.${child.id}`;
-    return this.apply({ type, [status === "done" ? "output" : "error"]: value, actorId: child.id }, causedAt);
+    const field = status === "done" ? "output" : "error";
+    const packed = { type: `xstate.${status}.actor.${child.id}`, [field]: value, actorId: child.id };
+    const event = live === undefined ? this.refs.unpack(packed) : { ...packed, [field]: live.value };
+    this.#cause = { event, packed };
+    return this.apply(event as AnyEventObject, causedAt);
   }
 
   /** Writes the snapshot into the record. */
@@ -129,6 +155,7 @@ export class Step {
     const { record, snapshot } = this;
     const nodes = activeNodes(snapshot);
     const remembered = Object.entries(snapshot.historyValue as Record<string, AnyStateNode[]>);
+    invariant(record.version <= this.#code.version, "the version of an actor never falls");
     record.version = this.#code.version;
     record.keepMs = this.#code.keepMs;
     record.value = snapshot.value as StateValue;
@@ -139,6 +166,8 @@ export class Step {
     if (record.status === "active" && snapshot.status !== "active") {
       const value = pack(snapshot.status === "error" ? snapshot.error : snapshot.output);
       endActor(record, this.address, { status: snapshot.status, value }, this.#causedAt);
+      // The error of a child is an event for its parent, which handles it or ends in it too.
+      if (snapshot.status === "error" && record.src.length === 0) this.#raiseAlert(snapshot.error);
     }
     checkJobs(this.address, record, this.#jobsBefore);
     return this;
@@ -149,19 +178,33 @@ export class Step {
     for (const run of this.#afterCommit) run();
   };
 
+  #raiseAlert(cause: unknown): void {
+    const where = `${describeActor(this.address)} in the state ${formatArgument(stateText(this.record.value))}`;
+    const error = new QuorateError("ACTOR_FAILED", `${where} has ended in an error: ${textOf(cause)}`, { cause });
+    this.record.alert = shortened(error.message);
+    this.#afterCommit.push(() => this.#around.report(error, this.address));
+  }
+
+  #packEvent(event: unknown): Packed {
+    return this.#cause !== undefined && event === this.#cause.event ? this.#cause.packed : pack(event);
+  }
+
   #saveChildren(nodes: readonly AnyStateNode[]): void {
     const named = Object.entries(this.snapshot.children as Record<string, Ref | undefined>);
     const keys = new Map(named.map(([key, ref]) => [ref?.[addressOf], key]));
-    const invoked = new Set(nodes.flatMap((node) => node.invoke.map(({ id }) => id)));
+    const invoked = new Map(nodes.flatMap((node) => node.invoke.map((invoke) => [invoke.id, invoke] as const)));
     for (const child of this.record.children) {
       child.key = keys.get(this.#addressOf(child));
-      child.isInvoked = child.key !== undefined && invoked.has(child.key);
+      const invoke = child.key === undefined ? undefined : invoked.get(child.key);
+      child.isInvoked = invoke !== undefined;
+      if (invoke !== undefined && positionIn(invoke.id) !== undefined) child.inputPrint = inputPrintOf(invoke);
     }
     this.record.children = this.record.children.filter(({ key, state }) => key !== undefined || state !== "ended");
   }
 
   #compute(event: AnyEventObject, causedAt: number, first: (scope: never) => AnyMachineSnapshot): this {
     const { record } = this;
+    invariant(record.status === "active" && this.history === undefined, "a commit has one step of an active actor");
     const scope = this.#scope();
     this.#causedAt = causedAt;
     this.#isComputing = true;
@@ -179,7 +222,7 @@ export class Step {
     record.steps += 1;
     record.at = this.now;
     const value = this.snapshot.value as StateValue;
-    this.history = { life: record.life, step: record.steps, at: this.now, event: pack(event), value };
+    this.history = { life: record.life, step: record.steps, at: this.now, event: this.#packEvent(event), value };
     return this.save();
   }
 
@@ -200,8 +243,9 @@ export class Step {
         this.#afterCommit.push(() => this.#around.runInline(this.machine, this.address, action, stateText(value)));
         continue;
       }
-      const packed = { context: pack(info.context), event: pack(info.event), params: pack(params) };
-      const seq = addJob(this.record, this.now, { kind: "action", name });
+      const packed = { context: pack(info.context), event: this.#packEvent(info.event), params: pack(params) };
+      const body = { kind: "action", name, ...(exec === undefined && { isOptional: true as const }) } as const;
+      const seq = addEffect(this.record, this.now, body, this.#around.random);
       this.payloads.set(seq, { version: this.#code.version, value, ...packed });
     }
   }
@@ -227,15 +271,16 @@ export class Step {
 
   readonly #execute = (action: ExecutableAction): void => {
     const { type, info, params, exec } = action;
-    if (exec === undefined) return;
     const isBuiltIn = type.startsWith("xstate.") && exec !== this.machine.implementations.actions[type];
-    if (!isBuiltIn) return void this.#actions.push(action);
+    if (exec === undefined || !isBuiltIn) return void this.#actions.push(action);
     this.refs.isBuiltIn = true;
     exec(info, params);
     this.refs.isBuiltIn = false;
   };
 
-  readonly #microstep = (snapshot: AnyMachineSnapshot): void => {
+  readonly #microstep = (snapshot: AnyMachineSnapshot, transitions: readonly AnyTransitionDefinition[]): void => {
+    this.hasTakenTransition ||= transitions.length > 0;
+    endUnknownTimers(this.record, snapshot, transitions);
     this.#reach(snapshot);
     this.#microsteps += 1;
     if (this.#microsteps > maxMicrosteps)
@@ -257,7 +302,20 @@ export class Step {
   #addChild(id: string, src: string, input: unknown): Child {
     const seq = (this.record.seq += 1);
     const logic = logicNamed(this.machine, src);
-    const child: Child = { seq, id, src, isMachine: isMachine(logic), isInvoked: false, state: "running", heard: 0 };
+    const fingerprint = fingerprintsOf(this.machine).get(src);
+    const isColocated = isMachine(logic) && this.#around.isKeyspace;
+    const child: Child = {
+      seq,
+      id,
+      src,
+      isMachine: isMachine(logic),
+      isInvoked: false,
+      state: "running",
+      heard: 0,
+      ...(isColocated && { isColocated }),
+      ...(fingerprint !== undefined && { fingerprint }),
+    };
+    if (child.isMachine) this.record[isColocated ? "hasColocated" : "hasSpread"] = true;
     this.record.children.push(child);
     this.#unstarted.set(child, input);
     return child;
@@ -267,8 +325,10 @@ export class Step {
     const { record } = this;
     const input = pack(this.#unstarted.get(child));
     if (!this.#unstarted.delete(child)) return;
-    if (!child.isMachine) return void addJob(record, this.now, { kind: "promise", child: child.seq, input });
-    const message = { type: "start", src: [...record.src, child.src], id: child.id, input } as const;
+    if (!child.isMachine)
+      return void addEffect(record, this.now, { kind: "promise", child: child.seq, input }, this.#around.random);
+    const fingerprints = [...(record.fingerprints ?? record.src.map(() => null)), child.fingerprint ?? null];
+    const message = { type: "start", src: [...record.src, child.src], fingerprints, id: child.id, input } as const;
     addJob(record, this.#causedAt, { kind: "message", to: this.#addressOf(child), message });
   }
 
@@ -283,15 +343,27 @@ export class Step {
     if (!this.#isComputing) return this.#around.post(to, this.record.life, event);
     if (to === this.address) return void this.#mailbox.push(event);
     const child = this.#childAt(to);
-    if (child !== undefined && (child.state !== "running" || !child.isMachine)) return;
+    if (child?.isMachine === false) return;
+    if (child !== undefined && child.state !== "running")
+      return drop(this.record, {
+        kind: "message",
+        name: event.type,
+        reason: "its receiver has finished",
+        value: pack(event),
+      });
     // An entry action can send to a child that its state starts afterwards.
     if (child !== undefined) this.#startChild(child);
     addJob(this.record, this.#causedAt, { kind: "message", to, message: { type: "event", event: pack(event) } });
   };
 
-  readonly #schedule = (target: unknown, event: unknown, delayMs: number, id?: string): void => {
+  readonly #schedule = (target: unknown, event: AnyEventObject, delayMs: number, id?: string): void => {
     const to = this.#targetOf(target);
-    const timer = { kind: "timer", id, event: pack(event), ...(to !== this.address && { to }) } as const;
+    const timer = {
+      kind: "timer",
+      id,
+      event: pack(event),
+      ...(to === this.address ? describeTimer(this.machine, event.type) : { to }),
+    } as const;
     addJob(this.record, this.now + (delayMs > 0 ? delayMs : 0), timer);
   };
 
@@ -307,8 +379,8 @@ export class Step {
     return address;
   }
 
-  #addressOf({ seq }: Child): Address {
-    return childAddress(this.address, this.record.life, seq);
+  #addressOf(child: Child): Address {
+    return childAddress(this.address, this.record.life, child);
   }
 
   #childAt(address: Address): Child | undefined {
@@ -324,8 +396,11 @@ export function countJobs({ jobs }: ActorRecord): number {
 
 /** @throws QuorateError INVALID_ARGUMENT if a change has taken the actor's jobs past their limit (A10). */
 export function checkJobs(address: Address, record: ActorRecord, before: number): void {
-  if (record.jobs.length > maxJobs && countJobs(record) > Math.max(maxJobs, before))
-    throw invalid(
-      `${describeActor(address)} would have more than ${maxJobs} pending jobs: run a worker, or resolve its failing job`,
-    );
+  if (record.jobs.length <= maxJobs || countJobs(record) <= Math.max(maxJobs, before)) return;
+  const added = countJobs(record) - before;
+  const advice =
+    added > before
+      ? `this step alone starts ${added} children, timers, messages and effects, so start them in batches`
+      : `it has ${before} already, which wait for their time, for a worker or for a failing job`;
+  throw invalid(`${describeActor(address)} would pass the limit of ${maxJobs} pending jobs: ${advice}`);
 }

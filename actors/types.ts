@@ -4,12 +4,48 @@ import type { CallOptions, EnsembleClient } from "#services/types/public-types";
 
 /**
  * Returns the state value and the context that an actor of an earlier version has in this one. It must have no side
- * effects. `child` is the name of a child machine, whose actors come here only if their state does not exist any more.
+ * effects. `child` is the name of a child machine. Without an entry in `migrateChildren`, its actors come to `migrate`
+ * only if their state does not exist any more.
  */
 export type Migrate = (
   stored: { value: unknown; context: unknown; child?: string },
   fromVersion: number,
-) => { value: unknown; context: unknown };
+) => {
+  value: unknown;
+  context: unknown;
+  /** For the id of a pending invoke: the id of the invoke that continues it with its stored input, or null to stop it. */
+  invokes?: Readonly<Record<string, string | null>>;
+};
+
+/** How a promise or a named action is repeated. All times are in milliseconds, up to 2,147,483,647. */
+export interface EffectPolicy {
+  /**
+   * Attempts in all, under one `currentEffect().id`. Default: 1 for a promise, and no limit for a named action. Attempts
+   * that a dead or stopping worker has cut short do not count.
+   */
+  attempts?: number;
+  /** The pause after the first failure. It doubles up to `maxDelayMs`, and is stored. Default: 250. */
+  delayMs?: number;
+  /** Default: 30,000, or `delayMs` if that is longer. */
+  maxDelayMs?: number;
+  /** Ends an attempt: its signal aborts, its slot is free, and it has failed with the code TIMEOUT. Default: none. */
+  timeoutMs?: number;
+  /** Returns false for an error that no further attempt can fix. */
+  retryIf?: (error: unknown) => boolean;
+}
+
+/** What an actor has given up: the field `dropped` of an INPUT_DROPPED, and the fields of a `quorate.dropped` event. */
+export interface Dropped {
+  /** A `promise` had begun, and its outcome is unknown. A `result` is the outcome of a promise or a child. */
+  readonly kind: "event" | "message" | "result" | "promise" | "action" | "timer";
+  /** The type of the event, or the name of the promise, the child machine or the action. */
+  readonly name: string;
+  readonly reason: string;
+  /** The `currentEffect().id` of the effect. */
+  readonly effect?: string;
+  /** The event, the result or the promise's input. A text replaces each part that is too large or cannot be stored. */
+  readonly value?: unknown;
+}
 
 // oxlint-disable-next-line no-unused-vars
 export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
@@ -20,6 +56,13 @@ export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
   /** Default: 1. An actor that was stored under a lower version passes through `migrate` before its next step. */
   readonly version?: number;
   readonly migrate?: Migrate;
+  /** Like `migrate`, for the actors of child machines, by the names of those machines. */
+  readonly migrateChildren?: Readonly<Record<string, Migrate>>;
+  /**
+   * Policies by the name of a promise or an action, also of a child machine. "*" has the defaults. After its last
+   * attempt, a promise takes `onError`, and an action waits for `quorate actors retry` or `skip`.
+   */
+  readonly effects?: Readonly<Record<string, EffectPolicy>>;
   /** How long a finished actor and its history are kept after its last job, in milliseconds. Default: 7 days. */
   readonly keepMs?: number;
   /**
@@ -32,6 +75,8 @@ export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
 export interface SendOptions extends CallOptions {
   /** An idempotency key. Within 24 hours, events for one actor with the same key take effect once. */
   readonly once?: string;
+  /** Rejects with EVENT_IGNORED, and stores neither the event nor its receipt, if no transition takes it. */
+  readonly strict?: boolean;
 }
 
 export interface WorkOptions {
@@ -51,6 +96,8 @@ export interface Effect {
   readonly attempt: number;
   /** The id of the actor, or of its first ancestor if it is a child. */
   readonly actor: string;
+  /** Aborts at the attempt's timeout, when its job is cancelled, and when its worker gives it up. */
+  readonly signal: AbortSignal;
 }
 
 /**
@@ -82,13 +129,28 @@ export interface DurableActors<M extends AnyStateMachine> {
     condition: (snapshot: SnapshotFrom<M>) => boolean,
     options?: CallOptions,
   ): Promise<SnapshotFrom<M>>;
-  /** Reads all actors but children, and yields the selected ones. `state` is a path such as `paid.packing`. */
+  /**
+   * Yields the current snapshot, then later ones in order, none twice. A slow reader skips some, but never the last. It
+   * ends when the actor finishes or is deleted, or when `signal` aborts.
+   * @throws QuorateError NO_SUCH_ACTOR
+   */
+  watch(id: string, options?: { signal?: AbortSignal }): AsyncIterable<SnapshotFrom<M>>;
+  /**
+   * Stores every active actor and child as this machine and version have it. A sleeping actor otherwise gets its new
+   * timers and invokes only with its next step. Resolves with the number of changed actors, and those that do not fit.
+   */
+  migrateAll(options?: { signal?: AbortSignal }): Promise<{ migrated: number; failed: { id: string; error: Error }[] }>;
+  /**
+   * Reads all actors but children, and yields the selected ones. `state` is a path such as `paid.packing`. An actor of a
+   * higher `version` is left out, and reported to `onError`.
+   */
   list(selector?: {
     state?: string;
     status?: "active" | "done" | "error";
   }): AsyncIterable<{ id: string; snapshot: SnapshotFrom<M> }>;
   /**
-   * Yields the last 100 steps, oldest first, each with its event and the state value that it has led to.
+   * Yields the last 100 steps, oldest first, each with its event and the state value that it has led to. What the
+   * actor or a child has dropped stands between them, as events of the type `quorate.dropped`.
    * @throws QuorateError NO_SUCH_ACTOR
    */
   history(id: string): AsyncIterable<{ at: Date; event: { type: string }; value: unknown }>;

@@ -3,18 +3,26 @@ import { setMaxListeners } from "node:events";
 import { type Actor, createActor } from "quorate-xstate";
 import type { TimerHandle } from "#machines/protocol/ports";
 import { workerMachine } from "#machines/worker/machine";
-import type { Session } from "#services/types/public-types";
-import { workerTimeoutMs } from "./call.ts";
-import { EffectRun } from "./effects.ts";
+import { within, workerTimeoutMs } from "./call.ts";
+import { EffectRun, type Lease } from "./effects.ts";
 import { hasCode, isFatal, isTransient } from "./errors.ts";
-import { readWake, type Wake } from "./keys.ts";
+import { reportTornFamilies } from "./families.ts";
+import { addressIn, readWake, unknownTimerSeq, type Wake } from "./keys.ts";
 import { Lane } from "./lane.ts";
+import { familyOf } from "./logic.ts";
 import type { Runtime } from "./runtime.ts";
+import { Deadlines, Isolation } from "./supervision.ts";
 
 /** Steps run no code that waits, so they have slots of their own, and slow effects delay no timer. */
 const stepConcurrency = 64;
 /** `catchUp` leaves an actor after this many turns, because a machine may never come to rest. */
 const maxCatchUpTurns = 1000;
+/** Jobs can erase the evidence of a torn family, so they wait this long for the search. */
+const auditWaitMs = 2000;
+const auditRetryMs = 30_000;
+const maxAuditedAlerts = 1000;
+/** A stopping worker has this long to note that it has aborted its effects, and has not died of them. */
+const abortWaitMs = 1000;
 
 export interface WorkerOptions {
   readonly signal: AbortSignal;
@@ -29,7 +37,12 @@ export class Worker {
   readonly #effects: Lane;
   readonly #chart: Actor<typeof workerMachine>;
   readonly #stopped = new AbortController();
-  #term: { readonly session: Session; readonly givenUp: AbortController } | undefined;
+  readonly #deadlines: Deadlines;
+  readonly #isolation: Isolation;
+  /** In a keyspace each shard has its own session, so that the loss of one aborts no effect of another. */
+  readonly #shardLeases = new Map<string, Promise<Lease>>();
+  #lease: Lease | undefined;
+  #audit: Promise<unknown> | undefined;
   #fatal: unknown;
   #holds = 0;
   #isStopping = false;
@@ -38,6 +51,8 @@ export class Worker {
     this.#runtime = runtime;
     this.#options = options;
     const { records } = runtime;
+    this.#deadlines = new Deadlines(records.clock);
+    this.#isolation = new Isolation(records.clock);
     const common = { records, onError: this.#onError };
     const serveSteps = (wake: Wake): Promise<boolean> => runtime.serve(wake, runtime.now);
     this.#steps = new Lane({ ...common, name: "steps", concurrency: stepConcurrency, serve: serveSteps });
@@ -48,7 +63,7 @@ export class Worker {
       takeJobs: () => this.#startLanes(),
       takeNoEffects: () => void this.#effects.stop(),
       awaitJobs: () => void stopLanes().then(() => this.#tell("drained")),
-      abortEffects: () => this.#term?.givenUp.abort(),
+      abortEffects: () => void this.#forEachLease(({ givenUp }) => givenUp.abort()),
     };
     const clock = {
       setTimeout: records.clock.setTimer,
@@ -70,7 +85,8 @@ export class Worker {
     signal.removeEventListener("abort", stop);
     this.#stopped.abort();
     void this.#steps.stop();
-    await this.#term?.session.end().catch(() => undefined);
+    await within(this.#runtime.records.clock, abortWaitMs, undefined, this.#effects.stop());
+    await this.#forEachLease(({ session }) => session.end());
     if (this.#fatal !== undefined && !hasCode(this.#fatal, "CLOSED")) throw this.#fatal as Error;
   }
 
@@ -83,6 +99,7 @@ export class Worker {
 
   release(): void {
     this.#holds -= 1;
+    this.#deadlines.fireOverdue();
     this.#startLanes();
   }
 
@@ -101,6 +118,7 @@ export class Worker {
         const key = page.find((entry) => !left.has(entry.key))?.key;
         if (key === undefined) return;
         const wake = readWake(key);
+        if (wake.seq === unknownTimerSeq) left.add(key);
         turns.set(wake.address, (turns.get(wake.address) ?? 0) + 1);
         if ((turns.get(wake.address) ?? 0) > maxCatchUpTurns) left.add(key);
         else
@@ -117,22 +135,73 @@ export class Worker {
   #startLanes(): void {
     if (this.#holds > 0 || this.#isStopping) return;
     // Timers and events need no session, so they go on while a lost one is replaced.
-    if (this.#term !== undefined) this.#steps.start();
-    if (this.#term?.givenUp.signal.aborted === false) this.#effects.start();
+    if (this.#lease !== undefined) this.#steps.start();
+    if (this.#lease?.givenUp.signal.aborted === false) this.#effects.start();
+  }
+
+  #forEachLease(use: (lease: Lease) => unknown): Promise<unknown> {
+    const own = this.#lease && use(this.#lease);
+    return Promise.allSettled([own, ...Array.from(this.#shardLeases.values(), (lease) => lease.then(use))]);
+  }
+
+  async #newLease(onLost: () => void): Promise<Lease> {
+    const { sessionTtlMs: ttlMs } = this.#options;
+    const options = { signal: this.#stopped.signal, timeoutMs: workerTimeoutMs, ...(ttlMs !== undefined && { ttlMs }) };
+    const session = await this.#runtime.records.store.session(options);
+    const givenUp = new AbortController();
+    setMaxListeners(0, givenUp.signal);
+    session.signal.addEventListener("abort", () => {
+      givenUp.abort();
+      onLost();
+    });
+    return { session, givenUp, claims: 0 };
+  }
+
+  #leaseIn(shard: string): Promise<Lease> {
+    let lease = this.#shardLeases.get(shard);
+    if (lease === undefined) {
+      const forget = (): void => void this.#shardLeases.delete(shard);
+      this.#shardLeases.set(shard, (lease = this.#newLease(forget)));
+      lease.catch(forget);
+    }
+    return lease;
+  }
+
+  /** Looks for what release 0.3 may have left: torn families, and the alerts of actors that it has deleted. */
+  async #runAudit(): Promise<void> {
+    const runtime = this.#runtime;
+    const { store, keys, clock } = runtime.records;
+    const { signal } = this.#stopped;
+    while (!signal.aborted) {
+      try {
+        if (this.#mayBeTorn()) await reportTornFamilies(runtime, runtime.records, signal);
+        for await (const { key } of store.list(
+          { prefix: keys.alerts },
+          { limit: maxAuditedAlerts, values: false, signal },
+        ))
+          if (!signal.aborted) await runtime.dropStray({ key, address: addressIn(key) }, runtime.workerCall());
+        return;
+      } catch (error) {
+        if (!signal.aborted) this.#onError(error);
+        if (!isTransient(error)) return;
+        await within(clock, auditRetryMs, signal);
+      }
+    }
+  }
+
+  #mayBeTorn(): boolean {
+    return this.#runtime.isKeyspace && familyOf(this.#runtime.code.machine).size > 1;
   }
 
   async #openSession(): Promise<void> {
-    const { sessionTtlMs: ttlMs } = this.#options;
     const { signal } = this.#stopped;
     try {
-      const options = { signal, timeoutMs: workerTimeoutMs, ...(ttlMs !== undefined && { ttlMs }) };
-      const session = await this.#runtime.records.store.session(options);
-      if (signal.aborted) return await session.end();
-      const givenUp = new AbortController();
-      setMaxListeners(0, givenUp.signal);
-      this.#term = { session, givenUp };
-      session.signal.addEventListener("abort", () => this.#tell("sessionLost"));
-      this.#tell(session.signal.aborted ? "failed" : "opened");
+      this.#audit ??= this.#runAudit();
+      if (this.#mayBeTorn()) await within(this.#runtime.records.clock, auditWaitMs, signal, this.#audit);
+      const lease = await this.#newLease(() => this.#tell("sessionLost"));
+      if (signal.aborted) return await lease.session.end();
+      this.#lease = lease;
+      this.#tell(lease.session.signal.aborted ? "failed" : "opened");
     } catch (error) {
       if (signal.aborted) return;
       if (hasCode(error, "INVALID_ARGUMENT")) this.#fatal ??= error;
@@ -141,10 +210,18 @@ export class Worker {
     }
   }
 
-  readonly #runEffect = async (wake: Wake): Promise<boolean> => {
-    const term = this.#term;
-    if (term !== undefined) await new EffectRun(this.#runtime, wake, term.session, term.givenUp.signal).run();
-    return false;
+  readonly #runEffect = async (wake: Wake, shard: string): Promise<boolean> => {
+    const lease = this.#runtime.isKeyspace ? await this.#leaseIn(shard) : this.#lease;
+    if (lease === undefined) return false;
+    const isolation = this.#isolation;
+    const mayGoOn = (): boolean => this.#holds === 0 && !this.#isStopping && !isolation.isWanted;
+    const run = async (isAlone: boolean) =>
+      this.#isStopping
+        ? "done"
+        : new EffectRun(this.#runtime, wake, { lease, deadlines: this.#deadlines, isAlone, mayGoOn }).run();
+    let result = await isolation.together(() => run(false));
+    if (result === "alone") result = await isolation.alone(lease.givenUp.signal, () => run(true));
+    return result === "again";
   };
 
   readonly #onError = (error: unknown, wake?: Wake): void => {

@@ -3,17 +3,29 @@ import "./wiring/text-globals.ts";
 import process from "node:process";
 import type { AnyStateMachine } from "xstate";
 import { checkDurable, createDurable } from "#actors/durable";
+import { mergeMetrics } from "#actors/metrics";
 import type { Reporter } from "#actors/runtime";
 import type { DurableActors, DurableOptions } from "#actors/types";
 import { isError } from "#common/realms";
 import { redact } from "#common/secrets";
-import { formatArgument } from "#services/rpc/arguments";
+import { formatArgument, invalid } from "#services/rpc/arguments";
+import type { CallOptions } from "#services/types/public-types";
 import { chartDefinition } from "#visualizer/chart/definition";
+import { actorTracer } from "./wiring/actor-spans.ts";
 import { systemClock, systemRandom } from "./wiring/system-ports.ts";
 import { testTimeOf } from "./wiring/test-time.ts";
 
 export { currentEffect } from "#actors/effects";
-export type { DurableActors, DurableOptions, Effect, Migrate, SendOptions, WorkOptions } from "#actors/types";
+export type {
+  Dropped,
+  DurableActors,
+  DurableOptions,
+  Effect,
+  EffectPolicy,
+  Migrate,
+  SendOptions,
+  WorkOptions,
+} from "#actors/types";
 
 /**
  * Returns the calls for the actors of a machine, without sending a request.
@@ -32,9 +44,25 @@ export function durable<M extends AnyStateMachine>(machine: M, options: DurableO
     clock: time?.clock ?? systemClock,
     random: systemRandom,
     reporter: reporterOf(options),
+    tracer: actorTracer(options.name ?? machine.id),
     describe: chartDefinition,
     workers: time?.workers,
   }) as unknown as DurableActors<M>;
+}
+
+/**
+ * Returns the metrics of several kinds as one text for Prometheus, which refuses a concatenation of them.
+ * @throws QuorateError like `DurableActors.metrics`.
+ * @example
+ * response.end(await metricsOf([orders, invoices]));
+ */
+export async function metricsOf(
+  kinds: readonly Pick<DurableActors<AnyStateMachine>, "metrics">[],
+  options?: CallOptions,
+): Promise<string> {
+  if (!Array.isArray(kinds as unknown) || kinds.some((kind) => typeof kind?.metrics !== "function"))
+    throw invalid("metricsOf takes an array of the objects that durable() returns");
+  return mergeMetrics(await Promise.all(kinds.map((kind) => kind.metrics(options))));
 }
 
 function reporterOf({ onError }: DurableOptions): Reporter {

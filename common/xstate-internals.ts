@@ -288,7 +288,7 @@ export interface StepHost<Ref> {
   readonly stopChild: (child: Ref) => void;
   /** Receives a new child before XState runs any of its logic. */
   readonly onChild: (child: NewActor) => void;
-  readonly onMicrostep: (snapshot: AnyMachineSnapshot) => void;
+  readonly onMicrostep: (snapshot: AnyMachineSnapshot, transitions: readonly AnyTransitionDefinition[]) => void;
 }
 
 /** Makes a scope that passes all effects of a step to `host`. It needs XState 5.19 or later. */
@@ -300,7 +300,8 @@ export function hostedScope<Ref>(host: StepHost<Ref>): never {
     _relay: (_source: unknown, to: unknown, event: AnyEventObject) => host.send(to, event),
     _sendInspectionEvent: (event: InspectionEvent) => {
       if (event.type === "@xstate.actor") host.onChild(event.actorRef as unknown as NewActor);
-      else if (event.type === "@xstate.microstep") host.onMicrostep(event.snapshot as AnyMachineSnapshot);
+      else if (event.type === "@xstate.microstep")
+        host.onMicrostep(event.snapshot as AnyMachineSnapshot, transitionsTaken(event));
     },
     scheduler: {
       schedule: (_source: unknown, to: unknown, event: AnyEventObject, delayMs: number, id?: string) =>

@@ -4,14 +4,30 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { Command } from "#services/rpc/command";
 import type { Observe } from "#services/rpc/sending/observers";
 
-type Api = typeof import("@opentelemetry/api");
+export type Api = typeof import("@opentelemetry/api");
 
 /** The name is in a variable, because a bundler would fail on a literal import of a package that is not installed. */
 const packageName = "@opentelemetry/api";
 
-export async function findOpenTelemetry(cluster: string): Promise<Observe | undefined> {
+let loaded: Api | undefined;
+
+export async function loadOpenTelemetry(): Promise<Api | undefined> {
   // oxlint-disable-next-line layers/imports -- see packageName
-  const api = (await import(/* @vite-ignore */ packageName).catch(() => undefined)) as Api | undefined;
+  return (loaded = (await import(/* @vite-ignore */ packageName).catch(() => undefined)) as Api | undefined);
+}
+
+export function loadedOpenTelemetry(): Api | undefined {
+  return loaded;
+}
+
+/** Many packages install the API. Until the application registers a provider, there is only a proxy without a tracer. */
+export function hasTracerProvider({ trace, ProxyTracerProvider }: Api): boolean {
+  const provider = trace.getTracerProvider();
+  return !(provider instanceof ProxyTracerProvider) || provider.getDelegateTracer("quorate") !== undefined;
+}
+
+export async function findOpenTelemetry(cluster: string): Promise<Observe | undefined> {
+  const api = await loadOpenTelemetry();
   if (api === undefined) return undefined;
   const [traced, timed] = [tracing(api, cluster), timing(api, cluster)];
   return (command) => {
@@ -65,15 +81,11 @@ function timing({ metrics, createNoopMeter }: Api, cluster: string): Observe {
 }
 
 /** Creates a span for each call, as a child of the active span. Each request to a leader gets a child span, so a call that was retried has several. */
-function tracing({ trace, context, ProxyTracerProvider, SpanKind, SpanStatusCode }: Api, cluster: string): Observe {
+function tracing(api: Api, cluster: string): Observe {
+  const { trace, context, SpanKind, SpanStatusCode } = api;
   const tracer = trace.getTracer("quorate");
-  // Many packages install the API. Until the application registers a provider, there is only a proxy without a tracer.
-  const hasProvider = (): boolean => {
-    const provider = trace.getTracerProvider();
-    return !(provider instanceof ProxyTracerProvider) || provider.getDelegateTracer("quorate") !== undefined;
-  };
   return (command) => {
-    if (!hasProvider()) return undefined;
+    if (!hasTracerProvider(api)) return undefined;
     const attributes = attributesOf(cluster, command);
     const span = tracer.startSpan(`${command.op} ${command.ensemble}`, { kind: SpanKind.CLIENT, attributes });
     const inside = trace.setSpan(context.active(), span);

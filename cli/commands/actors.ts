@@ -4,16 +4,17 @@ import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { AnyStateMachine } from "xstate";
 import { Call } from "#actors/call";
-import { checkActors } from "#actors/check";
-import type { StoredChart } from "#actors/durable";
+import { checkActors, unhandledInvokes } from "#actors/check";
+import { checkChildMigrations, type StoredChart } from "#actors/durable";
 import { noSuchActor } from "#actors/errors";
-import { idOf } from "#actors/keys";
+import { idOf, latestTime } from "#actors/keys";
 import { checkMachine, isMachine } from "#actors/logic";
 import { type JobFigures, measureJobs, metricsText } from "#actors/metrics";
 import { checkedAddress, checkKindName, deleteActor, existing, post, resolveFailing } from "#actors/operations";
 import {
   type ActorDetails,
   actorsOf,
+  addressesBelow,
   detailsOf,
   failingAddresses,
   historyOf,
@@ -43,6 +44,7 @@ interface Flags extends TargetOptions, ConfirmOptions {
   readonly state?: string;
   readonly status?: string;
   readonly failing?: true;
+  readonly dropped?: true;
   readonly limit?: number;
   readonly once?: string;
   readonly job?: number;
@@ -102,7 +104,8 @@ export function addActorsCommand(program: Command, terminal: Terminal, connect: 
   add("list [kind]", "list the actors of a kind, or else the kinds", list)
     .option("--state <path>", "only those in this state, such as paid.packing")
     .option("--status <status>", "only those that are active, done or error", oneOf(["active", "done", "error"]))
-    .option("--failing", "only those that have a failing job, or a child with one")
+    .option("--failing", "only those that have failed, or have a failing job or child")
+    .option("--dropped", "only those that have dropped something in the last 24 hours")
     .option("--limit <count>", "at most this many", wholeNumber(1, Number.MAX_SAFE_INTEGER));
   add("get <kind> <id>", "show an actor's state, context, jobs and children", get);
   add("history <kind> <id>", "show an actor's last steps", history);
@@ -113,9 +116,9 @@ export function addActorsCommand(program: Command, terminal: Terminal, connect: 
   add("retry <kind> <id>", "make the failing jobs of an actor and its children due now", resolver("retry")).option(
     ...jobFlag,
   );
-  withYesFlag(add("skip <kind> <id>", "drop the failing jobs of an actor and its children", resolver("skip"))).option(
-    ...jobFlag,
-  );
+  withYesFlag(
+    add("skip <kind> <id>", "drop the failing jobs and the alerts of an actor and its children", resolver("skip")),
+  ).option(...jobFlag);
   withYesFlag(add("delete <kind> <id>", "delete an actor with its jobs, history and children", remove));
   add(
     "check <file>",
@@ -143,6 +146,8 @@ async function figuresOfKinds(context: Context): Promise<Map<string, JobFigures>
   const figures = new Map<string, JobFigures>();
   for (const kind of await kindsIn(context.store, callOf(context)))
     figures.set(kind, await measureJobs(recordsOf(context, kind), callOf(context)));
+  const lost = Math.max(0, ...Array.from(figures.values(), ({ unavailableShards = 0 }) => unavailableShards));
+  if (lost > 0) context.terminal.err(`warning: the figures lack the shards that have not answered: ${lost}\n`);
   return figures;
 }
 
@@ -154,8 +159,8 @@ async function metrics(context: Context): Promise<void> {
 
 async function listKinds(context: Context): Promise<void> {
   const { flags, terminal } = context;
-  if ([flags.state, flags.status, flags.failing, flags.limit].some((flag) => flag !== undefined))
-    throw new UsageError("--state, --status, --failing and --limit need a kind: quorate actors list KIND");
+  if ([flags.state, flags.status, flags.failing, flags.dropped, flags.limit].some((flag) => flag !== undefined))
+    throw new UsageError("--state, --status, --failing, --dropped and --limit need a kind: quorate actors list KIND");
   const figures = [...(await figuresOfKinds(context))];
   if (flags.json === true) for (const [kind, one] of figures) print(context, { kind, ...one }, "");
   else if (figures.length === 0) terminal.err(`ensemble ${flags.ensemble} has no durable actors\n`);
@@ -189,9 +194,13 @@ async function list(context: Context, kind?: string): Promise<void> {
   const records = recordsOf(context, kind);
   await requireKind(context, records, kind);
   const failing = flags.failing === true ? new Set((await failingAddresses(records)).map(idOf)) : undefined;
+  const dropped =
+    flags.dropped === true ? new Set((await addressesBelow(records, [records.keys.drops])).map(idOf)) : undefined;
+  const leaveOut = ({ message }: Error): void => terminal.err(`not listed: ${showText(message)}\n`);
   const rows = [["ID", "STATUS", "STATE", "LAST STEP", "JOBS", "FAILING"]];
   let count = 0;
-  for await (const { id, record } of actorsOf(records)) {
+  for await (const { id, record } of actorsOf(records, leaveOut)) {
+    if (dropped?.has(id) === false) continue;
     if (failing?.has(id) === false || (flags.status ?? record.status) !== record.status) continue;
     if (flags.state !== undefined && !statePaths(record.value).includes(flags.state)) continue;
     const one = summaryOf(id, record);
@@ -207,16 +216,18 @@ async function list(context: Context, kind?: string): Promise<void> {
 }
 
 function detailsText(title: string, actor: Omit<ActorDetails, "children">): string {
-  const { id, status, state, version, at, context, result, jobs } = actor;
+  const { id, status, state, version, at, context, result, jobs, alert, dropped } = actor;
   const jobRows = jobs.map(({ number, kind, name, due, failure }) => [
     `job ${number}`,
-    `${kind} ${showText(name)}, due ${due}${failure === undefined ? "" : `, failed ${failure.count}×: ${showText(failure.message)}`}`,
+    `${kind} ${showText(name)}, due ${due}${failure === undefined ? "" : `, failed ${failure.count}×${Date.parse(failure.retryAt) === latestTime ? " and waits for retry or skip" : ""}: ${showText(failure.message)}`}`,
   ]);
   return table([
     [title, showText(id)],
     ["state", `${showText(state)} (${status}, version ${version}, last step ${at})`],
     ["context", showValue(context ?? null)],
     ...(result === undefined ? [] : [[status === "error" ? "error" : "output", showValue(result)]]),
+    ...(alert === undefined ? [] : [["alert", showText(alert)]]),
+    ...(dropped === undefined ? [] : [["dropped", `${dropped}: see quorate actors history`]]),
     ...jobRows,
   ]);
 }
@@ -253,11 +264,13 @@ function resolver(how: "retry" | "skip") {
   return async (context: Context, kind?: string, id?: string): Promise<void> => {
     const { flags, terminal } = context;
     const [records, address] = [recordsOf(context, kind), checkedAddress(id)];
-    existing(records, address, await records.read(address, callOf(context)));
-    const family = (await failingAddresses(records)).filter((one) => one === address || one.startsWith(`${address}/`));
+    const root = existing(records, address, await records.read(address, callOf(context)));
+    const family = summaryOf("", root).failing > 0 ? [address] : [];
+    for await (const child of records.descendants(address, root))
+      if (summaryOf("", child.record).failing > 0) family.push(child.address);
     if (how === "skip" && family.length > 0) await confirm(terminal, flags, "A skipped job never runs. Skip?");
     let jobs = 0;
-    for (const one of family) jobs += (await resolveFailing(records, one, how, callOf(context), flags.job)).length;
+    for (const one of family) jobs += await resolveFailing(records, one, how, callOf(context), flags.job);
     if (jobs === 0)
       throw new QuorateError(
         "PRECONDITION_FAILED",
@@ -274,7 +287,7 @@ async function remove(context: Context, kind?: string, id?: string): Promise<voi
   print(context, { deleted: true }, "deleted\n");
 }
 
-/** Returns the machine of a file that belongs to a stored kind, with the file's exports `version` and `migrate`. */
+/** Returns the machine of a file that belongs to a stored kind, with the file's exports for migrations. */
 async function loadCode(context: Context, target: string) {
   const [, file = target, name] = /^(.+)#([^#]*)$/s.exec(target) ?? [];
   if (!existsSync(file)) throw new UsageError(`there is no file ${showValue(file)}`);
@@ -291,14 +304,17 @@ async function loadCode(context: Context, target: string) {
   if (machine === undefined || others.length > 0)
     throw new UsageError("select one machine of the file with FILE#EXPORT");
   checkMachine(machine);
-  const { version, migrate } = exported;
-  if (version === undefined ? migrate !== undefined : !Number.isSafeInteger(version))
+  const { version, migrate, migrateChildren } = exported;
+  checkChildMigrations(machine, migrateChildren);
+  if (version === undefined ? (migrate ?? migrateChildren) !== undefined : !Number.isSafeInteger(version))
     throw new UsageError(`${showValue(file)} must export version as a whole number`);
-  return { machine, version: version as number | undefined, migrate: migrate as Migrate | undefined };
+  return { machine, version: version as number | undefined, migrate: migrate as Migrate | undefined, migrateChildren };
 }
 
 async function check(context: Context, target = ""): Promise<void> {
   const code = await loadCode(context, target);
+  for (const invoke of unhandledInvokes(code.machine))
+    context.terminal.err(`warning: ${invoke}, so its error ends the actor\n`);
   const { kind = code.machine.id } = context.flags;
   const records = recordsOf(context, kind);
   await requireKind(context, records, kind);

@@ -11,6 +11,7 @@ import {
   SimulatedClock,
 } from "xstate";
 import type { ActorRecord } from "#actors/record";
+import { hasCode } from "#actors/errors";
 import { durable } from "#api/actors";
 import type { TestCluster } from "#api/testing";
 import { patience } from "#test/support/test-cluster";
@@ -87,8 +88,12 @@ export async function compareWithXstate(cluster: TestCluster, subject: Subject, 
   const clock = new SimulatedClock();
   const plain = createActor(subject.machineIn(plainWorld), { clock, input });
   plain.subscribe({ error: () => undefined });
-  const { store, name, errors, work } = await processOf(cluster, subject.machineIn(durableWorld));
-  const rebuilt = () => durable(subject.machineIn(durableWorld), { store, name });
+  const errors: unknown[] = [];
+  // XState drops the same inputs without a word, and the status of the snapshot shows an error.
+  const onError = (error: unknown): void =>
+    void (hasCode(error, "INPUT_DROPPED", "ACTOR_FAILED", "EFFECT_STUCK") || errors.push(error));
+  const { store, name, work } = await processOf(cluster, subject.machineIn(durableWorld), { onError });
+  const rebuilt = () => durable(subject.machineIn(durableWorld), { store, name, onError });
   const failure = (): string | undefined => messageOf((errors[0] as Error | undefined)?.cause);
   /** At rest, only the timers and the promises that XState has too are left. */
   const expectRest = async (): Promise<void> => {

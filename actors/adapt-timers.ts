@@ -1,0 +1,121 @@
+/**
+ * Matches an actor's stored timers with those of the running machine. A timer that the machine lacks may be one of
+ * newer code with the same `version`. So it is kept until its state ends, or until a higher version takes the actor.
+ */
+import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { activeNodes } from "#common/xstate-internals";
+import { migrateEvent, type Restoring } from "./code.ts";
+import { nodesOf } from "./logic.ts";
+import { type ActorRecord, addJob, isAfterTimer, type JobOf } from "./record.ts";
+
+type Description = Pick<JobOf<"timer">, "leadsTo" | "isHandled">;
+
+const descriptions = new WeakMap<AnyStateMachine, ReadonlyMap<string, Description>>();
+
+/** Returns what a timer with this event stores, so that other code can tell whether it has that timer too. */
+export function describeTimer(machine: AnyStateMachine, eventType: string): Description | undefined {
+  let known = descriptions.get(machine);
+  if (known === undefined) {
+    const describe = ([type, transitions]: [string, AnyTransitionDefinition[]]): [string, Description] => {
+      const leadsTo = transitions.flatMap(({ target = [] }) => target.map(({ key }) => key)).join();
+      return [type, isAfterTimer(type) ? { leadsTo } : { isHandled: true }];
+    };
+    known = new Map(nodesOf(machine.root).flatMap((node) => Array.from(node.transitions, describe)));
+    descriptions.set(machine, known);
+  }
+  return known.get(eventType);
+}
+
+/** The id of an `after` timer ends with the id of its state. */
+function stateOf(id: string, nodes: readonly AnyStateNode[]): AnyStateNode | undefined {
+  const exact = id.slice(id.indexOf(".", "xstate.after.".length) + 1);
+  // A delay may have a dot itself.
+  return nodes.find((node) => node.id === exact) ?? nodes.findLast((node) => id.endsWith(`.${node.id}`));
+}
+
+function afterIds({ spent, jobs }: ActorRecord): string[] {
+  const ids = [...spent];
+  for (const job of jobs) if (job.kind === "timer" && isAfterTimer(job.id)) ids.push(job.id);
+  return ids;
+}
+
+function forget(record: ActorRecord, id: string): void {
+  record.spent = record.spent.filter((spent) => spent !== id);
+  record.jobs = record.jobs.filter((job) => job.kind !== "timer" || job.id !== id);
+}
+
+/**
+ * The id of an `after` timer names its delay and its state, so a change of either would orphan the stored timer. It
+ * keeps its deadline under the new id if one of the two is unchanged. Any other new timer counts from the last step.
+ */
+export function adaptTimers(restoring: Restoring, snapshot: AnyMachineSnapshot, isOlder: boolean): void {
+  const { machine, record, refs, now } = restoring;
+  const nodes = activeNodes(snapshot);
+  const wanted = new Map<string, { readonly delay: unknown; readonly node: AnyStateNode }>();
+  for (const node of nodes) for (const { eventType, delay } of node.after) wanted.set(eventType, { delay, node });
+  const stored = afterIds(record);
+  const orphans = new Set(stored.filter((id) => !wanted.has(id)));
+  const timers = record.jobs.filter((job) => job.kind === "timer");
+  const rename = (id: string, matches: (orphan: string) => boolean): boolean => {
+    const former = [...orphans].find(matches);
+    if (former === undefined) return false;
+    orphans.delete(former);
+    record.spent = record.spent.map((spent) => (spent === former ? id : spent));
+    for (const job of timers)
+      if (job.id === former) Object.assign(job, { id, event: { type: id } }, describeTimer(machine, id));
+    return true;
+  };
+  const missing = [...wanted].filter(([id, { node }]) => {
+    if (stored.includes(id)) return false;
+    const leadsTo = describeTimer(machine, id)?.leadsTo;
+    const hasSameTargets = (orphan: string): boolean =>
+      (timers.find((job) => job.id === orphan)?.leadsTo ?? leadsTo) === leadsTo;
+    return !rename(id, (orphan) => stateOf(orphan, nodes) === node && hasSameTargets(orphan));
+  });
+  for (const [id, { delay, node }] of missing) {
+    if (isOlder && rename(id, (orphan) => stateOf(orphan, nodes) === node)) continue;
+    const hasSameDelay = (orphan: string): boolean => orphan.startsWith(`xstate.after.${String(delay)}.`);
+    if (rename(id, (orphan) => hasSameDelay(orphan) && (isOlder || stateOf(orphan, nodes) === undefined))) continue;
+    const named: unknown = typeof delay === "string" ? machine.implementations.delays[delay] : delay;
+    const args = { context: snapshot.context as unknown, event: migrateEvent, self: refs.self, system: refs.system };
+    const ms: unknown = typeof named === "function" ? named(args) : named;
+    // XState raises the event at once if a delay is no number, and stores no timer for it.
+    if (typeof ms === "number")
+      addJob(record, record.at + (ms || 0), { kind: "timer", id, event: { type: id }, ...describeTimer(machine, id) });
+  }
+  if (isOlder) for (const id of orphans) forget(record, id);
+  for (const job of timers) {
+    const isUnhandled =
+      job.isHandled === true && describeTimer(machine, (job.event as { type: string }).type) === undefined;
+    if (isOlder && isUnhandled) delete job.isHandled;
+    if (!isOlder && job.due <= now && (isUnhandled || orphans.has(job.id ?? ""))) job.isUnknown = true;
+    else if (job.isUnknown === true) delete job.isUnknown;
+  }
+}
+
+function isWithin(node: AnyStateNode | undefined, ancestor: AnyStateNode): boolean {
+  return node !== undefined && (node === ancestor || isWithin(node.parent, ancestor));
+}
+
+/** Whether a transition leaves an active state, perhaps to enter it again. */
+function exits({ source, target = [], reenter }: AnyTransitionDefinition, node: AnyStateNode): boolean {
+  if (target.length === 0) return false;
+  if (!reenter && target.every((one) => isWithin(one, source))) return isWithin(node.parent, source);
+  for (let domain = source.parent; domain !== undefined; domain = domain.parent)
+    if (target.every((one) => isWithin(one.parent, domain))) return isWithin(node.parent, domain);
+  return true;
+}
+
+/** Deletes the unknown timers of the states that a microstep has left. XState cancels only those that it knows. */
+export function endUnknownTimers(
+  record: ActorRecord,
+  snapshot: AnyMachineSnapshot,
+  transitions: readonly AnyTransitionDefinition[],
+): void {
+  if (transitions.every(({ target }) => target === undefined)) return;
+  for (const id of afterIds(record)) {
+    if (describeTimer(snapshot.machine, id) !== undefined) continue;
+    const node = stateOf(id, activeNodes(snapshot));
+    if (node === undefined || transitions.some((transition) => exits(transition, node))) forget(record, id);
+  }
+}

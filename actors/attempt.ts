@@ -1,0 +1,332 @@
+/** Runs the user's code for one attempt of an effect, until it ends, times out or is aborted. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import type { AnyEventObject, AnyStateMachine } from "xstate";
+import { invariant, QuorateError } from "#common/errors";
+import { isBuiltInAction, isPromiseLogic, logicNamed, withParent } from "#common/xstate-internals";
+import { formatArgument } from "#services/rpc/arguments";
+import { within, workerTimeoutMs } from "./call.ts";
+import { childMigration } from "./code.ts";
+import { type Drop, drop, droppedError, nameOf } from "./drops.ts";
+import { describeActor, hasCode, isTransient, mismatch, textOf } from "./errors.ts";
+import { type Address, childAddress, effectId, idOf } from "./keys.ts";
+import { checkEvent } from "./operations.ts";
+import { type Policy, policyOf } from "./policy.ts";
+import { type ActionPayload, type ActorRecord, addJob, type JobOf, type Outcome, type Packed } from "./record.ts";
+import { type Decision, ofJob } from "./records.ts";
+import { Refs } from "./refs.ts";
+import { machineOf } from "./restore.ts";
+import type { Runtime } from "./runtime.ts";
+import { type EffectJob, wakeTime } from "./schedule.ts";
+import { checkJobs, countJobs } from "./step.ts";
+import type { Deadlines } from "./supervision.ts";
+import type { Effect } from "./types.ts";
+import { pack, packOrOmit } from "./values.ts";
+
+/** The storage is global, because a machine and its worker may load different copies of this module. */
+const storageKey = Symbol.for("quorate.currentEffect");
+const storage = ((globalThis as { [storageKey]?: AsyncLocalStorage<Effect> })[storageKey] ??= new AsyncLocalStorage());
+
+/**
+ * Inside an invoked promise or a named action of a durable actor, returns that effect. Its `id` is the same in every
+ * attempt, so pass it to other systems as an idempotency key. Elsewhere the result is undefined.
+ */
+export function currentEffect(): Effect | undefined {
+  return storage.getStore();
+}
+
+/** Most effects end sooner than this, and need no watch that tells them that their state was left. */
+const watchAfterMs = 25;
+/** An attempt without `timeoutMs` is reported after this time, and goes on. */
+const hungAfterMs = 60_000;
+const retryPauseMs = 200;
+
+/** The user's code, with its arguments. */
+type Work = (signal: AbortSignal) => unknown;
+type Action = (args: object, params: unknown) => unknown;
+
+/** A job whose claim is stored, with the record of that commit. */
+export interface Claimed {
+  readonly address: Address;
+  readonly record: ActorRecord;
+  readonly job: EffectJob;
+  readonly wakeKey: string;
+  /** The arguments of an action, if the same commit has stored them. */
+  readonly payload: ActionPayload | undefined;
+}
+
+export function actionNamed(machine: AnyStateMachine, name: string): Action | undefined {
+  const action: unknown = machine.implementations.actions[name];
+  return typeof action === "function" && !isBuiltInAction(action) ? (action as Action) : undefined;
+}
+
+/** Repeats a request through an outage, because giving up would run the effect again. */
+export async function persist<T>({ records }: Runtime, givenUp: AbortSignal, request: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!(isTransient(error) || hasCode(error, "NO_SPACE")) || givenUp.aborted) throw error;
+      await within(records.clock, retryPauseMs, givenUp);
+    }
+  }
+}
+
+export class Attempt {
+  readonly name: string;
+  readonly policy: Policy;
+  /** The span of the attempt. */
+  trace: string | undefined;
+  hasTimedOut = false;
+  /** The attempt was short and has sent nothing, so its actor has probably not changed. */
+  isBrief = true;
+  readonly #runtime: Runtime;
+  readonly #claimed: Claimed;
+  readonly #address: Address;
+  readonly #id: string;
+  /** Aborts when the worker gives up its effects, because it has lost its session or has stopped. */
+  readonly #givenUp: AbortSignal;
+  /** The number of events that this attempt has sent, for each receiver and type. */
+  readonly #sent = new Map<string, number>();
+  /** Resolves when those events are stored, with the error if the store could not be reached. */
+  #sending: Promise<unknown> | undefined;
+
+  constructor(runtime: Runtime, claimed: Claimed, givenUp: AbortSignal) {
+    const { address, record, job } = claimed;
+    this.#runtime = runtime;
+    this.#claimed = claimed;
+    this.#address = address;
+    this.#givenUp = givenUp;
+    this.#id = effectId(address, record.life, job.seq);
+    this.name = nameOf(job, record);
+    this.policy = policyOf(runtime.code, job.kind, this.name);
+  }
+
+  /** Returns the outcome with its live value, or undefined if the attempt was aborted. */
+  async run(deadlines: Deadlines): Promise<Outcome | undefined> {
+    const { job } = this.#claimed;
+    const work = job.kind === "action" ? await this.#action(job) : this.#promise(job);
+    if (this.#givenUp.aborted) return undefined;
+    const call = this.#runtime.workerCall();
+    const span = {
+      operation: "attempt",
+      name: this.name,
+      actor: idOf(this.#address),
+      cause: job,
+      effectId: this.#id,
+    } as const;
+    const execute = (): Promise<Outcome | undefined> => {
+      this.trace = call.trace;
+      return this.#execute(work, deadlines);
+    };
+    const outcome = await this.#runtime
+      .traced(span, call, execute)
+      .catch((value: unknown): Outcome => ({ status: "error", value }));
+    const unsent = await this.#sending;
+    if (unsent !== undefined) throw unsent as Error;
+    return outcome;
+  }
+
+  /** Records the success of a promise whose actor does not wait for this attempt any more. */
+  async recordLate(output: unknown): Promise<void> {
+    if (this.#claimed.job.kind !== "promise") return;
+    const reason = `the promise has succeeded after ${this.hasTimedOut ? "its timeout" : "the actor had stopped waiting for it"}`;
+    await this.#record({ kind: "result", name: this.name, reason, effect: this.#id, value: packOrOmit(output) });
+  }
+
+  async #record(dropped: Drop): Promise<void> {
+    const [runtime, address] = [this.#runtime, this.#address];
+    await persist(runtime, this.#givenUp, () => runtime.recordDrop(address, this.#claimed.record.life, dropped)).catch(
+      () => runtime.report(droppedError(address, dropped), address),
+    );
+  }
+
+  #describe(): string {
+    return `the ${this.#claimed.job.kind} ${formatArgument(this.name)} of ${describeActor(this.#address)}`;
+  }
+
+  #execute(work: Work, deadlines: Deadlines): Promise<Outcome | undefined> {
+    const { clock } = this.#runtime.records;
+    const { timeoutMs } = this.policy;
+    const controller = new AbortController();
+    const { signal } = controller;
+    const fields = { id: this.#id, attempt: this.#claimed.job.attempts ?? 1, actor: idOf(this.#address) };
+    // The signal is not enumerable, so that an effect can be copied, logged and stored.
+    const effect = Object.freeze(Object.defineProperty(fields, "signal", { value: signal })) as Effect;
+    return new Promise((resolve, reject) => {
+      let watching: AbortController | undefined;
+      const end = (): void => {
+        this.#givenUp.removeEventListener("abort", abort);
+        clock.clearTimer(timer);
+        cancelDeadline();
+        watching?.abort();
+      };
+      const abort = (): void => {
+        end();
+        resolve(undefined);
+        controller.abort();
+      };
+      const timer = clock.setTimer(() => {
+        this.isBrief = false;
+        watching = new AbortController();
+        void this.#watchJob(watching.signal, abort);
+      }, watchAfterMs);
+      const cancelDeadline = deadlines.set(timeoutMs ?? hungAfterMs, () => {
+        if (timeoutMs === undefined) return void this.#reportHung();
+        const error = new QuorateError("TIMEOUT", `${this.#describe()} has not ended within ${timeoutMs} ms`);
+        this.hasTimedOut = true;
+        end();
+        reject(error);
+        controller.abort(error);
+      });
+      this.#givenUp.addEventListener("abort", abort);
+      new Promise((settle) => settle(storage.run(effect, work, signal))).finally(end).then((value) => {
+        // A worker that has given up leaves the job to another, which repeats it under the same id.
+        if (signal.aborted && !this.#givenUp.aborted) void this.recordLate(value);
+        return resolve({ status: "done", value });
+      }, reject);
+    });
+  }
+
+  async #reportHung(): Promise<void> {
+    const runtime = this.#runtime;
+    const { address, record, job } = this.#claimed;
+    const error = new QuorateError(
+      "EFFECT_STUCK",
+      `${this.#describe()} has run for ${hungAfterMs / 1000} s, and goes on: give it a timeoutMs in the option effects`,
+    );
+    const mark = ofJob(record.life, job, (current, own) => {
+      if (own.running !== job.attempts || own.isHung === true) return undefined;
+      own.isHung = true;
+      // The wake key stays the same, and so does the claim.
+      return runtime.failure(address, current, own, error, wakeTime(own));
+    });
+    await persist(runtime, this.#givenUp, () => runtime.records.update(address, runtime.workerCall(), mark)).catch(() =>
+      runtime.report(error, address),
+    );
+  }
+
+  /** Calls `onGone` when the job's wake key is deleted, as by a step that leaves the promise's state. */
+  async #watchJob(signal: AbortSignal, onGone: () => void): Promise<void> {
+    try {
+      let exists = false;
+      for await (const { type } of this.#runtime.records.store.watch(
+        { key: this.#claimed.wakeKey },
+        { signal, values: false },
+      )) {
+        if (type !== "synced") exists = type === "put";
+        if (!exists && type !== "reset" && !signal.aborted) return onGone();
+      }
+    } catch (error) {
+      if (!signal.aborted && !hasCode(error, "CLOSED")) this.#runtime.report(error, this.#address);
+    }
+  }
+
+  #refs(): Refs {
+    const { address, record } = this.#claimed;
+    return new Refs(address, record, this.#send, () => this.#runtime.open(address, record).snapshot);
+  }
+
+  readonly #send = (to: Address, event: AnyEventObject): void => {
+    checkEvent(event);
+    const runtime = this.#runtime;
+    const [stream, packed] = [`${to} ${event.type}`, pack(event)];
+    const number = (this.#sent.get(stream) ?? 0) + 1;
+    this.#sent.set(stream, number);
+    this.isBrief = false;
+    const dropped = (reason: string): Drop => ({
+      kind: "event",
+      name: event.type,
+      reason,
+      effect: this.#id,
+      value: packed,
+    });
+    const wasSent = ({ sent }: EffectJob): boolean =>
+      sent?.some(([one, count]) => one === stream && count >= number) === true;
+    if (wasSent(this.#claimed.job)) return;
+    const store = async (): Promise<void> => {
+      let hasJob = false;
+      const decide = ofJob(this.#claimed.record.life, this.#claimed.job, (record, job): Decision => {
+        hasJob = true;
+        if (wasSent(job)) return undefined;
+        job.sent = [...(job.sent ?? []).filter(([one]) => one !== stream), [stream, number]];
+        if (to === this.#address && record.status !== "active") drop(record, dropped("the actor has finished"));
+        else this.#enqueue(record, to, packed);
+        return { record };
+      });
+      let mayBeStored = false;
+      await persist(runtime, this.#givenUp, () =>
+        runtime.records
+          .update(this.#address, runtime.workerCall(this.trace), (record) => {
+            hasJob = false;
+            return decide(record);
+          })
+          .catch((error: unknown) => {
+            mayBeStored ||= hasCode(error, "UNKNOWN_OUTCOME");
+            throw error;
+          }),
+      );
+      if (hasJob) return;
+      if (mayBeStored || this.hasTimedOut || this.#givenUp.aborted)
+        await this.#record(dropped("its effect has ended, and may have sent it before"));
+      else await runtime.messages.post(to, this.#claimed.record.life, event);
+    };
+    this.#sending = Promise.resolve(this.#sending).then(
+      (unsent) =>
+        unsent ??
+        store().catch((error: unknown) => {
+          if (hasCode(error, "INVALID_ARGUMENT")) return this.#record(dropped(textOf(error)));
+          runtime.report(error, to);
+          return error;
+        }),
+    );
+  };
+
+  #enqueue(record: ActorRecord, to: Address, event: Packed): void {
+    const before = countJobs(record);
+    const message = {
+      kind: "message",
+      to,
+      message: { type: "event", event },
+      ...(record.status !== "active" && { isAfterEnd: true as const }),
+    } as const;
+    addJob(record, this.#runtime.now, to === this.#address ? { kind: "event", event } : message);
+    checkJobs(this.#address, record, before);
+  }
+
+  async #action(job: JobOf<"action">): Promise<Work> {
+    const { code, records } = this.#runtime;
+    const { address, record } = this.#claimed;
+    const action = actionNamed(machineOf(code, address, record), job.name);
+    invariant(action !== undefined, "a worker claims only the actions that it has");
+    const read = () => records.store.get(records.keys.action(address, job.seq), { timeoutMs: workerTimeoutMs });
+    const payload =
+      this.#claimed.payload ??
+      ((await persist(this.#runtime, this.#givenUp, read))?.value as ActionPayload | undefined);
+    const refs = this.#refs();
+    return () => {
+      if (payload === undefined) throw mismatch(address, record, "the arguments of its action were deleted");
+      const child = record.src.at(-1);
+      const migrate = child === undefined ? code.migrate : childMigration(code, child);
+      const stored = {
+        value: payload.value,
+        context: refs.unpack(payload.context),
+        ...(child !== undefined && { child }),
+      };
+      const { context } = (payload.version < code.version ? migrate?.(stored, payload.version) : undefined) ?? stored;
+      const args = { context, event: refs.unpack(payload.event), self: refs.self, system: refs.system };
+      return action(args, refs.unpack(payload.params));
+    };
+  }
+
+  #promise(job: JobOf<"promise">): Work {
+    const { address, record } = this.#claimed;
+    const child = record.children.find(({ seq }) => seq === job.child);
+    const logic = logicNamed(machineOf(this.#runtime.code, address, record), this.name);
+    invariant(child?.state === "running" && isPromiseLogic(logic), "a claimed promise is a running child of its actor");
+    invariant(job.outcome === undefined, "a promise that has ended never runs again");
+    const { config } = logic;
+    const refs = this.#refs();
+    const self = withParent(refs.of(childAddress(address, record.life, child), child.id), refs.self);
+    return (signal) => config({ input: refs.unpack(job.input), signal, self, system: refs.system, emit: () => {} });
+  }
+}
