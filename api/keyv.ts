@@ -6,12 +6,15 @@
  */
 import "./wiring/text-globals.ts";
 import { EventEmitter } from "node:events";
+import { keyPrefix as actorsPrefix } from "#actors/keys";
 import { QuorateError } from "#common/errors";
 import { maxTtlMs } from "#machines/protocol/operations/expiry";
 import type { EnsembleClient, Entry, Keyspace } from "#services/types/public-types";
 
 /** Separates the namespace from a key that Keyv 5 has not prefixed. It differs from the colon, because `iterator` must yield such a key as it came. */
 const bareSeparator = "\u001f";
+/** Below their prefix, durable actors have a chart for each kind, and keys with a tag. A cache's `actors/42` is neither. */
+const actorKey = /^[^/]+\/(?:chart$|.*\{)/;
 
 /**
  * Stores Keyv's entries in an ensemble. An entry whose `expires` has passed does not exist. Each method rejects with the `QuorateError` of its ensemble call. With Keyv 5, each namespace needs its own
@@ -29,6 +32,7 @@ export class KeyvQuorate extends EventEmitter {
   /** The number of error listeners at the last assignment of the namespace. Each Keyv adds one before it assigns its namespace. */
   #listeners = 0;
   #isUsed = false;
+  #hasWarned = false;
   /** Whether instances of Keyv 5 with different namespaces use this store. */
   #isShared = false;
 
@@ -114,15 +118,30 @@ export class KeyvQuorate extends EventEmitter {
     return (await Promise.all(keys.map((key) => this.delete(key)))).every(Boolean);
   }
 
-  /** Deletes the entries of the namespace. Without a namespace, it deletes all entries of the ensemble. */
+  /** Deletes the entries of the namespace. Without a namespace, it deletes all entries but those of durable actors, and warns. */
   async clear(): Promise<void> {
     if (this.#isShared) throw sharedStoreError();
+    if (prefixOf(this.#namespace) === "") return this.#clearAllButActors();
     await Promise.all(rangesOf(this.#namespace).map(({ prefix }) => this.#ensemble.clear({ prefix })));
   }
 
   /** Yields the keys and values of a namespace in key order. */
   iterator(namespace?: string): AsyncGenerator<[string, unknown], void> {
     return this.#entries(namespace, this.#isShared);
+  }
+
+  async #clearAllButActors(): Promise<void> {
+    const ensemble = this.#ensemble;
+    const warning = `Keyv's clear() without a namespace deletes all entries of ${ensemble.name}, except durable actors: give Keyv a namespace`;
+    if (!this.#hasWarned) process.emitWarning(warning, "QuorateWarning");
+    this.#hasWarned = true;
+    // "0" is the character after "/".
+    await Promise.all([
+      ensemble.clear({ end: actorsPrefix }),
+      ensemble.clear({ start: actorsPrefix.replace("/", "0") }),
+    ]);
+    for await (const { key } of ensemble.list({ prefix: actorsPrefix }, { values: false }))
+      if (!actorKey.test(key.slice(actorsPrefix.length))) await ensemble.delete(key);
   }
 
   async *#entries(namespace: string | undefined, isAmbiguous: boolean): AsyncGenerator<[string, unknown], void> {

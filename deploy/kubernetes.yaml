@@ -69,6 +69,8 @@ spec:
                 fieldRef: { fieldPath: metadata.name }
             - { name: QUORATE_CLUSTER, value: shop }
             - { name: QUORATE_MEMBERS, value: "quorate-0,quorate-1,quorate-2" }
+            # Enable this line if you use access rules. A node that knows none then refuses all users.
+            # - { name: QUORATE_SET, value: requireAccessRules=true }
             # Name every NATS server, so that a node starts and reconnects while one of them is down.
             - name: NATS_URL
               value: "nats://nats-0.nats-headless:4222,nats://nats-1.nats-headless:4222,nats://nats-2.nats-headless:4222"

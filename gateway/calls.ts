@@ -83,11 +83,13 @@ export const handlers: Readonly<Record<CallName, Handler>> = {
   acquire,
   renew: async (request: Request & { readonly lock: string }, { user, store }) => {
     const grant = grantIn(request.lock, user, request.ensemble);
-    return JSON.stringify({ validForMs: await (await store.locksFor(grant.name)).renew(grant, timeoutOf(request)) });
+    return JSON.stringify({
+      validForMs: await store.withLocks(grant.name, (locks) => locks.renew(grant, timeoutOf(request))),
+    });
   },
   release: async (request: Request & { readonly lock: string }, { user, store }) => {
     const grant = grantIn(request.lock, user, request.ensemble);
-    await (await store.locksFor(grant.name)).release(grant, timeoutOf(request));
+    await store.withLocks(grant.name, (locks) => locks.release(grant, timeoutOf(request)));
     return "{}";
   },
   add: async (
@@ -194,16 +196,17 @@ async function acquire(
 ): Promise<Reply> {
   const { ensemble, name, ttlMs, waitMs = 0 } = request;
   const origin = { user, ensemble, name, ttlMs, secret: drawId(random, 25) };
-  const locks = await store.locksFor(name);
   const claim = claimOf(origin);
-  const grant = await locks.acquire(claim, { ...timeoutOf(request), waitMs, signal: stopping });
+  const grant = await store.withLocks(name, (locks) =>
+    locks.acquire(claim, { ...timeoutOf(request), waitMs, signal: stopping }),
+  );
   const lock = lockText(origin, grant.token);
   invariant(grantIn(lock, user, ensemble).id === claim.id, "any gateway finds the claim in the lock's string");
   const validForMs = grant.validForMs + Math.floor(countedLeaseMs(waitedMs, defaultSettings.clockDrift));
   return {
     body: JSON.stringify({ lock, token: String(fencingTokenOf(grant.token)), validForMs }),
     // If the release fails, the lock expires.
-    undelivered: () => void locks.release(claim, {}).catch(() => undefined),
+    undelivered: () => void store.withLocks(name, (locks) => locks.release(claim, {})).catch(() => undefined),
   };
 }
 

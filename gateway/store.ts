@@ -13,6 +13,8 @@ export interface Store {
   readonly data: ActorStore & Pick<EnsembleClient, "name" | "create" | "update" | "delete" | "counter">;
   /** Returns the locks of the ensemble that has the lock of this name. */
   locksFor(name: string): Promise<DetachedLocks>;
+  /** Runs `work` with those locks, and again if a keyspace has been replaced by one with other shards. */
+  withLocks<T>(name: string, work: (locks: DetachedLocks) => Promise<T>): Promise<T>;
   changes(prefix: string, cursor: string | undefined, options: LongCallOptions): Promise<FeedPage>;
 }
 
@@ -21,9 +23,11 @@ export async function openStore(client: QuorateClient, name: string, options: Ca
   const data = await storeNamed(client, name, options);
   const { ports } = internalsOf(client);
   const { kind, ensembleOf, withEnsembles } = internalsOf(data);
+  const locksFor: Store["locksFor"] = async (lock) => new DetachedLocks(await ensembleOf(lock, options), ports);
   return {
     data,
-    locksFor: async (lock) => new DetachedLocks(await ensembleOf(lock, options), ports),
+    locksFor,
+    withLocks: (lock, work) => withEnsembles(options, async () => work(await locksFor(lock))),
     changes: (prefix, cursor, call) =>
       kind === "ensemble"
         ? readChanges(ports, name, prefix, cursor, call)

@@ -8,6 +8,7 @@ import { askOnTerminal } from "../terminal/confirm.ts";
 import { withCommandFirst } from "../input/leading-options.ts";
 import { exitCodes, printError, type Terminal } from "../terminal/output.ts";
 import { StandardOutput } from "../terminal/standard-output.ts";
+import { argumentWarnings } from "../input/argument-warnings.ts";
 
 /** The manifest is two or three folders up, as this module runs from the sources, from dist/ or from a bundle. */
 function packageVersion(): string {
@@ -61,6 +62,7 @@ export async function runProcess(
     return isApplied ? exitCodes.unknownOutcome : exitCodes.failed;
   };
 
+  for (const warning of argumentWarnings(args)) terminal.err(`warning: ${warning}\n`);
   const exitCode = await run(args, packageVersion(), terminal);
   process.exitCode = exitCode;
   const failure = await stdout.flush();

@@ -50,6 +50,8 @@ export interface Settings {
   readonly changeTimeoutMs: number;
   /** If false, every read confirms the leadership with a quorum. Source: `trust_lease`. */
   readonly trustLease: boolean;
+  /** If true, a node that knows no access rule refuses all users. If false, it allows everything. */
+  readonly requireAccessRules: boolean;
   /**
    * `whenDamaged`: a peer verifies all its objects after a start that found damage. `always`: it does so after every
    * start, before it takes part.
@@ -129,6 +131,7 @@ export const defaultSettings: Settings = {
   exchangeTimeoutMs: 3000,
   changeTimeoutMs: 5000,
   trustLease: true,
+  requireAccessRules: false,
   treeValidation: "whenDamaged",
   requestTimeoutMs: 5000,
   maxValueBytes: defaultMaxValueBytes,

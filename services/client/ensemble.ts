@@ -37,6 +37,8 @@ const minContentionPauseMs = 2;
 const maxContentionPauseMs = 200;
 
 const oneOptionsObjectAdvice = "it takes one object of options";
+const removesExpiryWarning =
+  "modify without the option ttlMs removes the expiry of an entry: pass ttlMs to set a new one";
 const notGuardedWarning =
   "a write has the option guard: undefined, so it is not guarded by any lock. With ifAvailable, check that you have got the lock";
 
@@ -192,6 +194,7 @@ async function modify<T>(
   for (let isFirst = true; ; isFirst = false) {
     const rest = (): CallOptions => ({ timeoutMs: Math.max(1, deadlineMs() - clock.now()), ...(signal && { signal }) });
     const entry = await ensemble.get(key, isFirst && options?.timeoutMs === undefined ? signal && { signal } : rest());
+    if (entry?.expiresInMs !== undefined && !("ttlMs" in (options ?? {}))) ports.warn(removesExpiryWarning);
     const changed = change(entry?.value);
     const value = isThenable(changed) ? await changeInTime(changed, key, clock, deadlineMs(), signal) : changed;
     try {

@@ -3,7 +3,7 @@
  *
  * The cluster's rules may have changed while a node was down. So after a start the node serves clients only once it has read the rules from the root
  * ensemble. A node that knows no rule waits for that read only briefly and then serves anyway, so that a cluster without rules does not depend on the
- * root ensemble.
+ * root ensemble. With the setting `requireAccessRules`, it refuses all users instead.
  */
 import {
   type AccessRule,
@@ -17,7 +17,7 @@ import {
   ringScope,
 } from "#machines/protocol/cluster/access";
 import { type ClusterState, ensembleNamed } from "#machines/protocol/cluster/cluster-state";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import { type EnsembleName, type NodeName, nodesUser } from "#machines/protocol/identifiers";
 import { readListRequest } from "#machines/protocol/operations/list";
 import { isLockKey, nameOfLock, readLockCommand } from "#machines/protocol/operations/lock";
 import type { ClientRequest } from "#machines/protocol/messages";
@@ -44,6 +44,8 @@ export interface AccessPorts {
 
 /** At most this many requests wait for the rules, because each can be as large as a frame. */
 const maxWaiting = 256;
+/** These rules give no user a right. They are in force while `requireAccessRules` is set and no rule is known. */
+const denyAll: readonly AccessRule[] = [{ name: nodesUser, read: [], write: [] }];
 
 export class AccessControl {
   readonly #ports: AccessPorts;
@@ -75,7 +77,7 @@ export class AccessControl {
   get rules(): readonly AccessRule[] {
     this.#known = this.#ports.manager()?.access ?? this.#known;
     if (this.#known.length > 0) this.#state = this.#ports.manager()?.state ?? this.#state;
-    return this.#known;
+    return this.#known.length === 0 && this.#ports.settings().requireAccessRules ? denyAll : this.#known;
   }
 
   managerStarted(): void {
@@ -106,6 +108,12 @@ export class AccessControl {
 
   /** Returns the reason why the user may not make this request, or null if it is allowed. */
   forbids(user: string, request: ClientRequest): string | null {
+    const reason = this.#forbids(user, request);
+    if (reason === null || this.rules !== denyAll) return reason;
+    return `${this.#ports.name} has the setting requireAccessRules, and knows no rule yet, so ${reason}`;
+  }
+
+  #forbids(user: string, request: ClientRequest): string | null {
     const { rules } = this;
     const { op, key, value } = request;
     const { access } = operations[op];

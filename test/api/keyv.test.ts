@@ -2,6 +2,8 @@
 import keyvTestSuite, { keyvIteratorTests } from "@keyv/test-suite";
 import Keyv from "keyv";
 import * as vitest from "vitest";
+import { createMachine } from "xstate";
+import { durable } from "#api/actors";
 import { KeyvQuorate } from "#api/keyv";
 import type { EnsembleClient } from "#services/types/public-types";
 import { storeOf, useTestCluster } from "#test/support/test-cluster";
@@ -103,3 +105,16 @@ vitest.test(
     vitest.expect(await keyv.get("bare")).toBeUndefined();
   },
 );
+
+vitest.test("clear without a namespace spares durable actors, and warns", async () => {
+  const warn = vitest.vi.spyOn(process, "emitWarning").mockReturnValue();
+  vitest.onTestFinished(() => warn.mockRestore());
+  await store.clear({ prefix: "" });
+  await durable(createMachine({ id: "order", after: { 60_000: {} } }), { store }).start("o1");
+  const records = await store.list().toArray();
+  const cache = made();
+  for (const key of ["a", "actors/42", "actors0", "z"]) await cache.set(key, 1);
+  await cache.clear();
+  vitest.expect((await store.list().toArray()).map(({ key }) => key)).toEqual(records.map(({ key }) => key));
+  vitest.expect(warn).toHaveBeenCalledWith(vitest.expect.stringContaining("namespace"), "QuorateWarning");
+});

@@ -4,9 +4,12 @@ import { expect, it } from "vitest";
 import type { Term } from "#services/types/public-types";
 import { clientOf, codeOf, ended, serving, watched } from "./clients.ts";
 
-async function begin() {
+async function begin(seed = 0) {
   const cluster = await serving();
-  const [candidate, other] = [clientOf(cluster, "candidate"), clientOf(cluster, "other")];
+  const [candidate, other] = [
+    clientOf(cluster, "candidate", undefined, seed),
+    clientOf(cluster, "other", undefined, seed),
+  ];
   const terms: Term[] = [];
   const work = async (term: Term): Promise<void> => {
     terms.push(term);
@@ -19,27 +22,33 @@ async function begin() {
   return { cluster, store: candidate.store, other: other.store, terms, work, setCutOff };
 }
 
-it.each([3000, 60_000])("with ttlMs %i, a term outlasts a partition by that time, and run goes on", async (ttlMs) => {
-  const { cluster, store, other, terms, work, setCutOff } = await begin();
-  const stop = new AbortController();
-  const running = watched(store.election("main").run(work, { ttlMs, signal: stop.signal }));
-  for (const term of [1, 2]) {
-    await cluster.until(() => terms.length === term);
-    setCutOff(true);
-    const successor = watched(other.election("main").campaign());
-    await cluster.clock.advance(0.98 * ttlMs - 1500);
-    expect([terms.at(-1)?.isHeld, successor.isOver()]).toEqual([true, false]);
-    await cluster.clock.advance(0.04 * ttlMs + 3500);
-    expect([terms.at(-1)?.isHeld, successor.isOver()]).toEqual([false, true]);
-    await cluster.clock.advance(15_000);
-    setCutOff(false);
-    await ended(cluster, (await successor.call).release());
-  }
-  await cluster.until(() => terms.length === 3);
-  expect(running.isOver()).toBe(false);
-  stop.abort();
-  await ended(cluster, running.call);
-});
+const seeds = Array.from({ length: Number(process.env["QUORATE_SEEDS"] ?? 1) }, (_, seed) => seed);
+const cases = [3000, 60_000].flatMap((ttlMs) => seeds.map((seed): [number, number] => [ttlMs, seed]));
+
+it.each(cases)(
+  "with ttlMs %i and seed %i, a term outlasts a partition by that time, and run goes on",
+  async (ttlMs, seed) => {
+    const { cluster, store, other, terms, work, setCutOff } = await begin(seed);
+    const stop = new AbortController();
+    const running = watched(store.election("main").run(work, { ttlMs, signal: stop.signal }));
+    for (const term of [1, 2]) {
+      await cluster.until(() => terms.length === term);
+      setCutOff(true);
+      const successor = watched(other.election("main").campaign());
+      await cluster.clock.advance(0.98 * ttlMs - 1500);
+      expect([terms.at(-1)?.isHeld, successor.isOver()]).toEqual([true, false]);
+      await cluster.clock.advance(0.04 * ttlMs + 3500);
+      expect([terms.at(-1)?.isHeld, successor.isOver()]).toEqual([false, true]);
+      await cluster.clock.advance(15_000);
+      setCutOff(false);
+      await ended(cluster, (await successor.call).release());
+    }
+    await cluster.until(() => terms.length === 3);
+    expect(running.isOver()).toBe(false);
+    stop.abort();
+    await ended(cluster, running.call);
+  },
+);
 
 it("run ends its own session, and leaves the client's other locks alone", async () => {
   const { cluster, store, terms, work } = await begin();

@@ -19,7 +19,12 @@ export interface TestClient {
 const clientCounts = new WeakMap<TestCluster, number>();
 
 /** @param sleptMs how long its machine was suspended: its wall clock went on, and its timers did not. */
-export function clientOf(cluster: TestCluster, name: string, sleptMs: () => number = () => 0): TestClient {
+export function clientOf(
+  cluster: TestCluster,
+  name: string,
+  sleptMs: () => number = () => 0,
+  clientSeed = 0,
+): TestClient {
   const made = (clientCounts.get(cluster) ?? 0) + 1;
   clientCounts.set(cluster, made);
   const bus = cluster.network.bus(name, `${name}-${made}`);
@@ -35,7 +40,7 @@ export function clientOf(cluster: TestCluster, name: string, sleptMs: () => numb
       clearTimer: (handle) => cluster.clock.clearTimer(handle),
       defer: (callback) => cluster.clock.defer(callback),
     },
-    random: seededRandom(made * 7919),
+    random: seededRandom((made + 1000 * clientSeed) * 7919),
     timeoutMs: 5000,
   });
   return { client, store: asKeyspaces(client).ensemble("demo"), bus };

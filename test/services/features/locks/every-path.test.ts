@@ -101,3 +101,11 @@ describe.each(paths)("through %s", (path) => {
     }
   });
 });
+
+it("the gateway finds the locks of a keyspace that was made again with other shards", async () => {
+  const { end, take, writes, ops } = await begin("the gateway and a keyspace");
+  await end(take("alice"));
+  await end(ops.admin.deleteKeyspace("space"));
+  await end(ops.admin.ensureKeyspace("space", { shards: 3, reuseName: true }));
+  expect(await writes(await end(take("alice")), "alice")).toEqual(["ok"]);
+});

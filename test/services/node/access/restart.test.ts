@@ -47,3 +47,19 @@ it.each([
   await startNodes(cluster, "n1", "n2");
   expect(await codeOf(cluster, ops.ensemble("demo").put("k", 2))).toBe("ok");
 });
+
+it("with requireAccessRules, neither a cluster without rules nor a node that has missed them allows a call", async () => {
+  const { cluster, clientOf, setAccess, end, store } = await secured(null, ["n3"], { requireAccessRules: true });
+  const carol = clientOf("carol");
+  await expect(end(carol.ensemble("demo").get("k"))).rejects.toThrow("requireAccessRules");
+  expect(await codeOf(cluster, carol.ring("b").put("k", 1))).toBe("FORBIDDEN");
+  await cluster.clock.advance(3000);
+  cluster.kill("n3");
+  await cluster.clock.advance(3000);
+  await setAccess("ops", { write: ["*"] });
+  for (const name of ["n1", "n2"]) cluster.kill(name);
+  await startNodes(cluster, "n3");
+  expect(await codeOf(cluster, carol.ensemble("demo").get("k", { timeoutMs: 2000 }))).toBe("UNAVAILABLE");
+  await startNodes(cluster, "n1", "n2");
+  expect(await codeOf(cluster, store.put("k", 1))).toBe("ok");
+});

@@ -1,13 +1,18 @@
 /** A cluster in virtual time with the ensemble `demo`, a ring, and an operator who may do everything. */
 import "#services/features/locks/client/locks";
+import type { Settings } from "#machines/protocol/settings";
 import type { UserRights } from "#services/types/public-types";
 import { startRing } from "../../ring/ring-cluster.ts";
 
 export const names = ["n1", "n2", "n3"];
 
 /** @param rules null: the cluster has none, not even the operator's. @param members of `demo`. */
-export async function secured(rules: Record<string, UserRights> | null, members = names) {
-  const cluster = await startRing(names, { ensembles: [], first: names });
+export async function secured(
+  rules: Record<string, UserRights> | null,
+  members = names,
+  settings: Partial<Settings> = {},
+) {
+  const cluster = await startRing(names, { ensembles: [], first: names, settings });
   const end = <T>(call: Promise<T>, ms?: number) => cluster.result(call, ms);
   const clientOf = (user: string) => cluster.client(user, { bus: cluster.network.bus(user, "1", user) });
   const ops = clientOf("ops");
