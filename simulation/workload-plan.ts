@@ -19,14 +19,14 @@ const coreShare = 0.25;
 const applications: readonly WorkloadName[] = ["sharers", "bank", "locks", "actors", "gateway"];
 /** The workloads that shape the cluster, with their relative frequencies. */
 const shapers: readonly (readonly [readonly WorkloadName[], number])[] = [
-  [[], 8],
+  [[], 10],
   [["placement"], 1],
   [["operator"], 2],
   [["placement", "operator"], 3],
-  [["ring"], 1],
-  [["handoff"], 2],
-  [["wipes"], 1],
-  [["expiry"], 1],
+  [["ring"], 2],
+  [["handoff"], 4],
+  [["wipes"], 2],
+  [["expiry"], 2],
 ];
 /** A workload that shapes the cluster needs three replicas. */
 const minShapedNodes = 3;

@@ -27,7 +27,7 @@ async function firstCaught(first: number, changes: Partial<Setup>, minutes = 0.0
 describe("reads of a ring", () => {
   it("see the last acknowledged write, one node at a time in trouble", async () => {
     let [acknowledged, reads, fallbackReplies, faults] = [0, 0, 0, 0];
-    for (let seed = 1; seed <= sized(5, 15); seed += 1) {
+    for (let seed = 1; seed <= sized(8, 15); seed += 1) {
       const result = await runAlone("ring", { seed, minutes: 0.1, nodes: seed % 2 === 0 ? 5 : 3 });
       expect(result.violations.map(({ judge, what }) => `seed ${seed}: ${judge}: ${what}`)).toEqual([]);
       acknowledged += result.counts["acknowledged"] ?? 0;
@@ -64,7 +64,7 @@ const strict = { n: 3, r: 2, w: 2 };
 describe("the judge", () => {
   it.each([
     ["r + w = n", 4, { quorums: { n: 3, r: 1, w: 2 }, network }],
-    ["fallbacks that count as primaries", 1, { quorums: { ...strict, pr: 0, pw: 0 }, network }],
+    ["fallbacks that count as primaries", 7, { quorums: { ...strict, pr: 0, pw: 0 }, network }],
   ])(
     "catches %s",
     async (_, knownSeed, options) => {
