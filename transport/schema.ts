@@ -28,6 +28,7 @@ import {
   type ClientResponse,
   type Commit,
   type DiskState,
+  type EnsembleHistory,
   type ExchangeRequest,
   type Fetch,
   type Gossip,
@@ -306,6 +307,8 @@ const shapes = {
         keyspaces: f.optional(
           f.list(f.tuple<{ name: string; shards: number }>({ name: f.name, shards: f.uint }), maxListed),
         ),
+        isPinned: f.optional(f.bool),
+        history: f.optional(f.tuple<EnsembleHistory>({ epoch: f.uint, emptiedAt: f.uint })),
       }),
     ),
     versions: f.since(f.orNull(versions), null),

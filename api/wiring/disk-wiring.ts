@@ -4,8 +4,8 @@ import type { Settings } from "#machines/protocol/settings";
 import type { Files } from "#services/storage/disk/files";
 import { Ballast } from "#services/storage/space/ballast";
 import { DiskSpace } from "#services/storage/space/disk-space";
-import { volumeOf } from "#services/storage/space/node-volume";
 import { SpaceKeeper, type SpaceKeeperOptions } from "#services/storage/space/space-keeper";
+import { volumeOf } from "./node-volume.ts";
 import { systemClock } from "./system-ports.ts";
 
 export interface WiredDisk {

@@ -2,7 +2,8 @@
 import { statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
-import type { Command } from "commander";
+import { type Command, InvalidArgumentError } from "commander";
+import { QuorateError } from "#common/errors";
 import { descriptorOf } from "#common/input/input-files";
 import { backup } from "#services/backup/backup";
 import { restore, type RestorePlan, type WithClient } from "#services/backup/restore";
@@ -19,6 +20,8 @@ interface BackupOptions extends TargetOptions {
   readonly access?: true;
   readonly ring: boolean;
   readonly skipDamaged?: true;
+  readonly skipUnavailable?: true;
+  readonly strict?: true;
 }
 
 interface RestoreOptions extends TargetOptions, RestorePlan {
@@ -40,6 +43,8 @@ export function addBackupCommands(program: Command, terminal: Terminal, connect:
     .option("--access", "save the access rules too")
     .option("--no-ring", "leave out the ring")
     .option("--skip-damaged", "save all other keys if some are damaged, and name those in the file")
+    .option("--skip-unavailable", "save the rest if an ensemble or a shard has no leader, and name it in the file")
+    .option("--strict", "fail if the file has gaps, although it is written")
     .addHelpText(
       "after",
       "\nExamples:\n  quorate backup --out monday.backup\n  quorate backup accounts --out accounts.backup\n  quorate backup --out - | gzip > monday.backup.gz\n",
@@ -54,6 +59,12 @@ export function addBackupCommands(program: Command, terminal: Terminal, connect:
       nameList,
     )
     .option("--as <old=new>", "another name for an ensemble; repeatable", renaming)
+    .option("--only <names>", "restore only these ensembles, keyspaces or shards, and no ring; repeatable", nameList)
+    .option(
+      "--merge",
+      "with --only: fill what cluster recover --empty has emptied, and keep what clients have written since",
+    )
+    .option("--tokens-above <token>", "make all new fencing tokens higher than this one", fencingToken)
     .option("--continue", "go on with a restore of this file that was interrupted")
     .option("--access", "restore the file's access rules too, for users who have no rule yet")
     .option("--no-ring", "leave out the file's entries of the ring")
@@ -73,6 +84,11 @@ export function addBackupCommands(program: Command, terminal: Terminal, connect:
     .action((dir: string, options: DumpOptions) => runDump(dir, options, terminal));
 }
 
+function fencingToken(text: string): bigint {
+  if (!/^\d{1,19}$/.test(text)) throw new InvalidArgumentError("It takes a fencing token, as a whole decimal number.");
+  return BigInt(text);
+}
+
 async function runBackup(
   ensembles: readonly string[],
   options: BackupOptions,
@@ -89,6 +105,8 @@ async function runBackup(
       backup(client, out, plan, { ...shownOn(terminal, progress), timeoutMs }),
     );
     printReport(await reportTerminal(terminal, out), options, { file: out, ...report });
+    if (options.strict === true && report.lacks !== undefined)
+      throw new QuorateError("PRECONDITION_FAILED", "the backup was written, but has the gaps that its warnings name");
   });
 }
 

@@ -377,6 +377,18 @@ export interface Membership {
   readonly shards?: number;
   /** The keyspaces that have shards among `ensembles`. Releases up to 0.3.0 do not send them. */
   readonly keyspaces?: readonly { readonly name: string; readonly shards: number }[];
+  /** Present if the one requested ensemble is pinned. Releases up to 0.3.0 send neither this nor `history`. */
+  readonly isPinned?: boolean | undefined;
+  /** Present if the cluster state has an entry for the one requested name. */
+  readonly history?: EnsembleHistory | undefined;
+}
+
+/** What a restore has to know of an ensemble's past. */
+export interface EnsembleHistory {
+  /** The highest known epoch. That of a keyspace covers all its shards. */
+  readonly epoch: number;
+  /** The epoch in which the ensemble was last recovered without data, or 0. */
+  readonly emptiedAt: number;
 }
 
 export const adminCommands = [

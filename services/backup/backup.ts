@@ -1,18 +1,24 @@
 /** Writes the ensembles, the ring and the access rules of a running cluster as a backup file. */
 import { QuorateError } from "#common/errors";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { keyspaceOf, type KeyspaceShards, shardsOf } from "#machines/protocol/cluster/keyspace";
-import type { BackupOptions, BackupReport, QuorateClient } from "../types/public-types.ts";
+import { keyspaceOf, shardsOf } from "#machines/protocol/cluster/keyspace";
+import type { BackupOptions, BackupReport, ClusterStatus, QuorateClient } from "../types/public-types.ts";
+import { isRetryable } from "../rpc/call-errors.ts";
+import { internalsOf } from "../cluster/client-internals.ts";
 import { allOmissions, type BackupLine, writeBackup } from "./file-format.ts";
 import { Gaps } from "./gaps.ts";
 import { type Job, step } from "./job.ts";
 import { refuseShard } from "./keyspaces.ts";
 import type { Output } from "./output-file.ts";
-import { ensembleLines } from "./read-ensemble.ts";
+import { handlesReceipts } from "./releases.ts";
+import { ensembleLines, type SourceOptions } from "./read-ensemble.ts";
 import { type OpenedRing, openRing, surveyRing } from "./read-ring.ts";
 import { someOf } from "./wording.ts";
 
-export interface BackupPlan extends Pick<BackupOptions, "ensembles" | "access" | "ring" | "skipDamaged"> {
+export interface BackupPlan extends Pick<
+  BackupOptions,
+  "ensembles" | "access" | "ring" | "skipDamaged" | "skipUnavailable"
+> {
   /** The cluster's name, for the header. */
   readonly cluster: string;
   /** Receives the temporary files in which large ensembles are sorted. */
@@ -35,24 +41,34 @@ export async function backup(
   const { cluster, spoolDirectory, ensembles: wanted = [] } = plan;
   const gaps = new Gaps(job);
   const access = plan.access === true ? await step(job, (call) => client.admin.access(call)) : undefined;
-  const { stores, keyspaces, ring } =
+  const { stores, status, ring } =
     wanted.length > 0 ? await openNamed(client, wanted, job) : await openCluster(client, plan, job, gaps);
+  const { keyspaces } = status;
+  const skipped = new Set<string>();
   const ensembles = stores.flatMap((name) => shardsOf(name, keyspaces) ?? name);
   const omits = allOmissions.filter(
-    (kind) => (kind !== "access" || !access) && (kind !== "ring" || ring === "omitted"),
+    (kind) =>
+      (kind !== "access" || !access) &&
+      (kind !== "ring" || ring === "omitted") &&
+      (kind !== "once" || !handlesReceipts(status)),
   );
   const scope = { omits, ...(access && { access }) };
   const damaged: string[] = [];
   let ringEntries = 0;
   async function* all(): AsyncGenerator<BackupLine> {
     const onDamaged = (what: string): void => void damaged.push(what);
-    for (const ensemble of ensembles)
-      yield* ensembleLines(
-        client,
-        ensemble,
-        { spoolDirectory, onDamaged, keyspace: keyspaceOf(ensemble, keyspaces) },
-        job,
-      );
+    for (const ensemble of ensembles) {
+      const keyspace = keyspaceOf(ensemble, keyspaces);
+      const failure = yield* linesIfAvailable(client, ensemble, { spoolDirectory, onDamaged, keyspace }, job);
+      if (failure === null) continue;
+      // A backup of nothing must not replace a good one.
+      if (skipped.add(ensemble).size === ensembles.length) throw failure;
+      if (plan.skipUnavailable !== true) throw unavailableError(failure, ensemble, job);
+      gaps.add(`the backup lacks all data of ${ensemble}, which was unavailable`);
+      if (keyspace === undefined) continue;
+      const { epoch } = await step(job, (call) => internalsOf(client.admin).historyOf(ensemble, call));
+      yield { ensemble, members: [], epoch, keyspace, unavailable: true };
+    }
     if (damaged.length > 0 && plan.skipDamaged !== true) throw damageError(damaged, job);
     for (const what of damaged) gaps.add(`the backup lacks ${what}, which is damaged`);
     if (typeof ring === "string") return;
@@ -65,9 +81,10 @@ export async function backup(
   }
   try {
     const lines = await writeBackup(out, cluster, gaps.notingMarks(all()), scope, typeof ring !== "string", gaps.list);
+    const saved = stores.filter((name) => !skipped.has(name));
     return {
-      ensembles: stores,
-      entries: lines - ensembles.length - ringEntries,
+      ensembles: saved,
+      entries: lines - saved.flatMap((name) => shardsOf(name, keyspaces) ?? name).length - ringEntries,
       ...(ringEntries > 0 && { ringEntries }),
       ...(access && { accessRules: Object.keys(access) }),
       ...(damaged.length > 0 && { damaged: damaged.length }),
@@ -80,18 +97,39 @@ export async function backup(
   }
 }
 
+/** An ensemble is read completely before its first line. @returns the error if no leader has served it in time. */
+async function* linesIfAvailable(
+  client: QuorateClient,
+  ensemble: string,
+  options: SourceOptions,
+  job: Job,
+): AsyncGenerator<BackupLine, QuorateError | null> {
+  try {
+    yield* ensembleLines(client, ensemble, options, job);
+    return null;
+  } catch (error) {
+    if (!isRetryable(error) || job.signal?.aborted === true) throw error;
+    return error as QuorateError;
+  }
+}
+
+function unavailableError(cause: QuorateError, ensemble: string, { wording }: Job): QuorateError {
+  const advice = `No backup was written. To save everything but ${ensemble}, add ${wording.skipUnavailable}`;
+  return new QuorateError(cause.code, `${cause.message}. ${advice}`, { cause });
+}
+
 interface Sources {
   /** The names of the ensembles and keyspaces to save. */
   readonly stores: readonly string[];
-  readonly keyspaces: KeyspaceShards | undefined;
+  readonly status: ClusterStatus;
   readonly ring: OpenedRing;
 }
 
 /** An unknown name stays, and fails when it is read. */
 async function openNamed(client: QuorateClient, names: readonly string[], job: Job): Promise<Sources> {
-  const { keyspaces } = await step(job, (call) => client.status(call));
-  for (const name of names) refuseShard(name, keyspaces);
-  return { stores: [...new Set(names)], keyspaces, ring: "omitted" };
+  const status = await step(job, (call) => client.status(call));
+  for (const name of names) refuseShard(name, status.keyspaces);
+  return { stores: [...new Set(names)], status, ring: "omitted" };
 }
 
 /**
@@ -117,7 +155,7 @@ async function openCluster(
     .toSorted();
   return {
     stores: [...new Set(names.map((name) => keyspaceOf(name, status.keyspaces) ?? name))],
-    keyspaces: status.keyspaces,
+    status,
     ring: ring ? await openRing(survey, { spoolDirectory, gaps }, job) : "omitted",
   };
 }

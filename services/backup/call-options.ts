@@ -15,6 +15,10 @@ export const optionWording: Wording = {
   noRing: "the option ring: false",
   ringOnly: "the option ringOnly",
   skipDamaged: "the option skipDamaged",
+  skipUnavailable: "the option skipUnavailable",
+  only: "the option only",
+  merge: "the option merge",
+  tokensAbove: "the option tokensAbove",
   invocation: "call",
   backupWithAccess: "a backup with the option access",
   continuedRestore: "a restore with the option continue",
@@ -24,7 +28,7 @@ export const optionWording: Wording = {
 
 /** @returns the time limit of each step. @throws QuorateError INVALID_ARGUMENT */
 export function checkBackupOptions(options: BackupOptions): number {
-  const timeoutMs = checkShared(options, ["access", "ring", "skipDamaged"], ["ensembles"]);
+  const timeoutMs = checkShared(options, ["access", "ring", "skipDamaged", "skipUnavailable"], ["ensembles"]);
   if (options.ensembles === undefined) return timeoutMs;
   for (const name of namesIn("ensembles", options.ensembles)) checkUserEnsemble(name);
   return timeoutMs;
@@ -32,7 +36,12 @@ export function checkBackupOptions(options: BackupOptions): number {
 
 /** @returns the time limit of each step. @throws QuorateError INVALID_ARGUMENT */
 export function checkRestoreOptions(options: RestoreOptions): number {
-  const timeoutMs = checkShared(options, ["continue", "access", "ring", "ringOnly"], ["members", "as"]);
+  const timeoutMs = checkShared(
+    options,
+    ["continue", "access", "ring", "ringOnly", "merge"],
+    ["members", "as", "only", "tokensAbove"],
+  );
+  if (options.only !== undefined) for (const name of namesIn("only", options.only)) checkUserEnsemble(name);
   const { members, as: names = {} } = options;
   if (members !== undefined) {
     for (const name of namesIn("members", members)) checkName("the member", name);

@@ -69,7 +69,7 @@ export async function dump(dir: string, out: string, job: DumpJob): Promise<Dump
       gaps.add("the data directory was damaged, so keys of the dump may be missing or old");
   }
   try {
-    const omits = allOmissions.filter((kind) => kind !== "ring");
+    const omits = allOmissions.filter((kind) => kind !== "ring" && kind !== "once");
     const count = await writeBackup(out, directory.cluster, gaps.notingMarks(lines()), { omits }, hasRing, gaps.list);
     const report = {
       ensembles,

@@ -10,6 +10,7 @@ import { QuorateError } from "#common/errors";
 import { isStream, openInput } from "#common/input/input-files";
 import { MalformedText, readLines } from "#common/input/lines";
 import type { AccessRules } from "../types/public-types.ts";
+import { isAuxiliary, type SavedLock } from "#machines/protocol/operations/saved-locks";
 import type { RingTerm } from "#machines/protocol/ring/ring-key";
 import type { Stamp } from "#machines/protocol/ring/ring-stamp";
 import type { Job } from "./job.ts";
@@ -26,9 +27,9 @@ function lineOf(value: object): string {
 
 /** The kinds of state that a backup can lack, with their descriptions. */
 export const omissions = {
-  locks: "locks, elections and semaphore sizes",
+  locks: "locks and elections",
   sessions: "entries of sessions",
-  once: "the once keys of counters",
+  once: "semaphore sizes and the once keys of counters",
   ring: "the ring",
   access: "access rules",
 } as const;
@@ -61,6 +62,10 @@ export interface EnsembleLine {
    * this field, and ignore it.
    */
   readonly keyspace?: string | null;
+  /** The wanted number of replicas, if the ensemble was placed. */
+  readonly replicas?: number;
+  /** The shard could not be read. Its line lets the rest of its keyspace be restored. */
+  readonly unavailable?: true;
 }
 
 export interface EntryLine {
@@ -71,13 +76,8 @@ export interface EntryLine {
   readonly ttlMs?: number;
 }
 
-export interface CounterLine {
-  readonly counter: string;
-  readonly count: number;
-}
-
 /** A data line belongs to the ensemble of the last `EnsembleLine` before it. */
-export type DataLine = EntryLine | CounterLine;
+export type DataLine = EntryLine | SavedLock;
 
 export interface RingLine {
   readonly ring: readonly [bucket: RingTerm, key: RingTerm];
@@ -120,7 +120,7 @@ function endOf(sha256: string, lacks: readonly string[] = []): BackupEnd {
  * Writes the header, the lines and their hash.
  * @param out a path or an output. A regular file gets its name only when all of it is on disk.
  * @param lacks returns the file's gaps. It is called after the last line.
- * @returns the number of lines between the header and the hash.
+ * @returns the number of lines between the header and the hash, without receipts and semaphores.
  */
 export function writeBackup(
   out: string | Output,
@@ -153,7 +153,7 @@ async function writeLines(
   block = lineOf(head);
   for await (const line of lines) {
     block += lineOf(line);
-    count += 1;
+    if (!isAuxiliary(line)) count += 1;
     if (block.length >= blockLength) await flush();
   }
   await flush();

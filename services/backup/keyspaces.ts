@@ -12,6 +12,7 @@ import {
   shardsOf,
 } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import { isAuxiliary } from "#machines/protocol/operations/saved-locks";
 import { invalid } from "../rpc/arguments.ts";
 import { shardIn } from "../rpc/tags.ts";
 import type { ClusterStatus } from "../types/public-types.ts";
@@ -23,16 +24,16 @@ import { someOf, type Wording } from "./wording.ts";
 /** An ensemble or a keyspace that a restore fills. */
 export interface Target {
   readonly name: string;
-  /** The saved ensembles whose data it gets: one, or all shards of a keyspace. */
+  /** The saved ensembles whose data it gets: one, or shards of a keyspace. */
   readonly sources: readonly EnsembleLine[];
   /** The number of shards, if it is or becomes a keyspace. */
   readonly shards: number | undefined;
-  /** The ensemble itself, or its shards. */
+  /** The ensemble itself, or those of its shards that get data. */
   readonly ensembles: readonly EnsembleName[];
   readonly exists: boolean;
 }
 
-/** @throws QuorateError INVALID_ARGUMENT for the name of a shard, which is neither saved nor restored by itself. */
+/** @throws QuorateError INVALID_ARGUMENT for the name of a shard, which is neither saved by itself nor a new name. */
 export function refuseShard(name: string, keyspaces: KeyspaceShards | undefined): void {
   const keyspace = keyspaceOf(name, keyspaces);
   if (keyspace !== undefined)
@@ -51,7 +52,13 @@ export async function savedEnsembles(backup: CheckedBackup, job: Job): Promise<r
   let ensemble = "";
   for await (const line of backup.lines()) {
     if ("ensemble" in line) ({ ensemble } = line);
-    const key = "counter" in line ? line.counter : "key" in line && !isMark(line) ? line.key : undefined;
+    const key = isAuxiliary(line)
+      ? undefined
+      : "counter" in line
+        ? line.counter
+        : "key" in line && !isMark(line)
+          ? line.key
+          : undefined;
     const keyspace = keyspaceOf(ensemble, keyspaces) ?? "";
     const shards = shardsOf(keyspace, keyspaces);
     if (key !== undefined && shards !== undefined && shardIn(shards, key) !== ensemble) delete keyspaces[keyspace];
@@ -71,6 +78,7 @@ export function targetsOf(
   renamed: ReadonlyMap<string, string>,
   present: Pick<ClusterStatus, "ensembles" | "keyspaces">,
   wording: Wording,
+  only: readonly string[] = [],
 ): Target[] {
   const groups = new Map<string, EnsembleLine[]>();
   for (const line of saved) {
@@ -85,20 +93,37 @@ export function targetsOf(
     const savedShards = names.includes(source) ? undefined : parseShard(names[0] ?? "")?.shards;
     const all = savedShards === undefined ? [source] : shardNames(source, savedShards);
     const missing = all.filter((shard) => !names.includes(shard));
-    if (missing.length > 0)
+    if (missing.length > 0 && !names.every((shard) => only.includes(shard)))
       throw invalid(
         `the keyspace ${source} cannot be restored without ${someOf(missing)}: nothing was written. ` +
-          `To get the data of its other shards, give each the name of an ensemble with ${wording.as}`,
+          `To get the data of its other shards, name each with ${wording.only}, or give each the name of an ensemble with ${wording.as}`,
       );
     if (all.length < names.length) throw invalid(`two ensembles would get the name ${name}: nothing was written`);
     const existing = shardsOf(name, present.keyspaces);
     const exists = existing !== undefined || (name !== rootEnsemble && Object.hasOwn(present.ensembles, name));
     const shards = exists ? existing?.length : savedShards;
-    const ensembles = shards === undefined ? [name] : shardNames(name, shards);
+    const ensembles = shards === undefined ? [name] : receiversOf(sources, shardNames(name, shards));
     return { name, sources, shards, ensembles, exists };
   });
   const taken = targets.flatMap(({ name, ensembles }) => [...new Set([name, ...ensembles])]);
   const twice = taken.find((name, at) => taken.indexOf(name) !== at);
   if (twice !== undefined) throw invalid(`two ensembles would get the name ${twice}: nothing was written`);
   return targets;
+}
+
+/**
+ * Returns those of a keyspace's shards that can get keys of these saved ensembles. A key's shard is its hash modulo the
+ * number of shards, so its old and its new number are congruent modulo each common divisor of the two counts.
+ */
+export function receiversOf(
+  sources: readonly EnsembleLine[],
+  shards: readonly EnsembleName[],
+): readonly EnsembleName[] {
+  const divisorOf = (a: number, b: number): number => (b === 0 ? a : divisorOf(b, a % b));
+  const origins = sources.map(({ ensemble, keyspace }) =>
+    typeof keyspace === "string" ? parseShard(ensemble) : undefined,
+  );
+  return shards.filter((_, at) =>
+    origins.some((from) => from === undefined || (at - from.index) % divisorOf(from.shards, shards.length) === 0),
+  );
 }

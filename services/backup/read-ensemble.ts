@@ -6,14 +6,15 @@ import { QuorateError } from "#common/errors";
 import { keyspaceField } from "#machines/protocol/cluster/keyspace";
 import { expiryIn, valueIn } from "#machines/protocol/operations/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
-import { describeKey, isLockKey, nameOfLock } from "#machines/protocol/operations/lock";
+import { describeKey, isLockKey } from "#machines/protocol/operations/lock";
 import { internalsOf } from "../cluster/client-internals.ts";
 import type { QuorateClient } from "../types/public-types.ts";
+import { savedLockOf } from "#machines/protocol/operations/saved-locks";
 import { userKeyOf } from "#machines/protocol/operations/stored-key";
-import { countIn, isInSnapshot, type SnapshotSink } from "../features/watches/client/snapshot.ts";
+import { isInSnapshot, type SnapshotSink } from "../features/watches/client/snapshot.ts";
 import { decodeValue } from "../rpc/values/values.ts";
-import { type BackupLine, type DataLine, entryLine } from "./file-format.ts";
-import { type Job, step } from "./job.ts";
+import { type BackupLine, type DataLine, type EnsembleLine, entryLine } from "./file-format.ts";
+import { type Job, repeat, step } from "./job.ts";
 import { merged, SortedSpool } from "./sorted-spool.ts";
 
 export interface SourceOptions {
@@ -41,6 +42,7 @@ export async function* ensembleLines(
     damaged.clear();
     progress.begin(`reading ${ensemble}`);
     return {
+      takesReceipts: true,
       page: (entries) => {
         for (const { key, value } of entries) pages.set(key, value);
         const bytes = entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
@@ -53,8 +55,15 @@ export async function* ensembleLines(
   };
   try {
     const epoch = await step(job, () => internalsOf(client.ensemble(ensemble)).readSnapshot(begin, timeoutMs, signal));
-    const { views = [] } = (await step(job, (call) => client.status(call))).ensembles[ensemble] ?? {};
-    yield { ensemble, members: (views[0] ?? []).map(nodeOf), epoch, ...keyspaceField(ensemble, keyspace) };
+    const semaphores = await repeat(job, (call) => internalsOf(client.ensemble(ensemble)).readResized(call)).catch(
+      (error: unknown) => {
+        if (!(error instanceof QuorateError) || error.code !== "CORRUPT") throw error;
+        onDamaged(`the list of semaphores of ${ensemble}`);
+        return [];
+      },
+    );
+    yield { ensemble, ...(await readPlacement(client, ensemble, job)), epoch, ...keyspaceField(ensemble, keyspace) };
+    yield* semaphores;
     progress.begin(`writing ${ensemble}`, totalBytes);
     for (const entry of merged(spools.map((spool) => spool.entries()))) {
       const value = entry.value();
@@ -72,9 +81,22 @@ export async function* ensembleLines(
   }
 }
 
+/** Only a leader reports whether its ensemble is placed, so the status is read again during an election. */
+function readPlacement(
+  client: QuorateClient,
+  ensemble: string,
+  job: Job,
+): Promise<Pick<EnsembleLine, "members" | "replicas">> {
+  return repeat(job, async (call) => {
+    const { views = [], leader, placed, replicas } = (await client.status(call)).ensembles[ensemble] ?? {};
+    if (leader === null) throw new QuorateError("UNAVAILABLE", `ensemble ${ensemble} has no leader`);
+    return { members: (views[0] ?? []).map(nodeOf), ...(placed === true && replicas !== undefined && { replicas }) };
+  });
+}
+
 /** Returns null for a value that a restore could not decode. */
 function dataLine(storedKey: string, stored: Uint8Array): DataLine | null {
-  if (isLockKey(storedKey)) return { counter: nameOfLock(storedKey), count: countIn(stored) };
+  if (isLockKey(storedKey)) return savedLockOf(storedKey, stored);
   const [key, value] = [userKeyOf(storedKey), valueIn(stored)];
   try {
     decodeValue(value, key, true);

@@ -1,17 +1,21 @@
 /**
- * Writes one entry or counter of a backup. Each write can be repeated, and none undoes what a client has written during
+ * Writes one data line of a backup. Each write can be repeated, and none undoes what a client has written during
  * the restore.
  */
 import { isDeepStrictEqual } from "node:util";
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { SavedCounter } from "#machines/protocol/operations/saved-locks";
+import { internalsOf } from "../cluster/client-internals.ts";
 import type { CallOptions, EnsembleClient, Keyspace } from "../types/public-types.ts";
 import { decodeValue } from "../rpc/values/values.ts";
-import type { CounterLine, DataLine, EntryLine } from "./file-format.ts";
+import type { DataLine, EntryLine } from "./file-format.ts";
 import { repeat, type Timing } from "./job.ts";
 
 /**
  * @param isContinued whether an interrupted restore may have written the line.
+ * @param receivers the ensembles that can hold the counter of a receipt, whose key does not name it.
  * @returns false if a client has written the key, so that it does not have the value of the backup.
  */
 export function restoreDataLine(
@@ -19,12 +23,20 @@ export function restoreDataLine(
   line: DataLine,
   isContinued: boolean,
   timing: Timing,
+  receivers: readonly EnsembleName[],
 ): Promise<boolean> {
-  const write = (call: CallOptions): Promise<boolean> =>
-    "key" in line ? writeEntry(store, line, call) : writeCounter(store, line, isContinued, call);
+  const write = async (call: CallOptions): Promise<boolean> => {
+    if ("key" in line) return writeEntry(store, line, call);
+    if ("semaphore" in line) await store.semaphore(line.semaphore, line.permits).resize(line.permits, call);
+    else if (!("receipt" in line)) return writeCounter(store, line, isContinued, call);
+    else for (const name of receivers) await internalsOf(internalsOf(store).open(name)).restoreCount(line, call);
+    return true;
+  };
   return repeat(timing, write).catch((cause: unknown) => {
     const { code, message } = toCodedError(cause);
-    const name = JSON.stringify("key" in line ? line.key : line.counter);
+    const name = JSON.stringify(
+      "key" in line ? line.key : "semaphore" in line ? line.semaphore : "receipt" in line ? "once keys" : line.counter,
+    );
     if (message.includes(name)) throw cause;
     throw new QuorateError(code, `writing ${name} to ${store.name} failed: ${message}`, { cause });
   });
@@ -51,12 +63,14 @@ async function writeEntry(
 /** The saved count is added to whatever clients have added, so a counter never goes back. */
 async function writeCounter(
   store: EnsembleClient | Keyspace,
-  { counter: name, count }: CounterLine,
+  line: SavedCounter,
   isContinued: boolean,
   call: CallOptions,
 ): Promise<boolean> {
-  const counter = store.counter(name);
-  // A counter forgets the id of an addition after a day, and a restore can be continued later than that.
-  if (count === 0 || (isContinued && (await counter.get(call)) === count)) return true;
-  return (await counter.add(count, { ...call, once: `restore to ${count}` })) === count;
+  const { counter: name, count, once } = line;
+  // A release up to 0.3.0 may have added the total, and has then forgotten that after a day.
+  const mayBeDone = async (): Promise<boolean> => isContinued && (await store.counter(name).get(call)) === count;
+  if (once === undefined && (count === 0 || (await mayBeDone()))) return true;
+  const { open, ensembleOf } = internalsOf(store);
+  return (await internalsOf(open(await ensembleOf(name, call))).restoreCount(line, call)) === count;
 }

@@ -5,11 +5,13 @@
  */
 import { QuorateError } from "#common/errors";
 import { defaultShardReplicas } from "#machines/protocol/cluster/keyspace";
+import { placementFeature } from "#machines/protocol/cluster/placement";
 import { describeKey } from "#machines/protocol/operations/lock";
 import { internalsOf } from "../cluster/client-internals.ts";
-import type { NewEnsemble, QuorateClient } from "../types/public-types.ts";
+import type { ClusterStatus, NewEnsemble, NewPlacedEnsemble, QuorateClient } from "../types/public-types.ts";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
 import { showText } from "../rpc/values/value-text.ts";
+import { isRetryable } from "../rpc/call-errors.ts";
 import { type Job, repeat, step } from "./job.ts";
 import type { Target } from "./keyspaces.ts";
 import { olderUnfinishedKey, unfinishedKey } from "./restore-mark.ts";
@@ -22,6 +24,9 @@ export interface TargetsOptions {
   /** The members of new ensembles, in place of the saved ones. */
   readonly members: readonly string[] | undefined;
   readonly mayContinue: boolean;
+  /** See `RestoreOptions.merge`. */
+  readonly merges?: boolean;
+  readonly tokensAbove?: bigint | undefined;
 }
 
 /** 2020-01-01T00:00:00Z in milliseconds since 1970. */
@@ -34,6 +39,8 @@ export class RestoreTargets {
   readonly unfinished = new Set<string>();
   readonly #options: TargetsOptions;
   readonly #mark: string;
+  /** The emptied ensembles, in which clients may have written. */
+  readonly #merged = new Set<string>();
 
   constructor(options: TargetsOptions) {
     this.#options = options;
@@ -44,13 +51,18 @@ export class RestoreTargets {
   async check(existing: readonly Target[]): Promise<void> {
     const { client, sha256, job, mayContinue } = this.#options;
     const isMarked = async (name: string): Promise<boolean> => {
-      const marks = await repeat(job, (call) => client.ensemble(name).getMany([this.#mark, olderUnfinishedKey], call));
+      const marks = await repeat(job, (call) =>
+        client.ensemble(name).getMany([this.#mark, olderUnfinishedKey], call),
+      ).catch((cause: unknown) => {
+        throw isRetryable(cause) ? unavailableTarget(cause as QuorateError, name) : cause;
+      });
       return marks.some((mark) => mark?.value === sha256);
     };
-    for (const { name, ensembles } of existing) {
+    for (const target of existing) {
+      const { name, ensembles } = target;
       // All shards are marked before the first write, and unmarked after the last. So one mark speaks for all of them.
       if (!(await Promise.all(ensembles.map(isMarked))).includes(true))
-        await Promise.all(ensembles.map((ensemble) => this.#checkEmpty(ensemble, name)));
+        await Promise.all(ensembles.map((ensemble) => this.#checkTarget(ensemble, target)));
       else if (mayContinue) this.continued.add(name);
       else
         throw new QuorateError(
@@ -67,17 +79,17 @@ export class RestoreTargets {
    */
   async begin(targets: readonly Target[]): Promise<void> {
     const { client, sha256, job } = this.#options;
-    const fresh = targets
-      .filter(({ name }) => !this.continued.has(name))
-      .map((target) => ({
-        ...target,
-        firstEpoch: firstEpochAbove(Math.max(...target.sources.map(({ epoch }) => epoch)), job.clock.wall()),
-      }));
-    for (const target of fresh)
+    const fresh = targets.filter(({ name }) => !this.continued.has(name));
+    const floor = Number((this.#options.tokensAbove ?? 0n) >> 32n);
+    const raised: (readonly [Target, number])[] = [];
+    for (const target of targets) {
+      const firstEpoch = Math.max(floor, fresh.includes(target) ? await this.#epochAbove(target) : 0);
+      if (firstEpoch > 0) raised.push([target, firstEpoch]);
       if (target.exists) continue;
-      else if (target.shards !== undefined) await this.#createKeyspace(target, target.shards, target.firstEpoch);
-      else await this.#create(target.name, target.sources[0]?.members ?? [], target.firstEpoch);
-    for (const { name, ensembles, firstEpoch } of fresh)
+      if (target.shards === undefined) await this.#create(target, firstEpoch);
+      else await this.#createKeyspace(target, target.shards, firstEpoch);
+    }
+    for (const [{ name, ensembles }, firstEpoch] of raised)
       await Promise.all(ensembles.map((one) => this.#raise(one, name, firstEpoch)));
     for (const { name, ensembles } of targets) {
       this.unfinished.add(name);
@@ -107,14 +119,49 @@ export class RestoreTargets {
     );
   }
 
-  /** The new keyspace gets as many replicas as most saved shards had, or one on each node if the cluster is smaller. */
-  async #createKeyspace({ name, sources }: Target, shards: number, firstEpoch: number): Promise<void> {
+  /** Returns an epoch that neither the file nor the cluster knows to be exceeded under the saved names. */
+  async #epochAbove({ sources }: Target): Promise<number> {
     const { client, job } = this.#options;
-    const { nodes, leaving = [] } = await step(job, (call) => client.status(call));
-    const saved = sources.map(({ members }) => members.length).sort((a, b) => a - b)[sources.length >> 1] ?? 0;
+    const { ensemble = "", keyspace } = sources[0] ?? {};
+    const known = await step(job, (call) => internalsOf(client.admin).historyOf(keyspace ?? ensemble, call));
+    return Math.max(known.epoch, firstEpochAbove(Math.max(...sources.map(({ epoch }) => epoch)), job.clock.wall()));
+  }
+
+  /** A merge into an ensemble that still has its data would bring deleted keys back, and double its counters. */
+  async #checkTarget(ensemble: string, { name, sources }: Target): Promise<void> {
+    const { client, job, merges = false } = this.#options;
+    const wasEmptied = async (): Promise<boolean> => {
+      const { emptiedAt } = await step(job, (call) => internalsOf(client.admin).historyOf(ensemble, call));
+      return sources.some((source) => source.ensemble === ensemble && source.epoch < emptiedAt);
+    };
+    if (merges && (await wasEmptied())) return void this.#merged.add(ensemble);
+    await this.#checkEmpty(ensemble, name).catch(async (error: unknown) => {
+      if (!(error instanceof QuorateError) || error.code !== "ENSEMBLE_EXISTS") throw error;
+      const { merge, only } = job.wording;
+      if (!merges && !(await wasEmptied())) throw error;
+      const advice = merges
+        ? `${ensemble} was not emptied since this backup, so ${merge} does not apply`
+        : `To fill the emptied ${ensemble} beside its clients, use ${only} and ${merge}`;
+      throw new QuorateError(error.code, `${error.message}. ${advice}`);
+    });
+  }
+
+  /** A new target gets as many replicas as most of its sources had, or one on each node if the cluster is smaller. */
+  #replicasFor({ name, sources }: Target, { nodes, leaving = [] }: ClusterStatus): number {
+    const counts = sources.flatMap(({ members, replicas, unavailable }) =>
+      unavailable ? [] : (replicas ?? members.length),
+    );
+    const saved = counts.sort((a, b) => a - b)[counts.length >> 1] ?? 0;
     const replicas = Math.min(saved || defaultShardReplicas, nodes.length - leaving.length);
     if (replicas < saved)
-      job.warn(`${name} had ${saved} replicas, and gets ${replicas}: the cluster has no more nodes`);
+      this.#options.job.warn(`${name} had ${saved} replicas, and gets ${replicas}: the cluster has no more nodes`);
+    return replicas;
+  }
+
+  async #createKeyspace(target: Target, shards: number, firstEpoch: number): Promise<void> {
+    const { client, job } = this.#options;
+    const { name } = target;
+    const replicas = this.#replicasFor(target, await step(job, (call) => client.status(call)));
     await step(job, (call) =>
       client.admin.ensureKeyspace(name, { shards, replicas, firstEpoch, reuseName: true }, call),
     );
@@ -124,7 +171,7 @@ export class RestoreTargets {
   async #checkEmpty(name: string, store: string): Promise<number> {
     const { client, job } = this.#options;
     const { key, epoch } = await repeat(job, () => internalsOf(client.ensemble(name)).readOccupancy(this.#mark));
-    if (key === undefined) return epoch;
+    if (key === undefined || this.#merged.has(name) || this.continued.has(store)) return epoch;
     const kind = store === name ? "ensemble" : "keyspace";
     throw new QuorateError(
       "ENSEMBLE_EXISTS",
@@ -134,9 +181,20 @@ export class RestoreTargets {
     );
   }
 
-  async #create(name: string, before: readonly string[], firstEpoch: number): Promise<void> {
-    const { client, members = before, job } = this.#options;
-    const config = { members, firstEpoch };
+  async #placementOf(target: Target): Promise<NewEnsemble | NewPlacedEnsemble> {
+    const { client, members, job } = this.#options;
+    const [saved] = target.sources;
+    if (members !== undefined || saved?.replicas === undefined) return { members: members ?? saved?.members ?? [] };
+    const status = await step(job, (call) => client.status(call));
+    if (!status.heldBack.includes(placementFeature)) return { replicas: this.#replicasFor(target, status) };
+    job.warn(`${target.name} was placed, and is pinned now: call quorate cluster finalize, and quorate cluster place`);
+    return { members: saved.members };
+  }
+
+  async #create(target: Target, firstEpoch: number): Promise<void> {
+    const { client, job } = this.#options;
+    const { name } = target;
+    const config = { ...(await this.#placementOf(target)), firstEpoch };
     try {
       await step(job, (call) => client.admin.createEnsemble(name, config, call));
     } catch (error) {
@@ -148,7 +206,7 @@ export class RestoreTargets {
   }
 
   /** `reuseName` is sent only where it is needed, because nodes of an older version refuse the option. */
-  async #reuse(name: string, config: NewEnsemble, refusal: QuorateError): Promise<void> {
+  async #reuse(name: string, config: NewEnsemble | NewPlacedEnsemble, refusal: QuorateError): Promise<void> {
     const { client, job } = this.#options;
     await step(job, (call) => client.admin.createEnsemble(name, { ...config, reuseName: true }, call)).catch(
       (cause: unknown) => {
@@ -190,4 +248,9 @@ export class RestoreTargets {
 function firstEpochAbove(saved: number, wallMs: number): number {
   const seconds = Math.floor((wallMs - startOf2020) / 1000);
   return saved < seconds ? seconds : saved + 2 ** 20;
+}
+
+function unavailableTarget(cause: QuorateError, name: string): QuorateError {
+  const advice = `If all copies of ${name} are lost for good, call quorate cluster recover --all --empty first`;
+  return new QuorateError(cause.code, `${cause.message}. Nothing was written. ${advice}`, { cause });
 }

@@ -3,27 +3,43 @@
  */
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
+import { shardNames } from "#machines/protocol/cluster/keyspace";
+import { maxFirstEpoch } from "#machines/protocol/consensus/recovery";
+import { fencingTokenOf } from "#machines/protocol/operations/lock";
+import { isAuxiliary } from "#machines/protocol/operations/saved-locks";
 import { invalid } from "../rpc/arguments.ts";
 import { showText } from "../rpc/values/value-text.ts";
-import type { EnsembleClient, Keyspace, QuorateClient, RestoreOptions, RestoreReport } from "../types/public-types.ts";
+import type {
+  ClusterStatus,
+  EnsembleClient,
+  Keyspace,
+  QuorateClient,
+  RestoreOptions,
+  RestoreReport,
+} from "../types/public-types.ts";
 import {
   type BackupLine,
   type BackupSource,
   type CheckedBackup,
   type DataLine,
+  type EnsembleLine,
   omissions,
   openBackup,
   type RingLine,
 } from "./file-format.ts";
 import { type Job, repeat, step } from "./job.ts";
-import { type Target, targetsOf, savedEnsembles } from "./keyspaces.ts";
+import { receiversOf, type Target, targetsOf, savedEnsembles } from "./keyspaces.ts";
+import { handlesReceipts } from "./releases.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
 import { restoreDataLine } from "./restore-data.ts";
 import { restoreRingLine } from "./restore-ring.ts";
 import { RestoreTargets } from "./restore-target.ts";
 import { someOf, type Wording } from "./wording.ts";
 
-export type RestorePlan = Pick<RestoreOptions, "members" | "as" | "continue" | "access" | "ring" | "ringOnly">;
+export type RestorePlan = Pick<
+  RestoreOptions,
+  "members" | "as" | "continue" | "access" | "ring" | "ringOnly" | "only" | "merge" | "tokensAbove"
+>;
 
 /** Runs `work` with a client. A command connects only then, so that it reports a bad file without a cluster. */
 export type WithClient = <T>(work: (client: QuorateClient) => Promise<T>) => Promise<T>;
@@ -59,8 +75,24 @@ export async function restore(
 }
 
 /** @throws QuorateError INVALID_ARGUMENT if the options contradict each other. */
-export function checkRestorePlan({ ring, ringOnly }: RestorePlan, wording: Wording): void {
+export function checkRestorePlan(
+  { ring, ringOnly, only, merge, tokensAbove = 0n }: RestorePlan,
+  wording: Wording,
+): void {
+  const maxToken = fencingTokenOf([maxFirstEpoch, 0]);
+  if (typeof tokensAbove !== "bigint" || tokensAbove < 0n || tokensAbove > maxToken)
+    throw invalid(`${wording.tokensAbove} takes a fencing token: a bigint from 0 to ${maxToken}`);
+  if (ringOnly === true && only !== undefined) throw invalid(`${wording.ringOnly} contradicts ${wording.only}`);
+  if (merge === true && only === undefined) throw invalid(`${wording.merge} needs ${wording.only}`);
   if (ringOnly === true && ring === false) throw invalid(`${wording.ringOnly} contradicts ${wording.noRing}`);
+}
+
+function isNamed({ ensemble, keyspace }: EnsembleLine, names: readonly string[]): boolean {
+  return names.some((name) => name === ensemble || name === keyspace);
+}
+
+function selected({ ensembles }: CheckedBackup, { ringOnly, only }: RestorePlan): readonly EnsembleLine[] {
+  return ringOnly === true ? [] : ensembles.filter((line) => only === undefined || isNamed(line, only));
 }
 
 /** @throws QuorateError INVALID_ARGUMENT if the options ask for something that the file does not have. */
@@ -69,10 +101,14 @@ function checkPlanFits(checked: CheckedBackup, file: string, plan: RestorePlan, 
   if (plan.ringOnly === true && checked.omits.includes("ring")) throw invalid(`${file} has no ring`);
   if (plan.ringOnly === true && renamed.length > 0)
     throw invalid(`${wording.as} renames an ensemble, but ${wording.ringOnly} restores none`);
-  const unknown = renamed.find(
-    (name) => !checked.ensembles.some(({ ensemble, keyspace }) => ensemble === name || keyspace === name),
+  const unknown = [...renamed, ...(plan.only ?? [])].find(
+    (name) => !checked.ensembles.some((line) => isNamed(line, [name])),
   );
   if (unknown !== undefined) throw invalid(`${file} has no ensemble ${unknown}`);
+  const unused = renamed.find((name) => !selected(checked, plan).some((line) => isNamed(line, [name])));
+  if (unused !== undefined) throw invalid(`${wording.as} renames ${unused}, which ${wording.only} leaves out`);
+  const skipped = checked.ensembles.find(({ ensemble, unavailable }) => unavailable && plan.only?.includes(ensemble));
+  if (skipped !== undefined) throw invalid(`${file} has no data of ${skipped.ensemble}: use an earlier backup`);
   if (plan.access === true && checked.access === undefined)
     throw invalid(`${file} has no access rules: only ${wording.backupWithAccess} saves them`);
 }
@@ -86,32 +122,44 @@ export async function restoreFrom(
   const { as: names = {}, members } = plan;
   const { sha256, lacks } = checked;
   const { wording } = job;
-  const found = plan.ringOnly === true ? [] : checked.ensembles;
+  const found = selected(checked, plan);
   const saved = plan.access === true ? checked.access : undefined;
   const renamed = new Map(Object.entries(names));
   const nameOf = (ensemble: string): string => renamed.get(ensemble) ?? ensemble;
-  const targets = targetsOf(found, renamed, await step(job, (call) => client.status(call)), wording);
+  const status = await step(job, (call) => client.status(call));
+  const targets = targetsOf(found, renamed, status, wording, plan.only);
   const existing = targets.filter(({ exists }) => exists);
-  const prepared = new RestoreTargets({ client, sha256, job, members, mayContinue: plan.continue === true });
+  const prepared = new RestoreTargets({
+    client,
+    sha256,
+    job,
+    members,
+    mayContinue: plan.continue === true,
+    merges: plan.merge === true,
+    tokensAbove: plan.tokensAbove,
+  });
   await prepared.check(existing);
-  for (const { name, exists, shards } of members === undefined ? [] : targets)
-    if (shards !== undefined)
-      job.warn(`${name} is a keyspace, whose members the cluster chooses despite ${wording.members}`);
-    else if (exists && !prepared.continued.has(name))
-      job.warn(`${name} exists, and keeps its members despite ${wording.members}`);
+  for (const target of targets)
+    if (!prepared.continued.has(target.name)) warnOfMembers(target, checked, status, plan, job);
   const access = saved && planAccess(saved, await step(job, (call) => client.admin.access(call)), nameOf);
   const conflicts: string[] = [];
-  const stores = storesBySource(client, targets);
+  const stores = storesBySource(client, targets, handlesReceipts(status));
   const writeData = async (ensemble: string, line: DataLine): Promise<void> => {
-    const { name, store } = stores.get(ensemble) as StoreOfTarget;
-    if (await restoreDataLine(store, line, prepared.continued.has(name), job)) return;
+    const { name, store, receivers } = stores.get(ensemble) as StoreOfTarget;
+    if (await restoreDataLine(store, line, prepared.continued.has(name), job, receivers)) return;
     const what = "key" in line ? `key ${JSON.stringify(line.key)}` : `counter ${JSON.stringify(line.counter)}`;
     conflicts.push(`the ${what} of ${name}`);
   };
   let written: Written;
   try {
     await prepared.begin(targets);
-    written = await writeAll(client, checked.lines(), writeData, plan, job);
+    written = await writeAll(
+      client,
+      checked.lines(),
+      writeData,
+      { ring: plan.ring !== false && plan.only === undefined, sources: stores },
+      job,
+    );
     await prepared.finish(targets);
   } catch (error) {
     throw prepared.unfinished.size === 0 ? error : notFinished(error, [...prepared.unfinished], wording);
@@ -123,37 +171,73 @@ export async function restoreFrom(
       (user, rights) => repeat(job, (call) => client.admin.setAccess(user, rights, call)),
       wording,
     );
-  if (conflicts.length > 0) throw writtenMeanwhile(conflicts, wording);
+  if (conflicts.length > 0 && plan.merge !== true) throw writtenMeanwhile(conflicts, wording);
+  if (conflicts.length > 0)
+    job.warn(
+      `clients have written ${someOf(conflicts)} since the loss: such a key keeps their value, and such a counter has the sum`,
+    );
+  const omits = handlesReceipts(status) ? checked.omits : [...new Set([...checked.omits, "once" as const])];
   const rules = access && { accessRules: access.added.map(([user]) => user) };
   return {
-    ensembles: targets.map(({ name }) => name),
+    ensembles: targets.flatMap(({ name, shards = 1, ensembles }) => (ensembles.length < shards ? ensembles : name)),
     ...written,
     ...rules,
     ...(lacks.length > 0 && { lacks }),
-    notRestored: [...skippedBy(plan, checked, wording), ...notRestored(checked, access, wording)],
+    notRestored: [...skippedBy(plan, checked, wording), ...notRestored({ ...checked, omits }, access, wording)],
   };
 }
 
+/** Warns if a target does not get the members that were asked for, or may lose its automatic repair. */
+function warnOfMembers(
+  { name, exists, shards, sources }: Target,
+  { omits }: CheckedBackup,
+  { nodes, ensembles }: ClusterStatus,
+  { members }: RestorePlan,
+  { warn, wording }: Job,
+): void {
+  const { replicas, members: before = [] } = sources[0] ?? {};
+  const remedy = `so a dead member is not replaced: call quorate cluster place ${name} --replicas ${replicas ?? before.length}`;
+  if (members !== undefined && shards !== undefined)
+    warn(`${name} is a keyspace, whose members the cluster chooses despite ${wording.members}`);
+  else if (members !== undefined && exists) warn(`${name} exists, and keeps its members despite ${wording.members}`);
+  if (members !== undefined || shards !== undefined) return;
+  if (replicas !== undefined && ensembles[name]?.placed === false)
+    warn(`${name} was placed, but exists with pinned members, ${remedy}`);
+  // Only a file of a release up to 0.3.0 omits the once keys. Without a spare node, no member could be replaced anyway.
+  if (replicas === undefined && !exists && omits.includes("once") && nodes.length > Math.max(3, before.length))
+    warn(`the file does not say whether ${name} was placed. It is pinned now, ${remedy}`);
+}
+
 interface StoreOfTarget {
+  /** The ensembles that get the receipts of counters. */
+  readonly receivers: readonly string[];
   readonly name: string;
   readonly store: EnsembleClient | Keyspace;
 }
 
 /** Maps each saved ensemble to the ensemble or keyspace that gets its data. */
-function storesBySource(client: QuorateClient, targets: readonly Target[]): ReadonlyMap<string, StoreOfTarget> {
+function storesBySource(
+  client: QuorateClient,
+  targets: readonly Target[],
+  takesReceipts: boolean,
+): ReadonlyMap<string, StoreOfTarget> {
   const entries = targets.flatMap(({ name, shards, sources }) => {
     const store = shards === undefined ? client.ensemble(name) : client.keyspace(name);
-    return sources.map(({ ensemble }) => [ensemble, { name, store }] as const);
+    const all = shards === undefined ? [name] : shardNames(name, shards);
+    return sources.map(
+      (line) => [line.ensemble, { name, store, receivers: takesReceipts ? receiversOf([line], all) : [] }] as const,
+    );
   });
   return new Map(entries);
 }
 
 /** Describes the parts of the file that the options leave out. */
 function skippedBy(
-  { ring = true, ringOnly }: RestorePlan,
+  { ring = true, ringOnly, only }: RestorePlan,
   { ensembles, omits }: CheckedBackup,
   wording: Wording,
 ): string[] {
+  if (only !== undefined) return [`everything but ${someOf(only)}, because of ${wording.only}`];
   return [
     ...(ringOnly === true
       ? ensembles.map(({ ensemble }) => `the ensemble ${ensemble}, because of ${wording.ringOnly}`)
@@ -181,7 +265,7 @@ async function writeAll(
   client: QuorateClient,
   lines: AsyncIterable<BackupLine>,
   writeData: (ensemble: string, line: DataLine) => Promise<void>,
-  { ring = true, ringOnly }: RestorePlan,
+  { ring, sources }: { readonly ring: boolean; readonly sources: ReadonlyMap<string, unknown> },
   job: Job,
 ): Promise<Written> {
   let [entries, ringEntries, ringEntriesOutdated] = [0, 0, 0];
@@ -191,7 +275,7 @@ async function writeAll(
   const writeLine = async (line: DataLine | RingLine): Promise<void> => {
     if (!("ring" in line)) {
       await writeData(ensemble, line);
-      entries += 1;
+      if (!isAuxiliary(line)) entries += 1;
     } else if (await restoreRingLine(client, line, job)) ringEntries += 1;
     else ringEntriesOutdated += 1;
   };
@@ -207,7 +291,7 @@ async function writeAll(
       ({ ensemble } = line);
       continue;
     }
-    if ("ring" in line ? !ring : ringOnly === true) continue;
+    if ("ring" in line ? !ring : !sources.has(ensemble)) continue;
     const keyBytes = "key" in line ? Buffer.byteLength(line.key) : 0;
     const bytes = "value" in line ? keyBytes + Buffer.byteLength(line.value ?? "", "base64") : 0;
     if (batch.length >= maxWritesInFlight || batchBytes + bytes > maxBytesInFlight) await flush();

@@ -11,6 +11,10 @@ export interface Wording {
   readonly noRing: string;
   readonly ringOnly: string;
   readonly skipDamaged: string;
+  readonly skipUnavailable: string;
+  readonly only: string;
+  readonly merge: string;
+  readonly tokensAbove: string;
   /** What the caller has invoked: "command" or "call". */
   readonly invocation: string;
   /** Names a backup that saves the access rules. */

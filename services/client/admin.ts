@@ -34,6 +34,7 @@ import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
 import { ensureKeyspace } from "../cluster/ensure-keyspace.ts";
 import * as callErrors from "../rpc/call-errors.ts";
+import type { Warn } from "../rpc/warnings.ts";
 import { PendingCalls } from "../rpc/pending-calls.ts";
 import {
   commonFeatures,
@@ -60,6 +61,7 @@ export interface AdminPorts {
   readonly clock: Clock;
   readonly deadlines: Deadlines;
   readonly discovery: Discovery;
+  readonly warn: Warn;
   readonly timeoutMs: number;
 }
 
@@ -103,7 +105,7 @@ export class Admin {
     ensureEnsemble: (ensemble, config, options) => {
       const create = (call: CallOptions): Promise<void> => this.calls.createEnsemble(ensemble, config, call);
       return ensureEnsemble(
-        { clock: this.#ports.clock, discovery: this.#ports.discovery, create },
+        { clock: this.#ports.clock, discovery: this.#ports.discovery, create, warn: this.#ports.warn },
         ensemble,
         config,
         options,
@@ -183,6 +185,14 @@ export class Admin {
       return JSON.parse(
         await this.#request(leader, { command: "plan" }, this.#timeout(options), options),
       ) as ClusterPlan;
+    },
+    historyOf: async (name, options) => {
+      const known = [...(await this.#ports.discovery.survey(`epochs of ${name}`, name, options)).values()];
+      const histories = known.flatMap(({ membership }) => membership?.history ?? []);
+      return {
+        epoch: Math.max(0, ...[...histories, ...known.flatMap(({ peers }) => peers)].map(({ epoch }) => epoch)),
+        emptiedAt: Math.max(0, ...histories.map(({ emptiedAt }) => emptiedAt)),
+      };
     },
     cancelRemoval: async (node, options) => {
       checkName("the node", node);

@@ -76,13 +76,13 @@ export function createClient(options: ClientPorts): QuorateClient {
   const requests = new Requests(timeout.addTo({ bus, clock, random, deadlines, locator, refusal, observers }));
   const connection = new ConnectionWatch(clock, log);
   const metrics = new ClientMetrics(clock, observers, connection);
-  const admin = new Admin(timeout.addTo({ bus, clock, deadlines, discovery }));
+  const warn = warnOnce(options.warnings ?? log);
+  const admin = new Admin(timeout.addTo({ bus, clock, deadlines, discovery, warn }));
   const watch = new LeaderWatch({ clock, deadlines, discovery, log, refusal });
   const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator, host: options.host ?? "" }));
   const watches = new OpenWatches(clock);
   const claims = new OpenClaims();
   const maxValueBytes = Math.min(options.maxValueBytes ?? Infinity, largestValueBytes);
-  const warn = warnOnce(options.warnings ?? log);
   const features = { locks, watches, claims };
   const ports = timeout.addTo({ ...features, log, warn, requests, clock, random, maxValueBytes });
   const keyspaces = new Keyspaces(timeout.addTo({ ...ports, locks, discovery, locator }));

@@ -7,6 +7,7 @@ import type { CallOptions, EnsembleClient, Entry, Selector } from "../types/publ
 import { readClaimedLocks } from "../features/lists/client/claimed-locks.ts";
 import { listingOf } from "../features/lists/client/list.ts";
 import { readOccupancy } from "../features/lists/client/occupancy.ts";
+import { readResized, restoreCount } from "../features/lists/client/saved-locks.ts";
 import { mirrorOf } from "../features/watches/client/mirror.ts";
 import { type ClientWatchPorts, OpenWatch } from "../features/watches/client/watch.ts";
 import { readSnapshot, snapshotOf } from "../features/watches/client/snapshot.ts";
@@ -85,6 +86,8 @@ export function multiKeyCalls<T>(
       withEnsembles: (_, work) => work([name]),
       clear,
       readClaimedLocks: (lock, options) => readClaimedLocks(ports.requests, name, lock, options),
+      readResized: (options) => readResized(ports.requests, name, options),
+      restoreCount: (line, options) => restoreCount(ports.requests, name, line, options),
       readOccupancy: (ignored) => readOccupancy(ports.requests, name, ignored, {}),
       readSnapshot: (begin, timeoutMs, signal) => readSnapshot(name, ports, { timeoutMs, signal, lateRestarts }, begin),
     },

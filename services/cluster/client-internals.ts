@@ -5,6 +5,8 @@
  */
 import { invariant } from "#common/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { EnsembleHistory } from "#machines/protocol/messages";
+import type { SavedCounter, SavedReceipt, SavedSemaphore } from "#machines/protocol/operations/saved-locks";
 import type { ClaimedLock } from "../features/lists/client/claimed-locks.ts";
 import type { Occupancy } from "../features/lists/client/occupancy.ts";
 import type { LockAccess } from "../features/locks/client/calls.ts";
@@ -37,6 +39,10 @@ export interface EnsembleInternals extends StoreInternals {
   readSnapshot(begin: () => SnapshotSink, timeoutMs: number, signal?: AbortSignal): Promise<number>;
   /** Looks for any entry, counter or held lock. @param ignored a key that does not count. */
   readOccupancy(ignored: string): Promise<Occupancy>;
+  /** Returns the semaphores whose size `resize` has set. */
+  readResized(options: CallOptions): Promise<SavedSemaphore[]>;
+  /** Writes a counter or a receipt of a backup at most once, and returns the count after that write. */
+  restoreCount(line: SavedCounter | SavedReceipt, options: CallOptions): Promise<number>;
 }
 
 export interface AdminInternals {
@@ -44,6 +50,8 @@ export interface AdminInternals {
   accept(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   setPaused(isPaused: boolean, options?: CallOptions): Promise<void>;
   plan(options?: CallOptions): Promise<ClusterPlan>;
+  /** Returns what the nodes know of an ensemble or a keyspace, also of a deleted one. */
+  historyOf(name: string, options?: CallOptions): Promise<EnsembleHistory>;
   /** Lets a leaving node stay. A `remove` that still waits fails with CANCELLED. */
   cancelRemoval(node: NodeName, options?: CallOptions): Promise<void>;
   /** Withdraws a change of members whose new members still copy the data. */

@@ -5,13 +5,14 @@
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import { keyspaceOf, takenByShard } from "#machines/protocol/cluster/keyspace";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import { tooFewNodes } from "#machines/protocol/cluster/placement-operations";
 import { deletedName } from "#machines/protocol/cluster/root-operations";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
 import { isRetryableWhileForming } from "../rpc/call-errors.ts";
 import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";
+import type { Warn } from "../rpc/warnings.ts";
 import { checkNewEnsemble } from "./cluster-arguments.ts";
 import type { CallOptions, NewEnsemble, NewPlacedEnsemble } from "../types/public-types.ts";
 import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../rpc/discovery/discovery.ts";
@@ -30,21 +31,29 @@ const pauseMs = 100;
 
 /** See `AdminClient.ensureEnsemble`. */
 export async function ensureEnsemble(
-  ports: EnsurePorts,
+  ports: EnsurePorts & { readonly warn: Warn },
   ensemble: EnsembleName,
   config: NewEnsemble | NewPlacedEnsemble,
   options: CallOptions | undefined,
 ): Promise<void> {
   checkName("the ensemble", ensemble);
   if (ensemble === rootEnsemble) throw invalid(`the ensemble name ${rootEnsemble} is the cluster's own`);
-  checkNewEnsemble(config);
+  const { replicas } = checkNewEnsemble(config);
   let exists = false;
   await untilServing(ports, `ensemble ${ensemble}`, options, async (within) => {
     // Look the ensemble up first, which needs neither the root ensemble nor operator rights.
     const replies = await ports.discovery.survey(`ensemble ${ensemble}`, ensemble, within(Infinity));
     const keyspace = keyspaceOf(ensemble, keyspacesIn(replies));
     if (keyspace !== undefined) throw invalid(takenByShard(ensemble, keyspace));
-    if (servingPeer(replies, ensemble) !== undefined) return null;
+    const leader = servingPeer(replies, ensemble);
+    if (leader !== undefined) {
+      if (replicas !== undefined && replies.get(nodeOf(leader.peer))?.membership?.isPinned === true)
+        ports.warn(
+          `ensemble ${ensemble} exists with pinned members, so a dead one is not replaced despite the option replicas: ` +
+            `call admin.place, or quorate cluster place ${ensemble} --replicas ${replicas}`,
+        );
+      return null;
+    }
     exists ||= isListed(replies, ensemble) || (await createIfMissing(ports, within(attemptMs)));
     return "it exists, but has no leader: check that a majority of its nodes runs";
   });

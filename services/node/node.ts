@@ -59,6 +59,7 @@ import { RequestMemories, RequestDedup } from "./request-dedup.ts";
 import { outlastLeases, RestartWaits } from "./restart-wait.ts";
 import { RingPart } from "../ring/ring-part.ts";
 import { ringOfEnsembles } from "../ring/static-ring.ts";
+import { ShardKeys } from "./shard-keys.ts";
 import { Router } from "./router.ts";
 import { isRemembered, SentFrames } from "../runtime/sent-frames.ts";
 import { Supervisor } from "../runtime/supervision.ts";
@@ -285,6 +286,7 @@ class Node implements RunningNode {
       }),
       quota: this.#quota,
       access: this.#access,
+      shardKeys: new ShardKeys(storage, () => this.#manager?.state ?? null),
       sent: this.#sent,
       metrics: this.#metrics,
       recordOf: (ensemble, peer) => (this.#outbox === null ? undefined : storage.record(peerLabel(ensemble, peer))),

@@ -4,7 +4,6 @@ import { carriedMembers } from "#machines/peer/members";
 import {
   emptyState,
   ensembleNamed,
-  generationOf,
   memberNamed,
   peerOf,
   placedAt,
@@ -14,6 +13,7 @@ import { lastEpochOf } from "#machines/protocol/cluster/deleted-ensembles";
 import { ensembleIdOf } from "#machines/protocol/cluster/ensemble-id";
 import { formatList } from "#machines/protocol/cluster/root-operations";
 import { initialFact, noPromise } from "#machines/protocol/consensus/fact";
+import { withEmptiedAt } from "#machines/protocol/consensus/recovery";
 import { newestView } from "#machines/protocol/consensus/views";
 import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
 import type { Storage } from "#machines/protocol/ports";
@@ -141,11 +141,9 @@ export class PeerCommands {
       peer,
       record: { ...stored, promised: { ...noPromise, epoch } },
     });
+    const options = mayBeEmpty ? withEmptiedAt(info.options, vsn.epoch) : info.options;
     // The manager would stop a peer that the cluster state does not list.
-    manager?.report({
-      ...emptyState(state.id, true),
-      pending: [{ name: ensemble, vsn, views, ...generationOf(info) }],
-    });
+    manager?.report({ ...emptyState(state.id, true), ensembles: [{ ...info, vsn, views, leader: "", options }] });
   }
 
   /** Resolves when the peer serves as the only member. @throws QuorateError as `PeerSet.recover`, and UNKNOWN_OUTCOME */

@@ -48,6 +48,7 @@ import type { PeerHost } from "../consensus/peer-host.ts";
 import type { PeerSet } from "./peer-set.ts";
 import { maxLookups, maxOpenBytes, type Quota } from "../runtime/quota.ts";
 import { maxOpenWrites, nodeTimeOf, type RequestMemories } from "./request-dedup.ts";
+import type { ShardKeys } from "./shard-keys.ts";
 import { settingsFor } from "./value-limit.ts";
 import type { RingHost } from "../ring/ring-host.ts";
 import { publishAll } from "../runtime/publish.ts";
@@ -66,6 +67,7 @@ export interface RouterPorts {
   readonly memories: RequestMemories;
   readonly quota: Quota;
   readonly access: AccessControl;
+  readonly shardKeys: ShardKeys;
   readonly sent: SentFrames;
   readonly metrics: Metrics;
   readonly identity: Identity;
@@ -373,7 +375,9 @@ export class Router {
         request,
         settingsFor(request.ensemble, this.#ports.settings()).maxValueBytes,
         bus.maxMessageBytes,
-      ) ?? checkFeatureGate(request, bus.maxFrameBytes, (feature) => this.#ports.manager()?.uses(feature) ?? true);
+      ) ??
+      checkFeatureGate(request, bus.maxFrameBytes, (feature) => this.#ports.manager()?.uses(feature) ?? true) ??
+      this.#ports.shardKeys.refusal(peer, request);
     if (fault !== null) return respond(refused("INVALID_ARGUMENT", fault));
     const end = this.#ports.quota.begin(peer, caller.user, request.value);
     if (end === null) return respond(unavailable(quotaMessage(caller.user)));

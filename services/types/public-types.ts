@@ -1300,6 +1300,8 @@ export interface BackupOptions extends BackupCallOptions {
   readonly ring?: boolean;
   /** Saves all other keys if some are damaged, and names those in `lacks`. Default: false, which fails with CORRUPT. */
   readonly skipDamaged?: boolean;
+  /** Saves the rest if an ensemble or a shard has no leader, and names it in `lacks`. Default: false, which fails. */
+  readonly skipUnavailable?: boolean;
 }
 
 /** The result of `backup`: the object of `quorate backup --json`, without `file`. */
@@ -1323,7 +1325,7 @@ export interface BackupReport {
 
 /** The options of `restore`, which are those of `quorate restore`. */
 export interface RestoreOptions extends BackupCallOptions {
-  /** The members of the ensembles that the restore creates. Default: the nodes that the file names. */
+  /** Pins the ensembles that the restore creates to these nodes. Default: they are placed or pinned as they were. */
   readonly members?: readonly NodeName[];
   /** Maps the names of saved ensembles to the names under which they are restored. */
   readonly as?: Readonly<Record<EnsembleName, EnsembleName>>;
@@ -1335,6 +1337,15 @@ export interface RestoreOptions extends BackupCallOptions {
   readonly ring?: boolean;
   /** Leaves out the file's ensembles. Default: false. */
   readonly ringOnly?: boolean;
+  /** Restores only these ensembles, keyspaces or shards of the file, and not its ring. Default: everything. */
+  readonly only?: readonly string[];
+  /**
+   * With `only`: fills ensembles or shards that `quorate cluster recover --empty` has emptied since the backup, although
+   * clients use them. An entry of a client stays, and a counter gets the sum. Other targets fail with ENSEMBLE_EXISTS.
+   */
+  readonly merge?: boolean;
+  /** All fencing tokens of the restored ensembles are higher than this one. Default: all that file and cluster know. */
+  readonly tokensAbove?: bigint;
 }
 
 /** The result of `restore`: the object of `quorate restore --json`, without `file`. */

@@ -12,6 +12,11 @@ export function ensemble(name: string, members: readonly string[], parts: Partia
   };
 }
 
+/** A disk whose reserve is 100 bytes. */
+export function withFree(one: PlanNode, freeBytes: number): PlanNode {
+  return { ...one, disk: { freeBytes, totalBytes: 2000, reserveBytes: 100 } };
+}
+
 export const isUp = ({ condition }: PlanNode): boolean => condition !== "down" && condition !== "lost";
 
 /** A layout in which the members on nodes that are down have no copy, and only a majority has a leader. */
@@ -38,8 +43,11 @@ export function applyMoves(
   check: (move: PlannedMove, before: PlanEnsemble, after: PlanEnsemble) => void = () => undefined,
 ): Layout {
   const byName = new Map(layout.ensembles.map((one) => [one.name, one]));
+  const written = new Map<string | null, number>();
   for (const move of moves) {
     const before = byName.get(move.ensemble) as PlanEnsemble;
+    written.set(move.add, (written.get(move.add) ?? 0) + (before.bytes ?? 0));
+    written.set(move.remove, (written.get(move.remove) ?? 0) - (before.bytes ?? 0));
     const moved = (list: readonly string[]): string[] =>
       list.filter((one) => one !== move.remove).concat(move.add ?? []);
     const complete = moved(before.complete);
@@ -48,7 +56,12 @@ export function applyMoves(
     check(move, before, after);
     byName.set(move.ensemble, after);
   }
-  return { nodes: layout.nodes, ensembles: [...byName.values()] };
+  const nodes = layout.nodes.map((one) =>
+    one.disk === undefined
+      ? one
+      : { ...one, disk: { ...one.disk, freeBytes: one.disk.freeBytes - (written.get(one.name) ?? 0) } },
+  );
+  return { nodes, ensembles: [...byName.values()] };
 }
 
 /** The number of placed replicas on each node. */

@@ -6,7 +6,7 @@ import { maxMoves } from "#machines/protocol/cluster/placement";
 import { type Layout, type NodeCondition, planMoves, type PlanNode } from "#machines/protocol/cluster/planner";
 import { streamOf } from "#simulation/random";
 import { sized } from "#test/support/short-run";
-import { applyMoves, ensemble, isUp, layoutOf, loadsOf, node } from "./planner-model.ts";
+import { applyMoves, ensemble, isUp, layoutOf, loadsOf, node, withFree } from "./planner-model.ts";
 
 interface Shape {
   readonly seed: number;
@@ -75,7 +75,12 @@ test("M2, M3 and M6: under any faults each move is safe, and the plan of the res
   const holds = (shape: Shape): void => {
     const layout = draw(shape, true);
     const nodes = new Map(layout.nodes.map((one) => [one.name, one]));
-    const isHalfDown = 2 * layout.nodes.filter(isUp).length <= layout.nodes.length;
+    const holders = new Set(layout.ensembles.flatMap(({ members, isPlaced }) => (isPlaced ? members : [])));
+    const missed = layout.nodes.filter(
+      ({ name, condition, isLeaving }) =>
+        !isLeaving && (condition === "down" || (condition === "lost" && holders.has(name))),
+    );
+    const isHalfDown = missed.length >= layout.nodes.filter(isUp).length;
     const after = applyMoves(layout, planMoves(layout), (move, before, next) => {
       const [target, source] = [nodes.get(move.add ?? ""), nodes.get(move.remove ?? "")];
       const isAsked = source?.isLeaving === true || before.members.length > before.replicas;
@@ -143,4 +148,49 @@ test.each([
     if (!isForced) expect(moves).toBeLessThanOrEqual(1.2 * (loadsOf(after)["new"] ?? 0));
   };
   fc.assert(fc.property(shapes(most), fc.nat(4), holds), { ...runs, examples: [[{ ...largest, ensembles: most }, 0]] });
+});
+
+function withSizes(layout: Layout, seed: number): Layout {
+  const random = streamOf(seed, "sizes");
+  return {
+    nodes: layout.nodes.map((one) => withFree(one, 80 + random.below(random.pick([100, 300, 1900])))),
+    ensembles: layout.ensembles.map((one) => ({ ...one, bytes: random.below(random.pick([2, 30, 300])) })),
+  };
+}
+
+test("M6 and M10: with unequal disks and ensembles, no move fills a node, and no plan moves a replica back", () => {
+  const reasons = new Set<string>();
+  const holds = (shape: Shape, hasFaults: boolean): void => {
+    let layout = withSizes(draw(shape, hasFaults), shape.seed);
+    const left = new Set<string>();
+    for (const { ensemble: name, add, remove } of planMoves(layout)) {
+      if (add !== null && left.has(`${name} ${add}`)) expect.fail(`${name} returns to ${add}`);
+      left.add(`${name} ${remove}`);
+    }
+    const seen = new Set<string>();
+    for (
+      let round = planMoves(layout, { atOnce: maxMoves });
+      round.length > 0;
+      round = planMoves(layout, { atOnce: maxMoves })
+    ) {
+      // All copies of a round exist before the first old one is deleted.
+      const { nodes } = applyMoves(
+        layout,
+        round.map((move) => ({ ...move, remove: null })),
+      );
+      const targets = nodes.filter(({ name }) => round.some(({ add }) => add === name));
+      expect(targets.filter(({ disk }) => (disk?.freeBytes ?? 0) < 125)).toEqual([]);
+      for (const { reason } of round) reasons.add(reason);
+      layout = applyMoves(layout, round);
+      const members = layout.ensembles.map((one) => one.members.toSorted().join()).join(" ");
+      if (seen.has(members)) expect.fail("the rounds return to an earlier layout");
+      seen.add(members);
+    }
+    const hasPlace = ({ members, bytes = 0 }: Layout["ensembles"][number]): boolean =>
+      layout.nodes.some(({ name, disk }) => !members.includes(name) && (disk?.freeBytes ?? 0) - bytes >= 125);
+    const short = layout.ensembles.filter((one) => one.isPlaced && one.members.length < one.replicas);
+    if (!hasFaults) expect(short.filter(hasPlace)).toEqual([]);
+  };
+  fc.assert(fc.property(shapes(60), fc.boolean(), holds), { ...runs, numRuns: sized(300, 5000) });
+  expect([...reasons].sort()).toEqual(["balance", "leaving", "lost", "missing", "space", "surplus", "zone"]);
 });

@@ -1,8 +1,9 @@
 /** The rules of docs/operations/PLACEMENT.md, one example each. planner.sim.test.ts checks them on random clusters. */
 import { describe, expect, test } from "vitest";
 import { planHandovers } from "#machines/protocol/cluster/leader-planner";
+import { placementWarnings } from "#machines/protocol/cluster/obstacles";
 import { chooseMembers, planMoves, type PlanEnsemble, type PlanNode } from "#machines/protocol/cluster/planner";
-import { applyMoves, ensemble, layoutOf, loadsOf, node } from "./planner-model.ts";
+import { applyMoves, ensemble, layoutOf, loadsOf, node, withFree } from "./planner-model.ts";
 
 const abc = ["a", "b", "c"];
 const [a, b, c, d, e] = [node("a"), node("b"), node("c"), node("d"), node("e")];
@@ -41,6 +42,11 @@ describe("M3", () => {
     expect(plan([a, b, down(c), d], ensembles)).toEqual([]);
     expect(plan([a, b, lost(c), d], ensembles)).toEqual(["x +d -c lost"]);
     expect(plan([a, b, lost(c)], ensembles)).toEqual([]);
+  });
+
+  test("nodes that were replaced earlier do not count as down", () => {
+    const replaced = ["p", "q", "r", "s", "t"].map((name) => lost(node(name)));
+    expect(plan([a, b, lost(c), d, ...replaced], many(1))).toEqual(["e0 +d -c lost"]);
   });
 
   test("nothing is replaced while half of the nodes are down", () => {
@@ -127,4 +133,34 @@ describe("a leaving node", () => {
     expect(plan([a, b, leaving(down(c)), down(d)], many(1))).toEqual(["e0 + -c leaving"]);
     expect(plan([a, b, leaving(c)], many(1))).toEqual(["e0 + -c leaving"]);
   });
+});
+
+describe("M10", () => {
+  test("repairs share the room of their target, and an uncounted ensemble waits", () => {
+    const repairs = (free: number, bytes?: number): number =>
+      plan([a, b, lost(c), withFree(d, free)], many(2, { bytes })).length;
+    expect([repairs(174, 50), repairs(175, 50), repairs(224, 50), repairs(225, 50), repairs(999)]).toEqual([
+      0, 1, 1, 2, 0,
+    ]);
+  });
+
+  test("a short node gives away its largest replica that fits elsewhere, and no more than it must", () => {
+    const ensembles = [10, 40, 500].map((bytes) => ensemble(`x${bytes}`, ["a"], { bytes }));
+    expect(plan([withFree(a, 120), withFree(b, 400)], ensembles)).toEqual(["x40 +b -a space"]);
+  });
+});
+
+test.each<[string, PlanNode[], Partial<PlanEnsemble>, RegExp]>([
+  ["nothing in a small cluster", [a, b, c], {}, /^$/],
+  ["a lack of nodes", [a, b, lost(c)], {}, /^repair-blocked e0 .*start another node$/],
+  ["a lack of room", [a, b, lost(c), withFree(d, 130)], { bytes: 9 }, /^repair-blocked .*disk of d: add disk space/],
+  ["an outage", [a, b, lost(c), down(d)], {}, /half of the nodes .* start c, d, or/],
+  ["pinned members", [a, b, lost(c), d], { isPlaced: false }, /pinned: call/],
+  ["the node that a removal awaits", [a, b, leaving(c), down(d)], {}, /start or remove d/],
+  ["a loss that would find no room", [a, b, c, withFree(d, 130)], { bytes: 9 }, /^no-spare-room if a were lost/],
+  ["a needless majority in a zone", [a, b, { ...c, zone: "1" }, { ...d, zone: "2" }], {}, /^zone-majority /],
+  ["no majority that two zones force", [a, b, { ...c, zone: "1" }, { ...d, zone: "1" }], {}, /^$/],
+])("the warnings name %s", (_, nodes, parts, expected) => {
+  const warnings = placementWarnings(layoutOf(nodes, many(1, parts)), []);
+  expect(warnings.map(({ kind, message }) => `${kind} ${message}`).join("\n")).toMatch(expected);
 });

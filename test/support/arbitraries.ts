@@ -368,7 +368,18 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     versions: option(versions),
     requestTimeoutMs: count,
     leaving: fc.boolean(),
-    placement: record({ ...placementParts(), zone: constantFrom("", "a"), leftOut: fc.array(name, { maxLength: 2 }) }),
+    placement: record({
+      ...placementParts(),
+      zone: constantFrom("", "a"),
+      leftOut: fc.array(name, { maxLength: 2 }),
+      repair: record({
+        kept: fc.array(name, { maxLength: 2 }),
+        isDeleting: fc.boolean(),
+        lost: fc.array(name, { maxLength: 2 }),
+        stalls: fc.array(record({ ensemble: name, node: name }), { maxLength: 2 }),
+        disk: record({ freeBytes: count, totalBytes: count, reserveBytes: count }),
+      }),
+    }),
     findings: record({
       problems: fc.array(record({ kind: name, message: name, ensemble: name, node: name }), { maxLength: 2 }),
       warnings: fc.array(record({ kind: name, message: name }), { maxLength: 2 }),

@@ -9,8 +9,8 @@ export const isOnKeyspace = process.env["QUORATE_STORE"] === "keyspace";
 export const suiteShards = 3;
 
 /** In that project, makes `client.ensemble` return keyspaces. A backup still gets the shards that it asks for. */
-export function asKeyspaces(client: QuorateClient): QuorateClient {
-  if (!isOnKeyspace) return client;
+export function asKeyspaces(client: QuorateClient, isWanted = isOnKeyspace): QuorateClient {
+  if (!isWanted) return client;
   const { ensemble, keyspace } = client;
   client.ensemble = <T>(...args: [name: string]) =>
     parseShard(args[0]) === undefined ? (keyspace<T>(...args) as unknown as EnsembleClient<T>) : ensemble<T>(...args);

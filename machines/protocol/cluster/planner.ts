@@ -92,7 +92,32 @@ export function planMoves(layout: Layout, options: PlanOptions = {}): readonly P
     for (const ensemble of draft.ensembles) while (draft.take(ensemble, zoneMove(draft, ensemble)));
     for (const zone of new Set(layout.nodes.map((node) => node.zone))) balance(draft, zone);
   } while (draft.moves.length > planned);
-  return draft.moves.slice(0, options.atOnce);
+  return options.atOnce === undefined ? withoutReturns(draft.moves) : draft.moves.slice(0, options.atOnce);
+}
+
+/** Replaces the moves between a replica's departure from a node and its return by their net effect. */
+function withoutReturns(moves: readonly PlannedMove[]): PlannedMove[] {
+  const byEnsemble = new Map<EnsembleName, PlannedMove[]>();
+  for (const move of moves) byEnsemble.set(move.ensemble, [...(byEnsemble.get(move.ensemble) ?? []), move]);
+  const replacements = new Map<PlannedMove, PlannedMove[]>();
+  for (const own of byEnsemble.values()) {
+    const first = own.findIndex(({ remove }, at) => remove !== null && own.slice(at).some(({ add }) => add === remove));
+    if (first === -1) continue;
+    const detour = own.slice(first);
+    const added = detour.flatMap(({ add }) => add ?? []);
+    const kept = detour.filter(({ remove }) => {
+      const at = added.indexOf(remove ?? "");
+      if (at !== -1) added.splice(at, 1);
+      return at === -1;
+    });
+    for (const move of detour) replacements.set(move, []);
+    for (const move of kept) {
+      const add = added.shift() ?? null;
+      const reason = add === null ? "surplus" : move.add === null ? "balance" : move.reason;
+      replacements.set(move, [{ ...move, add, reason }]);
+    }
+  }
+  return moves.flatMap((move) => replacements.get(move) ?? move);
 }
 
 /** Chooses the members of a new placed ensemble. It takes nodes that are not ready only if the others are too few. */

@@ -38,6 +38,16 @@ export function firstEpochIn(options: string): number | null {
   return isFirstEpoch(firstEpoch) ? firstEpoch : null;
 }
 
+/** Returns the epoch in which an ensemble was last recovered without data, or 0. @param options as for `firstEpochIn`. */
+export function emptiedAtIn(options: string): number {
+  const { emptiedAt } = (fromJson(options) ?? {}) as { readonly emptiedAt?: unknown };
+  return Number.isSafeInteger(emptiedAt) ? Math.max(0, emptiedAt as number) : 0;
+}
+
+export function withEmptiedAt(options: string, emptiedAt: number): string {
+  return JSON.stringify({ firstEpoch: firstEpochIn(options) ?? 0, emptiedAt });
+}
+
 function fromJson(text: string): unknown {
   try {
     return JSON.parse(text);

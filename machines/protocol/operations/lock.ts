@@ -24,10 +24,16 @@ export const countersStart = lockKey("counter", "");
 /** The key under which a leader hands over the ages of its sessions. It sorts before all counters and locks. */
 export const sessionAgesKey = `${reserved}ages`;
 
-/** Whether a key holds user data, which is an entry or a counter. */
+/** The key prefix of the receipts of counters' additions. It sorts before `countersStart`, and a backup begins there. */
+export const receiptsStart = `${reserved}added/`;
+
+/** Whether a key holds user data, which is an entry, a counter or a receipt. */
 export function isData(key: string): boolean {
-  return !isLockKey(key) || key.startsWith(countersStart);
+  return !isLockKey(key) || key.startsWith(countersStart) || key.startsWith(receiptsStart);
 }
+
+/** An addition that has an id, with the count after it and its time. */
+export type Addition = readonly [id: string, count: number, wallMs: number];
 
 export function isLockKey(key: string): boolean {
   return isInternalKey(key);
@@ -118,7 +124,15 @@ export type LockCommand =
   /** Changes a semaphore's number of permits. */
   | { readonly do: "resize"; readonly permits: number }
   /** Adds to a counter. A command that repeats its `once` key within a day adds nothing. */
-  | { readonly do: "add"; readonly by: number; readonly once: string }
+  | {
+      readonly do: "add";
+      readonly by: number;
+      readonly once: string;
+      /** Marks the addition of a restore, and has the saved record's additions. Releases up to 0.3.0 ignore it. */
+      readonly saved?: readonly Addition[];
+    }
+  /** Stores a receipt of a backup. */
+  | { readonly do: "receipt"; readonly count: number; readonly atMs: number }
   /** Internal to the leader: removes holders whose session has ended, and grants the lock to the next waiter. */
   | { readonly do: "sweep" };
 
@@ -167,6 +181,8 @@ export const withClaimants = "claimants";
 /** The current holders of a lock, and the number of waiting claims. */
 export interface LockHolders {
   readonly permits: number;
+  /** `resize` has set the permits. Releases up to 0.3.0 do not say so. */
+  readonly isResized?: true;
   readonly holders: readonly HolderInfo[];
   readonly waiting: number;
   /**
@@ -227,15 +243,24 @@ function isCount(value: unknown, min: number, max: number): value is number {
   return Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max;
 }
 
+function readCounterCommand(found: Partial<Record<string, unknown>>): LockCommand | null {
+  const { by, once, saved, count, atMs } = found;
+  const isId = (id: unknown): id is string => typeof id === "string" && id.length <= 256;
+  const isAddition = (one: unknown): one is Addition =>
+    Array.isArray(one) && one.length === 3 && isId(one[0]) && Number.isSafeInteger(one[1]) && Number.isFinite(one[2]);
+  if (found["do"] === "receipt")
+    return isAddition(["", count, atMs]) ? { do: "receipt", count: count as number, atMs: atMs as number } : null;
+  if (!Number.isSafeInteger(by) || !isId(once)) return null;
+  if (saved === undefined) return { do: "add", by: by as number, once };
+  return Array.isArray(saved) && saved.every(isAddition) ? { do: "add", by: by as number, once, saved } : null;
+}
+
 /** Parses and validates a client's lock command. Returns null if the bytes are malformed. */
 export function readLockCommand(bytes: Uint8Array | null): LockCommand | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { session, id, ttlMs, permits, weight, waits, ticket, value, by, once } = found;
+  const { session, id, ttlMs, permits, weight, waits, ticket, value } = found;
   const isPublished = typeof value === "string" && value.length <= maxPublishedLength;
-  if (found["do"] === "add")
-    return Number.isSafeInteger(by) && typeof once === "string" && once.length <= 256
-      ? { do: "add", by: by as number, once }
-      : null;
+  if (found["do"] === "add" || found["do"] === "receipt") return readCounterCommand(found);
   if (found["do"] === "resize") return isCount(permits, 1, lockPermits - 1) ? { do: "resize", permits } : null;
   if (!isName(session) || !isName(id)) return null;
   switch (found["do"]) {

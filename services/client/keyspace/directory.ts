@@ -1,5 +1,5 @@
 /** Finds and caches the shards of each keyspace that a client uses. */
-import { QuorateError } from "#common/errors";
+import { invariant, QuorateError } from "#common/errors";
 import { shardNames } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
@@ -50,6 +50,7 @@ export class Directory {
   ): Promise<T> {
     if (!this.forget(name, error)) throw error;
     const shards = await this.#lookUp(name, options);
+    invariant(shards.length !== used.length || shards[0] === used[0], "the number of shards determines their names");
     if (shards.length === used.length) throw error;
     return work(shards);
   }
@@ -61,6 +62,11 @@ export class Directory {
   /** @throws QuorateError NO_SUCH_ENSEMBLE, UNAVAILABLE */
   shards(name: string, options: CallOptions | undefined): Promise<Shards> {
     return this.use(name, options, (shards) => Promise.resolve(shards));
+  }
+
+  /** Asks the nodes for the shards. A call that cannot be repeated after NO_SUCH_ENSEMBLE must not trust the cache. */
+  current(name: string, options: CallOptions | undefined): Promise<Shards> {
+    return this.#lookUp(name, options);
   }
 
   /** Drops the cached shards if `error` says that one of them does not exist. @returns whether it says so. */

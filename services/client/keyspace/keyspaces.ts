@@ -61,7 +61,8 @@ export class Keyspaces {
       ...base,
       shardOf: async (key, options) => {
         checkOptions(options, 1, [], ignoredByKeyReads);
-        return internals.ensembleOf(key, options);
+        checkKey(key);
+        return shardIn(await directory.current(name, options), key);
       },
       list: (selector, options) =>
         hasOneShard(selector)
@@ -109,7 +110,7 @@ export class Keyspaces {
       },
       async *readClaimedLocks(lock: string | undefined, options: CallOptions) {
         if (lock !== undefined) checkKey(lock);
-        const shards = await directory.shards(name, options);
+        const shards = await directory.current(name, options);
         const claimed: ClaimedLock[] = [];
         for (const shard of lock === undefined ? shards : [shardIn(shards, lock)])
           for await (const one of callsOf(shard).readClaimedLocks(lock, options)) claimed.push(one);

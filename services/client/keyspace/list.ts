@@ -1,4 +1,5 @@
 /** `keyspace.list`: merges the sorted pages of all shards. It holds one page of each, whatever the number of keys. */
+import { invariant } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { compareKeys } from "#machines/protocol/operations/key-order";
 import { type ListedEntry, maxListed } from "#machines/protocol/operations/list";
@@ -47,6 +48,10 @@ export function mergedListing<T>(
     while (head.next !== null) {
       const options = { after: head.next, reverse, values, limit: size, first: head.next === first };
       const { entries, next } = await readPage(requests, head.shard, range, options, call);
+      invariant(
+        next === "" || next !== head.next || entries.length === 0,
+        "a page with entries advances its shard's cursor",
+      );
       [head.entries, head.at, head.next] = [entries, 0, next === "" ? null : next];
       pageCount += 1;
       if (entries.length > 0) return true;

@@ -41,6 +41,7 @@ function routed(locks: ClientLocks, { directory, sessions }: KeyspaceLockPorts):
       // The candidate runs the user's function, so it is never started a second time with other shards.
       let inShard: { readonly shard: EnsembleName; readonly options: typeof options };
       try {
+        await directory.current(keyspace, patient(options));
         inShard = await at(keyspace, name, patient(options), async (shard) => ({
           shard,
           options: await withPart(keyspace, shard, options),

@@ -2,7 +2,7 @@
  * The sessions that users open in keyspaces. Such a session has a _part_ in each shard that it uses: an ordinary session
  * with the same id. It ends as soon as one of its parts does.
  */
-import { QuorateError } from "#common/errors";
+import { invariant, QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Random } from "#machines/protocol/ports";
 import type { LockAccess } from "../../features/locks/client/calls.ts";
@@ -52,7 +52,8 @@ export class KeyspaceSession implements Session {
     // A part that has ended names the cause itself, such as FORBIDDEN.
     const part = this.#parts.get(shard);
     if (part?.signal.aborted !== true) this.signal.throwIfAborted();
-    return part as Session;
+    invariant(part?.id === this.id, "a session has the same id in all its shards");
+    return part;
   }
 
   async end(options?: CallOptions): Promise<void> {

@@ -2,6 +2,7 @@
  * `keyspace.watch`: one watch in each shard, read in turns. An event stays in its shard's queue until the reader asks
  * for it, so the shards' cursors together are always the reader's position.
  */
+import { invariant } from "#common/errors";
 import { isShardCount, shardNames } from "#machines/protocol/cluster/keyspace";
 import { type Range, rangeOf } from "../../features/lists/client/selector.ts";
 import { checkWatchOptions, type ClientWatchPorts, OpenWatch } from "../../features/watches/client/watch.ts";
@@ -72,7 +73,7 @@ export class MergedWatch<T> implements Watch<T> {
       this.#wake();
     };
     ports.directory
-      .shards(keyspace, { timeoutMs: maxTimeoutMs, signal: this.#stop.signal })
+      .current(keyspace, { timeoutMs: maxTimeoutMs, signal: this.#stop.signal })
       .then(start)
       .catch((error: unknown) => this.#fail(error as Error));
   }
@@ -153,6 +154,7 @@ export class MergedWatch<T> implements Watch<T> {
       if (event.type === "reset" || part.isSynced) continue;
       part.isSynced = true;
       this.#unsynced -= 1;
+      invariant(this.#unsynced >= 0, "each shard is counted as synced once");
       if (this.#unsynced === 0) return { type: "synced", cursor: this.cursor };
     }
     return undefined;

@@ -135,7 +135,8 @@ export class ClusterCalls {
   ): Promise<void> {
     const { clock, root } = this.#ports;
     const create = (call: CallOptions): Promise<void> => this.createEnsemble(ensemble, config, call);
-    return ensureEnsemble({ clock, discovery: root.discovery, create }, ensemble, config, options);
+    const warn = (message: string): void => this.#ports.log.write("warn", message);
+    return ensureEnsemble({ clock, discovery: root.discovery, create, warn }, ensemble, config, options);
   }
 
   async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions, seen: Sighting = {}): Promise<void> {

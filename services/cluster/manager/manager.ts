@@ -34,12 +34,15 @@ import {
   type ClusterState,
   type EnsembleInfo,
 } from "#machines/protocol/cluster/cluster-state";
+import { lastEpochOf } from "#machines/protocol/cluster/deleted-ensembles";
+import { wantOf } from "#machines/protocol/cluster/layout";
+import { emptiedAtIn } from "#machines/protocol/consensus/recovery";
 import { ensembleIdOf } from "#machines/protocol/cluster/ensemble-id";
 import { invariant, QuorateError } from "#common/errors";
 import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import type { Batch, Clock, Log, Random } from "#machines/protocol/ports";
 import type { View } from "#machines/protocol/consensus/fact";
-import type { Gossip, KnownCluster, Membership, Message } from "#machines/protocol/messages";
+import type { EnsembleHistory, Gossip, KnownCluster, Membership, Message } from "#machines/protocol/messages";
 import type { Settings } from "#machines/protocol/settings";
 import { makeChart } from "../../runtime/actors.ts";
 import { drawClusterId } from "../identity/split-cluster.ts";
@@ -246,13 +249,16 @@ export class Manager {
     const nodes = membersIn(state).map(({ name }) => name);
     const owners = new Set(infos.flatMap((info) => info?.keyspace ?? []));
     const shards = keyspaceNamed(state, ensemble ?? "")?.shards;
+    const entry = find(state.ensembles, ensemble ?? "");
     return {
       cluster: id,
       vsn: members.vsn,
       nodes,
       features,
       ensembles,
-      ...generationOf(find(state.ensembles, ensemble ?? "") ?? {}),
+      ...generationOf(entry ?? {}),
+      ...(entry && { history: historyOf(state, entry) }),
+      ...(entry && ensembles.length > 0 && !wantOf(state, entry, 1).isPlaced && { isPinned: true }),
       ...(shards !== undefined && { shards }),
       keyspaces: Array.from(owners, (name) => ({ name, shards: keyspaceNamed(state, name)?.shards ?? 0 })),
     };
@@ -577,6 +583,11 @@ function endedEnsembles(
     if (!info.deleted && (isForgotten || next.deleted)) ended.push(info);
   }
   return { ended, forgotten };
+}
+
+function historyOf({ ensembles }: ClusterState, entry: EnsembleInfo): EnsembleHistory {
+  const shards = entry.shards === undefined ? [] : ensembles.filter(({ keyspace }) => keyspace === entry.name);
+  return { epoch: Math.max(...[entry, ...shards].map(lastEpochOf)), emptiedAt: emptiedAtIn(entry.options) };
 }
 
 function asQuorateError(error: unknown): QuorateError {

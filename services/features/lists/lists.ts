@@ -15,7 +15,7 @@ import {
   type ListRequest,
   type SpanSum,
 } from "#machines/protocol/operations/list";
-import { countersStart, isData, isHoldable, toJsonBytes } from "#machines/protocol/operations/lock";
+import { countersStart, isData, isHoldable, receiptsStart, toJsonBytes } from "#machines/protocol/operations/lock";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Clock, ScannedKey } from "#machines/protocol/ports";
 import { afterInternalKeys, firstPlainKey } from "#machines/protocol/operations/stored-key";
@@ -441,7 +441,7 @@ function behind(slice: KeySlice, { start, end, reverse, locks }: PageRequest): s
   if (reverse ? compareKeys(slice.start, start) <= 0 : slice.end === afterAllKeys || compareKeys(slice.end, end) >= 0)
     return "";
   const edge = reverse ? slice.start : slice.end.slice(0, -1);
-  if (isData(edge) || locks === true) return edge;
+  if (isData(edge) || locks === true || compareKeys(edge, countersStart) < 0) return edge;
   // A cursor must not reveal the keys of locks and sessions, which sort between those of counters and those of users.
   return reverse ? countersStart + afterAllKeys : afterInternalKeys;
 }
@@ -450,7 +450,7 @@ function behind(slice: KeySlice, { start, end, reverse, locks }: PageRequest): s
 function boundsOf(prefix: string, { start, end, after, reverse }: ListRequest): [start: string, end: string] {
   const starts = [
     start || prefix || firstPlainKey,
-    countersStart,
+    receiptsStart,
     prefix,
     reverse || after === "" ? "" : keyAfter(after),
   ];

@@ -6,7 +6,13 @@
  */
 import { hash } from "node:crypto";
 import { valueIn, withExpiry } from "#machines/protocol/operations/expiry";
-import { fromJsonBytes, toJsonBytes, type LockCommand } from "#machines/protocol/operations/lock";
+import {
+  type Addition,
+  fromJsonBytes,
+  receiptsStart,
+  toJsonBytes,
+  type LockCommand,
+} from "#machines/protocol/operations/lock";
 import type { Clock, ReadResult } from "#machines/protocol/ports";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
 
@@ -19,13 +25,12 @@ const maxIdsToMove = 64;
 /** The most counters for which a leader tracks receipts. For the others it writes a receipt again. */
 const maxTracked = 10_000;
 
-/** An addition that has an id, with the count after it and its time. */
-type Addition = readonly [id: string, count: number, wallMs: number];
-
 interface Counted {
   readonly count: number;
   /** The recent additions that have an id and may have no receipt, oldest first. */
   readonly once: readonly Addition[];
+  /** The count after a restore has added its total. It never expires, so no later attempt adds a total again. */
+  readonly restored?: number | undefined;
 }
 
 export interface CounterPorts {
@@ -47,7 +52,24 @@ export function countIn(value: Uint8Array | null): number {
 
 /** The key sorts before all counters and locks, so that no scan of those meets it. It is hashed, because name and id can exceed a key's length. */
 function receiptKey(counter: string, id: string): string {
-  return `\u0000added/${hash("sha256", JSON.stringify([counter, id]), "base64url").slice(0, 32)}`;
+  return `${receiptsStart}${hash("sha256", JSON.stringify([counter, id]), "base64url").slice(0, 32)}`;
+}
+
+function receiptValue(count: number, atMs: number, wallMs: number): Uint8Array {
+  const expiry = { ttlMs: Math.ceil(rememberedMs - (wallMs - atMs)), session: "", sessionTtlMs: 0 };
+  return withExpiry(expiry, toJsonBytes([count, atMs]));
+}
+
+/**
+ * Adds a saved total to what clients have added meanwhile, at most once in the life of the counter.
+ * @param id the id under which a release up to 0.3.0 has recorded the same addition.
+ */
+function restore(before: Counted, total: number, id: string, saved: readonly Addition[]): Sum {
+  const earlier = before.restored ?? before.once.find(([other]) => other === id)?.[1];
+  if (earlier !== undefined) return { count: earlier, value: null };
+  const count = before.count + total;
+  const after: Counted = { count, once: [...saved, ...before.once], restored: count };
+  return Number.isSafeInteger(count) ? { count, value: toJsonBytes(after) } : "overflow";
 }
 
 export class Counters {
@@ -60,10 +82,11 @@ export class Counters {
   }
 
   /** @param value the counter's settled record. */
-  add(key: string, value: Uint8Array | null, { by, once }: LockCommand & { do: "add" }): Sum {
+  add(key: string, value: Uint8Array | null, { by, once, saved }: LockCommand & { do: "add" }): Sum {
     const wallMs = this.#ports.wallMs();
     const isRecent = ([, , atMs]: Addition): boolean => wallMs - atMs < rememberedMs;
-    const before = value === null ? { count: 0, once: [] } : (fromJsonBytes(value) as Counted);
+    const before: Counted = value === null ? { count: 0, once: [] } : (fromJsonBytes(value) as Counted);
+    if (saved !== undefined) return restore(before, by, once, saved.filter(isRecent));
     const recent = before.once.filter(isRecent);
     const known = once === "" ? undefined : (recent.find(([id]) => id === once) ?? this.#readReceipt(key, once));
     if (known === "damaged") return known;
@@ -72,8 +95,18 @@ export class Counters {
     const count = before.count + by;
     if (!Number.isSafeInteger(count)) return "overflow";
     const kept = this.#moveToReceipts(key, recent, wallMs);
-    const after: Counted = { count, once: once === "" ? kept : [...kept, [once, count, wallMs]] };
+    const after: Counted = {
+      count,
+      once: once === "" ? kept : [...kept, [once, count, wallMs]],
+      restored: before.restored,
+    };
     return { count, value: toJsonBytes(after) };
+  }
+
+  /** Returns the value of a restored receipt, or null if its day has passed. */
+  restoredReceipt({ count, atMs }: LockCommand & { do: "receipt" }): Uint8Array | null {
+    const wallMs = this.#ports.wallMs();
+    return wallMs - atMs < rememberedMs ? receiptValue(count, Math.min(atMs, wallMs), wallMs) : null;
   }
 
   /** A local read is enough. A receipt is true even without a quorum, and a leader has every receipt whose id has left the record. */
@@ -114,8 +147,7 @@ export class Counters {
     done: (isStored: boolean) => unknown,
   ): void {
     const { clock, leader } = this.#ports;
-    const expiry = { ttlMs: Math.ceil(rememberedMs - (wallMs - atMs)), session: "", sessionTtlMs: 0 };
-    const value = withExpiry(expiry, toJsonBytes([count, atMs]));
+    const value = receiptValue(count, atMs, wallMs);
     // The write is deferred, because the addition that is being decided takes the next ballot.
     clock.defer(() =>
       leader.submit({ key: receiptKey(counter, id), op: "put", value }, ({ code }) => void done(code === "ok")),

@@ -16,6 +16,7 @@ import {
   nameOfLock,
   readLockCommand,
   readRenewal,
+  receiptsStart,
   sessionAgesKey,
   toJsonBytes,
 } from "#machines/protocol/operations/lock";
@@ -114,6 +115,14 @@ export class LockOperations {
     if (op === "holders") return this.#inspect(key, present, version);
     // The id 0 marks the leader's own request, which is always a sweep: it removes expired holders, and grants the lock to the next waiter.
     const command = id === 0 ? ({ do: "sweep" } as const) : readLockCommand(value);
+    if (command?.do === "receipt") {
+      if (!key.startsWith(receiptsStart)) return { result: malformed };
+      // The key of a receipt does not name its counter, so the user needs the right for all of them.
+      if (!coversKey(writable?.() ?? allKeys, "")) return { result: forbidden(user, ensemble, "") };
+      const receipt = present === null ? this.#counters.restoredReceipt(command) : null;
+      const result = ok({ state: "counted", count: command.count });
+      return receipt === null ? { result } : { result, value: receipt, space: "grows" };
+    }
     if (command === null || !isFitting(command, kindOfLock(key))) return { result: malformed };
     // A user who has lost the write right may still release an existing claim, but must cause no other write.
     const isAllowed = command.do !== "release" || coversKey(writable?.() ?? allKeys, nameOfLock(key));

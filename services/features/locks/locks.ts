@@ -217,6 +217,7 @@ export class Locks {
     const isFirst = cursor === "" || cursor === withClaimants;
     return {
       permits: record.permits,
+      ...(record.isResized && { isResized: true }),
       holders: this.#liveHolders(record).map(publicHolder),
       waiting: this.#queues.get(key)?.length ?? 0,
       cursor: this.#elections.cursor,
@@ -277,7 +278,7 @@ export class Locks {
   decide(
     key: string,
     value: Uint8Array | null,
-    given: Exclude<LockCommand, { do: "add" }>,
+    given: Exclude<LockCommand, { do: "add" | "receipt" }>,
     ballot: Ballot,
     user: string,
   ): LockDecision {

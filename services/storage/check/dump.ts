@@ -12,7 +12,8 @@ import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#machin
 import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
 import { decodeReading, expiryClockKey, expiryIn, valueIn } from "#machines/protocol/operations/expiry";
 import { nodeOf } from "#machines/protocol/identifiers";
-import { fromJsonBytes, isLockKey, kindOfLock, nameOfLock } from "#machines/protocol/operations/lock";
+import { type SavedLock, savedLockOf } from "#machines/protocol/operations/saved-locks";
+import { isLockKey } from "#machines/protocol/operations/lock";
 import {
   isDeletedEnsemble,
   isRemovedMember,
@@ -43,10 +44,11 @@ export type DumpItem =
       readonly ensemble: string;
       readonly members: readonly string[];
       readonly epoch: number;
+      readonly replicas?: number;
       readonly keyspace?: string | null;
     }
   | { readonly key: string; readonly value: Uint8Array; readonly ttlMs?: number }
-  | { readonly counter: string; readonly count: number }
+  | SavedLock
   /** A key that is left out. `damaged` has the form of `Finding.where`. */
   | { readonly damaged: string; readonly what: string }
   /** A warning about data of the cluster that this directory lacks. */
@@ -140,7 +142,14 @@ async function* readAll(
     absent.delete(ensemble);
     for (const member of members) nodes.add(member);
     const keyspace = (state && ensembleNamed(state, ensemble))?.keyspace;
-    yield { ensemble, members, epoch: Math.max(promised.epoch, fact.epoch), ...keyspaceField(ensemble, keyspace) };
+    const want = state?.placement?.wants.find(({ name }) => name === ensemble);
+    yield {
+      ensemble,
+      members,
+      epoch: Math.max(promised.epoch, fact.epoch),
+      ...keyspaceField(ensemble, keyspace),
+      ...(want?.isPlaced === true && { replicas: want.replicas }),
+    };
     if (!record.trusted) yield { lacks: `the dump may lack keys of ${ensemble}, because ${node} had no complete copy` };
     yield* readEnsemble(id, contents, isPreviousFormat);
   }
@@ -199,6 +208,8 @@ function* userDataIn(key: string, value: Uint8Array, reading: number): Generator
       const ageMs = Math.max(0, reading - (expiry.stamp ?? reading));
       yield { key: userKeyOf(key), value: valueIn(value), ttlMs: Math.max(1, expiry.ttlMs - ageMs) };
     }
-  } else if (kindOfLock(key) === "counter")
-    yield { counter: nameOfLock(key), count: (fromJsonBytes(value) as { readonly count: number }).count };
+  } else {
+    const saved = savedLockOf(key, value);
+    if (saved !== null) yield saved;
+  }
 }

@@ -19,7 +19,12 @@ export class Ledger {
   readonly #steps = new Map<Kind, number>();
   #failures: { readonly code: unknown; readonly text: string }[] = [];
   /** The next audit applies them, because the acknowledgement of an excused write can still be on its way. */
-  readonly #excuses: { readonly kinds: readonly Kind[]; readonly from: number; readonly to: number }[] = [];
+  readonly #excuses: {
+    readonly kinds: readonly Kind[];
+    readonly from: number;
+    readonly to: number;
+    isLost(key: string): boolean;
+  }[] = [];
   #kinds: readonly Kind[] = [];
   #clients: QuorateClient[] = [];
   #watch: RunningWatch | undefined;
@@ -103,9 +108,9 @@ export class Ledger {
     await inBatches(keys, (key) => eventually(`the replicas of ${key} agree`, () => agrees(key)));
   }
 
-  /** Declares a loss that a page announces: the writes of these kinds between two times. */
-  excuse(kinds: readonly Kind[], from: number, to: number): void {
-    this.#excuses.push({ kinds, from, to });
+  /** Declares a loss that a page announces: the writes of these kinds between two times, to the keys of `isLost`. */
+  excuse(kinds: readonly Kind[], from: number, to: number, isLost = (_key: string) => true): void {
+    this.#excuses.push({ kinds, from, to, isLost });
   }
 
   /** Declares that the writes of the traffic may have failed with this code so far. */
@@ -121,8 +126,9 @@ export class Ledger {
   async audit(silenceMs?: number): Promise<string[]> {
     const wasRunning = this.#traffic !== undefined;
     await this.pause();
-    for (const { kinds, from, to } of this.#excuses.splice(0))
-      for (const [kind, history] of this.#histories) if (kinds.includes(kind)) excuse(history, from, to);
+    for (const { kinds, from, to, isLost } of this.#excuses.splice(0))
+      for (const [kind, history] of this.#histories)
+        if (kinds.includes(kind)) excuse(new Map([...history].filter(([key]) => isLost(key))), from, to);
     const losses = this.#failures.splice(0).map(({ text }) => `traffic: ${text}`);
     for (const kind of this.#kinds) {
       const place = this.#place(kind);

@@ -5,6 +5,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "#test/support/cluster";
+import { asKeyspaces } from "#test/support/on-keyspace";
 import { thisBuild } from "./builds.ts";
 import { actionOf, type Controls } from "./comments.ts";
 import type { Kind } from "./kinds.ts";
@@ -19,6 +20,8 @@ export class Site implements Controls {
   oldBuild = thisBuild;
   /** The kinds of data that this cluster cannot store. */
   lacks: readonly Kind[] = [];
+  /** Whether `orders` is a keyspace. */
+  hasKeyspace = false;
   #installed = thisBuild;
   #natsUrl = "";
   readonly #ports = new Map<string, number>();
@@ -129,7 +132,8 @@ export class Site implements Controls {
   connectClients(): Promise<void> {
     const [{ connect, kinds }, servers] = [this.#installed, this.#natsUrl];
     const stored = kinds.filter((kind) => !this.lacks.includes(kind));
-    return this.ledger.connect(() => connect({ cluster: "shop", servers, timeoutMs: 5000 }), stored);
+    const open = () => connect({ cluster: "shop", servers, timeoutMs: 5000 });
+    return this.ledger.connect(async () => asKeyspaces(await open(), this.hasKeyspace), stored);
   }
 
   newestServer(): Job {

@@ -15,7 +15,7 @@ import { entry, recordingJob } from "./jobs.ts";
 import { scratch } from "./steps.ts";
 
 const cluster = useOneNode("b", "a");
-const always = ["locks", "sessions", "once"];
+const always = ["locks", "sessions"];
 const rules = { ada: { read: ["*"], write: [] } };
 let client: QuorateClient;
 

@@ -13,7 +13,7 @@ import { streamOf } from "../transfer/sources.ts";
 import { entry, recordingJob } from "./jobs.ts";
 import { scratch, Steps } from "./steps.ts";
 
-const omits = ["locks", "sessions", "once", "access"];
+const omits = ["locks", "sessions", "access"];
 
 async function run(dir: string) {
   const [out, job] = [join(scratch(), "dump"), recordingJob()];

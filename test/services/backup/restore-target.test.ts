@@ -26,6 +26,8 @@ let store: EnsembleClient;
 beforeEach(async () => {
   client = await clientOf(cluster());
   store = client.ensemble("a");
+  // The tests script the epochs of "a", so its real ones must not count.
+  vi.spyOn(internalsOf(client.admin), "historyOf").mockResolvedValue({ epoch: 0, emptiedAt: 0 });
   await store.clear({ prefix: "" });
 });
 

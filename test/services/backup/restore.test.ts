@@ -2,6 +2,7 @@
 import files from "node:fs/promises";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { QuorateError } from "#common/errors";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { DataLine } from "#services/backup/file-format";
 import { restore, type RestorePlan } from "#services/backup/restore";
 import { restoreDataLine } from "#services/backup/restore-data";
@@ -176,10 +177,8 @@ it("names what clients have written meanwhile, keeps it, and restores the rest",
   const busy = client.ensemble("busy");
   const { report, job } = run([head("busy"), entry("k", 1), { counter: "c", count: 4 }, entry("rest", 2)]);
   const [create, counter] = [busy.create.bind(busy), busy.counter("c")];
-  const add = counter.add.bind(counter);
   busy.create = async (key, ...rest) => (key === "k" && (await busy.put(key, "theirs")), create(key, ...rest));
-  counter.add = async (...args) => (await add(1), add(...args));
-  busy.counter = () => counter;
+  internalsOf(busy).ensembleOf = async () => (await counter.add(1), "busy");
   const error = (await report.catch((cause: unknown) => cause)) as QuorateError;
   expect([error.code, job.warnings]).toEqual(["PRECONDITION_FAILED", []]);
   for (const part of ['the key "k" of busy', 'the counter "c" of busy', "Everything else is restored"])

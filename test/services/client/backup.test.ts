@@ -59,7 +59,7 @@ describe("a round trip", () => {
     const [path, stages]: [string, BackupProgress[]] = [join(directory, "all.backup"), []];
     const out = createWriteStream(path, "utf16le");
     const report = await client.backup(out, { onProgress: (progress) => stages.push(progress) });
-    const omits = ["locks", "sessions", "once", "access"];
+    const omits = ["locks", "sessions", "access"];
     expect(report).toEqual({ ensembles: ["main"], entries: 3, ringEntries: 1, omits });
     expect(out.closed).toBe(true);
     expect(stages.findLast(({ stage }) => stage === "writing main")).toMatchObject({ entries: 3 });

@@ -10,7 +10,7 @@ import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage, openVnodes } from "#services/node/open-stores";
 import { Ballast, ballastName } from "#services/storage/space/ballast";
 import { DiskSpace, reserveFor } from "#services/storage/space/disk-space";
-import { volumeOf } from "#services/storage/space/node-volume";
+import { volumeOf } from "#api/wiring/node-volume";
 import { makeObject } from "#test/suites/storage-parts";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { decodeFrame, encodeFrame, splitMessages } from "#transport/codec";

@@ -9,7 +9,14 @@ import { QuorateError } from "#common/errors";
 import { expiryIn } from "#machines/protocol/operations/expiry";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type ListedEntry, maxListed } from "#machines/protocol/operations/list";
-import { countersStart, fromJsonBytes, isLockKey, nameOfLock, toJsonBytes } from "#machines/protocol/operations/lock";
+import {
+  countersStart,
+  fromJsonBytes,
+  isLockKey,
+  nameOfLock,
+  receiptsStart,
+  toJsonBytes,
+} from "#machines/protocol/operations/lock";
 import type { Clock, Random } from "#machines/protocol/ports";
 import { userKeyOf } from "#machines/protocol/operations/stored-key";
 import type { Change } from "#machines/protocol/operations/watch";
@@ -19,6 +26,7 @@ import { isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import { entryOf } from "../../../rpc/values/entry.ts";
 import { DamagedKey, readPage } from "../../lists/client/list.ts";
+import type { Range } from "../../lists/client/selector.ts";
 import type { CallOptions, Entry, Snapshot } from "../../../types/public-types.ts";
 import type { RequestSender } from "../../../rpc/requests.ts";
 import type { OpenWatches } from "./open-watches.ts";
@@ -42,13 +50,14 @@ const maxChangeDelayMs = 2000;
 const renewMs = 2000;
 /** The timeout of a single request. It is short, so that a lost request is retried soon. */
 const requestTimeoutMs = 5000;
-const allKeys = { prefix: "", start: countersStart, end: "" };
 
 /**
  * Receives the parts of a snapshot. The snapshot is the pages with the changes applied in their order, whichever of the
  * two arrived first. Keys and values are in their stored form.
  */
 export interface SnapshotSink {
+  /** Whether the sink also gets the receipts of counters. A leader of a release up to 0.3.0 sends none. */
+  readonly takesReceipts?: boolean;
   page(entries: readonly ListedEntry[]): void;
   /** A null value means that the key was deleted. */
   change(entry: ListedEntry): void;
@@ -144,6 +153,7 @@ class SnapshotAttempt {
   readonly #ports: SnapshotPorts;
   readonly #call: CallOptions;
   readonly #sink: SnapshotSink;
+  readonly #range: Range;
   /**
    * The changes that the sink does not have yet, keyed by their sequence number (`count`), so that a duplicate is
    * stored only once.
@@ -162,6 +172,7 @@ class SnapshotAttempt {
     this.#ports = ports;
     this.#call = call;
     this.#sink = sink;
+    this.#range = { prefix: "", start: sink.takesReceipts === true ? receiptsStart : countersStart, end: "" };
   }
 
   receive(change: Change): void {
@@ -210,7 +221,7 @@ class SnapshotAttempt {
     const damaged: string[] = [];
     for (let after = ""; ;) {
       const options = { after, reverse: false, limit: maxListed, values: true };
-      const range = { ...allKeys, end: damaged.at(-1) ?? "" };
+      const range = { ...this.#range, end: damaged.at(-1) ?? "" };
       const page = await readPage(requests, this.#ensemble, range, options, this.#call).catch((error: unknown) => {
         if (!(error instanceof DamagedKey) || this.#sink.damaged === undefined) throw error;
         return error;
@@ -265,7 +276,7 @@ class SnapshotAttempt {
   }
 
   #renew(isOver: boolean): Promise<WatchProgress> {
-    const { prefix, start, end } = allKeys;
+    const { prefix, start, end } = this.#range;
     const value = toJsonBytes({ id: this.id, start, end, values: true, isOver });
     const command = commandOf(this.#ensemble, "watch", prefix, { value });
     return this.#ports.requests.call(command, this.#call, (response) => {

@@ -1,35 +1,14 @@
 /** Whole nodes in virtual time follow the rules M1 to M9 of docs/operations/PLACEMENT.md. */
 import { PassThrough, Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { maxMoves } from "#machines/protocol/cluster/placement";
 import { anyUser } from "#machines/protocol/identifiers";
 import { planRecoveries } from "#services/client/recovery-plan";
-import { gossipMs, PlacedCluster, replaceAfterMs, three } from "./placed-cluster.ts";
+import { gossipMs, inRealAndVirtualTime, PlacedCluster, replaceAfterMs, stallCopies, three } from "./placed-cluster.ts";
 
 const spread = (counts: readonly number[]): number => Math.max(...counts) - Math.min(...counts);
 const four = [...three, "n4"];
-
-/** Holds back the data of all copies to this node. @returns a function that lets it through. */
-function stallCopies(cluster: PlacedCluster, node: string): () => void {
-  const carriesObjects = (message: { type: string; ensemble?: unknown; body?: { kind: string } }): boolean =>
-    message.body?.kind === "objects" && message.ensemble !== "root";
-  Object.assign(cluster, {
-    loses: ((channel, { messages }) =>
-      channel.kind === "peer" && channel.node === node && messages.some(carriesObjects)) satisfies typeof cluster.loses,
-  });
-  return () => void Object.assign(cluster, { loses: () => false });
-}
-
-/** Waits for a call that also uses real files and streams. */
-async function inRealAndVirtualTime<T>(cluster: PlacedCluster, call: Promise<T>): Promise<T> {
-  const state = { isOver: false };
-  const over = (): void => void (state.isOver = true);
-  call.then(over, over);
-  while (!state.isOver) await cluster.clock.advance(1).then(() => nextTurn());
-  return call;
-}
 
 async function runningMove(cluster: PlacedCluster, ensemble: string): Promise<void> {
   await cluster.eventually(

@@ -1,4 +1,5 @@
 /** A cluster in virtual time, with what the tests of placement do to it and ask of it. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { nodeLoads } from "#services/client/placement-status";
 import { internalsOf, type AdminInternals } from "#services/cluster/client-internals";
 import type { ClusterStatus, QuorateClient } from "#services/types/public-types";
@@ -78,4 +79,24 @@ export class PlacedCluster extends TestCluster {
     this.pause(this.member(name));
     this.kill(name);
   }
+}
+
+/** Holds back the data of all copies to this node. @returns a function that lets it through. */
+export function stallCopies(cluster: PlacedCluster, node: string): () => void {
+  const carriesObjects = (message: { type: string; ensemble?: unknown; body?: { kind: string } }): boolean =>
+    message.body?.kind === "objects" && message.ensemble !== "root";
+  Object.assign(cluster, {
+    loses: ((channel, { messages }) =>
+      channel.kind === "peer" && channel.node === node && messages.some(carriesObjects)) satisfies typeof cluster.loses,
+  });
+  return () => void Object.assign(cluster, { loses: () => false });
+}
+
+/** Waits for a call that also uses real files and streams. */
+export async function inRealAndVirtualTime<T>(cluster: PlacedCluster, call: Promise<T>): Promise<T> {
+  const state = { isOver: false };
+  const over = (): void => void (state.isOver = true);
+  call.then(over, over);
+  while (!state.isOver) await cluster.clock.advance(1).then(() => nextTurn());
+  return call;
 }

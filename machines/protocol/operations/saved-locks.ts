@@ -1,0 +1,46 @@
+/** The form in which backups and dumps hold counters, their receipts, and the sizes of semaphores. */
+import { valueIn } from "./expiry.ts";
+import { type Addition, fromJsonBytes, kindOfLock, nameOfLock, receiptsStart } from "./lock.ts";
+
+export interface SavedCounter {
+  readonly counter: string;
+  readonly count: number;
+  /** The recent additions with a `once` key that have no receipt. */
+  readonly once?: readonly Addition[];
+}
+
+/** Releases up to 0.3.0 fail on a line of an unknown kind, but skip a counter of 0. So the newer kinds pose as one. */
+const skippedByOlder = { counter: "-", count: 0 } as const;
+
+export type SavedReceipt = typeof skippedByOlder & {
+  /** The id is a hash of the counter's name and the `once` key. */
+  readonly receipt: Addition;
+};
+
+export type SavedSemaphore = typeof skippedByOlder & { readonly semaphore: string; readonly permits: number };
+
+export type SavedLock = SavedCounter | SavedReceipt | SavedSemaphore;
+
+/** Whether a line is a receipt or a semaphore's size, which reports do not count as entries. */
+export function isAuxiliary(line: object): line is SavedReceipt | SavedSemaphore {
+  return "receipt" in line || "semaphore" in line;
+}
+
+export function savedSemaphore(key: string, permits: number): SavedSemaphore {
+  return { ...skippedByOlder, semaphore: nameOfLock(key), permits };
+}
+
+/** Returns what a backup keeps of the object with this internal key, or null for nothing. */
+export function savedLockOf(key: string, value: Uint8Array): SavedLock | null {
+  if (key.startsWith(receiptsStart)) {
+    const [count, atMs] = fromJsonBytes(valueIn(value)) as [number, number];
+    return { ...skippedByOlder, receipt: [nameOfLock(key), count, atMs] };
+  }
+  if (kindOfLock(key) === "counter") {
+    const { count, once = [] } = fromJsonBytes(value) as Omit<SavedCounter, "counter">;
+    return { counter: nameOfLock(key), count, ...(once.length > 0 && { once }) };
+  }
+  if (kindOfLock(key) !== "semaphore") return null;
+  const { permits, isResized } = fromJsonBytes(value) as { readonly permits: number; readonly isResized?: true };
+  return isResized === true ? savedSemaphore(key, permits) : null;
+}

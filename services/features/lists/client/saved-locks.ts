@@ -1,0 +1,72 @@
+/** The requests with which a backup reads the sizes of semaphores, and a restore writes counters and receipts. */
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import { afterAllKeys } from "#machines/protocol/operations/key-order";
+import {
+  fromJsonBytes,
+  type LockCommand,
+  type LockHolders,
+  lockKey,
+  receiptsStart,
+  toJsonBytes,
+} from "#machines/protocol/operations/lock";
+import {
+  type SavedCounter,
+  type SavedReceipt,
+  type SavedSemaphore,
+  savedSemaphore,
+} from "#machines/protocol/operations/saved-locks";
+import { type Command, commandOf, throwFailure } from "../../../rpc/command.ts";
+import type { RequestSender } from "../../../rpc/requests.ts";
+import type { CallOptions } from "../../../types/public-types.ts";
+import { readPage } from "./list.ts";
+
+/** This many semaphores are read concurrently. */
+const batchSize = 50;
+
+function ask<T>(requests: RequestSender, command: Command, call: CallOptions): Promise<T> {
+  return requests.call(command, call, (response) => {
+    throwFailure(response, command);
+    return fromJsonBytes(response.value) as T;
+  });
+}
+
+/** Returns the semaphores whose size `resize` has set. */
+export async function readResized(
+  requests: RequestSender,
+  ensemble: EnsembleName,
+  call: CallOptions,
+): Promise<SavedSemaphore[]> {
+  const start = lockKey("semaphore", "");
+  const range = { prefix: "", start, end: start + afterAllKeys };
+  const read = async (key: string): Promise<SavedSemaphore[]> => {
+    const { permits, isResized } = await ask<LockHolders>(requests, commandOf(ensemble, "holders", key), call);
+    return isResized === true ? [savedSemaphore(key, permits)] : [];
+  };
+  const found: SavedSemaphore[] = [];
+  let after = "";
+  do {
+    const options = { after, reverse: false, values: false, limit: batchSize, locks: true } as const;
+    const { entries, next } = await readPage(requests, ensemble, range, options, call);
+    found.push(...(await Promise.all(entries.map(({ key }) => read(key)))).flat());
+    after = next;
+  } while (after !== "");
+  return found;
+}
+
+/** Writes a counter or a receipt, unless a restore has done so before. @returns the count after that write. */
+export async function restoreCount(
+  requests: RequestSender,
+  ensemble: EnsembleName,
+  line: SavedCounter | SavedReceipt,
+  call: CallOptions,
+): Promise<number> {
+  const [key, command]: [string, LockCommand] =
+    "receipt" in line
+      ? [receiptsStart + line.receipt[0], { do: "receipt", count: line.receipt[1], atMs: line.receipt[2] }]
+      : [
+          lockKey("counter", line.counter),
+          { do: "add", by: line.count, once: `restore to ${line.count}`, saved: line.once ?? [] },
+        ];
+  const request = commandOf(ensemble, "lock", key, { value: toJsonBytes(command) });
+  return (await ask<{ readonly count: number }>(requests, request, call)).count;
+}
