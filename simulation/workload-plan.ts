@@ -39,8 +39,10 @@ export function drawWorkloads(seed: string | number, nodes: number, store?: Stor
   // Without this, most seeds with an operator would have a workload that forbids restores and recoveries.
   const mayLose = shaping.includes("operator") && random.chance(0.6);
   const eligible = applications.filter((name) => !mayLose || catalogue[name].tolerates.includes("restore"));
+  // A workload that few seeds have gets more applications, so that it meets all their faults.
+  const share = shaping.length === 0 || shaping.some(needsPlacement) ? 0.4 : 0.5;
   const fits = nodes >= minShapedNodes && !(store === "pinned" && shaping.some(needsPlacement));
-  return ["keys", ...eligible.filter(() => random.chance(0.4)), ...(fits ? shaping : [])];
+  return ["keys", ...eligible.filter(() => random.chance(share)), ...(fits ? shaping : [])];
 }
 
 /** @throws QuorateError CONFIG if the workloads cannot run with each other, or with the other options. */

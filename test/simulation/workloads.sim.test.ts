@@ -3,8 +3,7 @@ import { expect, it, vi } from "vitest";
 import { simulate as simulateForUsers, type SimulationOptions } from "#api/simulation";
 import { optionsOf } from "#api/simulation-seed";
 import { Meetings } from "#cli/simulate/meetings";
-import { Replica } from "#services/ring/replica/replica";
-import { calmNetwork } from "#simulation/network";
+import { Expiries } from "#services/features/expiry/expiries";
 import { simulate, type SimulateOptions } from "#simulation/run";
 import { shrink } from "#simulation/shrink";
 import { planRun } from "#simulation/workload-plan";
@@ -42,20 +41,13 @@ it("a run of actors, JSON callers and a restore is the same again from its store
 });
 
 it("a failure shrinks to the one procedure that it needs", async () => {
-  vi.spyOn(Replica.prototype, "removeIf").mockReturnValue();
-  const options: SimulateOptions = {
-    seed: 1,
-    nodes: 3,
-    minutes: 0.03,
-    network: calmNetwork,
-    store: "placed",
-    workloads: ["handoff"],
-    nemesis: ["ringJoin"],
-  };
+  vi.spyOn(Expiries.prototype, "handOver").mockReturnValue();
+  const options: SimulateOptions = { seed: 1, nodes: 3, minutes: 0.03, workloads: ["expiry"] };
   const failing = await simulate(options);
-  expect(failing.schedule.faults.length).toBeGreaterThan(1);
-  const { result } = await shrink(options, failing, { runs: 4 });
-  expect([result.violations[0]?.judge, result.schedule.faults.length]).toEqual(["ring-convergence", 1]);
+  expect(failing.schedule.faults).toHaveLength(6);
+  const { result } = await shrink(options, failing, { runs: 20 });
+  expect(result.violations[0]?.judge).toBe("expiry");
+  expect(result.schedule.faults.map(({ kind }) => kind).join()).toMatch(/^leader(StepsDown|Stops)$/);
 });
 
 it.each<[object, string]>([
