@@ -5,6 +5,7 @@ import type { Code } from "./code.ts";
 import { hasCode, mismatch } from "./errors.ts";
 import { findTear, tornError } from "./families.ts";
 import { idOf } from "./keys.ts";
+import type { Open } from "./last-messages.ts";
 import { familyOf, nodesOf } from "./logic.ts";
 import { unlessExpired } from "./record.ts";
 import type { Records } from "./records.ts";
@@ -28,21 +29,27 @@ export async function* checkActors(
   records: Records,
   code: Pick<Code, "machine" | "migrate" | "migrateChildren"> & { readonly version: number | undefined },
 ): AsyncGenerator<{ readonly id: string; readonly problem?: string }> {
+  const open: Open = (address, record) =>
+    new Step(
+      { ...code, version: code.version ?? record.version, keepMs: 0 },
+      nowhere,
+      address,
+      record,
+      records.clock.wall(),
+    );
   for (const prefix of [records.keys.roots, records.keys.children])
     for await (const { address, record } of records.list(prefix)) {
       const [id, now] = [idOf(address), records.clock.wall()];
       if (unlessExpired(record, now) === undefined) continue;
       // Nothing reads a finished child through its machine.
       if (record.src.length > 0 && record.status !== "active" && record.jobs.length === 0) continue;
-      const tear = await findTear(records, { address, record });
+      const tear = records.isKeyspace ? await findTear(records, open, { address, record }) : undefined;
       if (tear !== undefined) {
         yield { id, problem: tornError(address, tear).message };
         continue;
       }
       try {
-        const version = code.version ?? record.version;
-        const { actions } = new Step({ ...code, version, keepMs: 0 }, nowhere, address, record, now).machine
-          .implementations;
+        const { actions } = open(address, record).machine.implementations;
         for (const job of record.jobs)
           if (job.kind === "action" && job.isOptional !== true && actions[job.name] === undefined)
             throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);

@@ -39,7 +39,8 @@ export function dropOf(record: ActorRecord, address: Address, job: Job, reason: 
   if (job.kind === "timer" || job.kind === "event") return { ...common, value: job.event };
   if (job.kind === "message") {
     const { message } = job;
-    if (message.type === "end") return { ...common, kind: "result", value: message.value };
+    if (message.type === "end")
+      return { ...common, kind: "result", effectPrefix: effectId(address, record.life, ""), value: message.value };
     return message.type === "stop"
       ? common
       : { ...common, value: message.type === "event" ? message.event : message.input };

@@ -7,6 +7,7 @@ import { formatArgument } from "#services/rpc/arguments";
 import { Call, workerTimeoutMs } from "./call.ts";
 import { describeActor } from "./errors.ts";
 import { type Address, childAddress, isColocated, parentOf } from "./keys.ts";
+import { lastMessages, type Open } from "./last-messages.ts";
 import { type ActorRecord, type Child, type Message, shortened } from "./record.ts";
 import type { Change, Listed, Records } from "./records.ts";
 import type { Surroundings } from "./step.ts";
@@ -43,8 +44,9 @@ function isSpreadChild({ address, record }: Listed): boolean {
 }
 
 /** Returns the contradiction between an actor and its relatives. It counts only if the actor has not changed meanwhile. */
-async function contradiction(records: Records, { address, record }: Listed): Promise<string | undefined> {
+async function contradiction(records: Records, open: Open, { address, record }: Listed): Promise<string | undefined> {
   const read = (other: Address) => records.read(other, new Call(records.clock, { timeoutMs: workerTimeoutMs }));
+  const relatives = new Map<Address, { readonly stored: ActorRecord; readonly heard: number }>();
   for (const child of spreadChildren(record)) {
     const [at, name] = [childAddress(address, record.life, child), `its child ${formatArgument(child.id)}`];
     const stored = await read(at);
@@ -54,29 +56,47 @@ async function contradiction(records: Records, { address, record }: Listed): Pro
     }
     if (child.heard > stored.seq) return `${name} is from an earlier time`;
     const hasLostEnd = stored.status !== "active" && !isSending(stored, address, "end");
-    if (hasLostEnd || stored.heard.some(([from, seq]) => from === address && seq > record.seq))
-      return `${name} is from a later time`;
+    const heard = stored.heard.find(([from]) => from === address)?.[1] ?? 0;
+    if (hasLostEnd || heard > record.seq) return `${name} is from a later time`;
+    relatives.set(at, { stored, heard });
   }
-  if (!isSpreadChild({ address, record })) return undefined;
-  const above = parentOf(address) ?? "";
-  const parent = await read(above);
-  const entry = parent?.children.find((child) => childAddress(above, parent.life, child) === address);
-  const isKnown = parent !== undefined && (entry?.state === "running" || isSending(parent, address, "stop"));
-  return isKnown ? undefined : "its parent does not know that it runs";
+  if (isSpreadChild({ address, record })) {
+    const above = parentOf(address) ?? "";
+    const parent = await read(above);
+    const entry = parent?.children.find((child) => childAddress(above, parent.life, child) === address);
+    if (parent === undefined || (entry?.state !== "running" && !isSending(parent, address, "stop")))
+      return "its parent does not know that it runs";
+    relatives.set(above, { stored: parent, heard: entry?.heard ?? Infinity });
+  }
+  const lastHeard = Math.max(0, ...Array.from(relatives.values(), ({ heard }) => heard));
+  const mayHaveMissed = (to: Address): boolean => {
+    const stored = relatives.get(to)?.stored;
+    return stored?.status === "active" && stored.hasForgotten !== true && stored.at <= record.at;
+  };
+  const isAtRest = record.dropped === undefined && record.jobs.every(({ kind }) => kind !== "message");
+  if (!isAtRest || lastHeard >= record.seq || ![...relatives.keys()].some(mayHaveMissed)) return undefined;
+  const sent = await lastMessages(records, open, { address, record });
+  return sent.some(({ to, seq }) => mayHaveMissed(to) && seq > lastHeard)
+    ? "its last message has not arrived"
+    : undefined;
 }
 
 /** Returns why the family of an actor is torn, or undefined if its records agree. */
-export async function findTear(records: Records, listed: Listed): Promise<string | undefined> {
-  const why = await contradiction(records, listed);
+export async function findTear(records: Records, open: Open, listed: Listed): Promise<string | undefined> {
+  const why = await contradiction(records, open, listed);
   if (why === undefined) return undefined;
   const current = await records.read(listed.address, new Call(records.clock));
   return current?.life === listed.record.life && current.rev === listed.record.rev ? why : undefined;
 }
 
 /** Shows each torn family as failing. Such a family may have no job, so nothing else would wake a worker for it. */
-export async function reportTornFamilies(runtime: Reporting, records: Records, signal: AbortSignal): Promise<void> {
+export async function reportTornFamilies(
+  runtime: Reporting & { open: Open },
+  records: Records,
+  signal: AbortSignal,
+): Promise<void> {
   const check = async ({ address, record }: Listed): Promise<void> => {
-    const why = await findTear(records, { address, record });
+    const why = await findTear(records, (at, one) => runtime.open(at, one), { address, record });
     if (why === undefined) return;
     await records.update(address, new Call(records.clock, { signal }), (current) =>
       current?.life === record.life && current.alert === undefined

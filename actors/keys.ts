@@ -59,7 +59,7 @@ function tagged(address: Address): string {
 }
 
 /** Returns `currentEffect().id`. It must stay the same in all releases, because they share jobs during a deployment. */
-export function effectId(address: Address, life: string, seq: number): string {
+export function effectId(address: Address, life: string, seq: number | ""): string {
   const [, ...path] = address.split("/");
   return [...(path.length === 0 ? [life] : path), seq].join(".");
 }
@@ -119,7 +119,7 @@ export class Keys {
     this.roots = `${this.prefix}actor/`;
     this.children = `${this.prefix}child/`;
     this.failures = `${this.prefix}failing/`;
-    this.alerts = `${this.prefix}alert/`;
+    this.alerts = `${this.prefix}failed/`;
     this.drops = `${this.prefix}dropped/`;
   }
 

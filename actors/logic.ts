@@ -98,6 +98,11 @@ function actionsOf(node: AnyStateNode): unknown[] {
   return [...node.entry, ...node.exit, ...transitions.flatMap(({ actions }) => actions)];
 }
 
+export function hasComputedActions(machine: AnyStateMachine): boolean {
+  const actions = [...nodesOf(machine.root).flatMap(actionsOf), ...Object.values(machine.implementations.actions)];
+  return actions.some((action) => (action as { type?: string } | undefined)?.type === "xstate.enqueueActions");
+}
+
 /** Returns the id of the state that declares an inline action. It is undefined for one that `enqueueActions` makes. */
 export function stateOfAction(machine: AnyStateMachine, action: unknown): string | undefined {
   return nodesOf(machine.root).find((node) => actionsOf(node).includes(action))?.id;

@@ -211,6 +211,16 @@ export class Messages {
     await this.#flush(parent, address, call, ({ due }) => due < time);
   }
 
+  /** Delivers what the invoked children have sent until `time`, so that a backlog does not turn a result into a timeout. */
+  async hearChildren(address: Address, { life, children }: ActorRecord, time: number, call: Call): Promise<void> {
+    for (const child of children) {
+      // A timer must not depend on another shard.
+      const isNear = child.isColocated === true || !this.#runtime.records.isKeyspace;
+      if (child.isMachine && child.isInvoked && child.state === "running" && isNear)
+        await this.#flush(childAddress(address, life, child), address, call, ({ due }) => due < time);
+    }
+  }
+
   /**
    * Fires the overdue timers of the ancestors, and delivers their stops, so that no promise begins after its timeout.
    * @throws QuorateError STEP_FAILED or ACTOR_MISMATCH if such a timer cannot fire.

@@ -26,7 +26,7 @@ export async function kindsIn(store: ActorStore, call: Call): Promise<string[]> 
     const [entry] = await store.list({ start, end }, { ...call.next(), limit: 1, values: false }).toArray();
     if (entry === undefined) return kinds;
     const [, name = "", part] = entry.key.split("/");
-    if (name !== "" && /^(action|actor|alert|chart|child)$/.test(part ?? "")) kinds.push(unescapeName(name));
+    if (name !== "" && /^(action|actor|chart|child)$/.test(part ?? "")) kinds.push(unescapeName(name));
     start = part === undefined ? `${entry.key}\0` : `${keyPrefix}${name}0`;
   }
 }

@@ -255,6 +255,8 @@ export class Runtime implements Surroundings {
     call: Call,
   ): Promise<ActorRecord | undefined> {
     if (job.kind === "timer") await this.messages.hearAncestors(address, job.due, call);
+    if (job.kind === "timer" && known.record !== undefined)
+      await this.messages.hearChildren(address, known.record, job.due, call);
     const guesses = address.includes("/") ? [] : [known];
     return this.attempt(address, life, job, (decide) => this.records.update(address, call, decide, guesses.pop()));
   }

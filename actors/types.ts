@@ -43,6 +43,8 @@ export interface Dropped {
   readonly reason: string;
   /** The `currentEffect().id` of the effect. */
   readonly effect?: string;
+  /** For the result of a child machine: what the ids of all effects of that child begin with. */
+  readonly effectPrefix?: string;
   /** The event, the result or the promise's input. A text replaces each part that is too large or cannot be stored. */
   readonly value?: unknown;
 }

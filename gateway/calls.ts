@@ -1,7 +1,8 @@
 /** Executes each validated request with the calls of the user's client, and returns the JSON text of its reply. */
 import { Call } from "#actors/call";
+import { followRecord } from "#actors/follow";
 import { checkedAddress, checkKindName, post } from "#actors/operations";
-import { type ActorDetails, detailsOf } from "#actors/overview";
+import { type ActorDetails, cursorOf, detailsOf } from "#actors/overview";
 import type { Records } from "#actors/records";
 import { invariant, QuorateError } from "#common/errors";
 import { fencingTokenOf } from "#machines/protocol/operations/lock";
@@ -224,8 +225,14 @@ function actorText(actor: ActorDetails, maxBytes: number): string {
   return Buffer.byteLength(text) <= maxBytes ? text : write(() => null);
 }
 
-async function getActor(request: ToActor, context: CallContext): Promise<string> {
+async function getActor(request: ToActor & { readonly cursor?: string | null }, context: CallContext): Promise<string> {
   checkKindName(request.name);
+  const { name, id, cursor, waitMs = 0 } = request;
+  if (typeof cursor === "string" && !/^\w+\.\d+$/.test(cursor))
+    throw invalid('"cursor" must be the cursor of an actor that actor-get has returned');
+  if (typeof cursor === "string" && waitMs > 0)
+    for await (const record of followRecord(context.recordsOf(name), checkedAddress(id), context.stopping, waitMs))
+      if (record?.status !== "active" || cursorOf(record) !== cursor) break;
   const call = new Call(context.clock, timeoutOf(request));
   try {
     return actorText(

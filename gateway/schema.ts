@@ -236,8 +236,11 @@ export const callSchemas = {
     reply: open({}),
   },
   "actor-get": {
-    summary: "Reads a durable actor.",
-    request: request(actor),
+    summary: "Reads a durable actor, or waits for its next snapshot.",
+    request: request(actor, {
+      cursor: { ...cursor, description: "The `cursor` of the actor in an earlier reply." },
+      waitMs: waitMs("How long to wait while the actor is active and has the snapshot of `cursor`."),
+    }),
     reply: open({
       actor: {
         ...open(
@@ -248,6 +251,7 @@ export const callSchemas = {
             value: { description: "The state as XState has it." },
           },
           {
+            cursor: text("Differs for each snapshot."),
             context: { description: "The context." },
             result: { description: "The output or the error of a finished actor." },
             tagged: {

@@ -135,6 +135,22 @@ it("add counts once for each idempotency key", async () => {
   expect(await store.counter("visits").get()).toBe(6);
 });
 
+it("actor-get waits for the snapshot after its cursor", async () => {
+  const states = { shut: { on: { OPEN: "open" } }, open: {} };
+  const doors = durable(createMachine({ id: "door", initial: "shut", states }), { store });
+  const get = async (more?: object) => (await ask("actor-get", { name: "door", id: "d", ...more })).actor;
+  await doors.start("d");
+  const { cursor } = await get();
+  const next = get({ cursor, waitMs: 30_000 });
+  expect(await get({ cursor, waitMs: 20 })).toMatchObject({ cursor, state: "shut" });
+  await doors.send("d", { type: "OPEN" });
+  expect([(await next).state, (await get({ cursor, waitMs: 30_000 })).state]).toEqual(["open", "open"]);
+  const gone = get({ cursor: (await next).cursor, waitMs: 30_000 });
+  await doors.delete("d");
+  expect(await gone).toBeNull();
+  expect(await ask("actor-get", { name: "door", id: "d", cursor: "?" })).toEqual(refusal("INVALID_ARGUMENT"));
+});
+
 it("an event reaches a durable actor once", async () => {
   const add = assign(({ context, event }) => ({ sum: context["sum"] + event["by"] }));
   const machine = createMachine({ id: "tally", context: { sum: 0 }, on: { ADD: { actions: add } } });

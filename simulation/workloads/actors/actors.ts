@@ -17,7 +17,7 @@ import { planApplicationFaults } from "../draws.ts";
 import { Fleet } from "../fleet.ts";
 import { codeOf, count, type Loss, pause, type Stage } from "../stage.ts";
 import type { Workload, WorkloadKind } from "../workload.ts";
-import { accountMachine, type Edition } from "./account.ts";
+import { accountMachine, declinedStatus, type Edition } from "./account.ts";
 import { type Account, audit, type Evidence, unfinishedWork } from "./audit.ts";
 import { Customer, type Shop } from "./customer.ts";
 import { Outside } from "./outside.ts";
@@ -46,6 +46,8 @@ const finishWithinMs = 120_000;
 /** A timer that a caller has set follows that caller's clock, so a wrong one delays the end of the run by this much. */
 const fastClockMs = 20_000;
 
+const isPassing = (error: unknown): boolean => (error as { readonly status?: number }).status !== declinedStatus;
+
 class Accounts implements Workload, Shop {
   readonly stage: Stage;
   readonly counts: Record<string, number> = {};
@@ -53,6 +55,7 @@ class Accounts implements Workload, Shop {
   readonly outside: Outside;
   readonly #workers: Fleet;
   readonly #customers: Fleet;
+  readonly #effects: NonNullable<DurableOptions["effects"]>;
   /** The code that a starting process gets. */
   #edition: Edition;
 
@@ -62,6 +65,8 @@ class Accounts implements Workload, Shop {
     this.stage = stage;
     this.outside = new Outside(stage, this.counts);
     this.#edition = { version: 1, charge: drawn.pick(charges), reviews: false, hasFamily: drawn.chance(0.3) };
+    const policy = { attempts: drawn.between(1, 3), timeoutMs: drawn.pick([1000, 5000]), retryIf: isPassing };
+    this.#effects = drawn.chance(0.8) ? { "*": policy, receipt: { attempts: Infinity } } : {};
     this.#workers = new Fleet(stage, {
       role: "worker",
       name: "worker",
@@ -162,6 +167,7 @@ class Accounts implements Workload, Shop {
       store: client.ensemble as DurableOptions["store"],
       version: this.#edition.version,
       migrate: (stored) => stored,
+      effects: this.#effects,
     };
     const reporter = { error, warn: () => count(this.counts, "warnings"), log: () => undefined };
     return createDurable(machine, options, {
@@ -178,12 +184,6 @@ async function evidenceOf(records: Records, id: string): Promise<Evidence> {
   const [address, call] = [checkedAddress(id), new Call(records.clock)];
   const details = await detailsOf(records, address, call);
   const isFailing = (await failingAddresses(records)).some((failing) => failing.startsWith(address));
-  const steps: Evidence["steps"][number][] = [];
-  if (details.status !== "active" || isFailing) {
-    steps.push(...(await historyOf(records, address, call)));
-    const life = (await records.read(address, call))?.life ?? "";
-    for await (const child of records.list(records.keys.descendants(address, life)))
-      steps.push(...(await historyOf(records, child.address, call)));
-  }
+  const steps = details.status !== "active" || isFailing ? await historyOf(records, address, call) : [];
   return { details, steps, isFailing };
 }

@@ -24,7 +24,7 @@ export interface Account {
 /** What an operator can read about an account. */
 export interface Evidence {
   readonly details: ActorDetails;
-  /** The steps of the account and of its children. */
+  /** The account's history, which has the drops of its children too. */
   readonly steps: readonly StepSummary[];
   /** Whether `actors list --failing` shows the account or one of its children. */
   readonly isFailing: boolean;
@@ -41,6 +41,9 @@ export function unfinishedWork({ details, isFailing }: Evidence): string {
     return `timer: ${id} is never reviewed, and has ${JSON.stringify(jobs)}`;
   return `progress: ${id} is in ${state} without a report, and has ${JSON.stringify(jobs)}`;
 }
+
+/** The dropped result of a child names the common prefix of its effects' ids. */
+const childOf = (effect: string): string => effect.slice(0, effect.lastIndexOf(".") + 1);
 
 /** Yields each contradiction. */
 export function* audit(account: Account, evidence: Evidence, orders: ReadonlyMap<string, Order>): Generator<string> {
@@ -69,7 +72,7 @@ export function* audit(account: Account, evidence: Evidence, orders: ReadonlyMap
     if (outcome === "failed" && order.answer === "refusal" && !order.isDisturbed)
       yield `error: ${id} was declined, and has failed`;
     if (order.receipts.size > 1) yield `id: the receipt of ${id} had ${order.receipts.size} ids`;
-    const unreported = [...order.charges].filter((effect) => !isDropped(effect)).length;
+    const unreported = [...order.charges].filter((effect) => !isDropped(effect) && !isDropped(childOf(effect))).length;
     if (unreported > (outcome === "paid" || (outcome === undefined && isFailing) ? 1 : 0))
       yield `ledger: ${id} is ${outcome ?? "open"}, and has ${unreported} charges without a report`;
   }

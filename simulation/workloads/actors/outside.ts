@@ -54,7 +54,10 @@ export class Outside {
       order: Order | undefined,
       execute: (id: string) => unknown,
     ): Promise<unknown> => {
-      const id = currentEffect()?.id ?? "";
+      const { id = "", signal } = currentEffect() ?? {};
+      signal?.addEventListener("abort", () => {
+        if (order !== undefined) order.isDisturbed = true;
+      });
       const known = this.#requests.get(id) ?? request;
       if (known !== request) this.#stage.found("actors", `id: the effect ${id} is ${request}, and was ${known}`);
       this.#requests.set(id, request);
@@ -70,7 +73,8 @@ export class Outside {
       const result = execute(id);
       this.#executed.add(id);
       await pause(client, fault === "effectIsLate" ? random.below(2 * chargeTimeoutMs) : random.exponential(30));
-      count(successes, id);
+      // The policy repeats an attempt that has timed out.
+      if (signal?.aborted !== true) count(successes, id);
       if (successes[id] === maxRepetitions)
         this.#stage.found("actors", `repetition: ${client.name} has finished ${request} ${maxRepetitions} times`);
       return result;
