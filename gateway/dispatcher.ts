@@ -72,7 +72,7 @@ export class Dispatcher {
   /** Asks the nodes, and returns why calls would fail now. */
   async problems(): Promise<string[]> {
     try {
-      await this.#runAs(anyUser, 0, async ({ client }) => (await client).status({ timeoutMs: probeMs / 2 }));
+      await this.#runAs(anyUser, 0, async ({ client }) => internalsOf(await client).ping({ timeoutMs: probeMs / 2 }));
       return [];
     } catch (error) {
       return [messageOf(error)];

@@ -5,6 +5,7 @@
 import type { QuorateError } from "#common/errors";
 import { anyUser } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
+import { internalsOf } from "#services/cluster/client-internals";
 import { LongCall } from "#services/rpc/timeouts/long-call";
 import type { QuorateClient } from "#services/types/public-types";
 
@@ -28,10 +29,10 @@ export async function endOfOutage({ connect, clock }: OutagePorts, signal: Abort
     let client: QuorateClient | undefined;
     try {
       client = await connect(anyUser);
-      await client.status({ timeoutMs: probeMs, signal });
+      await internalsOf(client).ping({ timeoutMs: probeMs, signal });
       // The first reply pins the client. If another cluster replies meanwhile, the second ping fails.
       await timer.pause(probeMs);
-      return void (await client.status({ timeoutMs: probeMs, signal }));
+      return await internalsOf(client).ping({ timeoutMs: probeMs, signal });
     } catch {
       if (!signal.aborted) await timer.pause(probeMs);
     } finally {

@@ -133,7 +133,10 @@ export type ReplyBody =
       readonly fact: Fact;
       /** The leader that the replier follows, the replier itself if it leads, or empty. */
       readonly leader: PeerId | "";
-      /** Milliseconds since the replier's last message from that leader, or 0 if the replier leads. */
+      /**
+       * Milliseconds since the replier's last message from that leader. It is 0 if the replier leads, or if that time is
+       * at most half of its own `followerTimeoutMs`.
+       */
       readonly leaderAgeMs: number;
       readonly trusted: boolean;
     }

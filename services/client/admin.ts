@@ -11,7 +11,7 @@ import { type ErrorCode, QuorateError } from "#common/errors";
 import { isMember } from "#machines/protocol/consensus/fact";
 import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import { type AdminDone, type AdminParts, adminRequest, type Membership } from "#machines/protocol/messages";
-import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
+import type { Batch, Bus, Channel, Clock, Log } from "#machines/protocol/ports";
 import { type AdminInternals, withInternals } from "../cluster/client-internals.ts";
 import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";
 import type { AccessRules, AdminClient, CallOptions, MemberChange } from "../types/public-types.ts";
@@ -31,6 +31,7 @@ import { currentLeader } from "./cluster-view.ts";
 import type { ClusterPlan } from "../cluster/placement/plan.ts";
 import { ensemblesOn, isCopying } from "./removal-progress.ts";
 import type { Deadlines } from "../rpc/timeouts/deadlines.ts";
+import { unconfirmedWarning } from "../cluster/deletion-check.ts";
 import { ensureEnsemble } from "../cluster/ensure-ensemble.ts";
 import { ensureKeyspace } from "../cluster/ensure-keyspace.ts";
 import * as callErrors from "../rpc/call-errors.ts";
@@ -61,6 +62,7 @@ export interface AdminPorts {
   readonly clock: Clock;
   readonly deadlines: Deadlines;
   readonly discovery: Discovery;
+  readonly warnings: Log | undefined;
   readonly warn: Warn;
   readonly timeoutMs: number;
 }
@@ -118,7 +120,7 @@ export class Admin {
     },
     deleteEnsemble: async (ensemble, options) => {
       checkName("the ensemble", ensemble);
-      await this.#requestViaMember({ command: "deleteEnsemble", ensemble }, options);
+      await this.#delete("deleteEnsemble", ensemble, options);
     },
     ensureKeyspace: (name, config, options) => {
       const { clock, discovery } = this.#ports;
@@ -131,7 +133,7 @@ export class Admin {
     },
     deleteKeyspace: async (name, options) => {
       checkName("the keyspace", name);
-      await this.#requestViaMember({ command: "deleteKeyspace", ensemble: name }, options);
+      await this.#delete("deleteKeyspace", name, options);
     },
     updateMembers: async (ensemble, changes, options) => {
       checkName("the ensemble", ensemble);
@@ -342,6 +344,18 @@ export class Admin {
       if (down.length === 0 && !isRefused) return;
       if (surveys === stuckSurveys) throw ringStillMoving(leaving, down);
     }
+  }
+
+  async #delete(
+    command: "deleteEnsemble" | "deleteKeyspace",
+    ensemble: string,
+    options: CallOptions | undefined,
+  ): Promise<void> {
+    // The result of an older node is empty.
+    const unconfirmed = JSON.parse(
+      (await this.#requestViaMember({ command, ensemble }, options)) || "[]",
+    ) as NodeName[];
+    if (unconfirmed.length > 0) this.#ports.warnings?.write("warn", unconfirmedWarning(ensemble, unconfirmed));
   }
 
   /** Sends a command to any member of the cluster, which applies it to the root ensemble. `except` excludes the node that is being removed. */

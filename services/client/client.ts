@@ -77,7 +77,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   const connection = new ConnectionWatch(clock, log);
   const metrics = new ClientMetrics(clock, observers, connection);
   const warn = warnOnce(options.warnings ?? log);
-  const admin = new Admin(timeout.addTo({ bus, clock, deadlines, discovery, warn }));
+  const admin = new Admin(timeout.addTo({ bus, clock, deadlines, discovery, warnings: options.warnings ?? log, warn }));
   const watch = new LeaderWatch({ clock, deadlines, discovery, log, refusal });
   const locks = new LockAccess(timeout.addTo({ requests, clock, random, locator, host: options.host ?? "" }));
   const watches = new OpenWatches(clock);
@@ -136,7 +136,11 @@ export function createClient(options: ClientPorts): QuorateClient {
     metrics: async () => metrics.format(),
     close,
   };
-  return withInternals(client, { ports, isKeyspace: (name, call) => keyspaces.directory.isKeyspace(name, call) });
+  return withInternals(client, {
+    ports,
+    ping: async (call) => void (await discovery.survey("looking for the nodes", "root", call, undefined, () => true)),
+    isKeyspace: (name, call) => keyspaces.directory.isKeyspace(name, call),
+  });
 }
 
 function checkPorts(options: ClientPorts): void {

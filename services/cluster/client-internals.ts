@@ -73,6 +73,8 @@ export interface AdminInternals {
 export interface ClientInternals {
   /** The gateway uses these ports for locks and watches that keep no state in the client. */
   readonly ports: ClientWatchPorts & { readonly locks: LockAccess; readonly timeoutMs: number };
+  /** Asks all nodes, and resolves at the first reply. @throws QuorateError UNAVAILABLE, SPLIT_CLUSTER */
+  ping(options: CallOptions): Promise<void>;
   isKeyspace(name: string, options: CallOptions | undefined): Promise<boolean>;
 }
 

@@ -156,7 +156,7 @@ export class AdminRequests {
       case "deleteEnsemble": {
         const { generation, epoch } = objectIn(options);
         const isStamped = typeof generation === "number" && typeof epoch === "number";
-        return calls[command](ensemble, call, isStamped ? { generation, epoch } : {});
+        return JSON.stringify(await calls[command](ensemble, call, isStamped ? { generation, epoch } : {}));
       }
       case "access": {
         const { user, rights } = objectIn(options) as { user?: string; rights?: Rights | null };

@@ -420,16 +420,16 @@ class Node implements RunningNode {
     return this.#calls.placement.place(ensemble, count, options);
   }
 
-  deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {
-    return this.#calls.deleteEnsemble(ensemble, options);
+  async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void> {
+    await this.#calls.deleteEnsemble(ensemble, options);
   }
 
   ensureKeyspace(name: string, config?: NewKeyspace, options?: CallOptions): Promise<void> {
     return this.#calls.ensureKeyspace(name, config, options);
   }
 
-  deleteKeyspace(name: string, options?: CallOptions): Promise<void> {
-    return this.#calls.deleteKeyspace(name, options);
+  async deleteKeyspace(name: string, options?: CallOptions): Promise<void> {
+    await this.#calls.deleteKeyspace(name, options);
   }
 
   updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void> {

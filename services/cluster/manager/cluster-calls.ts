@@ -6,6 +6,7 @@
 import type { AccessRule, Rights } from "#machines/protocol/cluster/access";
 import type { Ballot } from "#machines/protocol/consensus/ballot";
 import {
+  type EnsembleInfo,
   ensembleNamed,
   find,
   keyspaceNamed,
@@ -25,6 +26,7 @@ import { checkName, checkOptions, invalid } from "../../rpc/arguments.ts";
 import { changeMembers } from "../change-members.ts";
 import { checkChanges, checkNewEnsemble, checkNewKeyspace, moveTimeoutMs } from "../cluster-arguments.ts";
 import { type FullNodes, majorityOf } from "../../storage/space/full-nodes.ts";
+import { unconfirmedMembers, unconfirmedWarning } from "../deletion-check.ts";
 import { ensureEnsemble } from "../ensure-ensemble.ts";
 import { ensureKeyspace } from "../ensure-keyspace.ts";
 import { PlacementCalls } from "../placement/placement-calls.ts";
@@ -139,10 +141,13 @@ export class ClusterCalls {
     return ensureEnsemble({ clock, discovery: root.discovery, create, warn }, ensemble, config, options);
   }
 
-  async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions, seen: Sighting = {}): Promise<void> {
+  /** @returns the members that have not confirmed the deletion. */
+  async deleteEnsemble(ensemble: EnsembleName, options?: CallOptions, seen: Sighting = {}): Promise<NodeName[]> {
     checkName("the ensemble", ensemble);
-    const epoch = Math.max(seen.epoch ?? 0, ensembleNamed(this.#member().state, ensemble)?.vsn.epoch ?? 0);
-    await this.#changeInBatch({ type: "deleteEnsemble", name: ensemble, ...seen, epoch }, options);
+    const info = ensembleNamed(this.#member().state, ensemble);
+    const epoch = Math.max(seen.epoch ?? 0, info?.vsn.epoch ?? 0);
+    const deleting = this.#changeInBatch({ type: "deleteEnsemble", name: ensemble, ...seen, epoch }, options);
+    return this.#confirmDeletion(deleting, ensemble, info === undefined ? [] : [info], options);
   }
 
   /** Creates the keyspace unless it exists, without waiting for its shards. */
@@ -161,11 +166,30 @@ export class ClusterCalls {
     return ensureKeyspace({ clock, discovery: root.discovery, create }, name, config, options);
   }
 
-  async deleteKeyspace(name: string, options?: CallOptions, seen: Sighting = {}): Promise<void> {
+  async deleteKeyspace(name: string, options?: CallOptions, seen: Sighting = {}): Promise<NodeName[]> {
     checkName("the keyspace", name);
     const shards = this.#stateWithKeyspaces().ensembles.filter(({ keyspace }) => keyspace === name);
     const epoch = Math.max(seen.epoch ?? 0, ...shards.map(({ vsn }) => vsn.epoch));
-    await this.change({ type: "deleteKeyspace", name, ...seen, epoch }, options);
+    const deleting = this.change({ type: "deleteKeyspace", name, ...seen, epoch }, options);
+    return this.#confirmDeletion(deleting, name, shards, options);
+  }
+
+  async #confirmDeletion(
+    deleting: Promise<unknown>,
+    name: string,
+    deleted: readonly EnsembleInfo[],
+    options: CallOptions | undefined,
+  ): Promise<NodeName[]> {
+    const { clock, root, log } = this.#ports;
+    const beganMs = clock.now();
+    await deleting;
+    const nodes = await unconfirmedMembers(
+      { clock, discovery: root.discovery },
+      deleted,
+      beganMs + (options?.timeoutMs ?? Infinity),
+    );
+    if (nodes.length > 0) log.write("warn", unconfirmedWarning(name, nodes));
+    return nodes;
   }
 
   /** @throws QuorateError INVALID_ARGUMENT until the cluster uses keyspaces. An older leader of `root` would not say why. */

@@ -218,3 +218,18 @@ describe("a reused name", () => {
     await reuse();
   });
 });
+
+it("a deletion names the members that have not confirmed it", async () => {
+  const { cluster } = await withData();
+  const warnings: string[] = [];
+  const { admin } = cluster.client("ops", { warnings: { write: (_, text) => void warnings.push(text) } });
+  await cluster.result(admin.createEnsemble("f", { members: three }));
+  await cluster.result(admin.ensureKeyspace("k", { shards: 2 }));
+  await cluster.result(admin.deleteEnsemble("f"));
+  expect(warnings).toEqual([]);
+  cluster.kill("n3");
+  await cluster.serving("root");
+  await cluster.result(admin.deleteEnsemble("e"));
+  await cluster.result(admin.deleteKeyspace("k"));
+  expect(warnings).toEqual(["e", "k"].map((name) => expect.stringContaining(`of ${name} is not confirmed by n3.`)));
+});
