@@ -7,6 +7,7 @@ import { maxReplicas } from "#machines/protocol/cluster/placement";
 import { nodeLoads } from "#services/client/placement-status";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterPlan } from "#services/cluster/placement/plan";
+import { showText } from "#services/rpc/values/value-text";
 import type { ClusterStatus, MoveStatus, QuorateClient } from "#services/types/public-types";
 import { wholeNumber } from "../input/parse.ts";
 import { within } from "../input/target.ts";
@@ -56,8 +57,15 @@ export const placementCommands: readonly ClusterCommand[] = [
     does: "show the moves of replicas and leaders that the cluster is making, and will make",
     takes: [],
     example: "quorate cluster plan",
-    run: async (client, _, { timeout }) => {
+    run: async (client, _, { timeout, json }, terminal) => {
       const plan = await internalsOf(client.admin).plan(within(timeout));
+      if (json !== true && plan.running.length + plan.moves.length === 0) {
+        const [problem] = (await client.health(within(timeout))).problems;
+        if (problem !== undefined)
+          terminal.err(
+            `warning: the cluster is not healthy (${showText(problem.message)}): see quorate cluster health\n`,
+          );
+      }
       return { data: plan, words: showPlan(plan) };
     },
   },

@@ -37,7 +37,9 @@ export interface Target {
 export function refuseShard(name: string, keyspaces: KeyspaceShards | undefined): void {
   const keyspace = keyspaceOf(name, keyspaces);
   if (keyspace !== undefined)
-    throw invalid(`${name} is a shard, which is not saved or restored by itself: name its keyspace ${keyspace}`);
+    throw invalid(
+      `${name} is a shard, which cannot be saved by itself or be the new name of other data: name its keyspace ${keyspace}`,
+    );
 }
 
 /**

@@ -3,6 +3,10 @@ import { afterEach, expect, it, vi } from "vitest";
 import type * as Members from "#machines/peer/members";
 import type * as Surveyed from "#services/cluster/placement/surveyed-layout";
 import type * as Watch from "#services/cluster/placement/node-watch";
+import { type Fault, warmUpMs } from "#simulation/faults";
+import type { Setup } from "#simulation/plan";
+import { nodeNamesOf } from "#simulation/workloads/draws";
+import { roomyBytes } from "#simulation/workloads/placement/roster";
 import { sized } from "#test/support/short-run";
 import { runAlone } from "./alone.ts";
 
@@ -50,6 +54,22 @@ it.each(seeds)("seed %i ends whole", async (seed) => {
   const { violations, counts } = await runAlone("placement", { seed });
   expect(violations).toEqual([]);
   expect(Math.min(counts["moves"] ?? 0, counts["entries"] ?? 0)).toBeGreaterThanOrEqual(3);
+});
+
+it("twenty nodes die and are replaced in turn, and the cluster ends whole without a command", async () => {
+  const { schedule } = await runAlone("placement", { seed: 1 });
+  const diskBytes = Object.fromEntries(nodeNamesOf(23).map((name, at) => [name, (1 + (at % 3)) * roomyBytes]));
+  const setup = { ...(schedule.setup as Setup), spareNodes: 20, zones: {}, diskBytes };
+  const faults = Array.from({ length: 20 }, (_, id): Fault => ({
+    id,
+    kind: "death",
+    atMs: warmUpMs,
+    forMs: 0,
+    nodes: [],
+    amount: 0,
+  }));
+  const { violations, counts } = await runAlone("placement", { seed: 1, schedule: { setup, faults, operations: [] } });
+  expect([violations, counts["death"]]).toEqual([[], 20]);
 });
 
 it.each(["M1", "M2", "M3"])("a bug that breaks %s is caught, in a seed that passes without it", async (rule) => {

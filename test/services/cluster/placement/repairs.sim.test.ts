@@ -50,6 +50,18 @@ it("M10: a replaced disk without room is not refilled, and a free node takes the
   expect(cluster.member(node).logs.filter((line) => /demo.* begins to copy/.test(line))).toEqual([]);
 });
 
+it("M10: a copy that no longer fits is abandoned, and its part is deleted", async () => {
+  const { disks, cluster } = await withData();
+  cluster.loses = (_, { sender, messages }) =>
+    sender === "n4" && (disks.keysOn("n4") ?? 0) > 0 && messages.some(({ type }) => type === "fetch");
+  await disks.write(40);
+  await disks.leaveFree(23, "n1");
+  await cluster.until(() => (disks.keysOn("n4") ?? 0) > 0);
+  await disks.leaveFree(17, "n4");
+  await cluster.until(() => disks.keysOn("n4") === 0);
+  expect([disks.keysOn("n1"), cluster.logs.some((line) => line.includes("n4 has no room for it"))]).toEqual([50, true]);
+});
+
 it("M11: a stalled repair is abandoned, counted, and made on another node", async () => {
   const cluster = await new PlacedCluster(five).begin(1);
   stallCopies(cluster, "n4");
