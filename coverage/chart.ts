@@ -257,7 +257,9 @@ function readTransition(id: string, definition: AnyTransitionDefinition, machine
 
 function initialPaths(node: AnyStateNode): string[] {
   const children = node.type === "compound" ? (node.initial.target ?? []).slice(0, 1) : Object.values(node.states);
-  return (children as AnyStateNode[]).flatMap((child) => [pathOf(child), ...initialPaths(child)]);
+  return (children as AnyStateNode[])
+    .filter(({ type }) => type !== "history")
+    .flatMap((child) => [pathOf(child), ...initialPaths(child)]);
 }
 
 /** Returns the paths of all active states of a state value, including the ancestors of the leaf states. */

@@ -1,4 +1,9 @@
 /** The entry `quorate/coverage`: generates tests that cover a statechart, and measures them. See docs/guides/COVERAGE.md. */
+import { wrapSideEffects } from "./side-effects/block.ts";
+
+// A generated test imports its machine next, whose module may keep references to functions such as `fs.rmSync`.
+wrapSideEffects();
+
 export {
   defineModel,
   type EventCases,
@@ -9,15 +14,19 @@ export {
   type Payload,
   type Reaction,
 } from "./model.ts";
+export { planTests } from "./plan/plan-tests.ts";
+export { childOf } from "./children.ts";
+export { testModel, times, untyped } from "./run/test-model.ts";
 export {
-  planTests,
   repeatTests,
   type Expectation,
+  type InvariantCheck,
   type KeptTest,
   type Plan,
   type PlanOptions,
   type PlanStep,
   type PlanTest,
+  type Violation,
 } from "./plan/plan.ts";
 export { type Coverage, type CoverageItem, type CriterionCoverage } from "./plan/cover.ts";
 export { findModel, type FindOptions, type Found } from "./infer/infer-model.ts";
@@ -41,7 +50,7 @@ export {
 export type { Fields } from "./run/known-fields.ts";
 export { machineIn } from "./infer/machine-factories.ts";
 export { fixLocale, seeded } from "./freeze.ts";
-export { anything } from "./values.ts";
+export { anything, serializedAs } from "./values.ts";
 export {
   mutate,
   type MutateOptions,

@@ -7,10 +7,12 @@ import type {
   EventObject,
   InputFrom,
   MachineContext,
+  SnapshotFrom,
   StateMachine,
 } from "xstate";
 import { checkMajorVersion, type MachineLike } from "#common/xstate-versions";
 import type { Criterion } from "./criteria.ts";
+import { QuorateError } from "#common/errors";
 
 /** An event's fields without `type`, or a function that computes them. The function returns `undefined` where the case does not apply. */
 export type Payload<Context, P> =
@@ -56,6 +58,9 @@ export interface Limits {
   readonly steps?: number;
 }
 
+/** As the type of a method, it leaves the model of one machine assignable to `Model`. */
+type Invariant<Snapshot> = { holds(snapshot: Snapshot): boolean }["holds"];
+
 export interface ModelOptions<M extends AnyStateMachine> {
   /** The name of the model in file names and reports. Default: the machine's id. */
   readonly name?: string;
@@ -84,6 +89,11 @@ export interface ModelOptions<M extends AnyStateMachine> {
   readonly cover?: readonly Criterion[];
   /** Reasons why items cannot be covered, keyed by item id. A trailing `*` is a wildcard. Covering such an item is an error. */
   readonly unreachable?: Readonly<Record<string, string>>;
+  /**
+   * Conditions by name. Each must return true in every snapshot at rest; one that throws has failed. A model with
+   * nothing else, apart from a `name`, keeps the inferred payloads.
+   */
+  readonly invariants?: Readonly<Record<string, Invariant<SnapshotFrom<M>>>>;
 }
 
 export interface Model<M extends AnyStateMachine = AnyStateMachine> extends ModelOptions<M> {
@@ -106,7 +116,7 @@ type InputOf<M extends MachineLike> = Parameters<M["getInitialSnapshot"]>[1];
 
 /**
  * Combines a machine with the data that is needed to explore it.
- * @throws QuorateError INVALID_ARGUMENT for a machine of XState 4 or 6.
+ * @throws QuorateError INVALID_ARGUMENT for a machine of XState 4 or 6, and for an invariant that is no function.
  */
 export function defineModel<M extends AnyStateMachine>(machine: M, options?: ModelOptions<M>): Model<M>;
 /** Combines a machine of another version of XState 5 with the data that is needed to explore it. */
@@ -116,7 +126,50 @@ export function defineModel<M extends AnyStateMachine | MachineLike>(
 ): Model<OwnTypeOf<M>>;
 export function defineModel(machine: AnyStateMachine, options: ModelOptions<AnyStateMachine> = {}): Model {
   checkMajorVersion(machine);
+  const { invariants = {} } = options;
+  if (
+    typeof invariants !== "object" ||
+    invariants === null ||
+    Object.values(invariants).some((one) => typeof one !== "function")
+  )
+    throw new QuorateError(
+      "INVALID_ARGUMENT",
+      "invariants must be functions by name, such as { solvent: ({ context }) => context.coins >= 0 }",
+    );
   return { ...options, kind: "quorate.coverage.model", machine, name: options.name ?? machine.id };
+}
+
+/** The options that describe a search. A model with any of them is not inferred. */
+const searchOptions = [
+  "input",
+  "inputs",
+  "events",
+  "internal",
+  "outcomes",
+  "abstract",
+  "observe",
+  "reactions",
+  "waits",
+  "outsideGuards",
+  "limits",
+  "cover",
+  "unreachable",
+] as const;
+
+export function hasOnlyInvariants(model: AnyModel): boolean {
+  return model.invariants !== undefined && searchOptions.every((name) => model[name] === undefined);
+}
+
+/** Returns a warning for each option of a model that does not exist. */
+export function unknownOptions({ kind: _kind, machine: _machine, ...options }: AnyModel): string[] {
+  const unknownIn = (given: object, known: readonly string[], what: string): string[] =>
+    Object.keys(given)
+      .filter((name) => !known.includes(name))
+      .map((name) => `the model's ${what} "${name}" does not exist, and is ignored: there are ${known.join(", ")}`);
+  return [
+    ...unknownIn(options, ["name", "invariants", ...searchOptions], "option"),
+    ...unknownIn(options.limits ?? {}, ["states", "perConfiguration", "number", "steps"], "limit"),
+  ];
 }
 
 /** A model of any machine, for code that does not depend on the machine's types. */

@@ -35,6 +35,8 @@ export interface KeyOptions {
    * paths to `notice`.
    */
   readonly opaque: "refuse" | "name";
+  /** If true, the order of keys and entries counts, and so do undefined fields and the fields of an error. */
+  readonly isExact?: boolean;
   readonly notice?: (path: string, what: string) => void;
 }
 
@@ -67,7 +69,7 @@ function textOf(value: unknown, path: string, options: KeyWalk): string {
     case "function":
       return opaque(path, `function ${value.name}`, options);
     case "symbol":
-      return opaque(path, String(value), options);
+      return isSerializedForm(value) ? String(value) : opaque(path, String(value), options);
     case "object":
       return value === null ? "null" : objectText(value, path, options);
   }
@@ -91,6 +93,7 @@ function objectText(value: object, path: string, options: KeyWalk): string {
   if (above.has(value)) return opaque(path, "part of itself", options);
   above.add(value);
   const inside = (item: unknown, name: string): string => textOf(item, path === "" ? name : `${path}.${name}`, options);
+  const sorted = (texts: string[]): string[] => (options.isExact === true ? texts : texts.sort());
   let text: string;
   const tag = tagOf(value);
   if (Array.isArray(value)) text = `[${value.map((item, at) => inside(item, String(at))).join(",")}]`;
@@ -99,24 +102,21 @@ function objectText(value: object, path: string, options: KeyWalk): string {
       const key = inside(k, `key ${at}`);
       return `${key}=>${inside(v, key)}`;
     });
-    text = `Map{${entries.sort().join(",")}}`;
+    text = `Map{${sorted(entries).join(",")}}`;
   } else if (tag === "Set") {
-    text = `Set{${[...(value as Set<unknown>)]
-      .map((item, at) => inside(item, String(at)))
-      .sort()
-      .join(",")}}`;
+    text = `Set{${sorted([...(value as Set<unknown>)].map((item, at) => inside(item, String(at)))).join(",")}}`;
   } else if (tag === "Date") text = `Date(${Number(value)})`;
   else if (tag === "RegExp") text = `RegExp(${String(value as RegExp)})`;
   else if (isUrl(tag)) text = `${tag}(${String(value as URL)})`;
   else if (ArrayBuffer.isView(value)) text = `${tag}[${bytesOf(value).join(",")}]`;
-  else if (isError(value)) text = `${value.name}(${JSON.stringify(value.message)})`;
+  else if (isError(value))
+    text = `${value.name}(${JSON.stringify(value.message)})${options.isExact ? inside(Object.entries(value), "") : ""}`;
   else {
     // A platform object, such as an AbortController, keeps its state in private slots.
     if (tag !== "Object") options.notice?.(path, `an instance of ${tag}`);
     const record = value as Readonly<Record<string, unknown>>;
-    const parts = Object.keys(record)
-      .sort()
-      .filter((name) => record[name] !== undefined)
+    const parts = sorted(Object.keys(record))
+      .filter((name) => record[name] !== undefined || options.isExact)
       .map((name) => `${JSON.stringify(name)}:${inside(record[name], name)}`);
     text = `${tag === "Object" ? "" : tag}{${parts.join(",")}}`;
   }
@@ -167,9 +167,27 @@ function isBare(value: object): boolean {
 /** A wildcard in an expectation. It replaces a value that differs between runs or cannot be printed as a literal. */
 export const anything: unique symbol = Symbol("anything");
 
+const serializedPrefix = "serialized as ";
+
+/** In an expectation, matches an object whose `toJSON` returns `text`, such as a decimal or a date of a library. */
+export const serializedAs = (text: string): symbol => Symbol.for(serializedPrefix + text);
+
+const isSerializedForm = ({ description = "" }: symbol): boolean => description.startsWith(serializedPrefix);
+
+/** Returns the `serializedAs` that matches a value, if there is one. */
+export function serializedFormOf(value: unknown): symbol | undefined {
+  try {
+    const text = (value as { toJSON?: () => unknown } | null)?.toJSON?.();
+    return typeof text === "string" ? serializedAs(text) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Like `isEqual`, but `anything` in `expected` matches any value. `above` has the ancestors of `expected`, for cycle detection. */
 export function matches(actual: unknown, expected: unknown, above: readonly unknown[] = []): boolean {
   if (expected === anything || isEqual(actual, expected) || above.includes(expected)) return true;
+  if (typeof expected === "symbol") return expected === serializedFormOf(actual);
   const inside = (one: unknown, other: unknown): boolean => matches(one, other, [...above, expected]);
   if (Array.isArray(expected))
     return (
@@ -256,6 +274,9 @@ export function withText<F extends (...args: never) => unknown>(run: F, text: ()
   texts.set(run, text);
   return run;
 }
+
+/** Whether a function was made up for a payload, with `withText`. */
+export const hasText = (run: object): boolean => texts.has(run);
 
 const width = 120;
 const plainName = /^[A-Za-z_$][\w$]*$/;
@@ -359,6 +380,8 @@ function scalarLiteral(value: unknown): string {
     case "function":
       return texts.get(value)?.() ?? "undefined";
     case "symbol":
+      if (isSerializedForm(value))
+        return `serializedAs(${quoted(String(value.description).slice(serializedPrefix.length))})`;
       return value === anything ? "anything" : "undefined";
     default:
       return String(value);

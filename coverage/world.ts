@@ -22,6 +22,7 @@ import { activePaths, parseStubs, type Chart, type Decisions, type GuardOutcome 
 import type { AnyModel, Outcome, Reaction } from "./model.ts";
 import { Checkpoint, copyPlain } from "./in-place.ts";
 import { isActorRef } from "./values.ts";
+import { type History, withoutPreempted } from "./conflicts.ts";
 
 export interface AnyEvent {
   readonly type: string;
@@ -96,6 +97,8 @@ export class Stepper {
   readonly #microsteps = new Map<unknown, number>();
   #actions: ReportedAction[] = [];
   #draft: WorldDraft | null = null;
+  /** The history value before the current microstep. */
+  #history: History | undefined;
   /** The number of steps taken so far. */
   count = 0;
 
@@ -231,6 +234,7 @@ export class Stepper {
   #macrostep(draft: WorldDraft, step: () => AnyMachineSnapshot): void {
     this.#actions = [];
     this.#microsteps.clear();
+    this.#history = draft.snapshot?.historyValue;
     const { outcomes } = this.chart;
     outcomes.length = 0;
     try {
@@ -256,7 +260,9 @@ export class Stepper {
       );
     const draft = this.#draft;
     if (draft === null || event.actorRef !== this.#self) return;
-    for (const definition of transitionsTaken(event)) {
+    const executed = withoutPreempted(transitionsTaken(event), this.#history);
+    this.#history = (event.snapshot as AnyMachineSnapshot).historyValue;
+    for (const definition of executed) {
       const id = this.chart.idOf(definition);
       if (id !== undefined) draft.taken.push(id);
     }

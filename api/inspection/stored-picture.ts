@@ -27,6 +27,10 @@ export function withChartHash(
   return isSvg(picture) ? picture.replace(/<\/svg>\n$/, `<!-- chart ${hash} -->$&`) : `${picture}%% chart ${hash}\n`;
 }
 
+export function hasChartHash(stored: string): boolean {
+  return hashComment.test(stored.replaceAll("\r\n", "\n"));
+}
+
 /** @param fresh the picture that this version draws of the chart. */
 export function judgePicture(stored: string, fresh: string, chart: ChartDefinition): PictureVerdict {
   const picture = stored.replace(hashComment, "");

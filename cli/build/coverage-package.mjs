@@ -80,6 +80,7 @@ const manifest = {
   bin: { quorate: "./cli/coverage/main.js" },
   // Jest before version 28 ignores `exports`.
   main: "./cjs/coverage/coverage.js",
+  types: "./coverage/coverage.d.ts",
   exports: {
     ".": entry("coverage/coverage"),
     "./browser": entry("coverage/browser"),

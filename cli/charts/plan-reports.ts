@@ -22,7 +22,8 @@ export async function reportPlans(
   terminal: Terminal,
 ): Promise<readonly string[]> {
   const project = await openProject(names, options, (line) => terminal.err(`${printable(line)}\n`));
-  const { jobs, isSeveral } = project;
+  const { isSeveral } = project;
+  const jobs = project.jobs.filter(({ target }) => target.parent === undefined);
   if (jobs.length > 1 && (options.init === true || !["text", "json", "junit"].includes(options.report))) {
     const flag = options.init === true ? "--init" : `--report ${options.report}`;
     throw new UsageError(`${flag} needs one machine, and there are ${jobs.length}: name one as FILE#EXPORT`);
@@ -35,6 +36,8 @@ export async function reportPlans(
   const faults = await generateTests(project, (result, prefix) => {
     results.push(result);
     if (options.report === "text") terminal.out(prefix + toText(result.report));
+    else if (results.length > 1 && options.report !== "json" && options.report !== "junit")
+      terminal.err(`note: this report leaves out the child machine ${printable(result.report.machine)}\n`);
   });
   if (options.report !== "text") terminal.out(await formatReports(results, options, isSeveral));
   return faults;
@@ -42,7 +45,9 @@ export async function reportPlans(
 
 async function formatReports(results: readonly Result[], options: PlanOptions, isSeveral: boolean): Promise<string> {
   const reports = results.map((result) => result.report);
-  if (options.report === "json") return `${toJson(isSeveral ? reports : reports[0])}\n`;
+  const [first, ...children] = reports;
+  if (options.report === "json")
+    return `${toJson(isSeveral ? reports : { ...first, ...(children.length > 0 && { children }) })}\n`;
   const itemsOf = (one: Report): CoverageItem[] =>
     (results[reports.indexOf(one)]?.plan.coverage.items ?? []).filter(
       (item) => item.covered || isBinding(item, options),

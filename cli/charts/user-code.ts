@@ -1,11 +1,24 @@
 /** Protects a command from the side effects of the source files that it loads. */
 import type { Terminal } from "../terminal/output.ts";
+import { blocked } from "#coverage/side-effects/block";
 
 /** The exit code of Node.js when a top-level `await` never settles. */
 const unsettledCode = 13;
 
 function ignore(): void {
   // Errors in the timers and promises of a user's file do not concern the command.
+}
+
+/**
+ * Like `withUserCode`, but also blocks files, processes and the network, unless `flags` allow them.
+ */
+export function withBlockedUserCode<T>(
+  target: string,
+  flags: { readonly allowSideEffects?: true },
+  terminal: Terminal,
+  work: () => Promise<T>,
+): Promise<T> {
+  return withUserCode(target, terminal, flags.allowSideEffects === true ? work : () => blocked(work));
 }
 
 /**

@@ -10,12 +10,14 @@ import { ifInstalled, type PlanOptions, reportKinds, reportPlans } from "../char
 import { loadModel } from "#coverage/project/load";
 import { isFolder } from "#coverage/project/targets";
 import { defaultSeconds } from "#coverage/project/written";
-import { withUserCode } from "../charts/user-code.ts";
+import { withBlockedUserCode } from "../charts/user-code.ts";
 import type { RecordingOptions } from "../charts/recording.ts";
 import type { Terminal } from "../terminal/output.ts";
 import { listItems, timeIn, wholeNumber } from "../input/parse.ts";
 import { withNatsFlags } from "../input/target.ts";
 import { refuseFlags, warnOfFlags } from "../input/unused-flags.ts";
+import { printable } from "#coverage/emit/text-report";
+import type { Model } from "#coverage/model";
 
 interface CoverageFlags extends Omit<RecordingOptions, "report">, PlanOptions {
   readonly json?: true;
@@ -40,8 +42,9 @@ Examples:
   QUORATE_COVERAGE=seen NODE_OPTIONS="--import quorate/record" npm test
   quorate coverage src/door.js --merge seen             what of the chart those tests went through
 
-Exit codes: 0 ok, 1 a threshold is not met, a file is stale, the machine does not start or cannot be loaded, 2 the command
-line is wrong (no such file, no machine in it, several). A limit that is met ends no run: what was found is reported.
+Exit codes: 0 ok, 1 an invariant is violated, a threshold is not met, a file is stale, the machine does not start or cannot
+be loaded, 2 the command line is wrong (no such file, no machine in it, several) or a file was edited by hand. A limit
+that is met ends no run: what was found is reported.
 `;
 
 export function addCoverageCommand(program: Command, terminal: Terminal): void {
@@ -59,6 +62,8 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
       new Option("--seed <n>", "break ties another way (default: 0, by name)").argParser(wholeNumber(0, 1_000_000_000)),
     )
     .option("--out [dir]", "write the tests into this directory, or where the runner finds them; valid tests are kept")
+    .option("--force", "overwrite a test file that was edited by hand")
+    .option("--allow-side-effects", "let your code write files, start processes and reach the network")
     .option("--strict", "written tests also check anonymous actions, and fail when the context gains a field")
     .addOption(
       new Option(
@@ -106,12 +111,10 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
         if (report === "junit" || report === "svg" || report === "recording")
           throw new UsageError(`--report ${report} needs a plan: what ran is told as text, json or html`);
         if (merge !== undefined && file !== undefined) {
-          const machines = [];
-          for (const name of files) machines.push((await loadModel(name, loadOptions(options))).model.machine);
           const { reportMerged } = await import("../charts/merge.ts");
           return reportMerged(
             { ...options, report },
-            { machines: Object.fromEntries(machines.map((machine) => [machine.id, machine])) },
+            { machines: await machinesIn(files, options, terminal) },
             terminal,
           );
         }
@@ -126,6 +129,21 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
     });
 }
 
+/** Loads the machine of each file, and returns them by id. */
+async function machinesIn(
+  files: readonly string[],
+  options: CoverageFlags,
+  terminal: Terminal,
+): Promise<Record<string, Model["machine"]>> {
+  const machines = [];
+  for (const name of files) {
+    const loaded = await withBlockedUserCode(name, options, terminal, () => loadModel(name, loadOptions(options)));
+    for (const line of loaded.blocked.notices) terminal.err(`${printable(line)}\n`);
+    machines.push(loaded.model.machine);
+  }
+  return Object.fromEntries(machines.map((machine) => [machine.id, machine]));
+}
+
 /** These flags ask for files or for a verdict. Exit code 0 without them would pass for success. */
 const planResults = ["out", "check", "mutate", "threshold", "minScore"];
 
@@ -137,7 +155,8 @@ function checkFlags(command: Command, file: string | undefined, options: Coverag
   if (options.json === true && options.report !== "json") warnOfFlags(command, ["report"], "with --json", terminal);
   if (mode === undefined) {
     refuseFlags(command, ["counts"], "without --recording, --live or --merge");
-    if (options.out === undefined) warnOfFlags(command, ["runner", "strict", "timeout"], "without --out", terminal);
+    if (options.out === undefined)
+      warnOfFlags(command, ["runner", "strict", "timeout", "force"], "without --out", terminal);
     if (options.init !== true) return;
     refuseFlags(command, planResults, "with --init, which prints a model");
     warnOfFlags(command, ["criterion", "maxSteps", "seed", "report", "json"], "with --init", terminal);
@@ -146,7 +165,7 @@ function checkFlags(command: Command, file: string | undefined, options: Coverag
   refuseFlags(command, [...planResults, "init", ...(mode === "merge" ? ["live", "recording"] : [])], `with --${mode}`);
   warnOfFlags(
     command,
-    ["criterion", "maxSteps", "seed", "runner", "strict", "effort", "timeout"],
+    ["criterion", "maxSteps", "seed", "runner", "strict", "effort", "timeout", "force"],
     `with --${mode}`,
     terminal,
   );
@@ -161,7 +180,7 @@ async function run(names: readonly string[], options: CoverageFlags, terminal: T
     throw new UsageError(`--out needs a folder, and ${options.out} is a file`);
   const given = { ...options, ...(options.minScore === undefined ? {} : { mutate: true as const }) };
   const report = options.json === true ? "json" : options.report;
-  const faults = await withUserCode(names.join(", "), terminal, () =>
+  const faults = await withBlockedUserCode(names.join(", "), options, terminal, () =>
     reportPlans(names, { ...given, report }, terminal),
   );
   if (faults.length > 0) throw new QuorateError("CONFIG", faults.join("; "));

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Command, Option } from "commander";
-import { judgePicture } from "#api/inspection/stored-picture";
+import { hasChartHash, judgePicture } from "#api/inspection/stored-picture";
 import { UsageError } from "#common/coded-error";
 import { drawMachine } from "#api/inspection/draw-machine";
 import { QuorateError } from "#common/errors";
@@ -11,13 +11,15 @@ import { type ChartDefinition, chartDefinition } from "#visualizer/chart/definit
 import { visibleText } from "#visualizer/chart/text";
 import { type LoadedModel, loadModels, safeFileName } from "#coverage/project/load";
 import { isFolder, machineFiles } from "#coverage/project/targets";
-import { withUserCode } from "../charts/user-code.ts";
+import { withBlockedUserCode } from "../charts/user-code.ts";
 import type { Terminal } from "../terminal/output.ts";
+import { withChildren } from "#coverage/project/child-models";
 
 interface DrawFlags {
   readonly format: "svg" | "mermaid";
   readonly out?: string;
   readonly check?: true;
+  readonly allowSideEffects?: true;
   readonly overview?: true;
   readonly conditions?: readonly string[];
 }
@@ -53,6 +55,7 @@ export function addDrawCommand(program: Command, terminal: Terminal): void {
     .option("--check", "write nothing; fail if a drawing in --out is missing or out of date")
     .option("--overview", "draw only top-level states, without events, as <machine id>-overview.svg")
     .option("--conditions <list>", "conditions of package imports, for TypeScript files", (text) => text.split(","))
+    .option("--allow-side-effects", "let your code write files, start processes and reach the network")
     .addHelpText("after", examples)
     .action((targets: readonly string[], flags: DrawFlags) => draw(targets, flags, terminal));
 }
@@ -60,7 +63,9 @@ export function addDrawCommand(program: Command, terminal: Terminal): void {
 async function draw(targets: readonly string[], flags: DrawFlags, terminal: Terminal): Promise<void> {
   const { out, check } = flags;
   if (check === true && out === undefined) throw new UsageError("--check needs --out: it says which files to compare");
-  const pictures = await withUserCode(targets.join(", "), terminal, () => drawAll(targets, flags, terminal));
+  const pictures = await withBlockedUserCode(targets.join(", "), flags, terminal, () =>
+    drawAll(targets, flags, terminal),
+  );
   if (out === undefined) return terminal.out(pictures.map(({ text }) => text).join(""));
   const outdated: string[] = [];
   try {
@@ -85,6 +90,13 @@ async function draw(targets: readonly string[], flags: DrawFlags, terminal: Term
   return undefined;
 }
 
+/** Says what to do if a child machine gets no picture. Earlier releases drew none, and their output must pass `--check`. */
+function omissionOf(path: string, parentPath: string, { out, check }: DrawFlags): string | undefined {
+  if (out === undefined) return "add --out DIR";
+  const isOfRelease = existsSync(parentPath) && !hasChartHash(readFileSync(parentPath, "utf8"));
+  return check === true && isOfRelease && !existsSync(path) ? "draw again without --check" : undefined;
+}
+
 /** Loads every file before it draws, so that an error in one of them leaves no partial output. */
 async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: Terminal): Promise<Picture[]> {
   const { format, overview = false, conditions = [] } = flags;
@@ -101,13 +113,13 @@ async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: T
     }
     if (loaded.length === before) throw new UsageError(`there is no XState 5 machine in ${target}`);
   }
-  for (const line of new Set(loaded.flatMap(({ replacements }) => replacements)))
+  for (const line of new Set(loaded.flatMap(({ replacements, blocked }) => [...replacements, ...blocked.notices])))
     terminal.err(`${visibleText(line)}\n`);
   for (const { model, notice } of loaded)
     if (notice !== undefined) terminal.err(`${visibleText(`${model.name}: ${notice}`)}\n`);
-  const models = [...new Map(loaded.map(({ model, title }) => [model.machine, { ...model, title }])).values()];
+  const models = [...new Map(loaded.map((one) => [one.model.machine, one])).values()];
   if (flags.out === undefined && models.length > 1) {
-    const names = visibleText(models.map(({ name }) => name).join(", "));
+    const names = visibleText(models.map(({ model }) => model.name).join(", "));
     throw new UsageError(
       `there are ${models.length} machines (${names}): add --out DIR, or select one with FILE#EXPORT`,
     );
@@ -116,12 +128,25 @@ async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: T
   const used = new Set<string>();
   const pictures: Picture[] = [];
   const ending = `${overview ? "-overview" : ""}.${format === "svg" ? "svg" : "mmd"}`;
-  for (const { name, title = name, machine } of models) {
+  const paths = new Map<LoadedModel, string>();
+  for (const one of withChildren(models)) {
+    const {
+      model: { name, machine },
+      title = name,
+      parent,
+    } = one;
     const free = (wanted: string): string =>
       freeName({ has: (other) => used.has(other.toLowerCase()) }, safeFileName(wanted));
     // Earlier releases named every picture after the machine's id, and an existing one keeps that name.
     const base = free(flags.out !== undefined && existsSync(join(flags.out, free(name) + ending)) ? name : title);
     used.add(base.toLowerCase());
+    const path = join(flags.out ?? "", base + ending);
+    paths.set(one, path);
+    const omission = parent && omissionOf(path, paths.get(parent) ?? "", flags);
+    if (omission !== undefined) {
+      terminal.err(`warning: the child machine ${visibleText(name)} is not drawn: ${omission}\n`);
+      continue;
+    }
     pictures.push({
       fileName: base + ending,
       text: await drawMachine(machine, { format, overview }),

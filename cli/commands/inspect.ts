@@ -47,6 +47,7 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
       ]),
     )
     .option("--conditions <list>", "with FILE: conditions of package imports, for TypeScript files", listItems)
+    .option("--allow-side-effects", "with FILE: let its code write files, start processes and reach the network")
     .option("--json", "print JSON lines, errors too");
   command.addHelpText(
     "after",
@@ -65,7 +66,8 @@ Prints the page's address, which carries its key. Ctrl-C ends it.
   command.action(async (file: string | undefined) => {
     if (inspect === undefined) throw new QuorateError("CONFIG", "this build cannot inspect");
     const options = command.opts<InspectOptions>();
-    if (file === undefined) warnOfFlags(command, ["out", "runner", "conditions"], "without FILE", terminal);
+    if (file === undefined)
+      warnOfFlags(command, ["out", "runner", "conditions", "allowSideEffects"], "without FILE", terminal);
     else refuseFlags(command, ["app", "recording", "counts", "nats", "cluster"], "with FILE");
     if (file !== undefined || options.app === true || options.recording !== undefined)
       warnOfFlags(command, ["config", "user", "data", "controls", "showValues"], "without a cluster", terminal);

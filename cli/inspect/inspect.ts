@@ -69,8 +69,9 @@ async function openFile({
   out,
   runner = runnerAt(resolvePath(dirname(file))) === "jest" ? "jest" : "vitest",
   conditions = [],
+  allowSideEffects,
 }: InspectOptions): Promise<OpenedInspector> {
-  const workbench = new Workbench({ target: file, out, runner, conditions });
+  const workbench = new Workbench({ target: file, out, runner, conditions, allowSideEffects });
   try {
     await workbench.open();
     const inspector = await startInspector({

@@ -7,6 +7,7 @@ export interface InspectOptions extends NatsFlags {
   readonly out?: string;
   readonly runner?: "vitest" | "jest" | "node:test";
   readonly conditions?: readonly string[];
+  readonly allowSideEffects?: true;
   readonly cluster?: string;
   readonly data?: string;
   readonly port: number;

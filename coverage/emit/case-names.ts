@@ -31,6 +31,18 @@ function phraseOf([path, value]: Trait): string {
   return plain(value) === "" ? `blank ${field}` : `${field} ${plain(value)}`;
 }
 
+/** Like `phraseOf`, but says where a value of the context comes from: `targetId from players.1.id`. */
+function detailOf(trait: Trait): string {
+  const [, value] = trait;
+  if (!(value instanceof Expression)) return phraseOf(trait);
+  const place =
+    value.text
+      .match(/[\p{L}\p{N}_$-]+/gu)
+      ?.slice(1)
+      .join(".") ?? "";
+  return `${phraseOf(trait).slice("known ".length)} from ${plain(place)}`;
+}
+
 /** Lists the innermost values in which `value` differs from `other`. */
 function differences(value: unknown, other: unknown, path: readonly string[] = []): Trait[] {
   if (isEqual(value, other) && !isError(value)) return [];
@@ -59,7 +71,16 @@ export function caseName(
     const name = words.join(", ");
     const other = valueOf(name);
     if (other === undefined) return name;
-    const phrases = differences(payload, other.payload).map(phraseOf);
-    words.push(phrases.find((phrase) => !words.includes(phrase)) ?? "variant");
+    const found = differences(payload, other.payload);
+    const isNew = (phrase: string): boolean => !words.includes(phrase);
+    const phrase = found.map(phraseOf).find(isNew);
+    const trait = found.find((one) => isNew(detailOf(one)));
+    if (phrase !== undefined) words.push(phrase);
+    else if (trait !== undefined) words[words.indexOf(phraseOf(trait))] = detailOf(trait);
+    else {
+      let count = 2;
+      while (valueOf(`${name} (${count})`) !== undefined) count += 1;
+      return `${name} (${count})`;
+    }
   }
 }

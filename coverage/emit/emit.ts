@@ -6,13 +6,15 @@ import { formatStubs } from "../chart.ts";
 import { startsOf } from "../plan/explore.ts";
 import { defaultCase } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
-import type { Plan, PlanStep, PlanTest } from "../plan/plan.ts";
+import type { Plan, PlanStep, PlanTest, Violation } from "../plan/plan.ts";
 import { Assertions } from "./assertions.ts";
 import { importedNames, importsOf, loadsInHook, type Runner, type Source } from "./imports.ts";
 import { sharePrefixes } from "./prefixes.ts";
 import { printable } from "./text-report.ts";
 import { causeOf, isIgnored, titlesOf, type Names, type TestPart } from "./titles.ts";
-import { filled, isVariableName, keyOf, literal, quoted } from "../values.ts";
+import { Expression, filled, isVariableName, keyOf, literal, quoted } from "../values.ts";
+import { repeatedSteps, withTimes } from "./repeats.ts";
+import { variablesIn, withTypeArguments } from "./written-code.ts";
 
 export interface EmitOptions {
   readonly runner: Runner;
@@ -23,13 +25,17 @@ export interface EmitOptions {
   readonly remark?: string;
   /** If true, the tests also check anonymous actions, and fail when the context gains a field. Default false. */
   readonly strict?: boolean;
+  /** If true, the steps of the tests can write files, start processes and reach the network. Default false. */
+  readonly allowSideEffects?: boolean;
 }
 
 const width = 120;
 /** A test with more lines is split, so that each test fits on a screen. */
 const maxTestLines = 38;
+/** The exports of this package that the tests themselves can use. */
+const runtimeNames = "anything childOf serializedAs startChartWith testModel times".split(" ");
 /** The names that a generated file declares or imports for itself. */
-const ownNames = [...importedNames, ..."model chart anything startChart startChartWith defineModel".split(" ")];
+const ownNames = [...importedNames, ...runtimeNames, "model", "chart", "startChart", "defineModel"];
 
 /** Returns the source text of a test file. @throws Error if the model has reactions. Such a plan must be run with `runPlan`. */
 export function emit(plan: Plan, options: EmitOptions): string {
@@ -44,11 +50,15 @@ export function emit(plan: Plan, options: EmitOptions): string {
 /** Returns the source text of a model file, which the user can correct and extend. */
 export function emitModel(model: AnyModel, { loader: _loader, ...from }: Source): string {
   const name = localName(from);
+  // A model with nothing but invariants is imported like a machine.
+  const invariants = model.invariants && new Expression(`${name}.invariants`);
+  const call = `defineModel(${name}${invariants && !from.isModel ? ".machine" : ""}`;
+  const more = { name: model.name === model.machine.id ? undefined : model.name, invariants };
   return [
     "// @ts-nocheck: found by `quorate coverage --init`. Names and values are guesses: correct them.",
     ...importsOf(from, name, ["defineModel"]),
     "",
-    `export const ${name}Model = ${modelCode(name, model, model.name === model.machine.id ? undefined : model.name)};`,
+    `export const ${name}Model = ${modelCode(call, model, more)};`,
     "",
   ].join("\n");
 }
@@ -60,21 +70,23 @@ function localName({ name, as, made }: Source): string {
   return isFree ? wanted : name === "machine" ? "ownMachine" : "machine";
 }
 
-function modelCode(machine: string, model: AnyModel, name?: string): string {
+/** @param call the start of the call, up to the end of its first argument */
+function modelCode(call: string, model: AnyModel, more: object = {}): string {
   const { input, inputs, events, outcomes, outsideGuards, waits, abstract, cover, limits } = model;
-  const parts = { name, input, inputs, events, outcomes, outsideGuards, waits, abstract, cover, limits };
+  const parts = { ...more, input, inputs, events, outcomes, outsideGuards, waits, abstract, cover, limits };
   const given = Object.fromEntries(
     Object.entries(parts).filter(
       ([, part]) => part !== undefined && (typeof part !== "object" || Object.keys(part as object).length > 0),
     ),
   );
-  return Object.keys(given).length === 0 ? `defineModel(${machine})` : withObject(`defineModel(${machine}, `, given);
+  return Object.keys(given).length === 0 ? `${call})` : withObject(`${call}, `, given);
 }
 
 /** Reduces the plan's model to the payload cases, outcomes and stubbed guards that its tests use. */
 function usedParts(plan: Plan): AnyModel {
   const { model, tests, graph } = plan;
-  const steps = tests.flatMap((test) => test.steps);
+  const failing = plan.invariants?.violations.map(({ test }) => test) ?? [];
+  const steps = [...tests, ...failing].flatMap((test) => test.steps);
   const labels = new Set(steps.map(({ label, guards }) => label.slice(0, label.length - formatStubs(guards).length)));
   const stubbed = new Set(steps.flatMap(({ guards = {} }) => Object.keys(guards)));
   const ended = new Set(
@@ -111,7 +123,7 @@ export interface WrittenTest extends Pick<PlanTest, "start" | "first"> {
   readonly steps: readonly { readonly called: string; readonly step: PlanStep; readonly isAsserted: boolean }[];
 }
 
-/** Lists the tests that `emit` writes for a plan. */
+/** Lists the tests that `emit` writes for a plan. Those of violated invariants come last. */
 export function writtenTests(plan: Plan): readonly WrittenTest[] {
   return new TestWriter(plan, { runner: "vitest", from: { path: "", name: "machine", isModel: false } }).tests();
 }
@@ -123,11 +135,13 @@ class TestWriter {
   /** The names of the file's imports and constants. */
   readonly #declared: Set<string>;
   readonly #assertions: Assertions;
+  readonly #repeated: ReadonlySet<PlanStep>;
 
   constructor(plan: Plan, options: EmitOptions) {
     const { states, actors } = plan.graph.chart;
     this.#plan = plan;
     this.#options = options;
+    this.#repeated = new Set(plan.tests.flatMap(repeatedSteps));
     this.#names = { states: shortNames(states.map(({ path }) => path)), actors };
     this.#declared = new Set([...ownNames, "make", options.from.name, localName(options.from)]);
     this.#assertions = new Assertions(plan, options.strict === true, this.#names, this.#declared);
@@ -144,6 +158,7 @@ class TestWriter {
     const body = [
       ...startsOf(model).map(([start]) => this.#start(start)),
       ...parts.map((part, at) => this.#test(part, titles[at] ?? "", prefixes.lists[at] ?? [])),
+      ...(this.#plan.invariants?.violations ?? []).map((violation) => this.#violation(violation)),
     ]
       .filter((test) => test !== "")
       .join("\n\n");
@@ -152,21 +167,24 @@ class TestWriter {
       ...[...prefixes.constants].map(([name, steps]) => formatCall(`const ${name} = [`, steps, "];", "")),
     ];
     const name = from.isModel ? "model" : localName(from);
-    const used = [
-      ...(/\banything\b/.test(`${constants.join("\n")}${body}`) ? ["anything"] : []),
-      ...(from.isModel ? [] : ["defineModel"]),
-      strict ? "startChart" : "startChartWith",
-    ];
-    const definition = from.isModel ? undefined : modelCode(name, usedParts(this.#plan));
+    const subject = from.child === undefined ? name : `childOf(${[name, ...from.child.map(quoted)].join(", ")})`;
+    const definition = from.isModel ? undefined : modelCode(`testModel(${subject}`, usedParts(this.#plan));
+    const variables = variablesIn([definition ?? "", this.#checks(), body].join(";\n"));
+    // A constant comes after those that it uses. One that only repeated steps have is not needed.
+    const needed = constants.reduceRight<string[]>((kept, code) => {
+      if (!variables.has(code.split(" ", 2)[1] ?? "")) return kept;
+      for (const variable of variablesIn(code)) variables.add(variable);
+      return [code, ...kept];
+    }, []);
+    const used = runtimeNames.filter((one) => variables.has(one));
     const declarations = [
       ...(from.isModel || loadsInHook(from, runner) ? [] : [`const model = ${definition};`]),
-      ...(strict
-        ? []
-        : ["// The tests ignore context fields and anonymous actions that are added later.", this.#checks()]),
-      ...constants,
+      ...(strict ? [] : ["// The tests ignore context fields and anonymous actions that are added later."]),
+      this.#checks(),
+      ...needed,
     ];
-    return [
-      printable(`// @ts-nocheck: written by ${command === undefined ? "quorate coverage" : `\`${command}\``}`),
+    const text = [
+      printable(`// Written by ${command === undefined ? "quorate coverage" : `\`${command}\``}`),
       "// A failing test says that the chart has changed, not that the change is wrong.",
       ...(remark === "" ? [] : [printable(`// ${remark}`)]),
       ...importsOf(from, name, used, runner, definition),
@@ -178,10 +196,25 @@ class TestWriter {
       "});",
       "",
     ].join("\n");
+    return from.isTyped === true ? withTypeArguments(text) : text;
   }
 
   #checks(): string {
-    return `const startChart = ${withObject("startChartWith(", { fields: this.#assertions.fields() })};`;
+    const { strict, allowSideEffects } = this.#options;
+    const checks = strict === true ? { strict } : { fields: this.#assertions.fields() };
+    return `const startChart = ${withObject("startChartWith(", { ...checks, blockSideEffects: allowSideEffects !== true })};`;
+  }
+
+  #violation({ invariant, test: { start, steps } }: Violation): string {
+    const labels = withTimes(steps.map((step) => quoted(this.#formatStep(step))));
+    const chart = `    const chart = ${startCode(start)}`;
+    return [
+      "  // This test has found a fault, and fails until the chart or the invariant is corrected.",
+      `  it(${quoted(invariantTitle(invariant))}, () => {`,
+      labels.length === 0 ? `${chart};` : formatCall(`${chart}.after(`, labels),
+      `    chart.holds(${quoted(invariant)});`,
+      "  });",
+    ].join("\n");
   }
 
   #prefixes(parts: readonly TestPart[]): ReturnType<typeof sharePrefixes> {
@@ -214,6 +247,12 @@ class TestWriter {
     return [
       ...startsOf(model).flatMap(([start]) => whole(startTitle(start), start, [])),
       ...parts.flatMap(({ start, before, steps }, at) => whole(titles[at] ?? "", start, before, steps)),
+      ...(this.#plan.invariants?.violations ?? []).map(({ invariant, test: { start, first, steps } }) => ({
+        title: invariantTitle(invariant),
+        start,
+        first,
+        steps: steps.map((step) => ({ called: this.#formatStep(step), step, isAsserted: false })),
+      })),
     ];
   }
 
@@ -238,6 +277,7 @@ class TestWriter {
         const from = at;
         for (let lines = 3; at < steps.length; at += 1) {
           const next = steps[at] as PlanStep;
+          if (this.#repeated.has(next)) continue;
           lines += isIgnored(next) ? 1 : this.#step(next).split("\n").length;
           if (lines > maxTestLines && at > from) break;
         }
@@ -250,19 +290,17 @@ class TestWriter {
 
   #test({ start, steps }: TestPart, title: string, prefix: readonly string[]): string {
     const lines: string[] = [];
-    let ignored: string[] = [];
-    const flush = (): void => {
-      if (ignored.length > 0) lines.push(formatCall("    chart.ignore(", ignored));
-      ignored = [];
-    };
-    for (const step of steps) {
-      if (isIgnored(step)) ignored.push(quoted(step.label));
-      else {
-        flush();
-        lines.push(this.#step(step));
-      }
+    const callOf = (step: PlanStep | undefined): string | undefined =>
+      step && (this.#repeated.has(step) ? "after" : isIgnored(step) ? "ignore" : undefined);
+    let labels: string[] = [];
+    for (const [at, step] of steps.entries()) {
+      const call = callOf(step);
+      if (call === undefined) lines.push(this.#step(step));
+      else labels.push(quoted(this.#formatStep(step)));
+      if (call === undefined || call === callOf(steps[at + 1])) continue;
+      lines.push(formatCall(`    chart.${call}(`, withTimes(labels)));
+      labels = [];
     }
-    flush();
     const chart = `    const chart = ${startCode(start)}`;
     return [
       `  it(${quoted(title)}, () => {`,
@@ -322,6 +360,8 @@ function shortNames(paths: readonly string[]): Map<string, string> {
   for (const end of paths.flatMap(endsOf)) counts.set(end, (counts.get(end) ?? 0) + 1);
   return new Map(paths.map((path) => [path, endsOf(path).find((end) => counts.get(end) === 1) ?? path]));
 }
+
+const invariantTitle = (name: string): string => `keeps the invariant ${name}`;
 
 function startTitle(start: string): string {
   return `starts${start === "" ? "" : ` with ${start}`}`;

@@ -1,8 +1,9 @@
 /** Formats a coverage report as an HTML page. */
 import type { MutationReport } from "../mutate/mutate.ts";
 import { escape } from "./markup.ts";
-import { listed, percent, type Report, scoreText, sizeOf } from "./report.ts";
+import { listed, listedStubbed, stubbedShare, percent, type Report, scoreText, sizeOf } from "./report.ts";
 import { withNames } from "./transition-names.ts";
+import { invariantLines } from "../invariants/describe.ts";
 
 export const style =
   'body{font:15px/1.45 system-ui,"Segoe UI",Roboto,sans-serif;margin:2rem auto;max-width:72rem;padding:0 1rem;color:#14181c;background:#fbfbf9}' +
@@ -18,7 +19,7 @@ export function toHtml(found: Report, picture = ""): string {
   const rows = found.criteria.map(
     ({ criterion, covered, total, unreachable, ratio }) =>
       `<tr><td>${criterion}</td><td class="n">${percent(ratio)}</td><td><span class="bar"><i style="width:${(ratio * 100).toFixed(1)}%"></i></span></td>` +
-      `<td class="n">${covered} of ${total}</td><td class="n">${unreachable}</td></tr>`,
+      `<td class="n">${covered} of ${total}${stubbedShare(found, criterion)}</td><td class="n">${unreachable}</td></tr>`,
   );
   const named = withNames(found.names);
   const list = (title: string, lines: readonly (readonly [string, string])[]): string =>
@@ -31,6 +32,14 @@ export function toHtml(found: Report, picture = ""): string {
     `<p>${sizeOf(found)}.</p>`,
     `<table><tr><th>criterion</th><th class="n">covered</th><th></th><th class="n">items</th><th class="n">unreachable</th></tr>${rows.join("")}</table>`,
     picture === "" ? "" : `<div class="picture">${picture}</div>`,
+    list(
+      "Invariants",
+      invariantLines(found.invariants).map((line) => ["", line]),
+    ),
+    list(
+      "Reached only through a stubbed guard",
+      listedStubbed(found).map((id) => [id, ""]),
+    ),
     list("Not covered", listed(found, false)),
     list("Unreachable", listed(found, true)),
     list(

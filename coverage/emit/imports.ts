@@ -21,16 +21,24 @@ export interface Source {
   /** If true, the generated file imports the machine through `seeded`, because its module reads the clock or random numbers. */
   readonly needsSeed?: boolean;
   /** If given, the generated file loads the machine with `importSource` and these options. */
-  readonly loader?: { readonly replace?: readonly string[]; readonly conditions?: readonly string[] };
+  readonly loader?: {
+    readonly replace?: readonly string[];
+    readonly conditions?: readonly string[];
+    readonly blockSideEffects?: boolean;
+  };
   /** If true, a file for Jest uses `require`, because the project compiles no `import`. */
   readonly isCommonJs?: boolean;
+  /** If true, the generated file is TypeScript, and has the annotations that a strict type check needs. */
+  readonly isTyped?: boolean;
+  /** The names that lead from the imported machine to the child machine under test. */
+  readonly child?: readonly string[];
 }
 
 /** The placeholder for the import specifier in `Source.made`. */
 export const placeOfPath = "@PATH@";
 
 /** The names that these lines may declare or import. */
-export const importedNames = "describe it beforeAll expect machineIn seeded fixLocale importSource".split(" ");
+export const importedNames = "describe it beforeAll expect machineIn seeded fixLocale importSource untyped".split(" ");
 
 /** Loading can take much longer than the 5 s that Jest gives a hook. */
 const loadTimeout = "600_000";
@@ -53,9 +61,12 @@ export function importsOf(
   runner?: Runner,
   model?: string,
 ): string[] {
-  const { name, made, needsBrowser, needsSeed = false, loader, isCommonJs = false } = from;
+  const { name, needsBrowser, needsSeed = false, loader, isCommonJs = false, isTyped = false } = from;
+  const made = isTyped ? withoutTypes(from) : from.made;
+  // The exports of `importSource` have no types, and `testModel` gives a model its type again.
+  const isRetyped = isTyped && from.isModel && loader !== undefined;
   const inHook = loadsInHook(from, runner);
-  const local = inHook && from.isModel ? "loaded" : wanted;
+  const local = (inHook && from.isModel) || isRetyped ? "loaded" : wanted;
   const path = JSON.stringify(from.path);
   const bound = made === undefined ? local : name === "default" ? "make" : name;
   const pair = (separator: string): string =>
@@ -64,6 +75,8 @@ export function importsOf(
   const isFixed = isSeeded && hasFixedLocale();
   const used = [
     ...runtime,
+    ...(made === from.made ? [] : ["untyped"]),
+    ...(isTyped && from.isModel && (inHook || isRetyped) ? ["testModel"] : []),
     ...(loader === undefined ? [] : ["importSource"]),
     ...(made?.includes("machineIn") === true ? ["machineIn"] : []),
     ...(isSeeded ? ["seeded"] : []),
@@ -81,7 +94,7 @@ export function importsOf(
     importing(used.sort(), "quorate/coverage"),
     ...(runner === undefined ? [] : [importing(ofRunner, runner === "jest" ? "@jest/globals" : runner)]),
   ];
-  const parent = runner === "jest" ? "expect.getState().testPath" : "import.meta.url";
+  const parent = runner === "jest" ? "String(expect.getState().testPath)" : "import.meta.url";
   const options = Object.keys(loader ?? {}).length === 0 ? "" : `, ${literal(loader)}`;
   const call = loader === undefined ? `import(${path})` : `importSource(${path}, ${parent}${options})`;
   const dynamic = needsSeed ? `seeded(() => ${call})` : call;
@@ -92,7 +105,18 @@ export function importsOf(
   if (!isHidden && !isAwaited) imports.push(`import ${name === "default" ? bound : pair(" as ")} from ${path};`);
   if (isFixed) imports.push("", "fixLocale();");
   const awaited = isAwaited ? [`const ${pair(": ")} = await ${dynamic};`] : [];
+  const definition = model ?? (isTyped ? `testModel(${local})` : local);
+  if (isRetyped && !inHook) statements.push(`const model = ${definition};`);
   if (!inHook) return [...imports, ...[...awaited, ...statements].flatMap((line) => ["", line])];
-  const body = [...awaited, ...statements, `model = ${model ?? local};`].map((line) => line.replaceAll(/^/gm, "  "));
-  return [...imports, "", "let model;", "beforeAll(async () => {", ...body, `}, ${loadTimeout});`];
+  const body = [...awaited, ...statements, `model = ${definition};`].map((line) => line.replaceAll(/^/gm, "  "));
+  const declaration = `let model${isTyped ? ": ReturnType<typeof testModel>" : ""};`;
+  return [...imports, "", declaration, "beforeAll(async () => {", ...body, `}, ${loadTimeout});`];
+}
+
+/** Returns `made` with a factory that takes any arguments, because guessed ones seldom have the declared types. */
+function withoutTypes({ made, name }: Source): string | undefined {
+  if (made === undefined || made.includes(placeOfPath)) return made;
+  const factory = name === "default" ? "make" : name;
+  const call = new RegExp(String.raw`(new )?(?<![\w$])${factory.replaceAll(/\W/g, "\\$&")}(?=[([])`);
+  return made.replace(call, (_, isNew) => (isNew ? `new (untyped(${factory}))` : `untyped(${factory})`));
 }

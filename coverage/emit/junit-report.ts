@@ -3,10 +3,19 @@ import type { CoverageItem } from "../plan/cover.ts";
 import { escape } from "./markup.ts";
 import type { Report } from "./report.ts";
 import { withNames } from "./transition-names.ts";
+import { violationLines } from "../invariants/describe.ts";
 
 export function toJUnit(reports: readonly Report[], coverageOf: (found: Report) => readonly CoverageItem[]): string {
   const suites = reports.map((found) => {
-    const items = coverageOf(found);
+    const { violations = [], unbroken = [] } = found.invariants ?? {};
+    const invariants = [
+      ...violations.map((one) => ({ id: one.invariant, covered: false, reason: violationLines(one).join(";") })),
+      ...unbroken.map((id) => ({ id, covered: true, reason: "" })),
+    ];
+    const items = [
+      ...coverageOf(found),
+      ...invariants.map((one) => ({ ...one, criterion: "invariants", unreachable: false })),
+    ];
     const named = withNames(found.names);
     const failures = items.filter(({ covered, unreachable }) => !covered && !unreachable).length;
     const skipped = items.filter(({ unreachable }) => unreachable).length;

@@ -1,5 +1,6 @@
 /** Gives names to the long sequences of steps with which several tests begin, so that a file spells each out once. */
 import { isVariableName } from "../values.ts";
+import { withTimes } from "./repeats.ts";
 
 export interface PrefixStep {
   /** The step as a string literal. */
@@ -57,14 +58,14 @@ export function sharePrefixes(
     for (const [at, node] of (paths[test] ?? []).entries()) {
       parts.push(steps[at]?.code ?? "");
       const isFork = node.tests > 1 && [...node.next.values()].every(({ tests }) => tests < node.tests);
-      if (node.name === undefined && isFork && parts.join(", ").length >= minSharedLength) {
+      if (node.name === undefined && isFork && withTimes(parts).join(", ").length >= minSharedLength) {
         node.name = nameOf(steps.slice(0, at + 1), taken);
         taken.add(node.name);
-        if (node.name !== "") constants.set(node.name, parts);
+        if (node.name !== "") constants.set(node.name, withTimes(parts));
       }
       if (node.name !== undefined && node.name !== "") parts = [`...${node.name}`];
     }
-    return parts;
+    return withTimes(parts);
   });
   return { constants, lists };
 }

@@ -1,16 +1,36 @@
 /** Parses a generated test file, so that regenerating the file can reuse its tests. */
 import type { KeptTest } from "../plan/plan.ts";
+import { nameOf, namesAlong, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
+import { times } from "../run/test-model.ts";
 
-const string = String.raw`"(?:[^"\\]|\\.)*"`;
-const argument = new RegExp(String.raw`${string}|\.\.\.(\w+)`, "g");
-/** The arguments of a call up to its end, or up to the result that it asserts. */
-const labelList = String.raw`((?:${string}|[^"){])*)`;
-const sharedPrefix = new RegExp(String.raw`^const (to\w+) = \[((?:${string}|[^"\]])*)\];$`, "gm");
-const begin = new RegExp(
-  String.raw`^ {4}const chart = startChart\(model(, ${string})?\)(?:\.after\(${labelList}\))?;$`,
-  "m",
-);
-const step = new RegExp(String.raw`^ {4}chart\.(send|ignore|settle|advance)\(${labelList}`, "gm");
+type Call = Extract<Syntax, { type: "CallExpression" }>;
+
+/** Lists the calls in a node in the order in which they run. */
+function callsIn(root: Syntax | null | undefined): Call[] {
+  return nodesIn(root)
+    .filter((node) => node.type === "CallExpression")
+    .sort((a, b) => a.end - b.end);
+}
+
+const testsIn = (file: Syntax | null): Call[] =>
+  callsIn(file).filter(({ callee }) => /^(it|test)$/.test(namesAlong(callee)[0] ?? ""));
+const methodOf = ({ callee }: Call): string => namesAlong(callee).at(-1) ?? "";
+
+/** Returns the positions of the skipped tests among all tests of a generated file. */
+export function skippedIn(text: string): number[] {
+  return testsIn(parseFile(text)).flatMap((test, at) => (methodOf(test) === "skip" ? [at] : []));
+}
+
+/** Whether a file has a test that starts no chart, or that makes an assertion of its own. */
+export function hasForeignTests(text: string): boolean {
+  return (
+    !isStandalone(text) &&
+    testsIn(parseFile(text)).some((test) => {
+      const names = callsIn(test).map(({ callee }) => namesAlong(callee)[0]);
+      return !names.includes("startChart") || names.includes("expect") || names.includes("assert");
+    })
+  );
+}
 
 /** Whether a file has the standalone format of the first release, which includes its own harness and does not import this package. */
 export function isStandalone(text: string): boolean {
@@ -20,27 +40,33 @@ export function isStandalone(text: string): boolean {
 /** Returns the input sequence of each test in a generated file, for `PlanOptions.keep`. */
 export function readKept(text: string): KeptTest[] {
   if (isStandalone(text)) return readStandalone(text);
-  const shared = new Map<string, string[]>();
-  const textsIn = (code: string): string[] =>
-    [...code.matchAll(argument)].flatMap(([one, name]) =>
-      name === undefined ? [JSON.parse(one) as string] : (shared.get(name) ?? []),
-    );
-  for (const [, name = "", code = ""] of text.matchAll(sharedPrefix)) shared.set(name, textsIn(code));
-  const kept = text
-    .split(/^ {2}it\(/m)
-    .slice(1)
-    .map((body) => {
-      const [, inputs = "", way = ""] = begin.exec(body) ?? [];
-      const [start = ""] = textsIn(inputs);
-      const before = textsIn(way).map((text) => text.replace(/^([\d.]+) ms/, "wait $1"));
-      const labels = [...body.matchAll(step)].flatMap(([, kind, code = ""]) =>
-        kind === "advance"
-          ? [[`wait ${Number.parseFloat(code)}`, ...textsIn(code)].join(" ")]
-          : kind === "settle"
-            ? [textsIn(code).join("=")]
-            : textsIn(code),
-      );
-      return { start, labels: [...before, ...labels] };
+  const file = parseFile(text);
+  const shared = new Map<string | undefined, string[]>();
+  const textsIn = (node: Syntax | null | undefined): string[] => {
+    if (node?.type === "Literal") return [String(node.value)];
+    if (node?.type === "TemplateLiteral") return [node.quasis[0]?.value.cooked ?? ""];
+    if (node?.type === "SpreadElement") return textsIn(node.argument);
+    if (node?.type === "ArrayExpression") return node.elements.flatMap(textsIn);
+    if (node?.type === "Identifier") return shared.get(node.name) ?? [];
+    if (node?.type !== "CallExpression" || methodOf(node) !== "times") return [];
+    const [count, ...steps] = node.arguments.flatMap(textsIn);
+    return times(Number(count), ...steps);
+  };
+  for (const node of nodesIn(file))
+    if (node.type === "VariableDeclarator") shared.set(nameOf(node.id), textsIn(node.init));
+  const labelsOf = (call: Call): string[] => {
+    const [method, texts] = [methodOf(call), call.arguments.flatMap(textsIn)];
+    if (method === "after") return texts.map((one) => one.replace(/^([\d.]+) ms/, "wait $1"));
+    if (method === "advance") return [`wait ${texts.join(" ")}`];
+    if (method === "settle") return [texts.join("=")];
+    return method === "send" || method === "ignore" ? texts : [];
+  };
+  const kept = testsIn(file)
+    .map(callsIn)
+    .filter((calls) => !calls.some((call) => methodOf(call) === "holds"))
+    .map((calls) => {
+      const [start = ""] = textsIn(calls.find((call) => methodOf(call) === "startChart")?.arguments[1]);
+      return { start, labels: calls.flatMap(labelsOf) };
     })
     .filter(({ labels }) => labels.length > 0);
   // A long path is split into several tests, and the last of them contains the whole path. Its prefixes are dropped.

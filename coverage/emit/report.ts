@@ -5,6 +5,9 @@ import type { MutationReport } from "../mutate/mutate.ts";
 import type { Plan } from "../plan/plan.ts";
 import { describeTransition } from "./transition-names.ts";
 import type { RunResult } from "../run/run.ts";
+import { type InvariantReport, invariantReport } from "../invariants/describe.ts";
+import { stubbedItems } from "../plan/stubbed.ts";
+import { criterionOf } from "../plan/items.ts";
 
 /** The result of running a generated test file. */
 export interface WrittenResult {
@@ -50,6 +53,10 @@ export interface Report {
   readonly mutation: MutationReport | null;
   /** The result of running the generated file with its test runner, or null if no file was run. */
   readonly written: WrittenResult | null;
+  /** The ids of the covered items that were reached only through a stubbed guard. */
+  readonly stubbed?: readonly string[];
+  /** The result of the search for violations, if the model has invariants. */
+  readonly invariants?: InvariantReport;
 }
 
 /** @param parts `places` has the `file:line` of transitions, by their ids. */
@@ -109,6 +116,8 @@ export function report(
     run: run === undefined ? null : { tests: run.tests.length, failed: run.failed, steps: run.steps, left: run.left },
     mutation: mutation ?? null,
     written: null,
+    stubbed: stubbedItems(plan),
+    ...(plan.invariants && { invariants: invariantReport(plan.invariants, graph.chart.actors) }),
   };
 }
 
@@ -133,6 +142,16 @@ export function listed({ uncovered }: Report, isUnreachable: boolean): (readonly
     .filter(({ id, unreachable }) => unreachable === isUnreachable && !isImplied(id))
     .sort((a, b) => rank(a) - rank(b))
     .map(({ id, reason }) => [id, reason]);
+}
+
+/** Lists the states and transitions that were reached only through a stub. */
+export const listedStubbed = ({ stubbed = [] }: Report): string[] =>
+  stubbed.filter((id) => /^(state|transition) /.test(id));
+
+/** Returns the words that follow a criterion's count if stubs have contributed to it. */
+export function stubbedShare({ stubbed = [] }: Report, criterion: string): string {
+  const count = stubbed.filter((id) => criterionOf(id) === criterion).length;
+  return count === 0 ? "" : `, ${count} only through stubs`;
 }
 
 /** Formats the mutation score both with and without the equivalent mutants. */

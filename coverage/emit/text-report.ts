@@ -1,7 +1,8 @@
 /** Formats a coverage report for a terminal. */
 import type { MutationReport } from "../mutate/mutate.ts";
-import { counted, listed, percent, type Report, scoreText, sizeOf } from "./report.ts";
+import { counted, listed, listedStubbed, stubbedShare, percent, type Report, scoreText, sizeOf } from "./report.ts";
 import { withNames } from "./transition-names.ts";
+import { invariantLines } from "../invariants/describe.ts";
 
 const maxListed = 40;
 
@@ -10,7 +11,7 @@ export function toText(found: Report): string {
     `${found.machine}: ${sizeOf(found)}`,
     ...found.criteria.map(
       ({ criterion, covered, total, unreachable, ratio }) =>
-        `  ${criterion.padEnd(12)} ${percent(ratio).padStart(6)}  ${covered} of ${total}${unreachable === 0 ? "" : `, ${unreachable} unreachable`}`,
+        `  ${criterion.padEnd(12)} ${percent(ratio).padStart(6)}  ${covered} of ${total}${stubbedShare(found, criterion)}${unreachable === 0 ? "" : `, ${unreachable} unreachable`}`,
     ),
     ...sections(
       "unreachable",
@@ -20,11 +21,13 @@ export function toText(found: Report): string {
       "not covered",
       listed(found, false).map((line) => line.join(": ")),
     ),
+    ...sections("reached only through a stubbed guard", listedStubbed(found)),
     ...sections("limits met", found.cuts),
     ...sections("notes", found.notices),
     ...sections("look at the chart", found.lint),
     ...sections("the model is wrong", found.wrongClaims),
     ...sections("what threw (the payload may be at fault)", thrownLines(found.failures)),
+    ...invariantLines(found.invariants),
     ...(found.run === null
       ? []
       : [

@@ -14,13 +14,13 @@ export interface Frozen {
 }
 
 /** Returns the frozen state that applies to the code that called `wrapper`, or null if the real source applies. */
-export type StateFor = (wrapper: (...args: never[]) => unknown) => Frozen | null;
+export type StateFor<State = Frozen> = (wrapper: (...args: never[]) => unknown) => State | null;
 
 /** The start of virtual time, 1 January 2030. It is later than the past dates that code usually contains. */
 export const epochMs = 1_893_456_000_000;
 
-export interface Call {
-  readonly state: Frozen;
+export interface Call<State = Frozen> {
+  readonly state: State;
   readonly self: unknown;
   readonly args: readonly unknown[];
   /** Calls or constructs the original, by default with the same arguments. */
@@ -38,11 +38,11 @@ export const isReplaced = (value: object): boolean => replacements.has(value);
  * that `applies` accepts. A proxy keeps the original's properties. It also has no source text, so the tracer never runs
  * a copy of it, which could reach the real source.
  */
-export function replace(
-  stateFor: StateFor,
+export function replace<State>(
+  stateFor: StateFor<State>,
   owner: object | undefined,
   name: string,
-  fake: (call: Call) => unknown,
+  fake: (call: Call<State>) => unknown,
   applies: (args: readonly unknown[], isNew: boolean) => boolean = () => true,
 ): void {
   const original: unknown = owner === undefined ? undefined : Reflect.get(owner, name);

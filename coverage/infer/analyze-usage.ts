@@ -29,7 +29,7 @@ import {
   type Uses,
 } from "./recording-proxy.ts";
 import type { FieldWrite } from "./relevant-context.ts";
-import { declaredAt, declaredTypes, type Declared } from "./declared-types.ts";
+import { declaredAt, declaredTypes, numericNames, type Declared } from "./declared-types.ts";
 import { Defaults } from "./defaults.ts";
 import { Template, valueAt } from "./samples.ts";
 import { nodesAround, type SourceFile } from "./source-file.ts";
@@ -95,6 +95,7 @@ export class UsageAnalysis {
   readonly #templates = new Map<string, { readonly size: number; readonly template: Template }>();
   readonly #extended = new Map<string, number>();
   readonly #declared: ReadonlyMap<string, Declared>;
+  readonly #numeric: ReadonlySet<string>;
   readonly defaults = new Defaults();
   readonly #attempts = new Map<string, number>();
   /** The operations that guards and actions apply to the context. */
@@ -112,7 +113,8 @@ export class UsageAnalysis {
   readonly largest: number;
   initialContext: unknown;
 
-  constructor(chart: Chart, stepper: Stepper, file: SourceFile) {
+  constructor(chart: Chart, stepper: Stepper, file: SourceFile, invariants: readonly unknown[] = []) {
+    this.#numeric = numericNames(nodesAround(file));
     this.#declared = declaredTypes(file);
     this.#chart = chart;
     this.#stepper = stepper;
@@ -131,7 +133,8 @@ export class UsageAnalysis {
       const actions = [...node.exit, { params: node.output }, ...named];
       this.#analyzeTransition({ actions, target: [node], eventType: "" } as never, "xstate.other");
     }
-    const inGuards = chart.transitions.flatMap(({ id }) => literalsOfGuard(chart.guardOf(id), chart.machine));
+    const guards = [...chart.transitions.map(({ id }) => chart.guardOf(id)), ...invariants];
+    const inGuards = guards.flatMap((guard) => literalsOfGuard(guard, chart.machine));
     const inFiles = literalsIn(nodesAround(file));
     this.largest = 1 + Math.max(minCounterLimit, ...[...inGuards, ...inFiles].filter(isSmall));
     const own = syntaxOfMachine(chart.machine);
@@ -272,7 +275,13 @@ export class UsageAnalysis {
       return declaredAt(this.#declared.get(type), path) ?? stored;
     };
     for (const path of ["", ...uses.keys()]) addDeclared(uses, path, typeAt(path), path === "" ? 0 : 1);
-    const template = new Template(uses, { key: type, defaults: this.defaults, likeAt, declaredAt: typeAt });
+    const template = new Template(uses, {
+      key: type,
+      defaults: this.defaults,
+      likeAt,
+      declaredAt: typeAt,
+      numeric: this.#numeric,
+    });
     this.#templates.set(type, { size: uses.size, template });
     return template;
   }

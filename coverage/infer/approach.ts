@@ -77,7 +77,9 @@ export function approach(search: Surroundings, id: string, evaluation: Reached, 
       : [];
   const consider = (taken: Taken, before: Progress): void => {
     const { reached, comparisons } = taken;
-    const own = executor.chart.byId.get(id)?.event === "" && ownOf(taken).length > 0 ? ownOf(taken) : probe(reached);
+    // An invariant, like the guard of an eventless transition, needs no event of its own.
+    const own =
+      (executor.chart.byId.get(id)?.event ?? "") === "" && ownOf(taken).length > 0 ? ownOf(taken) : probe(reached);
     const { sites, distance } = own.length > 0 ? progressOf(own) : before;
     const countNew = (facts: readonly string[]): number =>
       facts.map((fact) => `${sites} ${distance} ${fact}`).filter((fact) => seen.size < seen.add(fact).size).length;

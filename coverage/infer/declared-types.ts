@@ -208,6 +208,31 @@ export function declaredTypes(file: SourceFile): Map<string, Declared> {
   return types;
 }
 
+/** Returns the kind of value that a node gives a property: `reps: number`, `reps: z.number().int()` or `reps: 0`. */
+function kindIn(value: TypeNode | undefined): Declared["kind"] | undefined {
+  if (value === undefined) return undefined;
+  if (value.type === "Literal") return constant(value["value"])[0]?.kind;
+  if (value.type === "TSUnionType") return many(value, "types").map(kindIn).find(Boolean);
+  if (value.type !== "CallExpression") return keywords[value.type];
+  const kind = (["number", "string", "boolean"] as const).find((name) => name === textOf(value, "callee", "property"));
+  return kind === undefined
+    ? kindIn(one(value, "callee", "object"))
+    : ({ number: "number", string: "text", boolean: "flag" } as const)[kind];
+}
+
+/** Returns the property names that some files use only for numbers. They type the fields that nothing else does. */
+export function numericNames(nodes: readonly Syntax[]): Set<string> {
+  const [numeric, others] = [new Set<string>(), new Set<string>()];
+  for (const node of nodes.filter(({ type }) => /^(Property|TSPropertySignature)$/.test(type))) {
+    const kind = kindIn(one(node, "value") ?? one(node, "typeAnnotation", "typeAnnotation"));
+    if (kind !== undefined) (kind === "number" ? numeric : others).add(textOf(node, "key"));
+  }
+  // These names are too general to mean the same everywhere.
+  return new Set(
+    [...numeric].filter((name) => !others.has(name) && !/^(value|data|payload|output|input|error)$/.test(name)),
+  );
+}
+
 /** Finds one type of `types`, which is either `{ events: {} as Events }` or `{} as { events: Events }`. */
 function partOf(types: Syntax, name: string, file: SourceFile): TypeNode | undefined {
   const whole = one(types, "typeAnnotation");

@@ -1,7 +1,7 @@
 /** Executes the steps of the payload search on a traced copy of the chart. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { stubChecks, type Check } from "../actions.ts";
-import { readChart, type Chart, type TransitionInfo } from "../chart.ts";
+import { readChart, type Chart, type GuardRun, type TransitionInfo } from "../chart.ts";
 import { clockReads } from "../freeze.ts";
 import { defineModel } from "../model.ts";
 import { declaredFor, matches } from "../plan/declared.ts";
@@ -14,6 +14,7 @@ import type { SourceFile } from "./source-file.ts";
 import { Cases, type Action } from "./inferred-cases.ts";
 import { attempt, join, probe, recordingProxy, spy, useAt } from "./recording-proxy.ts";
 import { Tracer, type Comparison } from "./tracer.ts";
+import { failureOf, type Invariant, type Invariants, observing } from "../invariants/evaluate.ts";
 
 /** A state that the search has reached. The chain of parents is the route to it. */
 export interface Reached {
@@ -57,6 +58,8 @@ export class Executor {
   steps = 0;
   /** The ids of the transitions whose guards have read the context. */
   readonly readsContext = new Set<string>();
+  /** The invariants that have not failed yet. The search treats each as a guard, with an id like a transition's. */
+  readonly invariants: Map<string, Invariant>;
   readonly #stepper: Stepper;
   readonly #eventTypes: readonly string[];
   readonly #patterns = new Set<string>();
@@ -64,10 +67,16 @@ export class Executor {
   #guards: string[] = [];
   #checks: Check[] = [];
 
-  constructor(machine: AnyStateMachine, source: SourceFile | string) {
+  constructor(machine: AnyStateMachine, source: SourceFile | string, invariants: Invariants = {}) {
+    this.invariants = new Map(Object.entries(invariants).map(([name, one]) => [`invariant ${name}`, one]));
     this.chart = readChart(machine);
     this.#stepper = new Stepper(this.chart, { ...defineModel(machine), input: recordingProxy(new Map()) } as never);
-    this.usage = new UsageAnalysis(this.chart, this.#stepper, typeof source === "string" ? { text: source } : source);
+    this.usage = new UsageAnalysis(
+      this.chart,
+      this.#stepper,
+      typeof source === "string" ? { text: source } : source,
+      Object.values(invariants),
+    );
     this.#literals = new Set(this.usage.literals);
     stubChecks(this.chart, (check) => this.#checks.push(check));
     this.cases = new Cases(this.usage);
@@ -178,7 +187,32 @@ export class Executor {
       if (/^[=!]=/.test(operator) && typeof other === "string" && this.#literals.has(other))
         this.usage.defaults.noteComparison(value, other);
     }
-    return { reached, step, comparisons, guards: this.#guards, checks: this.#checks };
+    return {
+      reached,
+      step: this.#withInvariants(step, reached),
+      comparisons,
+      guards: this.#guards,
+      checks: this.#checks,
+    };
+  }
+
+  /** Traces the invariants after a step, and adds their results to those of its guards. */
+  #withInvariants(step: Step, reached: Reached): Step {
+    if (this.invariants.size === 0 || step.error !== null) return step;
+    if (routeTo(reached).some(({ action }) => action.stubs !== undefined)) return step;
+    const { world } = step;
+    const { comparisons } = this.tracer;
+    for (const [id, invariant] of this.invariants) {
+      const value = failureOf(invariant, world) === undefined;
+      const run: GuardRun = ({ call }) => call?.(invariant as AnyFunction, world.snapshot as never, undefined) === true;
+      // The step's own comparisons may have filled the tracer's list.
+      this.tracer.comparisons = [];
+      observing(world, () => this.chart.observeGuard?.(id, run, value));
+      comparisons.push(...this.tracer.comparisons);
+      this.chart.outcomes.push({ transition: id, condition: "", value });
+      if (!value) this.invariants.delete(id);
+    }
+    return { ...step, outcomes: [...step.outcomes, ...this.chart.outcomes.splice(0)] };
   }
 
   /**

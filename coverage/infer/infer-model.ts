@@ -17,7 +17,7 @@ import { keyOf } from "../values.ts";
 import { startMove, type SearchMove } from "./analyze-usage.ts";
 import { approach, byProgress, progressOf, type Progress } from "./approach.ts";
 import { Executor, routeTo, yearMs, type Executed, type Reached } from "./executor.ts";
-import { isPlaceholder, outsideGuards, outsideTest, placeholderGuards } from "./functions.ts";
+import { isPlaceholder, placeholderGuards } from "./functions.ts";
 import type { Action, Case } from "./inferred-cases.ts";
 import { attempt } from "./recording-proxy.ts";
 import { project, relevantPaths } from "./relevant-context.ts";
@@ -26,6 +26,8 @@ import { replacements } from "./solve.ts";
 import { nodesAround, type SourceFile } from "./source-file.ts";
 import type { Comparison } from "./tracer.ts";
 import { sampleOf, tryVariants } from "./variants.ts";
+import type { Invariants } from "../invariants/evaluate.ts";
+import { outsideGuards, outsideTest } from "./outside.ts";
 
 export interface FindOptions {
   /** The source text of the machine's file. Its literals become candidate values, and its types shape the payloads. */
@@ -77,9 +79,15 @@ export function findModel(machine: AnyStateMachine | MachineLike, options: FindO
   return findModelIn({ text: options.source ?? "" }, machine as AnyStateMachine, options);
 }
 
-/** Like `findModel`, but also reads the literals and types of the files that the machine's file imports. */
-export function findModelIn(file: SourceFile, machine: AnyStateMachine, options: FindOptions = {}): Found {
-  return new Search(machine, file, options).run();
+/** Like `findModel`, but also reads the literals and types of imported files, and tries to break `invariants`. */
+export function findModelIn(
+  file: SourceFile,
+  machine: AnyStateMachine,
+  options: FindOptions = {},
+  invariants?: Invariants,
+): Found {
+  const found = new Search(machine, file, options, invariants).run();
+  return invariants === undefined ? found : { ...found, model: { ...found.model, invariants } as Model };
 }
 
 class Search {
@@ -123,11 +131,12 @@ class Search {
   #lastResult = 0;
   #paths = { count: -1, list: [] as readonly string[] };
 
-  constructor(machine: AnyStateMachine, file: SourceFile, options: FindOptions) {
+  constructor(machine: AnyStateMachine, file: SourceFile, options: FindOptions, invariants?: Invariants) {
     this.#machine = machine;
     this.#options = options;
     this.#effort = options.effort ?? 1;
-    this.#executor = new Executor(machine, file);
+    this.#executor = new Executor(machine, file, invariants);
+    for (const id of this.#executor.invariants.keys()) this.#goals.set(id, [item.guard(id, "", false)]);
     const { chart, tracer } = this.#executor;
     this.#isOutside = outsideTest(chart.machine, nodesAround(file));
     const proofs = new Proofs(chart);
@@ -159,8 +168,9 @@ class Search {
     this.#extend(1);
     for (let turn = 0; !this.#isOver(); turn += 1) {
       const open = [...this.#goals.keys()].filter((id) => this.#isOpen(id));
-      const taken = [...this.#goals.keys()].filter((id) => this.#covered.has(item.transition(id))).length;
-      this.#options.onProgress?.({ steps: this.#executor.steps, taken, total: this.#goals.size });
+      const ids = [...this.#goals.keys()].filter((id) => this.#executor.chart.byId.has(id));
+      const taken = ids.filter((id) => this.#covered.has(item.transition(id))).length;
+      this.#options.onProgress?.({ steps: this.#executor.steps, taken, total: ids.length });
       const isStuck = this.#executor.steps - this.#lastResult > approachSteps.after && !this.#isVarying;
       if (isStuck) this.#approachGuards();
       const gain = this.#gains.shift();

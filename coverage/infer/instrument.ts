@@ -2,7 +2,7 @@
  * Rewrites a function so that it reports the operands of its comparisons, as coverage-guided fuzzers do. The rewritten copy gets the
  * variables of the original's closure from V8's inspector, so the user's files need no loader hook.
  */
-import { Session } from "node:inspector";
+import { closureOf } from "./closures.ts";
 import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, readable, type Syntax } from "./syntax.ts";
 
 /**
@@ -249,33 +249,4 @@ export function instrument(original: AnyFunction, hooks: Hooks): Instrumented | 
     // The function uses `super` or `import.meta`, which are valid only where it was written.
     return null;
   }
-}
-
-/** Reads the variables with the given names from a function's closure. An in-thread inspector session replies synchronously. */
-function closureOf(original: AnyFunction, names: ReadonlySet<string>): Map<string, unknown> {
-  const exchange = {
-    original,
-    scopes: [] as { readonly description: string; readonly object: Record<string, unknown> }[],
-  };
-  const session = new Session();
-  session.connect();
-  Reflect.set(globalThis, hooksName, exchange);
-  session.post("Runtime.evaluate", { expression: `${hooksName}.original` }, (_, evaluated) => {
-    session.post(
-      "Runtime.getProperties",
-      { objectId: evaluated?.result.objectId ?? "", ownProperties: true },
-      (__, found) => {
-        const objectId = found?.internalProperties?.find(({ name }) => name === "[[Scopes]]")?.value?.objectId ?? "";
-        const functionDeclaration = `function () { ${hooksName}.scopes = [].slice.call(this); }`;
-        session.post("Runtime.callFunctionOn", { objectId, functionDeclaration });
-      },
-    );
-  });
-  Reflect.deleteProperty(globalThis, hooksName);
-  session.disconnect();
-  const variables = new Map<string, unknown>();
-  for (const { description, object } of exchange.scopes.toReversed())
-    for (const name of description === "Global" ? [] : names)
-      if (Object.hasOwn(object, name)) variables.set(name, object[name]);
-  return variables;
 }

@@ -28,6 +28,7 @@ const textCalls =
   /^(trim.*|to(Locale)?(Lower|Upper)Case|split|startsWith|endsWith|match|replace.*|substr.*|pad.*|normalize|search|charAt)$/;
 const dateCalls = /^(getTime|toISOString|getFullYear|toLocaleDateString|toLocaleTimeString)$/;
 
+const quantities = /^(reps|weight|age|qty|cents|cost|speed|distance|delta|offset|rating|damage|hours|days|lat|lng)$/;
 const isBranch = (name: unknown): name is string => typeof name === "string" && /^\w+=>$/.test(name);
 /** Whether code only looks up keys in a value, as in a `Map`, a `Set` or `Headers`. Such a value is searched like a list. */
 const isTable = (use?: Use): boolean => /^((get|has),?)+$/.test([...(use?.calls ?? [])].join());
@@ -156,6 +157,8 @@ export interface Hints {
   /** Returns the initial value of the context field that a payload field is assigned to. */
   readonly likeAt?: (path: string) => unknown;
   readonly declaredAt?: (path: string) => Declared | undefined;
+  /** The names that the machine's files use only for numbers. */
+  readonly numeric?: ReadonlySet<string>;
 }
 
 export class Template {
@@ -168,14 +171,15 @@ export class Template {
   /** The values of the fields whose declared type is a union of literals. */
   readonly #members = new Map<string, readonly unknown[]>();
 
-  constructor(uses: Uses, { key = "", defaults = new Defaults(), likeAt, declaredAt }: Hints = {}) {
+  constructor(uses: Uses, { key = "", defaults = new Defaults(), likeAt, declaredAt, numeric }: Hints = {}) {
     this.#shape = shapeOf(uses);
     this.#defaults = defaults;
     const places: PayloadSlot[] = [];
     const visit = (shape: PayloadShape): void => {
       const { path } = shape;
       const [like, declared] = path === "" ? [] : ([likeAt?.(path), declaredAt?.(path)] as const);
-      const kind = path === "" ? "object" : kindOf(shape, like, declared);
+      const found = path === "" ? "object" : kindOf(shape, like, declared);
+      const kind = found === "any" && (numeric?.has(shape.name) || quantities.test(shape.name)) ? "number" : found;
       this.#kinds.set(path, kind);
       if (path !== "") places.push({ path, kind });
       const members = declared?.kind === kind ? (declared.values ?? []) : [];
@@ -292,7 +296,7 @@ function functionFor(name: string, value: unknown): unknown {
     name === "()" ? value : ((isListed ? args : args[0]) as Callbacks)[key]?.(value);
   const call = isListed ? `(...on) => on[${key}]` : `(on) => on.${key}`;
   const text = (): string =>
-    name === "()" ? `() => ${literal(value).replace(/^\{[^]*$/, "($&)")}` : `${call}(${literal(value)})`;
+    name === "()" ? `() => ${literal(value).replace(/^\{[^]*$/, "($&)")}` : `${call}?.(${literal(value)})`;
   return Object.assign(withText(run, text), { [name]: value });
 }
 

@@ -57,14 +57,27 @@ function typescript(jsx: boolean): typeof Parser {
 }
 
 /** Parses a file of JavaScript or TypeScript, with or without JSX. Its nodes have line numbers. Returns null if it is invalid. */
-export function parseFile(text: string): Syntax | null {
-  const given: Options = { ...options, sourceType: "module", allowReturnOutsideFunction: false, locations: true };
+export function parseFile(text: string, more: Pick<Options, "onComment"> = {}): Syntax | null {
+  const given: Options = {
+    ...options,
+    ...more,
+    sourceType: "module",
+    allowReturnOutsideFunction: false,
+    locations: true,
+  };
   return firstOf([
     () => javascript().parse(text, given),
     () => typescript(false).parse(text, given),
     () => typescript(true).parse(text, given),
     () => javascript().parse(text, { ...options, locations: true }),
   ]);
+}
+
+/** Lists the texts of a file's comments. */
+export function commentsIn(text: string): string[] {
+  const comments = new Map<number, string>();
+  parseFile(text, { onComment: (_, comment, start) => void comments.set(start, comment) });
+  return [...comments.values()];
 }
 
 const isNode = (value: unknown): value is Syntax => typeof (value as Partial<Syntax> | null)?.type === "string";

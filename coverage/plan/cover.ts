@@ -5,6 +5,7 @@ import { criterionOf, item, namedItems } from "./items.ts";
 import { lint } from "./lint.ts";
 import { Proofs } from "./proofs.ts";
 import { Reasons } from "./reasons.ts";
+import { unknownOptions } from "../model.ts";
 
 export interface CoverageItem {
   readonly id: string;
@@ -90,7 +91,7 @@ export function coverageOf(
     criteria: criteria.filter((criterion) => wanted.has(criterion)).map((criterion) => sum(criterion, items)),
     complete: graph.cuts.length === 0,
     cuts: graph.cuts,
-    notices: [...graph.notices].sort(),
+    notices: [...unknownOptions(graph.model), ...[...graph.notices].sort()],
     lint: lint(graph.chart, proofs),
     failures: [...graph.failures.values()],
     wrongClaims: wrong,

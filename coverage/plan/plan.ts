@@ -60,6 +60,33 @@ export interface PlanTest {
   readonly covers: readonly string[];
 }
 
+/** A sequence of inputs that breaks an invariant. */
+export interface Violation {
+  /** The name of the invariant. */
+  readonly invariant: string;
+  /** How it fails: `returned false`, or `threw: …`. */
+  readonly message: string;
+  /** The shrunk sequence. The invariant fails after its last step, and not before. */
+  readonly test: PlanTest;
+}
+
+/** What the search for violations has found, and how far it went. */
+export interface InvariantCheck {
+  readonly violations: readonly Violation[];
+  /** The names of the invariants for which no violation was found. */
+  readonly unbroken: readonly string[];
+  /** Whether `unbroken` hold in every state that the model's inputs can reach. */
+  readonly exhaustive: boolean;
+  /** The number of distinct states that were checked. */
+  readonly states: number;
+  /** Every sequence of the model's inputs was checked up to this number of steps. */
+  readonly depth: number;
+  /** The reasons why the search was not exhaustive. */
+  readonly gaps: readonly string[];
+  /** Whether the payloads are inferred. */
+  readonly isInferred: boolean;
+}
+
 export interface Plan {
   readonly model: AnyModel;
   readonly seed: number;
@@ -71,6 +98,8 @@ export interface Plan {
   readonly graph: Graph;
   /** Set by `steadyPlan` if steps read a clock or draw random numbers. A generated file then imports through `seeded`. */
   readonly needsSeed?: boolean;
+  /** The result of the search for violations, if the model has invariants. */
+  readonly invariants?: InvariantCheck;
 }
 
 /** The inputs of a test from an earlier plan. The planner recomputes the expectations. */
@@ -102,7 +131,7 @@ const maxDiversions = 5;
 const maxReplans = 10;
 
 /** @throws MachineFailure when the machine does not start. */
-export function planTests(model: AnyModel, options: PlanOptions = {}): Plan {
+export function planCoverage(model: AnyModel, options: PlanOptions = {}): Plan {
   const cover = options.cover ?? model.cover ?? usualCriteria;
   const graph = new Graph(model, cover, options.canDo);
   graph.explore(options.onProgress);

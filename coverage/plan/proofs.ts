@@ -67,12 +67,22 @@ export class Proofs {
     const guard = this.#chart.guardOf(id);
     if (constantOf(guard) === false) return "its guard is the constant false";
     if (event === "") return undefined;
-    if (node.type === "final" && node.parent?.parent === undefined) return "the machine stops when it enters its state";
+    if (node.type === "final" && node.parent?.type === "compound" && node.parent.parent === undefined)
+      return "the machine stops when it enters its state";
     if (event === `xstate.done.state.${node.id}` && source === "") return "the machine stops when it is done";
     if (event === `xstate.done.state.${node.id}` && !nodesBelow(node).some(({ type }) => type === "final"))
       return "its state contains no final state";
-    const onDone = (node.type === "final" && node.parent?.transitions.get(`xstate.done.state.${node.parent.id}`)) || [];
-    if (/^xstate\.(after|\w+\.actor)\./.test(event) && alwaysLeaves(onDone, node.parent as AnyStateNode))
+    const onDone =
+      (node.type === "final" &&
+        node.parent?.type === "compound" &&
+        node.parent?.transitions.get(`xstate.done.state.${node.parent.id}`)) ||
+      [];
+    if (
+      /^xstate\.(after|\w+\.actor)\./.test(event) &&
+      isOutsideRegions(node) &&
+      !definitionsOf(node).some(({ eventType }) => eventType.includes("*")) &&
+      alwaysLeaves(onDone, node.parent as AnyStateNode)
+    )
       return "its state is final, and the parent's onDone leaves it at once";
     // XState takes eventless transitions before any event, even a raised one.
     const always = definitionsOf(node).filter(({ eventType }) => eventType === "");
@@ -85,7 +95,7 @@ export class Proofs {
 }
 
 /** Returns the states that a history state enters if it has nothing to restore. A target is an id, or a path below its parent. */
-function defaultTargetsOf({ config, machine, parent }: AnyStateNode): AnyStateNode[] {
+export function defaultTargetsOf({ config, machine, parent }: AnyStateNode): AnyStateNode[] {
   if (parent === undefined) return [];
   if (config.target === undefined || config.target === "") return [parent];
   const below = nodesBelow(parent);
@@ -96,6 +106,11 @@ function defaultTargetsOf({ config, machine, parent }: AnyStateNode): AnyStateNo
     // A target that is not understood here proves nothing about the parent's states.
     return found ?? below;
   });
+}
+
+/** In a parallel region, a transition of another region can preempt that of a state. */
+function isOutsideRegions({ parent }: AnyStateNode): boolean {
+  return parent === undefined || (parent.type !== "parallel" && isOutsideRegions(parent));
 }
 
 /** Whether one of the transitions is always enabled, and each of them leads to a sibling of `node`. */

@@ -4,50 +4,65 @@
  * reaches with those payloads.
  */
 import { runInThisContext } from "node:vm";
-import { type Criterion, planTests, readKept, repeatTests, usualCriteria } from "../coverage.ts";
+import { type Criterion, readKept, repeatTests, usualCriteria } from "../coverage.ts";
 import { isStandalone } from "../emit/read-test-file.ts";
 import { nameOf, nodesIn, parseFile } from "../infer/syntax.ts";
 import { type AnyModel, defineModel } from "../model.ts";
-import { criterionOf } from "../plan/items.ts";
-import { withSkipped } from "./skipped.ts";
+import { criterionOf, item } from "../plan/items.ts";
+import { type Plan, planCoverage } from "../plan/plan.ts";
 
 const structural: ReadonlySet<Criterion> = new Set(["states", "transitions"]);
 
-/** Today's files assert each step in its own call, and either list their `fields` or name `--strict` in line one. */
 export function isOfEarlierRelease(text: string): boolean {
-  return (
-    isStandalone(text) ||
-    /^ {4}chart\.is\(/m.test(text) ||
-    !/^const startChart = startChartWith\(\{\s+fields:|^\/\/ @ts-nocheck: written by .* --strict\b/m.test(text)
-  );
+  return /^\/\/ @ts-nocheck: written by /m.test(text);
 }
+
+/** Since 0.3.0, a file asserts each step in its own call, and has a step for every guard of the states that it reaches. */
+const triesEveryGuard = (text: string): boolean => !isStandalone(text) && !/^\s*chart\.is\(/m.test(text);
 
 /**
  * @param given the user's model, or the bare machine
- * @param inferred the model that today's search has inferred. It contributes only the abstraction and the limits.
+ * @param today the plan of today's search. Its model contributes only the abstraction, the limits and the waits.
  */
 export function coversChart(
   text: string,
   given: AnyModel,
-  inferred: AnyModel,
+  today: Plan,
+  isInferred: boolean,
   criteria?: readonly Criterion[],
 ): boolean {
-  const { abstract, limits } = inferred;
-  const bounds = { ...(abstract === undefined ? {} : { abstract }), ...(limits === undefined ? {} : { limits }) };
+  const { abstract, limits, waits } = today.model;
+  const bounds = {
+    ...(abstract && { abstract }),
+    ...(limits && { limits }),
+    ...(waits && triesEveryGuard(text) && { waits }),
+  };
   const model =
-    isStandalone(text) || given === inferred ? given : defineModel(given.machine, { ...inlineModel(text), ...bounds });
-  const kept = readKept(withSkipped(text, [])).filter(({ labels }) => labels.length > 0);
+    isStandalone(text) || !isInferred ? given : defineModel(given.machine, { ...inlineModel(text), ...bounds });
+  const kept = readKept(text).filter(({ labels }) => labels.length > 0);
   const repeated = repeatTests(model, kept);
   const stepCount = kept.reduce((sum, { labels }) => sum + labels.length, 0);
   if (repeated.reduce((sum, { steps }) => sum + steps.length, 0) !== stepCount) return false;
   const cover = criteria ?? model.cover ?? usualCriteria;
   const wanted = cover.filter((criterion) => structural.has(criterion));
-  const plan = planTests(model, { cover });
+  const plan = planCoverage(model, { cover });
   const covered = new Set([
     ...repeated.flatMap(({ covers }) => covers),
     ...plan.graph.starts.flatMap(({ items }) => items),
   ]);
-  return plan.tests.flatMap(({ covers }) => covers).every((id) => covered.has(id) || !wanted.includes(criterionOf(id)));
+  // Tests end before a step that does not repeat, so what lies behind one is missing from today's plan too.
+  const possible = new Set(today.tests.flatMap(({ covers }) => covers));
+  // A new transition may need a payload that the file lacks. It shows in a guard that the file never evaluates.
+  const untried = today.graph.chart.transitions
+    .filter(
+      ({ id, source }) => (source === "" || covered.has(item.state(source))) && !covered.has(item.guard(id, "", false)),
+    )
+    .map(({ id }) => item.transition(id));
+  const reachable = [
+    ...plan.tests.flatMap(({ covers }) => covers),
+    ...(triesEveryGuard(text) && cover.includes("guards") ? untried : []),
+  ];
+  return reachable.every((id) => covered.has(id) || !possible.has(id) || !wanted.includes(criterionOf(id)));
 }
 
 /**

@@ -5,6 +5,7 @@ import { basename, isAbsolute, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import { locateInvalid } from "./locate-invalid.ts";
+import { unblocked } from "../side-effects/block.ts";
 
 /**
  * @param files the absolute paths of the user's files that were being loaded.
@@ -30,7 +31,7 @@ export function locateError(error: unknown, files: readonly string[], cwd: strin
   if (found !== undefined || !(error instanceof SyntaxError)) return found ?? "";
   // Node.js attaches no place to the syntax error of an imported module, but its syntax check prints one.
   for (const file of files.filter((path) => /\.[cm]?js$/.test(path))) {
-    const place = inText(spawnSync(process.execPath, ["--check", file], { encoding: "utf8" }).stderr);
+    const place = inText(unblocked(() => spawnSync(process.execPath, ["--check", file], { encoding: "utf8" })).stderr);
     if (place !== undefined) return place;
   }
   return "";

@@ -1,5 +1,7 @@
 /** Plans the tests of each machine in a project's files, measures their coverage, and writes or checks their files. */
+import { existsSync } from "node:fs";
 import { Server } from "node:net";
+import { setTimeout } from "node:timers/promises";
 import { basename, dirname, relative, resolve } from "node:path";
 import { toCodedError, UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
@@ -8,7 +10,6 @@ import {
   fixLocale,
   MachineFailure,
   mutate,
-  planTests,
   readKept,
   report,
   runPlan,
@@ -29,10 +30,24 @@ import { adoptEnvironmentOf, type LoadOptions } from "./load.ts";
 import { locateMachine } from "./locate.ts";
 import { testPathOf } from "./placement.ts";
 import { runnerAt, setupOf } from "./runners.ts";
-import { searchModel, throttled } from "./search.ts";
-import { withoutSkipped, withSkipped } from "./skipped.ts";
+import { homeOf, searchModel, throttled } from "./search.ts";
+import { withoutSkipped } from "./skipped.ts";
 import { findTargets, isFolder } from "./targets.ts";
 import { commandOf, readExisting, reproduciblePlan, writeTests } from "./test-file.ts";
+import { childOf } from "../children.ts";
+import { outsideTest } from "../infer/outside.ts";
+import { attempt } from "../infer/recording-proxy.ts";
+import { nodesAround } from "../infer/source-file.ts";
+import { checkInvariants } from "../invariants/check.ts";
+import { unknownOptions } from "../model.ts";
+import { planCoverage } from "../plan/plan.ts";
+import { unblocked, watchBlocked } from "../side-effects/block.ts";
+import { BlockedCalls } from "./blocked-calls.ts";
+import { untestedChildren, withChildren } from "./child-models.ts";
+import { isOfEarlierRelease } from "./earlier-file.ts";
+import { withoutLibraryFields } from "./library-objects.ts";
+import { openSource } from "./source-files.ts";
+import { unsetVariables } from "./unset-variables.ts";
 
 export interface Result {
   readonly report: Report;
@@ -67,10 +82,16 @@ export async function openProject(names: readonly string[], given: GivenOptions,
   fixLocale();
   const ownServers = openServers();
   const closeServers = (): void => openServers().forEach((server) => ownServers.includes(server) || server.close());
-  const { targets, faults } = await findTargets(names, loadOptions(options), note);
+  const blocked = new BlockedCalls();
+  const { targets: loaded, faults } = await watchBlocked(blocked.add, () =>
+    findTargets(names, loadOptions(options), note),
+  );
+  const isLoadImpure = (): boolean => blocked.notices.length > 0;
+  for (const warning of loaded.flatMap(({ model }) => unknownOptions(model))) note(`warning: ${warning}`);
+  const targets = withChildren(loaded);
   const jobs = targets.map((target) => {
     const path = options.out === undefined ? null : testPathOf(target, targets, options.out, options.runner);
-    return { target, path, command: commandOf(names, options), options, note, closeServers };
+    return { target, path, command: commandOf(names, options), options, note, closeServers, isLoadImpure };
   });
   return { jobs, faults, isSeveral: names.length > 1 || names.some(isFolder) };
 }
@@ -93,16 +114,41 @@ export async function generateTests(
   for (const job of project.jobs) {
     const prefix = project.isSeveral ? `${printable(relative(".", job.target.path))}: ` : "";
     try {
-      const result = await cover(job);
-      faults.push(...result.faults.map((fault) => prefix + fault));
+      if (isNewChild(job, project)) {
+        job.note(`warning: the child machine ${job.target.model.name} has no tests yet: write them without --check`);
+        continue;
+      }
+      const blocked = new BlockedCalls();
+      const result = await watchBlocked(blocked.add, () => cover(job, blocked));
+      const child = job.target.parent === undefined ? "" : `${job.target.model.name}: `;
+      faults.push(...result.faults.map((fault) => prefix + child + fault));
       onResult(result, prefix);
     } catch (error) {
       if (error instanceof UsageError) throw error;
-      if (!project.isSeveral) throw error instanceof MachineFailure ? new QuorateError("CONFIG", error.message) : error;
-      faults.push(prefix + toCodedError(error).message);
+      const { parent, model, path, files } = job.target;
+      const isFailure = error instanceof MachineFailure;
+      const message = isFailure
+        ? [error.message, ...unsetVariables(path, files)].join(" Also, ")
+        : toCodedError(error).message;
+      // A child may need an input that only its running parent can give it.
+      if (isFailure && parent !== undefined && !existsSync(job.path ?? ""))
+        job.note(`warning: the child machine ${model.name} is not tested: ${message}`);
+      else if (project.isSeveral) faults.push(prefix + message);
+      else throw isFailure ? new QuorateError("CONFIG", message) : error;
     }
   }
   return faults;
+}
+
+/** Earlier releases wrote no tests for child machines, and `--check` must go on passing for their files. */
+function isNewChild({ target, path, options }: Job, { jobs }: Project): boolean {
+  const parent = jobs.find((job) => job.target === target.parent);
+  return (
+    options.check === true &&
+    parent !== undefined &&
+    !existsSync(path ?? "") &&
+    isOfEarlierRelease(readExisting(parent) ?? "")
+  );
 }
 
 /** Returns the user's model or infers one, with the limits and criteria of the command. */
@@ -124,13 +170,12 @@ function progressOf({ name }: Model, note: Job["note"]): ReturnType<typeof throt
   return throttled((message) => note(`${name}: ${message}`));
 }
 
-async function cover(job: Job): Promise<Result> {
+/** Plans the tests of a machine, and keeps those of the file `old` where it can. */
+async function planOf(job: Job, old: string | null): Promise<ReturnType<typeof steadyPlan>> {
   const { target, options, note } = job;
   const { criterion, maxSteps = defaultMaxSteps, seed } = options;
   // Without a model, the tests still follow the routes of the search. A model has no such routes.
   if (maxSteps === 0 && target.from.isModel) throw new UsageError("--max-steps must be at least 1 for a model");
-  const existing = readExisting(job);
-  const old = existing === null ? null : withSkipped(existing, []);
   const { model, routes } = modelOf(job);
   const progress = progressOf(model, note);
   // A second load reveals the values that a module takes from a source that `seeded` does not replace, such as
@@ -139,19 +184,46 @@ async function cover(job: Job): Promise<Result> {
     !target.from.isModel &&
     (target.from.needsSeed === true || /\b(Date|performance|pid)\b|random|uuid|nanoid/i.test(target.text));
   const reloaded = mayVary ? (await target.reload())?.model.machine : undefined;
-  const steady = reproduciblePlan(job, old, (earlier) => {
-    const first = planTests(model, {
+  const again = reloaded && attempt(() => childOf(reloaded, ...(target.from.child ?? [])));
+  const onProgress = ({ steps }: { readonly steps: number }): void => progress(() => `exploring: ${steps} steps`);
+  const checked = model.invariants && { invariants: checkInvariants(model, { routes, onProgress }) };
+  // The timers that the machine's files have started may be due by now, and try side effects.
+  await setTimeout(1);
+  return reproduciblePlan(job, old, (earlier) => {
+    const first = planCoverage(model, {
       ...(criterion === undefined ? {} : { cover: criterion }),
       ...(seed === undefined ? {} : { seed }),
       ...(earlier === null ? {} : { keep: readKept(earlier) }),
       maxSteps,
       routes,
-      onProgress: ({ steps }) => progress(() => `exploring: ${steps} steps`),
+      onProgress,
     });
-    return steadyPlan(first, reloaded);
+    const own = withoutLibraryFields({ ...first, ...checked }, target.files);
+    const { plan, notices } = steadyPlan(own.plan, again);
+    return { plan, notices: [...own.notices, ...notices] };
   });
+}
+
+/** Names the invariants whose results a real run need not share, because no action and no actor runs here. */
+function doubtfulInvariants({ target }: Job): string[] {
+  const { machine, invariants } = target.model;
+  if (invariants === undefined) return [];
+  const isOutside = outsideTest(machine, nodesAround(openSource(homeOf(target))));
+  return Object.entries(invariants)
+    .filter(([, invariant]) => isOutside(invariant))
+    .map(
+      ([name]) =>
+        `the invariant "${name}" reads what an action, an actor or other code may change, and none of them runs here`,
+    );
+}
+
+async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
+  const { target, options } = job;
+  const old = readExisting(job);
+  const steady = await planOf(job, old);
+  const { model } = steady.plan;
   const run = await runPlan(steady.plan);
-  const { written, faults, skipped = [] } = await writeTests(job, steady.plan, existing);
+  const { written, faults, skipped = [] } = await unblocked(() => writeTests(job, steady.plan, old));
   const { plan, notices } = withoutSkipped(steady.plan, skipped);
   const { transitions: places, states } = locateMachine(plan.graph.chart.machine, target.files, process.cwd());
   const found = report(plan, {
@@ -168,8 +240,11 @@ async function cover(job: Job): Promise<Result> {
     ...found,
     cuts: target.from.isModel ? found.cuts : searchCuts,
     notices: [
-      ...(target.notice === undefined ? [] : [target.notice]),
-      ...target.replacements,
+      ...(target.parent === undefined ? [target.notice ?? [], target.replacements, target.blocked.notices].flat() : []),
+      ...blocked.notices,
+      ...(isComplete && found.failures.length === 0 ? [] : unsetVariables(target.path, target.files)),
+      ...untestedChildren(plan),
+      ...doubtfulInvariants(job),
       ...found.notices,
       ...steady.notices,
       ...notices,
@@ -196,6 +271,7 @@ function* verdicts(found: Report, options: GenerateOptions, passed: boolean): Ge
   const { threshold = 0, minScore } = options;
   if (!passed)
     yield "the chart does not repeat itself: a guard, an action or a delay depends on something else than context and event";
+  for (const { invariant } of found.invariants?.violations ?? []) yield `the invariant "${invariant}" is violated`;
   yield* found.wrongClaims;
   const short = found.criteria.filter((one) => one.ratio < threshold && isBinding(one, options));
   if (short.length > 0)

@@ -10,6 +10,9 @@ export interface GenerateOptions {
   readonly out?: string | true;
   readonly check?: true;
   readonly strict?: true;
+  /** Overwrites a test file that was edited by hand. */
+  readonly force?: true;
+  readonly allowSideEffects?: true;
   readonly effort?: number;
   /** The seconds that one run of the test runner may take. */
   readonly timeout?: number;
@@ -27,6 +30,8 @@ export interface Job {
   readonly target: Target;
   /** The path of the test file, or null without `--out`. A new file moves if the runner does not find it. */
   readonly path: string | null;
+  /** Whether a file of this run has tried a side effect while it loaded. Node.js loads a shared import only once. */
+  readonly isLoadImpure: () => boolean;
   /** The command that the test file names in its first line. */
   readonly command: string;
   readonly options: GenerateOptions;

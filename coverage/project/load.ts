@@ -9,7 +9,7 @@ import { nodesBelow } from "../chart.ts";
 import { placeOfPath, type Runner, type Source } from "../emit/imports.ts";
 import { seeded } from "../freeze.ts";
 import { guessArguments, machinesMade, madeIn } from "../infer/machine-factories.ts";
-import { defineModel, isMachine, isModel, type Model } from "../model.ts";
+import { defineModel, hasOnlyInvariants, isMachine, isModel, type Model } from "../model.ts";
 import { literal } from "../values.ts";
 import { messageOf } from "../world.ts";
 import { QuorateError } from "#common/errors";
@@ -17,6 +17,9 @@ import { locateError } from "./error-location.ts";
 import { loadedInTime } from "./load-deadline.ts";
 import { importModule, importWatched } from "./loader/modules.ts";
 import { checkXStateOf } from "./xstate-version.ts";
+import { watchBlocked, whileLoading } from "../side-effects/block.ts";
+import { BlockedCalls } from "./blocked-calls.ts";
+import { unsetVariables } from "./unset-variables.ts";
 
 export interface LoadedModel {
   readonly model: Model;
@@ -33,6 +36,10 @@ export interface LoadedModel {
   readonly replacements: readonly string[];
   /** Whether the file needed the loader, because Node.js does not run it as it is. */
   readonly isCompiled: boolean;
+  /** The source files that the load has read, beginning with `path`. */
+  readonly files: readonly string[];
+  /** The calls that were blocked while the files loaded or a factory ran. Their timers can add more. */
+  readonly blocked: BlockedCalls;
 }
 
 export interface LoadOptions {
@@ -103,7 +110,22 @@ export function safeFileName(name: string): string {
   return safe.replace(/^(.{50}).+/su, "$1") || "machine";
 }
 
+/** Whether the user has written a model. One with nothing but invariants is otherwise treated like a bare machine. */
+export function hasOwnModel({ from, model }: LoadedModel): boolean {
+  return from.isModel || model.invariants !== undefined;
+}
+
 async function loadWith(target: string, given: LoadOptions, select: typeof pickAll): Promise<LoadedModel[]> {
+  const blocked = new BlockedCalls();
+  const found = await watchBlocked(blocked.add, () => whileLoading(() => loadFile(target, given, select)));
+  return found.map((one) => ({ ...one, blocked }));
+}
+
+async function loadFile(
+  target: string,
+  given: LoadOptions,
+  select: typeof pickAll,
+): Promise<Omit<LoadedModel, "blocked">[]> {
   const options = { ...given, files: given.files ?? new Set<string>() };
   const at = target.lastIndexOf("#");
   const [file, wanted] = at > 0 ? [target.slice(0, at), target.slice(at + 1)] : [target, ""];
@@ -160,6 +182,7 @@ async function loadWith(target: string, given: LoadOptions, select: typeof pickA
     text,
     replacements,
     isCompiled,
+    files: [...options.files],
     from: { ...one.from, ...needs, ...loader },
   }));
 }
@@ -419,7 +442,8 @@ function useHidden(machine: AnyStateMachine, file: string): FoundModel {
 
 function use(name: string, value: unknown, file: string): FoundModel {
   const called = (id: string): string => (id === anonymous ? titleOf(name, file) : id);
-  if (isModel(value)) return { model: { ...value, name: called(value.name) }, from: { name, isModel: true } };
+  if (isModel(value))
+    return { model: { ...value, name: called(value.name) }, from: { name, isModel: !hasOnlyInvariants(value) } };
   if (isMachine(value))
     return { model: defineModel(value, { name: called(value.id) }), from: { name, isModel: false } };
   throw new UsageError(`${name} in ${file} is neither an XState 5 machine nor a model of one`);
@@ -455,7 +479,10 @@ async function importFile(path: string, file: string, options: LoadOptions, atte
     const place = locateError(error, [...files], cwd);
     throw new QuorateError(
       "CONFIG",
-      `${file} threw while it was loaded: ${message}${place && ` (at ${place})`}${replacedIn(attempt.replaced)}`,
+      [
+        `${file} threw while it was loaded: ${message}${place && ` (at ${place})`}${replacedIn(attempt.replaced)}`,
+        ...unsetVariables(path, [...files]),
+      ].join("; "),
     );
   }
 }

@@ -2,11 +2,12 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import type { Runner } from "../emit/imports.ts";
-import { projectOf } from "./folders.ts";
+import { foldersAbove, projectOf } from "./folders.ts";
 import type { GenerateOptions } from "./job.ts";
-import { safeFileName } from "./load.ts";
+import { hasOwnModel, safeFileName } from "./load.ts";
 import type { Target } from "./targets.ts";
 import { listTests } from "./written.ts";
+import { nodesIn, parseFile } from "../infer/syntax.ts";
 
 const testEnding = /(?:\.(?:unit|node|dom|server|client))?[._-](?:test|spec)\.[cm]?[jt]sx?$/;
 const maxFolders = 12;
@@ -39,9 +40,28 @@ export function importPath(source: string, testPath: string, isUrl: boolean): st
   return escaped.startsWith("../") ? escaped : `./${escaped}`;
 }
 
+/** Like `importPath`, for a TypeScript file. Only some projects may name a `.ts` file, and some must name a `.js` one. */
+export function typedImportPath(source: string, testPath: string): string {
+  const path = importPath(source, testPath, false);
+  const needsExtension = foldersAbove(dirname(source))
+    .flatMap((folder) => ["", ".app", ".base"].map((part) => join(folder, `tsconfig${part}.json`)))
+    .some(
+      (file) =>
+        existsSync(file) &&
+        /"module(Resolution)?"\s*:\s*"node(1[68]|2\d|next)"|@tsconfig\/node/i.test(readFileSync(file, "utf8")),
+    );
+  // An import without `.ts` would find a compiled copy first.
+  if (["js", "mjs"].some((end) => existsSync(source.replace(/\w+$/, end)))) return path;
+  return path.replace(/\.([cm])ts$/, ".$1js").replace(/\.tsx?$/, needsExtension ? ".js" : "");
+}
+
 /** Whether the text of a test file imports this source file. */
 export function importsFile(text: string, source: string, testPath: string): boolean {
-  return [true, false].some((isUrl) => text.includes(JSON.stringify(importPath(source, testPath, isUrl))));
+  const [url, path] = [importPath(source, testPath, true), importPath(source, testPath, false)];
+  const names: unknown[] = [url, path, path.replace(/\.tsx?$/, ""), path.replace(/tsx?$/, "js")];
+  const file = parseFile(text);
+  if (file === null) return text.includes(path.replace(/\.\w+$/, ""));
+  return nodesIn(file).some((node) => node.type === "Literal" && names.includes(node.value));
 }
 
 function testsBelow(folder: string): string[] {
@@ -66,7 +86,7 @@ export function testPathOf(target: Target, all: readonly Target[], out: string |
   const earlierStem = stemOf(target, all, earlierName);
   // A model takes over the tests of its machine, which do not import the model's file.
   const earlier = join(folder, `${earlierStem}.test.${extensionOf(target.path, runner)}`);
-  if (target.from.isModel && existsSync(earlier)) return earlier;
+  if (hasOwnModel(target) && existsSync(earlier)) return earlier;
   const own = others.find(
     (path) =>
       [stem, earlierStem].includes(basename(path).replace(testEnding, "")) &&

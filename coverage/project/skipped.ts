@@ -8,11 +8,6 @@ import { type Plan, withFewerSteps } from "../plan/plan.ts";
 const remark = "  // This test gave another result in a new process, so it depends on more than context and event.\n";
 const testStart = new RegExp(`^(?:${remark})?  it(\\.skip)?\\(`, "gm");
 
-/** Returns the positions of the skipped tests among all tests of a generated file. */
-export function skippedIn(text: string): number[] {
-  return [...text.matchAll(testStart)].flatMap(([, skip], at) => (skip === undefined ? [] : [at]));
-}
-
 /** Returns a generated file in which exactly the tests at these positions are skipped. */
 export function withSkipped(text: string, positions: readonly number[]): string {
   let at = -1;

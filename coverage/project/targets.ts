@@ -2,11 +2,11 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { toCodedError, UsageError } from "#common/coded-error";
-import { type LoadedModel, loadModel, loadModels, type LoadOptions } from "./load.ts";
+import { hasOwnModel, type LoadedModel, loadModel, loadModels, type LoadOptions } from "./load.ts";
 
 export interface Target extends LoadedModel {
-  /** The source files that the load has read, beginning with the machine's own. */
-  readonly files: readonly string[];
+  /** For a child machine, the machine that was loaded. */
+  readonly parent?: Target;
   /** Loads the machine's file a second time. */
   readonly reload: () => Promise<LoadedModel | undefined>;
 }
@@ -31,12 +31,10 @@ export function machineFiles(folder: string): string[] {
 }
 
 async function load(name: string, options: LoadOptions, isAlone: boolean): Promise<Target[]> {
-  const files = new Set<string>();
   const run = async (more: Partial<LoadOptions>): Promise<LoadedModel[]> =>
     isAlone ? [await loadModel(name, { ...options, ...more })] : loadModels(name, { ...options, ...more });
-  return (await run({ files })).map((loaded, at) => ({
+  return (await run({})).map((loaded, at) => ({
     ...loaded,
-    files: [...files],
     reload: async () => (await run({ isAgain: true }).catch(() => []))[at],
   }));
 }
@@ -72,10 +70,10 @@ export async function findTargets(
   const shapeOf = ({ model: { machine } }: Target): string => `${machine.id} ${Object.keys(machine.states).join()}`;
   const isReplaced = (one: Target, at: number): boolean =>
     all.some((other, n) => {
-      if (other.from.isModel && !one.from.isModel) return shapeOf(other) === shapeOf(one);
+      if (hasOwnModel(other) && !hasOwnModel(one)) return shapeOf(other) === shapeOf(one);
       const isSameExport =
         other.path === one.path && other.from.name === one.from.name && other.from.made === one.from.made;
-      return n < at && (isSameExport || (!one.from.isModel && other.model.machine === one.model.machine));
+      return n < at && (isSameExport || (!hasOwnModel(one) && other.model.machine === one.model.machine));
     });
   return { targets: all.filter((one, at) => !isReplaced(one, at)), faults };
 }

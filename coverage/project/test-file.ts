@@ -5,16 +5,20 @@ import { UsageError } from "#common/coded-error";
 import { emit, type Plan, type Report, type Source, usualCriteria } from "../coverage.ts";
 import { coversChart, isOfEarlierRelease } from "./earlier-file.ts";
 import type { GenerateOptions, Job } from "./job.ts";
-import { importPath, importsFile, pathsThatRun, reserve } from "./placement.ts";
-import { skippedIn, withSkipped } from "./skipped.ts";
+import { importPath, importsFile, pathsThatRun, reserve, typedImportPath } from "./placement.ts";
+import { withSkipped } from "./skipped.ts";
 import { type Outcome, runWritten } from "./written.ts";
+import { hasForeignTests, skippedIn } from "../emit/read-test-file.ts";
+import { hasOwnModel } from "./load.ts";
+import { hasSameTests, isEdited, withChecksum } from "./meaning.ts";
+import { writtenTests } from "../emit/emit.ts";
 
 /** How a test file gets its machine: by a plain import, through `importSource`, or through that in CommonJS. */
 type Form = "plain" | "loader" | "commonJs";
 
 export function commandOf(
   names: readonly string[],
-  { runner, out = ".", conditions, strict, effort = 1, criterion, maxSteps, seed }: GenerateOptions,
+  { runner, out = ".", conditions, strict, effort = 1, criterion, maxSteps, seed, allowSideEffects }: GenerateOptions,
 ): string {
   const quoted = (word: string): string =>
     /^[\w@%+=:,./#-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
@@ -24,6 +28,7 @@ export function commandOf(
     ...(conditions === undefined ? [] : ["--conditions", conditions.join(",")]),
     ...(effort === 1 ? [] : ["--effort", String(effort)]),
     ...(strict === true ? ["--strict"] : []),
+    ...(allowSideEffects === true ? ["--allow-side-effects"] : []),
     ...(criterion === undefined ? [] : ["--criterion", criterion.join(",")]),
     ...(maxSteps === undefined ? [] : ["--max-steps", String(maxSteps)]),
     ...(seed === undefined ? [] : ["--seed", String(seed)]),
@@ -39,28 +44,34 @@ function flagsOf(command: string): string {
 
 /** Returns the text of the existing test file, or null. @throws UsageError if the file must not be overwritten */
 export function readExisting(job: Job): string | null {
-  const { target, path } = job;
+  const { target, path, options } = job;
   if (path === null || !existsSync(path)) return null;
   const old = readFileSync(path, "utf8");
-  if (!/^\/\/ @ts-nocheck: written by /m.test(old))
+  if (!isOfEarlierRelease(old) && !/^\/\/ Written by `?quorate /m.test(old))
     throw new UsageError(`${path} was not written by this command: move it, or choose another --out`);
   // A model takes over the tests of its machine, but two machines with one name are a mistake.
-  if (!importsFile(old, target.path, path) && !target.from.isModel && old.includes("defineModel("))
+  if (
+    !importsFile(old, target.path, path) &&
+    !hasOwnModel(target.parent ?? target) &&
+    /\b(define|test)Model\(/.test(old)
+  )
     throw new UsageError(`${path} tests a machine of another file: delete it, or choose another --out`);
+  if (options.check !== true && options.force !== true && (isEdited(old) ?? hasForeignTests(old)))
+    throw new UsageError(`${path} was edited by hand: ${editAdvice}`);
   return old;
 }
+
+const editAdvice = "move your own tests into another file, and write it again with --force";
 
 /**
  * Lists the forms to try, beginning with that of the existing file. A plain import is preferred, because the runner's
  * watch mode and its coverage follow it.
  */
-function formsOf({ target, options: { runner } }: Job, old: string | null): [Form, ...Form[]] {
-  const own: Form = /^const .* = require\(/m.test(old ?? "")
-    ? "commonJs"
-    : /^import .*\bimportSource\b/m.test(old ?? "")
-      ? "loader"
-      : "plain";
-  const needsLoader = target.from.loader !== undefined || (runner === "node:test" && target.isCompiled);
+function formsOf({ target, options: { runner }, isLoadImpure }: Job, old: string | null): [Form, ...Form[]] {
+  const isLoaded = /\bimportSource\(/.test(old ?? "") || isLoadImpure();
+  const own: Form = /\}\s*= require\(/.test(old ?? "") ? "commonJs" : isLoaded ? "loader" : "plain";
+  const needsLoader =
+    target.from.loader !== undefined || isLoadImpure() || (runner === "node:test" && target.isCompiled);
   const forms: Form[] = [
     ...(needsLoader ? [] : ["plain" as const]),
     "loader",
@@ -71,21 +82,23 @@ function formsOf({ target, options: { runner } }: Job, old: string | null): [For
 }
 
 function textOf({ target, options, command }: Job, plan: Plan, path: string, form: Form): string {
-  const { runner, strict = false, conditions } = options;
+  const { runner, strict = false, conditions, allowSideEffects = false } = options;
+  const isTyped = /tsx?$/.test(path);
   const { loader, ...plain } = target.from;
   const from: Source = {
     ...plain,
     // Node.js reads a specifier as a URL.
-    path: importPath(target.path, path, form === "plain" && runner === "node:test"),
-    ...(form !== "plain" && { loader: { ...loader, ...(conditions && { conditions }) } }),
+    path:
+      isTyped && form === "plain"
+        ? typedImportPath(target.path, path)
+        : importPath(target.path, path, form === "plain" && runner === "node:test"),
+    ...(form !== "plain" && {
+      loader: { ...loader, ...(conditions && { conditions }), ...(!allowSideEffects && { blockSideEffects: true }) },
+    }),
+    isTyped,
     ...(form === "commonJs" && { isCommonJs: true }),
   };
-  return emit(plan, { runner, strict, command, from });
-}
-
-/** Ignores the first line. It names the command, and a folder and a file in it select the same machine. */
-function hasSameTests(old: string, text: string): boolean {
-  return old.slice(old.indexOf("\n")) === text.slice(text.indexOf("\n"));
+  return emit(plan, { runner, strict, command, from, allowSideEffects });
 }
 
 /**
@@ -109,57 +122,90 @@ export function reproduciblePlan<T extends { readonly plan: Plan }>(
   return options.check === true || hasSameTests(text, textOf(job, planFrom(text).plan, path, form)) ? kept : fresh;
 }
 
-/** Writes or checks the test file, and runs it unless it is stale. `skipped` has the positions of its skipped tests. */
-export async function writeTests(
-  job: Job,
-  plan: Plan,
-  old: string | null,
-): Promise<{ written: Report["written"]; faults: string[]; skipped?: readonly number[] }> {
-  const { target, path, command, options, note } = job;
+interface Written {
+  readonly written: Report["written"];
+  readonly faults: string[];
+  /** The positions of the file's skipped tests. */
+  readonly skipped?: readonly number[];
+}
+
+function otherFlagsOf(old: string | null, command: string): string | undefined {
+  const earlier = /^\/\/ .*ritten by `(.*)`/m.exec(old ?? "")?.[1];
+  return earlier === undefined || flagsOf(earlier) === flagsOf(command)
+    ? undefined
+    : `was written with other flags: \`${earlier}\``;
+}
+
+function resultOf({ path, passed, tests, message, config }: Outcome, skipped: readonly number[] = []): Written {
+  return {
+    written: { path, passed, tests, message, config },
+    faults: passed ? [] : [`${path} does not pass: ${message}`],
+    skipped,
+  };
+}
+
+/** Writes or checks the test file, and runs it unless it is stale. */
+export async function writeTests(job: Job, plan: Plan, old: string | null): Promise<Written> {
+  const { path, command, options, note } = job;
   if (path === null) return { written: null, faults: [] };
-  const forms = formsOf(job, old);
-  const text = textOf(job, plan, path, forms[0]);
-  const earlier = /^.*written by `(.*)`/.exec(old ?? "")?.[1];
-  const otherFlags =
-    earlier !== undefined && flagsOf(earlier) !== flagsOf(command) && `was written with other flags: \`${earlier}\``;
-  if (options.check === true) {
-    if (old === null) return { written: null, faults: [`${path} is missing`] };
-    const isSame = hasSameTests(withSkipped(old, []), text);
-    const given = target.from.isModel ? { ...plan.model, cover: target.model.cover ?? usualCriteria } : target.model;
-    if (
-      !isSame &&
-      !(isOfEarlierRelease(old) && coversChart(old, given, target.from.isModel ? given : plan.model, options.criterion))
-    )
-      return {
-        written: null,
-        faults: [
-          otherFlags
-            ? `${path} is stale, or it only ${otherFlags}. Check it with those flags`
-            : `${path} is stale: the chart or its model has changed. Write it again without --check`,
-        ],
-      };
-  } else if (otherFlags) note(`note: until now, ${path} ${otherFlags}`);
   // The tests load the same file, so the ports on which it listens must be free again.
   job.closeServers();
-  const outcome =
-    options.check === true ? await run(job, path) : await skipFailing(job, await write(job, plan, path, forms));
-  const { passed, tests, message, config, isUnseen } = outcome;
-  const written = { path: outcome.path, passed, tests, message, config };
-  const faults = written.passed ? [] : [`${written.path} does not pass: ${written.message}`];
-  if (isUnseen === true && !existsSync(written.path)) return { written, faults };
-  const final = readFileSync(written.path, "utf8");
-  if (options.check !== true) note(old === final ? `${path} is up to date` : `wrote ${written.path}`);
-  // The tests of an earlier release's file are not those of the plan.
-  const isPlanned = options.check !== true || hasSameTests(withSkipped(final, []), text);
-  return { written, faults, skipped: isPlanned ? skippedIn(final) : [] };
+  if (options.check === true)
+    return old === null ? { written: null, faults: [`${path} is missing`] } : check(job, plan, path, old);
+  const forms = formsOf(job, old);
+  const otherFlags = otherFlagsOf(old, command);
+  if (otherFlags !== undefined) note(`note: until now, ${path} ${otherFlags}`);
+  if (old !== null && isEdited(old) === undefined)
+    note(`note: ${path} had no checksum, so any edits by hand are replaced`);
+  const outcome = await skipFailing(job, await write(job, plan, path, forms), plan);
+  if (outcome.isUnseen === true && !existsSync(outcome.path)) return resultOf(outcome);
+  const final = readFileSync(outcome.path, "utf8");
+  const isCurrent =
+    old !== null &&
+    isEdited(old) === false &&
+    otherFlags === undefined &&
+    hasSameTests(old, final) &&
+    String(skippedIn(old)) === String(skippedIn(final));
+  // The file keeps the layout that its owner's formatter has given it.
+  if (isCurrent && old !== final) writeFileSync(path, old);
+  note(isCurrent ? `${path} is up to date` : `wrote ${outcome.path}`);
+  return resultOf(outcome, skippedIn(final));
+}
+
+async function check(job: Job, plan: Plan, path: string, old: string): Promise<Written> {
+  const { target, command, options } = job;
+  const refused = (reason: string): Written => ({ written: null, faults: [`${path} ${reason}`] });
+  if (hasSameTests(old, textOf(job, plan, path, formsOf(job, old)[0])))
+    return resultOf(await run(job, path), skippedIn(old));
+  const { isModel } = target.from;
+  const given = isModel ? { ...plan.model, cover: target.model.cover ?? usualCriteria } : target.model;
+  if (isOfEarlierRelease(old) && coversChart(old, given, plan, !isModel, options.criterion)) {
+    if (!job.isLoadImpure()) return resultOf(await run(job, path));
+    job.note(
+      `warning: ${path} covers the chart, but was not run, because its imports have side effects. Write it again, or pass --allow-side-effects`,
+    );
+    return { written: null, faults: [] };
+  }
+  if (isEdited(old) === true) return refused(`is stale, or only edited by hand: ${editAdvice}`);
+  const otherFlags = otherFlagsOf(old, command);
+  if (otherFlags !== undefined) return refused(`is stale, or it only ${otherFlags}. Check it with those flags`);
+  return refused("is stale: the chart or its model has changed. Write it again without --check");
 }
 
 function run({ target, options }: Job, path: string): Promise<Outcome> {
-  return runWritten(path, options.runner, dirname(target.path), options.timeout);
+  return runWritten(path, options.runner, dirname(target.path), options.timeout, options.allowSideEffects !== true);
 }
 
-function save(path: string, text: string): void {
+function save(path: string, tests: string): void {
+  const text = withChecksum(tests);
   if (readFileSync(path, "utf8") !== text) writeFileSync(path, text);
+}
+
+/** Returns the positions of the failed tests, without those of violated invariants, which must fail. */
+function wronglyFailed({ failed = [] }: Outcome, plan: Plan): readonly number[] {
+  const violations = plan.invariants?.violations.length ?? 0;
+  const firstViolation = violations === 0 ? Infinity : writtenTests(plan).length - violations;
+  return failed.filter((at) => at < firstViolation);
 }
 
 /** Writes and runs the file. If it is new and the runner does not find it, it gets a path that the runner finds. */
@@ -189,6 +235,7 @@ async function writeBestForm(job: Job, plan: Plan, path: string, forms: readonly
     save(path, text);
     const outcome = await run(job, path);
     if (outcome.passed || outcome.isUnseen === true || outcome.isLate === true) return outcome;
+    if (outcome.tests > 0 && outcome.failed?.length && wronglyFailed(outcome, plan).length === 0) return outcome;
     tried.push({ text, outcome });
     // CommonJS helps only a file that does not load.
     if (form === "loader" && outcome.tests > 0) break;
@@ -199,12 +246,12 @@ async function writeBestForm(job: Job, plan: Plan, path: string, forms: readonly
 }
 
 /** Skips the failing tests and runs the file again, as long as some test passes. */
-async function skipFailing(job: Job, first: Outcome): Promise<Outcome> {
+async function skipFailing(job: Job, first: Outcome, plan: Plan): Promise<Outcome> {
   for (let outcome = first; ; outcome = await run(job, first.path)) {
     if (outcome.passed || outcome.tests === 0) return outcome;
     const text = readFileSync(first.path, "utf8");
-    const reduced = withSkipped(text, [...skippedIn(text), ...(outcome.failed ?? [])]);
+    const reduced = withSkipped(text, [...skippedIn(text), ...wronglyFailed(outcome, plan)]);
     if (reduced === text) return outcome;
-    writeFileSync(first.path, reduced);
+    save(first.path, reduced);
   }
 }

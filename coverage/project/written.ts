@@ -63,19 +63,20 @@ export async function runWritten(
   runner: Runner,
   beside: string,
   seconds = defaultSeconds,
+  isBlocking = false,
 ): Promise<Outcome> {
   const file = resolve(path);
   const setup = setupFor(runner, file, beside);
   const { root, flags } = setup;
   const runTap = async (args: readonly string[]): Promise<Outcome> => {
-    const ended = await execute(args, root, seconds);
+    const ended = await execute(args, root, seconds, isBlocking);
     return ended.isLate === true ? late(path, runner, seconds) : resultOf(path, ended);
   };
   // The machine's module may keep a timer.
   if (runner === "node:test") return runTap(["--test", "--test-force-exit", "--test-reporter=tap", file]);
   const installed = packageOf(runner, root) ?? packageOf(runner, beside) ?? packageOf(runner, process.cwd());
   if (installed === null) return failure(path, `${runner} is not installed in your project, so it was not run`);
-  if (runner === "jest") return runJest(path, jestCommand(installed, setup), root, seconds);
+  if (runner === "jest") return runJest(path, jestCommand(installed, setup), root, seconds, isBlocking);
   // vitest runs every file whose path contains the given one, such as the same test in another package.
   const glob = relative(root, file)
     .replaceAll(sep, "/")
@@ -108,12 +109,23 @@ function jestCommand(installed: string, { flags, nodeFlags }: RunnerSetup): stri
   return [...nodeFlags, join(installed, "bin/jest.js"), ...flags, "--watchman=false", "--coverage=false"];
 }
 
-async function runJest(path: string, command: readonly string[], root: string, seconds: number): Promise<Outcome> {
+async function runJest(
+  path: string,
+  command: readonly string[],
+  root: string,
+  seconds: number,
+  isBlocking: boolean,
+): Promise<Outcome> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-jest-"));
   const reportPath = join(folder, "report.json");
   const pattern = `${realpathSync(path).replaceAll(/[\\.()[\]{}*?+|^$]/g, "\\$&")}$`;
   const flags = ["--reporters=default", "--json", `--outputFile=${reportPath}`, "--runInBand", "--forceExit"];
-  const { code, output, isLate } = await execute([...command, ...flags, "--passWithNoTests", pattern], root, seconds);
+  const { code, output, isLate } = await execute(
+    [...command, ...flags, "--passWithNoTests", pattern],
+    root,
+    seconds,
+    isBlocking,
+  );
   const report =
     isLate !== true && existsSync(reportPath) ? (JSON.parse(readFileSync(reportPath, "utf8")) as JestReport) : null;
   rmSync(folder, { recursive: true });

@@ -203,8 +203,11 @@ function shortList(where: readonly string[], all: readonly string[]): string[] {
   });
 }
 
-/** Abbreviates the event type of a timer: `xstate.after.tick.peer.leading.commit.idle` becomes `after tick (idle)`. */
+/** Abbreviates the event type of a timer or an actor: `xstate.after.tick.peer.leading.commit.idle` becomes `after tick (idle)`. */
 export function shortEvent(event: string): string {
+  // XState names an actor without an id by its position and its state.
+  const [, end, owner] = /^xstate\.(done|error|snapshot)\.(?:actor\.|state\.)?(?:\d+\.[^.]+\.)?(.*)/s.exec(event) ?? [];
+  if (end !== undefined) return `${end} (${owner})`;
   const after = /^xstate\.after\.([^.]+)\./.exec(event);
   return after === null ? event : `after ${after[1]} (${event.slice(event.lastIndexOf(".") + 1)})`;
 }

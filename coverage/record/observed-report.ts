@@ -4,6 +4,7 @@ import type { MachineCoverage } from "./recorder.ts";
 import { style } from "../emit/html-report.ts";
 import { escape } from "../emit/markup.ts";
 import { percent } from "../emit/report.ts";
+import { printable } from "../emit/text-report.ts";
 
 function ratio({ seen, total }: { readonly seen: number; readonly total: number }): string {
   return `${seen} of ${total} (${percent(total === 0 ? 1 : seen / total)})`;
@@ -25,6 +26,7 @@ function machineText({
   transitions,
   unseenStates,
   unseenTransitions,
+  names: titles = {},
   foreign,
   table,
 }: MachineCoverage): string {
@@ -37,7 +39,8 @@ function machineText({
   return [
     `${machine}: states ${ratio(states)}, transitions ${ratio(transitions)}; cells: ${sums(table)}`,
     ...list("never entered", unseenStates),
-    ...list("never taken", unseenTransitions),
+    ...(unseenTransitions.length === 0 ? [] : ["  never taken:"]),
+    ...unseenTransitions.map((id) => `    ${printable(titles[id] ?? id)}`),
     ...list("not of this version of the chart", foreign),
     cellText(table).trimEnd(),
     ...missing,
@@ -69,6 +72,7 @@ function machineHtml({
   transitions,
   unseenStates,
   unseenTransitions,
+  names: titles = {},
   foreign,
   table,
 }: MachineCoverage): string {
@@ -82,7 +86,10 @@ function machineHtml({
   return [
     `<h2>${escape(machine)}</h2><p>states ${ratio(states)}, transitions ${ratio(transitions)}; cells: ${sums(table)}</p>`,
     list("Never entered", unseenStates),
-    list("Never taken", unseenTransitions),
+    list(
+      "Never taken",
+      unseenTransitions.map((id) => titles[id] ?? id),
+    ),
     list("Not of this version of the chart", foreign),
     `<table class="cells"><tr><th></th>${head}</tr>${rows.join("")}</table>`,
   ].join("\n");

@@ -8,6 +8,8 @@ import type { InspectionEventLike, MachineLike } from "#common/xstate-versions";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { leafPaths, nameTransition, readChart, withAncestors, type Chart } from "../chart.ts";
 import { cellTable, type CellTable, type EmptyCell } from "./cells.ts";
+import { describeTransition } from "../emit/transition-names.ts";
+import { withoutPreempted } from "../conflicts.ts";
 
 /** The counts of one machine, as JSON data that can be saved and merged. */
 export interface Counts {
@@ -27,6 +29,8 @@ export interface MachineCoverage {
   readonly transitions: { readonly seen: number; readonly total: number };
   readonly unseenStates: readonly string[];
   readonly unseenTransitions: readonly string[];
+  /** The display name of each transition by its id. */
+  readonly names?: Readonly<Record<string, string>>;
   /** Recorded ids that the chart does not have. They indicate a recording of another version of the chart. */
   readonly foreign: readonly string[];
   readonly counts: Counts;
@@ -129,7 +133,7 @@ export class CoverageRecorder {
       const { before } = inspected;
       const after = leavesOf(event.snapshot);
       const { type } = event.event;
-      const taken = transitionsTaken(event)
+      const taken = withoutPreempted(transitionsTaken(event))
         .filter(({ eventType }) => (eventType as string | null) !== null)
         .map(nameTransition);
       this.#count(machine, type, before, after, taken);
@@ -216,6 +220,7 @@ function machineCoverage(
     transitions: { seen: transitions.length - unseenTransitions.length, total: transitions.length },
     unseenStates,
     unseenTransitions,
+    names: Object.fromEntries(chart.transitions.map((one) => [one.id, describeTransition(chart, one)])),
     foreign: [...tally.states.keys(), ...tally.transitions.keys()].filter((one) => !known.has(one)),
     counts: countsOf(tally),
     table: cellTable(machine, { taken: tally.cells, left: tally.empty }, empty),

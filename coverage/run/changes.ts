@@ -20,9 +20,9 @@ function keysOf(old: unknown, now: unknown): string[] | null {
   return isRecord(old) && isRecord(now) ? [...new Set([...Object.keys(old), ...Object.keys(now)])] : null;
 }
 
-/** Whether a part is `anything`. Such a part may have changed, although both expectations look the same. */
+/** Whether a part is a wildcard. Such a part may have changed, although both expectations look the same. */
 function isVague(value: unknown, seen = new Set<unknown>()): boolean {
-  if (value === anything || (isMap(value) && value.has(anything))) return true;
+  if (typeof value === "symbol" || (isMap(value) && value.has(anything))) return true;
   if (seen.has(value) || (!Array.isArray(value) && !isRecord(value))) return false;
   seen.add(value);
   return Object.values(value).some((inner) => isVague(inner, seen));

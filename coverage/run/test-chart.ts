@@ -12,6 +12,8 @@ import { firstMismatch } from "./changes.ts";
 import { knownPart, readFields, withoutAdded, type Fields, type Shape } from "./known-fields.ts";
 import { addedFields, isAnonymous, isNoise, without } from "./known-behaviour.ts";
 import { messageOf, Stepper, type Effect, type Step, type World } from "../world.ts";
+import { failureOf } from "../invariants/evaluate.ts";
+import { blocked, blockVariable } from "../side-effects/block.ts";
 
 /** The assertions of `TestChart.is`, in addition to the states. */
 export interface Seen {
@@ -46,6 +48,10 @@ export interface Checks {
   readonly fields?: Fields;
   /** An alternative to `fields` for two levels, with the fields of nested objects as `form.name`. */
   readonly knownContext?: readonly string[];
+  /** If true, every action and every context field is checked, as by `startChart`. */
+  readonly strict?: boolean;
+  /** If true, guards and assignments cannot write files, start processes or reach the network. Default false. */
+  readonly blockSideEffects?: boolean;
 }
 
 interface Engine {
@@ -77,6 +83,8 @@ export function startChartWith(checks: Checks): typeof startChart {
 export class TestChart {
   readonly #model: AnyModel;
   readonly #engine: Engine;
+  /** Runs the machine's code, with or without side effects. */
+  readonly #run: <T>(work: () => T) => T;
   #world: World;
   /** The world at the previous assertion. */
   #lastChecked: World;
@@ -95,12 +103,13 @@ export class TestChart {
   #position = "at the start";
 
   constructor(model: AnyModel, start: string, checks?: Checks) {
-    this.#checks = checks;
+    this.#checks = checks?.strict === true ? undefined : checks;
+    this.#run = (checks?.blockSideEffects ?? process.env[blockVariable] === "1") ? blocked : (work) => work();
     this.#shape = checks?.fields === undefined ? undefined : readFields(checks.fields);
     this.#model = model;
-    this.#engine = engineOf(model);
+    this.#engine = this.#run(() => engineOf(model));
     const input = Object.fromEntries(startsOf(model))[start];
-    const step = this.#engine.stepper.start(input, start);
+    const step = this.#run(() => this.#engine.stepper.start(input, start));
     if (step.error !== null) throw new Error(`the chart does not start: ${step.error}`);
     this.#world = this.#lastChecked = step.world;
     this.#initialContext = step.world.snapshot.context;
@@ -157,10 +166,13 @@ export class TestChart {
     const { stepper, inputs } = this.#engine;
     if (ms > 1) {
       const before = this.#world;
-      this.#note(stepper.wait(before, ms - 1), `${ms - 1} ms`);
+      this.#note(
+        this.#run(() => stepper.wait(before, ms - 1)),
+        `${ms - 1} ms`,
+      );
       this.#assertUnchanged(before, `nothing happens for ${ms - 1} ms`);
     }
-    const last = (): Step => stepper.wait(this.#world, Math.min(ms, 1));
+    const last = (): Step => this.#run(() => stepper.wait(this.#world, Math.min(ms, 1)));
     this.#note(stepper.decided(inputs.stubsOf(` ${guard}`).guards, last), `${ms} ms`);
     this.#assertResult(result);
   }
@@ -178,6 +190,15 @@ export class TestChart {
     if (context !== undefined) this.#assert(current, context, "the context");
     if (tags !== undefined) this.#assert(tagsOf(this.#world), tags.toSorted(), "the tags");
     this.#endAssertion(seen);
+  }
+
+  /** Asserts that an invariant of the model holds in the current snapshot. */
+  holds(name: string): void {
+    const invariant = new Map(Object.entries(this.#model.invariants ?? {})).get(name);
+    if (invariant === undefined) throw new Error(`the model has no invariant "${name}"`);
+    const failure = this.#run(() => failureOf(invariant, this.#world));
+    if (failure !== undefined)
+      throw new AssertionError({ message: `${this.#position}: the invariant "${name}" ${failure}` });
   }
 
   #assertResult(result: StepResult | undefined): void {
@@ -222,7 +243,7 @@ export class TestChart {
   }
 
   #take(input: Input, label: string): void {
-    const taken = this.#engine.inputs.take(this.#engine.stepper, this.#world, input);
+    const taken = this.#run(() => this.#engine.inputs.take(this.#engine.stepper, this.#world, input));
     if (taken === undefined) throw new Error(`the payload ${label} makes no sense in ${statesOf(this.#world).join()}`);
     this.#note(taken.step, label);
   }

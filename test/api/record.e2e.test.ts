@@ -66,7 +66,7 @@ it("counts each process of a program of one's own, killed ones too, and adds the
   const { code, out } = await merge("gate.mjs", "--merge", at("seen"), "--counts", at("all.json"));
   expect(code).toBe(0);
   expect(out).toMatch(/^gate: states 2 of 3 \(66\.6%\), transitions 2 of 3/);
-  expect(out).toMatch(/never entered: broken\n {2}never taken: shut\|kick\|0\n/);
+  expect(out).toMatch(/never entered: broken\n {2}never taken:\n {4}shut --kick--> \(no target\)\n/);
   expect(out).toMatch(/^close +\?\+ +\+ +\?$/m);
   expect(out).toMatch(/2 processes and threads\n$/);
   // A file of counts goes on where it ended.

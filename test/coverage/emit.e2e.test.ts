@@ -62,7 +62,7 @@ describe("a file", () => {
 
   it("says what it is, and names the command that makes it again", () => {
     const text = emit(planTests(doorModel), { ...options, command: "quorate coverage door.mjs" });
-    expect(text).toMatch(/^\/\/ @ts-nocheck: written by `quorate coverage door\.mjs`\n/);
+    expect(text).toMatch(/^\/\/ Written by `quorate coverage door\.mjs`\n/);
     expect(text).toContain("A failing test says that the chart has changed, not that the change is wrong");
   });
 

@@ -22,6 +22,9 @@ it("docs/guides/COVERAGE.md: the example covers everything once it has payloads"
     await page.run("quorate coverage gate.model.mjs --out test");
     await page.run("quorate coverage gate.model.mjs --out test --check");
     await page.run("quorate coverage gate.model.mjs --mutate --min-score 95");
+    page.save("gate.rules.mjs", blocks.find(({ info }) => info === "js gate.rules.mjs")?.text ?? "");
+    const violation = blocks.find(({ info }) => info === "text violation")?.text ?? "missing";
+    await expect(page.run("quorate coverage gate.rules.mjs")).rejects.toThrow(violation);
   } finally {
     await page.close();
   }

@@ -4,34 +4,38 @@
  */
 import process from "node:process";
 import { toCodedError } from "#common/coded-error";
-import { defineModel } from "#coverage/model";
+import { unknownOptions } from "#coverage/model";
 import { QuorateError } from "#common/errors";
 import { freeName } from "../active-state.ts";
 import { chartDefinition } from "../chart/definition.ts";
 import { adoptEnvironmentOf, type LoadedModel, loadModels } from "#coverage/project/load";
 import { locateMachine } from "#coverage/project/locate";
-import { searchModel } from "#coverage/project/search";
 import type { MachineCall, MachineReply, WorkbenchOptions } from "./messages.ts";
 import { saveTest } from "./save-test.ts";
-import { Simulation } from "./simulation.ts";
+import type { Simulation } from "./simulation.ts";
 import { viewOf } from "./view.ts";
+import { BlockedCalls } from "#coverage/project/blocked-calls";
+import { withChildren } from "#coverage/project/child-models";
+import { blocked } from "#coverage/side-effects/block";
+import { openSimulation, violationsIn } from "./open-simulation.ts";
 
 type Result = Omit<MachineReply, "isQuorateReply">;
 
 const files = new Set<string>();
+const blockedCalls = new BlockedCalls();
 let opened: { readonly loaded: LoadedModel; readonly options: WorkbenchOptions } | undefined;
 let simulation: Simulation | undefined;
 
 async function load(options: WorkbenchOptions, wanted: string): Promise<Result> {
   adoptEnvironmentOf(options.runner);
   const all = new Map<string, LoadedModel>();
-  for (const one of await loadModels(options.target, {
+  const found = await loadModels(options.target, {
     cwd: process.cwd(),
     conditions: options.conditions,
     files,
     willRun: true,
-  }))
-    all.set(freeName(all, one.model.name), one);
+  });
+  for (const one of withChildren(found)) all.set(freeName(all, one.model.name), one);
   const names = [...all.keys()];
   const name = all.has(wanted) ? wanted : (names[0] ?? "");
   const loaded = all.get(name) as LoadedModel;
@@ -43,25 +47,9 @@ async function load(options: WorkbenchOptions, wanted: string): Promise<Result> 
   return { chart: { name, names, definition: chartDefinition(machine), places } };
 }
 
-/** The user waits for the proposals, so the search gets a part of the usual budget. */
-const proposalEffort = 0.25;
-
-/**
- * Proposes payloads with the search of `quorate coverage`. If the search cannot start the machine, the user supplies
- * the input.
- */
-function modelOf(loaded: LoadedModel): LoadedModel["model"] {
-  const { machine, name } = loaded.model;
-  try {
-    return loaded.from.isModel ? loaded.model : searchModel(loaded, { effort: proposalEffort }).model;
-  } catch {
-    return defineModel(machine, { name });
-  }
-}
-
 async function handle(call: MachineCall): Promise<Result> {
   if (call.type === "load") return load(call.options, call.machine);
-  if (opened !== undefined && call.type === "start") simulation = new Simulation(modelOf(opened.loaded), call.saved);
+  if (opened !== undefined && call.type === "start") simulation = openSimulation(opened.loaded, call.saved);
   if (opened === undefined || simulation === undefined) throw new QuorateError("UNAVAILABLE", "no machine is loaded");
   if (call.type === "save") return { written: saveTest(simulation, opened.loaded, opened.options) };
   if (call.type === "transition") simulation.takeTransition(call.ids);
@@ -70,7 +58,9 @@ async function handle(call: MachineCall): Promise<Result> {
   else if (call.type === "back") simulation.back(call.step);
   else if (call.type === "restart") simulation.restart(call.json);
   const view = viewOf(simulation);
-  const notice = view.notice || (opened.loaded.notice ?? "").replace(/^t(.*)/s, "T$1.");
+  const sentence = (text: string): string => text && `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+  const notes = [...violationsIn(simulation), ...blockedCalls.notices, ...unknownOptions(opened.loaded.model)];
+  const notice = [...notes.map(sentence), view.notice || sentence(opened.loaded.notice ?? "")].join(" ").trim();
   return { simulation: { view: { ...view, notice }, saved: simulation.saved } };
 }
 
@@ -81,7 +71,9 @@ process.on("disconnect", () => process.exit());
 let queue: Promise<unknown> = Promise.resolve();
 process.on("message", (call: MachineCall) => {
   queue = queue.then(async () => {
-    const result = await handle(call).catch((error: unknown): Result => ({ error: toCodedError(error) }));
+    const options = call.type === "load" ? call.options : opened?.options;
+    const handled = options?.allowSideEffects === true ? handle(call) : blocked(() => handle(call), blockedCalls.add);
+    const result = await handled.catch((error: unknown): Result => ({ error: toCodedError(error) }));
     send?.({
       ...result,
       isQuorateReply: true,

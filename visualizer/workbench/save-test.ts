@@ -6,7 +6,7 @@ import { emit } from "#coverage/emit/emit";
 import type { Runner } from "#coverage/emit/imports";
 import type { AnyModel } from "#coverage/model";
 import { coverageOf } from "#coverage/plan/cover";
-import { Graph, startsOf } from "#coverage/plan/explore";
+import { Graph } from "#coverage/plan/explore";
 import { defaultCase } from "#coverage/plan/inputs";
 import { type Plan, repeatTests } from "#coverage/plan/plan";
 import { steadyPlan } from "#coverage/run/steady";
@@ -15,6 +15,9 @@ import { QuorateError } from "#common/errors";
 import { type LoadedModel, safeFileName } from "#coverage/project/load";
 import { outcomeOf } from "./moves.ts";
 import type { Simulation } from "./simulation.ts";
+import { withoutLibraryFields } from "#coverage/project/library-objects";
+import { importPath, typedImportPath } from "#coverage/project/placement";
+import { unblocked } from "#coverage/side-effects/block";
 
 export interface SaveOptions {
   /** `FILE` as it was typed. */
@@ -22,6 +25,7 @@ export interface SaveOptions {
   /** Default: the directory of the machine's file. */
   readonly out?: string | undefined;
   readonly runner: Runner;
+  readonly allowSideEffects?: boolean | undefined;
 }
 
 function unsavable(reason: string): QuorateError {
@@ -32,19 +36,28 @@ function unsavable(reason: string): QuorateError {
  * Never overwrites a file.
  * @returns the path of the new file. @throws QuorateError INVALID_ARGUMENT if a test could not repeat the path.
  */
-export function saveTest(simulation: Simulation, loaded: LoadedModel, { target, out, runner }: SaveOptions): string {
-  const plan = planOf(simulation, loaded.from.isModel);
+export function saveTest(simulation: Simulation, loaded: LoadedModel, options: SaveOptions): string {
+  const { target, out, runner, allowSideEffects = false } = options;
+  const { plan } = withoutLibraryFields(planOf(simulation, loaded.from.isModel), loaded.files);
   const directory = resolve(out ?? dirname(loaded.path));
   const extension = /ts(x?)$/.test(loaded.path) ? "ts" : loaded.path.endsWith(".js") ? "js" : "mjs";
   const nameOf = (count: number): string =>
     join(directory, `${safeFileName(loaded.model.name)}.path-${count}.test.${extension}`);
   let count = 1;
   while (existsSync(nameOf(count))) count += 1;
-  const imported = relative(directory, loaded.path).replaceAll("\\", "/");
-  const from = { ...loaded.from, path: imported.startsWith("../") ? imported : `./${imported}` };
-  mkdirSync(directory, { recursive: true });
-  writeFileSync(nameOf(count), emit(plan, { runner, from, command: `quorate inspect ${target}` }), { flag: "wx" });
-  return relative(process.cwd(), nameOf(count));
+  const file = nameOf(count);
+  const isTyped = extension === "ts";
+  const loader =
+    loaded.blocked.notices.length === 0 ? loaded.from.loader : { ...loaded.from.loader, blockSideEffects: true };
+  const isCompiled = isTyped && loader === undefined && runner !== "node:test";
+  const path = isCompiled ? typedImportPath(loaded.path, file) : importPath(loaded.path, file, false);
+  const from = { ...loaded.from, ...(loader && { loader }), path, isTyped };
+  const text = emit(plan, { runner, from, allowSideEffects, command: `quorate inspect ${target}` });
+  unblocked(() => {
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(file, text, { flag: "wx" });
+  });
+  return relative(process.cwd(), file);
 }
 
 function planOf(simulation: Simulation, isModelFile: boolean): Plan {
@@ -53,7 +66,7 @@ function planOf(simulation: Simulation, isModelFile: boolean): Plan {
   if (isModelFile && (inputJson !== "" || path.some(({ move }) => move.custom !== undefined)))
     throw unsavable("it uses a payload that the model does not list. Add the payload to the model");
   const { model, labels } = withCustomInputs(simulation, isModelFile);
-  const tests = repeatTests(model, [{ start: startsOf(model)[0]?.[0] ?? "", labels }]);
+  const tests = repeatTests(model, [{ start: isModelFile ? (simulation.proposed?.[0] ?? "") : "", labels }]);
   const graph = new Graph(model);
   const coverage = coverageOf(graph, [], new Set(), new Set(), new Set());
   const { plan } = steadyPlan({ model, seed: 0, cover: [], tests, steps: labels.length, coverage, graph });

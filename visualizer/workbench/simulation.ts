@@ -9,6 +9,8 @@ import { type AppliedMove, type CustomInput, type Move, Moves, type OfferedMove 
 
 /** What survives a reload of the file. */
 export interface SavedSimulation {
+  /** The entry of the model's `inputs` that is proposed. Default: the first. */
+  readonly start?: string | undefined;
   /** The machine's input as JSON; empty for the proposed one. */
   readonly inputJson: string;
   readonly answers: Decisions;
@@ -29,6 +31,8 @@ function invalid(message: string): QuorateError {
 export class Simulation {
   readonly model: AnyModel;
   readonly moves: Moves;
+  /** The name and the value of the proposed input. */
+  readonly proposed: readonly [string, unknown] | undefined;
   inputJson = "";
   answers: Decisions = {};
   /** The start, followed by the user's moves. It is empty if the machine does not start. */
@@ -38,6 +42,7 @@ export class Simulation {
   constructor(model: AnyModel, saved: SavedSimulation | null) {
     this.model = model;
     this.moves = new Moves(model);
+    this.proposed = startsOf(model).find(([name]) => name === saved?.start) ?? startsOf(model)[0];
     const exists = (key: string): boolean =>
       this.moves.chart.transitions.some(({ id, guarded }) => guarded && this.moves.guardKey(id) === key);
     this.inputJson = saved?.inputJson ?? "";
@@ -51,12 +56,13 @@ export class Simulation {
   }
 
   get input(): unknown {
-    return this.inputJson === "" ? startsOf(this.model)[0]?.[1] : JSON.parse(this.inputJson);
+    return this.inputJson === "" ? this.proposed?.[1] : JSON.parse(this.inputJson);
   }
 
   get saved(): SavedSimulation {
     const { inputJson, answers } = this;
     return {
+      start: this.proposed?.[0],
       inputJson,
       answers,
       moves: this.path.map(({ move }) => move),

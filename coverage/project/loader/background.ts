@@ -4,6 +4,7 @@
  */
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { setTimeout } from "node:timers/promises";
+import { watchBlocked } from "../../side-effects/block.ts";
 
 const connecting = new Set(["GETADDRINFOREQWRAP", "TCPCONNECTWRAP", "PIPECONNECTWRAP"]);
 
@@ -27,7 +28,9 @@ export async function watchImports<T>(
   hook.enable();
   process.on("unhandledRejection", blame).on("uncaughtException", blame);
   try {
-    const result = await run((name, load) => current.run(name, load));
+    const onBlocked = (call: string): void =>
+      void (/^(net\.connect|http|dns|fetch)/.test(call) && blame("it opens a connection"));
+    const result = await watchBlocked(onBlocked, () => run((name, load) => current.run(name, load)));
     for (let turn = 0; turn < turns; turn += 1) await setTimeout(1);
     return { result, failed };
   } finally {

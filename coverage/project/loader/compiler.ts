@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import type { Compiled } from "./compile.ts";
+import { unblocked } from "../../side-effects/block.ts";
 
 export type CompilerCall =
   | { readonly type: "resolve"; readonly name: string; readonly folder: string }
@@ -61,7 +62,7 @@ export class Compiler {
   }
 
   #call(call: CompilerCall): unknown {
-    const { port, signal } = (this.#thread ??= this.#start());
+    const { port, signal } = (this.#thread ??= unblocked(() => this.#start()));
     Atomics.store(signal, 0, 0);
     port.postMessage(call);
     Atomics.wait(signal, 0, 0, replyTimeoutMs);

@@ -8,7 +8,15 @@ import { parseEnv } from "node:util";
 interface GlobOptions {
   readonly eager?: boolean;
   readonly import?: string;
-  readonly query?: string;
+  readonly query?: string | Readonly<Record<string, string | number | boolean>>;
+  /** The older form of `{ query: "?raw", import: "default" }`, and of the same with `?url`. */
+  readonly as?: string;
+}
+
+function queryOf({ as = "", query = as }: GlobOptions): string {
+  const text =
+    typeof query === "string" ? query.replace(/^\?/, "") : String(new URLSearchParams(query as Record<string, string>));
+  return text && `?${text}`;
 }
 
 /** As in Vite, only the variables of the .env files whose names mark them as public are there. */
@@ -23,12 +31,13 @@ export function environmentOf(root: string, mode: string): object {
 
 export function importMeta(path: string, root: string, env: object, require: (name: string) => unknown): object {
   const url = pathToFileURL(path).href;
-  const glob = (given: string | readonly string[], { eager, import: member, query = "" }: GlobOptions = {}): object => {
+  const glob = (given: string | readonly string[], options: GlobOptions = {}): object => {
+    const { eager, as, import: member = as === "raw" || as === "url" ? "default" : undefined } = options;
     const patterns = [given].flat();
     const unwanted = patterns.filter((one) => one.startsWith("!")).map((one) => one.slice(1));
     const fileOf = (name: string): string => join(name.startsWith("/") ? root : dirname(path), name);
     const load = (name: string): unknown => {
-      const found = require(fileOf(name) + query) as Record<string, unknown>;
+      const found = require(fileOf(name) + queryOf(options)) as Record<string, unknown>;
       return member === undefined ? found : found[member];
     };
     const names = patterns

@@ -15,12 +15,15 @@ import { Compiler } from "./compiler.ts";
 import { environmentOf, importMeta } from "./import-meta.ts";
 import { registerScript, withSourcePositions } from "./positions.ts";
 import { standIn, standInModule } from "./stand-in.ts";
+import { blocked, whileLoading } from "../../side-effects/block.ts";
 
 export interface ImportOptions {
   /** Imports that become inert stand-ins without being tried: packages by name, files by their path in the project. */
   readonly replace?: readonly string[];
   /** Further conditions of package imports and exports. */
   readonly conditions?: readonly string[] | undefined;
+  /** If true, the modules cannot write files, start processes or reach the network. Default false. */
+  readonly blockSideEffects?: boolean;
 }
 
 export interface ModulesOptions extends ImportOptions {
@@ -67,7 +70,8 @@ class Fatal extends Error {}
  */
 export function importSource(name: string, parent: string, options: ImportOptions = {}): Promise<Exports> {
   const folder = dirname(parent.startsWith("file:") ? fileURLToPath(parent) : parent);
-  return importModule(resolve(folder, name), { ...options, mode: "test" });
+  const load = (): Promise<Exports> => importModule(resolve(folder, name), { ...options, mode: "test" });
+  return options.blockSideEffects === true ? blocked(() => whileLoading(load)) : load();
 }
 
 /** Runs a file and the project's files that it imports, anew in each call. */

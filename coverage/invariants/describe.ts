@@ -1,0 +1,89 @@
+/** Describes the result of a search for violations, for reports. */
+import { formatStubs } from "../chart.ts";
+import type { InvariantCheck, PlanStep } from "../plan/plan.ts";
+import { isLong, isWritable, literal, loosened } from "../values.ts";
+
+export interface InvariantReport extends Omit<InvariantCheck, "violations"> {
+  readonly violations: readonly {
+    readonly invariant: string;
+    readonly message: string;
+    /** The machine's input as source text, or an empty string. */
+    readonly input: string;
+    /** Each step with its whole payload as source text, such as `send { type: "PAY", cents: 7 }`. */
+    readonly steps: readonly string[];
+    /** The leaf states, and the observed context as source text, in which the invariant fails. */
+    readonly states: readonly string[];
+    readonly context: string;
+  }[];
+}
+
+const code = (value: unknown): string => literal(value).replaceAll(/,?\n *(?=[\]}])|\n */g, " ");
+
+/** A payload of the user's model can contain itself, which no literal can express. */
+function payloadCode(value: unknown): string {
+  try {
+    return code(value);
+  } catch {
+    return code(loosened(value, isWritable));
+  }
+}
+
+function stepText(step: PlanStep, actors: ReadonlyMap<string, string>): string {
+  if (step.kind === "send") return `send ${payloadCode(step.event)}`;
+  if (step.kind === "advance") return `wait ${step.ms} ms`;
+  const verb = "error" in step.outcome ? "fails with" : "snapshot" in step.outcome ? "emits" : "resolves with";
+  return `${actors.get(step.child) ?? step.child} ${verb} ${payloadCode(Object.values(step.outcome)[0])}`;
+}
+
+export function invariantReport(check: InvariantCheck, actors: ReadonlyMap<string, string>): InvariantReport {
+  const violations = check.violations.map(({ invariant, message, test: { input, first, steps } }) => {
+    const context: unknown = Object.assign({}, first.changes, ...steps.map(({ expect }) => expect.changes));
+    return {
+      invariant,
+      message,
+      input: input === undefined ? "" : payloadCode(input),
+      steps: steps.map((step) => stepText(step, actors) + formatStubs(step.guards)),
+      states: (steps.at(-1)?.expect ?? first).states,
+      context: code(loosened(context, (part) => !isLong(part) && isWritable(part))),
+    };
+  });
+  return { ...check, violations };
+}
+
+export function violationLines({
+  invariant,
+  message,
+  input,
+  steps,
+  states,
+  context,
+}: InvariantReport["violations"][number]): string[] {
+  const lines = [
+    `invariant "${invariant}" is violated: it ${message}`,
+    `  start${input && ` with the input ${input}`}`,
+  ];
+  let count = 0;
+  for (const [at, step] of steps.entries()) {
+    count += 1;
+    if (step === steps[at + 1]) continue;
+    lines.push(`  ${step}${count === 1 ? "" : ` (${count} times)`}`);
+    count = 0;
+  }
+  return [...lines, `  ends in ${states.join(", ") || "the root"} with ${context}`];
+}
+
+export function invariantLines(found: InvariantReport | undefined): string[] {
+  if (found === undefined) return [];
+  const { violations, unbroken, exhaustive, states, depth, gaps, isInferred } = found;
+  const lines = violations.flatMap(violationLines);
+  if (unbroken.length === 0) return lines;
+  const payloads = isInferred ? "the inferred payloads" : "the model's payloads";
+  return [
+    ...lines,
+    `no violation found of the invariant${unbroken.length === 1 ? "" : "s"} ${unbroken.map((name) => `"${name}"`).join(", ")}`,
+    exhaustive
+      ? `  the search was exhaustive for ${payloads}, and for no others: ${states} states`
+      : `  the search was not exhaustive: ${states} states, breadth-first to a depth of ${depth} with ${payloads}`,
+    ...gaps.map((gap) => `  ${gap}`),
+  ];
+}

@@ -1,0 +1,29 @@
+/** Evaluates the invariants of a model in one snapshot. */
+import { inspect } from "node:util";
+import type { AnyMachineSnapshot } from "xstate";
+import { freeze } from "../freeze.ts";
+import { Checkpoint } from "../in-place.ts";
+import { messageOf, type World } from "../world.ts";
+
+export type Invariant = (snapshot: AnyMachineSnapshot) => unknown;
+export type Invariants = Readonly<Record<string, Invariant>>;
+
+/** Runs `work` at a world's virtual time, and undoes what it changes in place, as `context.items.sort()` does. */
+export function observing<T>({ snapshot, nowMs, events }: World, work: () => T): T {
+  const checkpoint = new Checkpoint(snapshot.context);
+  try {
+    return freeze(nowMs, events, work);
+  } finally {
+    checkpoint.restore();
+  }
+}
+
+/** Says how an invariant fails, such as `returned false`. The result is undefined if it holds. */
+export function failureOf(invariant: Invariant, world: World): string | undefined {
+  try {
+    const result = observing(world, () => invariant(world.snapshot));
+    return result === true ? undefined : `returned ${inspect(result, { depth: 0, maxStringLength: 40 })}`;
+  } catch (thrown) {
+    return `threw: ${messageOf(thrown)}`;
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Holds the states of a search for violations. Only states that are equal in every part are merged. The model's
+ * abstraction and the fields that the invariants read decide only which state is expanded next.
+ */
+import { Checkpoint } from "../in-place.ts";
+import { attempt, isPlain } from "../infer/recording-proxy.ts";
+import { abstractOf, type Graph } from "../plan/explore.ts";
+import type { AnyModel } from "../model.ts";
+import { configurationOf } from "../plan/items.ts";
+import { isRecord, keyOf } from "../values.ts";
+import type { World } from "../world.ts";
+import { observing } from "./evaluate.ts";
+
+export interface Visit {
+  readonly world: World;
+  readonly parent: Visit | null;
+  /** The label of the input that led here, or the name of the start. */
+  readonly label: string;
+  /** The successors, once the state is expanded. */
+  next?: readonly Visit[];
+}
+
+export class Frontier {
+  readonly visits = new Map<string, Visit>();
+  /** Whether a context has held a function or an instance of a class, either of which can hide a difference. */
+  hasHiddenState = false;
+  readonly #graph: Graph;
+  readonly #model: AnyModel;
+  readonly #read = new Set<string>();
+  readonly #facts = new Set<string>();
+  /** The states with a new value of a field that an invariant reads, with a new value of any field, with a new combination of the relevant ones, and all states. */
+  readonly #queues: Visit[][] = [[], [], [], []];
+  #turn = 0;
+
+  /** @param graph a graph of `model` whose keys leave the context out */
+  constructor(graph: Graph, model: AnyModel) {
+    this.#graph = graph;
+    this.#model = model;
+  }
+
+  /** Returns the visit that stands for the state, which is `visit` itself if the state is new. */
+  add(visit: Visit): Visit {
+    const { world } = visit;
+    const { context, output } = world.snapshot;
+    const timers = world.timers.map(({ dueMs, event }) => [dueMs - world.nowMs, event]);
+    const notice = (_: string, what: string): void => void (this.hasHiddenState ||= !what.startsWith("actor"));
+    const place = this.#graph.keyOf(world);
+    const key = place + keyOf([context, output, timers, world.storage], { opaque: "name", isExact: true, notice });
+    const known = this.visits.get(key);
+    if (known !== undefined) return known;
+    this.visits.set(key, visit);
+    this.hasHiddenState ||= [context, ...new Checkpoint(context).contents.values()]
+      .flat()
+      .some((one) => isRecord(one) && !isPlain(one));
+    this.#noteReads(world);
+    const configuration = configurationOf(world);
+    const isNew = (...fact: unknown[]): boolean =>
+      this.#facts.size < this.#facts.add(keyOf(fact, { opaque: "name" })).size;
+    const fields = Object.entries((context ?? {}) as object);
+    // A list has many more contents than lengths, and would crowd out a counter.
+    const news = fields.filter(([name, value]) =>
+      isNew(configuration, name, Array.isArray(value) ? value.length : value),
+    );
+    const isRead = ([name]: readonly [string, unknown]): boolean => this.#read.has(name);
+    const ranks = [
+      isNew(configuration) || news.some(isRead),
+      news.length > 0,
+      isNew(place, abstractOf(this.#model, world.snapshot), fields.filter(isRead)),
+      true,
+    ];
+    for (const [rank, queue] of this.#queues.entries()) if (ranks[rank]) queue.push(visit);
+    return visit;
+  }
+
+  /** Returns a state that is not expanded yet. The queues take turns, so that an endless counter starves none. */
+  take(): Visit | undefined {
+    while (this.#queues.some(({ length }) => length > 0)) {
+      const queue = this.#queues[(this.#turn += 1) % this.#queues.length] ?? [];
+      while (queue[0]?.next !== undefined) queue.shift();
+      if (queue.length > 0) return queue.shift();
+    }
+    return undefined;
+  }
+
+  /** Returns the length up to which every sequence of inputs was taken. */
+  completeDepth(): number {
+    let layer = [...this.visits.values()].filter(({ parent }) => parent === null);
+    const seen = new Set(layer);
+    let depth = 0;
+    for (; layer.length > 0 && layer.every(({ next }) => next !== undefined); depth += 1)
+      layer = layer.flatMap(({ next = [] }) => next).filter((one) => !seen.has(one) && seen.add(one));
+    return depth;
+  }
+
+  #noteReads(world: World): void {
+    const get = (fields: object, name: string | symbol): unknown => {
+      this.#read.add(String(name));
+      return Reflect.get(fields, name);
+    };
+    const snapshot = { ...world.snapshot, context: new Proxy({ ...world.snapshot.context }, { get }) };
+    observing(world, () => {
+      for (const invariant of Object.values(this.#model.invariants ?? {})) attempt(() => invariant(snapshot));
+    });
+  }
+}

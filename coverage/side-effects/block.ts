@@ -1,0 +1,92 @@
+/**
+ * Keeps a user's code from writing files, starting processes and reaching the network while it gets made-up payloads.
+ * The block follows the code into its timers and promises. It prevents accidents only: a native addon passes it.
+ */
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import { syncBuiltinESMExports } from "node:module";
+import { replace } from "../frozen/source.ts";
+import { sideEffects } from "./calls.ts";
+
+/** Receives a blocked call's name and stack. It gets no arguments, because those may hold secrets. */
+export type OnBlocked = (name: string, stack: string) => void;
+
+interface Scope {
+  readonly onBlocked: OnBlocked;
+  readonly isLoading: () => boolean;
+}
+
+/** The command sets this variable for the test runner, because the files of earlier releases ask for no block. */
+export const blockVariable = "QUORATE_BLOCK_SIDE_EFFECTS";
+
+const scopes = new AsyncLocalStorage<Scope | null>();
+const current = (): Scope | null => scopes.getStore() ?? null;
+let isInstalled = false;
+
+/** Wraps the calls. They work as before outside a block. Only code that loads later can keep no original. */
+export function wrapSideEffects(): void {
+  if (isInstalled) return;
+  isInstalled = true;
+  for (const { owner, method, name, instead, applies } of sideEffects()) {
+    replace(
+      current,
+      owner,
+      method,
+      ({ state, self, args, real }) => {
+        const error = new Error(`${name} is blocked as a side effect (--allow-side-effects allows it)`);
+        // Jest writes to its cache when the user's code requires a module.
+        if (/@jest[\\/]transform/.test(error.stack ?? "")) return unblocked(real);
+        state.onBlocked(name, error.stack ?? "");
+        const ifAwaited = (fail: (cause: Error) => void): void => {
+          // oxlint-disable-next-line no-restricted-globals -- a load that waits for nothing ends before any real timer
+          if (state.isLoading()) setTimeout(() => state.isLoading() && fail(error));
+        };
+        return instead({ self, args, error, ifAwaited });
+      },
+      applies,
+    );
+  }
+  // Node.js calls the listeners of the process outside the scope that has added them.
+  for (const method of ["on", "addListener", "prependListener"])
+    replace(
+      current,
+      process,
+      method,
+      ({ args: [event, listener], real }) =>
+        real([event, Object.assign(AsyncResource.bind(listener as () => void), { listener })]),
+      ([event]) => /^(exit|beforeExit|SIG\w+)$/.test(String(event)),
+    );
+  syncBuiltinESMExports();
+}
+
+/** Runs `work`, and all that it starts, without side effects. */
+export function blocked<T>(work: () => T, onBlocked: OnBlocked = () => undefined): T {
+  wrapSideEffects();
+  return scopes.run({ onBlocked, isLoading: () => false }, work);
+}
+
+/** Runs Quorate's own work, such as writing a test file, inside a block. */
+export function unblocked<T>(work: () => T): T {
+  return current() === null ? work() : scopes.run(null, work);
+}
+
+/** Also reports the blocked calls of `work` to `listener`. Outside a block, it only runs `work`. */
+export function watchBlocked<T>(listener: OnBlocked, work: () => T): T {
+  const outer = current();
+  if (outer === null) return work();
+  const onBlocked: OnBlocked = (name, stack) => {
+    listener(name, stack);
+    outer.onBlocked(name, stack);
+  };
+  return scopes.run({ ...outer, onBlocked }, work);
+}
+
+/** Loads a module. A blocked call that it waits for fails, where in a step it would stay pending. */
+export async function whileLoading<T>(load: () => Promise<T>): Promise<T> {
+  const outer = current();
+  let isLoading = true;
+  try {
+    return await (outer === null ? load() : scopes.run({ ...outer, isLoading: () => isLoading }, load));
+  } finally {
+    isLoading = false;
+  }
+}

@@ -1,0 +1,106 @@
+/** docs/guides/COVERAGE.md, "Invariants": violations are found, shrunk and real, and no report claims too much. */
+import { type AnyStateMachine, assign, createMachine } from "xstate";
+import { expect, it } from "vitest";
+import { defineModel, type ModelOptions, planTests, report, toJUnit, toText } from "#coverage/coverage";
+import { playedTests } from "#coverage/emit/playback";
+import { randomMachine, replay } from "./random-machines.ts";
+
+function check(machine: AnyStateMachine, options: ModelOptions<AnyStateMachine>) {
+  const plan = planTests(defineModel(machine, options));
+  for (const { invariant, message, test } of plan.invariants!.violations)
+    if (message === "returned false")
+      expect(options.invariants![invariant]!(replay(machine, test.steps, test.input))).toBe(false);
+  return { ...plan.invariants!, plan, text: toText(report(plan)) };
+}
+
+const counter = (most: number) =>
+  createMachine({
+    context: { n: 0, noise: 0 },
+    on: {
+      up: { actions: assign({ n: ({ context }) => Math.min(context["n"] + 1, most) }) },
+      other: { actions: assign({ noise: ({ context }) => (context["noise"] + 1) % 3 }) },
+    },
+  });
+
+it("solves a payload from the comparison in an invariant, although no guard reads the field", () => {
+  const shop = createMachine({
+    context: { total: 0 },
+    initial: "open",
+    states: {
+      open: { on: { add: { actions: assign({ total: ({ event }) => event["price"] + 5 }) }, pay: "paying" } },
+      paying: { after: { 300: "paid" } },
+      paid: {},
+    },
+  });
+  const { text, plan } = check(shop, {
+    invariants: { lucky: (now) => !(now.matches("paid") && now.context.total === 4711) },
+  });
+  expect(text).toContain(
+    'invariant "lucky" is violated: it returned false\n  start\n  send { type: "add", price: 4706 }\n  send { type: "pay" }\n  wait 300 ms\n  ends in paid',
+  );
+  expect(playedTests(plan).at(-1)?.title).toBe("keeps the invariant lucky");
+  expect(toJUnit([report(plan)], () => [])).toContain('failures="1"');
+});
+
+it.each([{}, { abstract: () => 0 }])("merges no contexts that an invariant tells apart: %o", (options) => {
+  const { violations, text } = check(counter(Infinity), {
+    ...options,
+    invariants: { small: ({ context }) => context.n < 60 },
+  });
+  expect(violations[0]?.test.steps).toHaveLength(60);
+  expect(text).toContain('send { type: "up" } (60 times)');
+});
+
+it("takes a throw, and any result but true, for a failure, also at the start", () => {
+  const invariants = { throws: ({ context }: never) => context["no"]["field"], waits: async () => true };
+  expect(check(counter(1), { invariants } as never).violations).toMatchObject([
+    { message: expect.stringMatching(/^threw/), test: { steps: [] } },
+    { message: expect.stringMatching(/^returned Promise/) },
+  ]);
+});
+
+it("calls a search exhaustive only if it has seen every state", () => {
+  const invariants = { positive: ({ context }: { context: { n: number } }) => context.n >= 0 };
+  expect(check(counter(4), { invariants })).toMatchObject({ exhaustive: true, states: 15, unbroken: ["positive"] });
+  expect(check(counter(Infinity), { invariants, abstract: [], limits: { steps: 100 } }).text).toMatch(
+    /not exhaustive: \d+ states, breadth-first to a depth of [1-9]/,
+  );
+  const rare = createMachine({
+    context: { n: 0 },
+    on: { roll: { actions: assign({ n: () => (Math.random() < 1e-9 ? -1 : 0) }) } },
+  });
+  expect(check(rare, { invariants, events: {} })).toMatchObject({
+    exhaustive: false,
+    gaps: [expect.stringContaining("random")],
+  });
+});
+
+it("reports a violation behind a stub only if the user has listed the guard", () => {
+  const door = createMachine(
+    { initial: "shut", states: { shut: { on: { push: { guard: "isFree", target: "open" } } }, open: {} } },
+    { guards: { isFree: () => false } },
+  );
+  const invariants = { shut: ({ value }: { value: unknown }) => value === "shut" };
+  expect(check(door, { invariants })).toMatchObject({ violations: [], exhaustive: false });
+  expect(toText(report(planTests(defineModel(door, { invariants, outsideGuards: ["isFree"] }))))).toContain(
+    'send { type: "push" } if isFree',
+  );
+});
+
+it("finds only violations that replay, on random machines", () => {
+  const machines = Array.from({ length: 40 }, (_, seed) => randomMachine(seed, () => undefined)).filter(
+    (one) => replay(one, []).status !== "error",
+  );
+  const found = machines.flatMap(
+    (one) =>
+      check(one, { cover: ["states"], limits: { states: 50 }, invariants: { low: ({ context }) => context.n < 2 } })
+        .violations,
+  );
+  expect(found.length).toBeGreaterThan(5);
+});
+
+it("refuses an invariant that is no function, and names an unknown option", () => {
+  expect(() => defineModel(counter(1), { invariants: () => true } as never)).toThrow(/functions by name/);
+  const { notices } = planTests(defineModel(counter(1), { invariant: 1, limits: { depth: 1 } } as never)).coverage;
+  expect(notices.join()).toMatch(/option "invariant" does not exist.*limit "depth" does not exist/);
+});

@@ -1,0 +1,47 @@
+/** docs/guides/COVERAGE.md, "Stubbed guards": only a guard that reads the outside is stubbed, and the report shows the result apart. */
+import { existsSync } from "node:fs";
+import { createMachine, not, stateIn } from "xstate";
+import { expect, it } from "vitest";
+import { findModel, planTests, report, toText } from "#coverage/coverage";
+
+type Args = { context: { n: number; child?: { getSnapshot(): boolean } } };
+const limits = { most: 3 };
+const isAbove = (n: number): boolean => n > limits.most;
+const rules = { isNegative: (n: number) => n < 0 };
+const isDebugging = (): boolean => process.env["NO_SUCH_VARIABLE"] === "1";
+const store = ((state) => ({ getState: () => state }))({ isReady: false });
+class Service {
+  isUp = false;
+  check(): boolean {
+    return this.isUp;
+  }
+}
+const service = new Service();
+
+function reportFor(guard: unknown): string {
+  const states = { a: { on: { go: { guard, target: "b" }, stay: {} } }, b: { on: { back: "a" } } };
+  const { model, routes } = findModel(createMachine({ context: { n: 0 }, initial: "a", states } as never), {
+    effort: 0.02,
+  });
+  return toText(report(planTests(model, { routes })));
+}
+
+it.each<[string, unknown]>([
+  ["a pure helper", ({ context }: Args) => isAbove(context.n)],
+  ["a pure method", ({ context }: Args) => rules.isNegative(context.n)],
+  ["the class of a field", ({ context }: Args) => context.child instanceof Service],
+  ["a field that is missing", ({ context }: never) => context["user"]["isAdmin"]],
+  ["the state", not(stateIn("a"))],
+])("does not stub a guard that reads %s", (_, guard) => {
+  expect(reportFor(guard)).toMatch(/transitions .* 1 of 3\n/);
+});
+
+it.each<[string, unknown]>([
+  ["the environment through a helper", () => isDebugging()],
+  ["a store", () => store.getState().isReady],
+  ["a service", () => service.check()],
+  ["the disk", ({ context }: Args) => existsSync(`no such file ${context.n}`)],
+  ["a child", ({ context }: Args) => context.child?.getSnapshot()],
+])("stubs a guard that reads %s", (_, guard) => {
+  expect(reportFor(guard)).toMatch(/3 of 3, 2 only through stubs\n.*only through a stubbed guard:\n +state b\n/s);
+});
