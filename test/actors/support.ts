@@ -1,9 +1,14 @@
 /** What the tests of durable actors share: a test cluster, workers that end with their test, and faulty commits. */
 import { isDeepStrictEqual } from "node:util";
 import { onTestFinished, vi } from "vitest";
-import type { AnyStateMachine } from "xstate";
-import { durable, type DurableActors, type DurableOptions, type WorkOptions } from "#api/actors";
+import { type AnyStateMachine, createMachine, fromPromise } from "xstate";
+import { Call } from "#actors/call";
+import { post, resolveFailing } from "#actors/operations";
+import { Records } from "#actors/records";
+import { type Dropped, durable, type DurableActors, type DurableOptions, type WorkOptions } from "#api/actors";
 import type { TestCluster } from "#api/testing";
+import { systemRandom } from "#api/wiring/system-ports";
+import { testTimeOf } from "#api/wiring/test-time";
 import type { Atomic, EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { patience } from "#test/support/test-cluster";
 
@@ -94,4 +99,62 @@ export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
 export function deferred<T = void>(): { promise: Promise<T>; resolve(value: T): void } {
   let resolve!: (value: T) => void;
   return { promise: new Promise<T>((done) => (resolve = done)), resolve };
+}
+
+/** Returns what the command line and the gateway can do to the actor "a", with a clock that is `aheadMs` fast. */
+export function operatorOf({ store, name }: Pick<Process<AnyStateMachine>, "store" | "name">, aheadMs = 0) {
+  const right = testTimeOf(store)!.clock;
+  const clock = Object.assign(Object.create(right) as typeof right, { wall: () => right.wall() + aheadMs });
+  const records = new Records(store, name, clock, systemRandom);
+  return {
+    records,
+    call: () => new Call(clock),
+    read: async (address = "a") => (await records.read(address, new Call(clock)))!,
+    post: (event: object) => post(records, "a", event, new Call(clock), {}),
+    resolve: (how: "retry" | "skip") => resolveFailing(records, "a", how, new Call(clock)),
+  };
+}
+
+export async function gauge(actors: { metrics(): Promise<string> }, name: string): Promise<number> {
+  return Number(new RegExp(`^quorate_actors_${name}\\{.* (.*)$`, "m").exec(await actors.metrics())?.[1]);
+}
+
+/** Returns the drops in the history of the actor "a". */
+export async function dropsOf(actors: Pick<DurableActors<AnyStateMachine>, "history">): Promise<Dropped[]> {
+  const events = (await all(actors.history("a"))).map(({ event }) => event);
+  return events.filter(({ type }) => type === "quorate.dropped") as unknown as Dropped[];
+}
+
+/** Builds a machine whose parts vary between the cases of a test, so that XState cannot infer its types. */
+export function machineOf(config: object, implementations: object = {}): AnyStateMachine {
+  return createMachine({ id: "m", ...config } as never, implementations as never);
+}
+
+/** The machine invokes `charge`, and ends up `paid`, `failed`, or after a day `late`. */
+export function paying(charge: unknown, invoke: object = {}, actions: object = {}): AnyStateMachine {
+  const busy = { invoke: { src: "charge", onDone: "paid", onError: "failed", ...invoke }, after: { [day]: "late" } };
+  const config = {
+    context: {},
+    initial: "busy",
+    on: { CANCEL: ".late" },
+    states: { busy, paid: {}, failed: {}, late: {} },
+  };
+  const logic = typeof charge === "function" ? fromPromise(async (args) => charge(args) as unknown) : charge;
+  return machineOf(config, { actors: { charge: logic }, actions });
+}
+
+/** Returns the state in which the actor "a" of `paying` ends up. */
+export async function outcomeOf({ actors }: Pick<Process<AnyStateMachine>, "actors">): Promise<unknown> {
+  return (await actors.waitFor("a", ({ value }) => value !== "busy")).value;
+}
+
+/** Returns a process that has started the actor "a". */
+export async function started(
+  cluster: TestCluster,
+  machine: AnyStateMachine,
+  options?: Partial<DurableOptions>,
+): Promise<Process<AnyStateMachine>> {
+  const process = await processOf(cluster, machine, options);
+  await process.actors.start("a");
+  return process;
 }

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { blocksOf, PrintedPage } from "#test/support/printed";
 
-it("docs/guides/ACTORS_TUTORIAL.md: an order through a crash, a timeout and a change of the code", async () => {
+it("docs/guides/ACTORS_TUTORIAL.md: an order through a crash, a lost answer, a timeout and a change of the code", async () => {
   const page = await PrintedPage.open([["quorate up", "\nready"]]);
   try {
     for (const { info, text } of blocksOf("docs/guides/ACTORS_TUTORIAL.md")) {

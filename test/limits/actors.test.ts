@@ -2,7 +2,7 @@
 /* oxlint-disable vitest/no-standalone-expect -- `limit` defines a test. */
 import { expect } from "vitest";
 import { assign, createMachine, enqueueActions } from "xstate";
-import { all, day, ensemble, processOf } from "#test/actors/support";
+import { all, day, dropsOf, ensemble, machineOf, operatorOf, processOf, started } from "#test/actors/support";
 import { useTestCluster } from "#test/support/test-cluster";
 import { limit } from "./rows.ts";
 
@@ -70,4 +70,26 @@ limit("`concurrency` of a worker", async (probe) => {
   const { actors } = await processOf(cluster(), machine);
   await probe.at(actors.work({ signal: AbortSignal.abort(), concurrency: probe.figure() }));
   await probe.past(actors.work({ signal: AbortSignal.abort(), concurrency: probe.figure() + 1 }));
+});
+
+limit("times of an effect's policy", async (probe) => {
+  const withTimeout = (timeoutMs: number) => processOf(cluster(), machine, { effects: { "*": { timeoutMs } } });
+  await probe.at(withTimeout(probe.figure()));
+  await probe.past(withTimeout(probe.figure() + 1));
+});
+
+limit("failing stored events of an actor", async (probe) => {
+  const open = { on: { BAD: { actions: assign(() => JSON.parse("{") as object) }, END: "closed" } };
+  const one = await started(
+    cluster(),
+    machineOf({ context: {}, initial: "open", states: { open, closed: { type: "final" } } }),
+  );
+  const { post } = operatorOf(one);
+  for (let n = 0; n <= probe.figure(); n += 1) await post({ type: "BAD", n });
+  await probe.at(one.actors.send("a", { type: "GOOD" }));
+  expect(await dropsOf(one.actors)).toMatchObject([{ value: { n: 0 } }]);
+  await one.actors.send("a", { type: "END" });
+  expect((await dropsOf(one.actors)).slice(probe.figure(1))).toMatchObject([
+    { more: probe.figure() - probe.figure(1) },
+  ]);
 });

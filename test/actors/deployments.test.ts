@@ -1,0 +1,150 @@
+/** Rule 2 of docs/guides/ACTORS.md: a job belongs to the code that made it. */
+import { expect, it } from "vitest";
+import { createMachine, fromPromise, raise, sendParent } from "xstate";
+import { currentEffect } from "#api/actors";
+import { codeOf, useTestCluster } from "#test/support/test-cluster";
+import {
+  all,
+  day,
+  ensemble,
+  machineOf,
+  operatorOf,
+  outcomeOf,
+  paying,
+  processOf,
+  started,
+  until,
+  untilIdle,
+} from "./support.ts";
+
+const cluster = useTestCluster(ensemble);
+
+function bank() {
+  const calls: string[] = [];
+  const cents = fromPromise(async ({ input }) => calls.push(`${String(input)} cents`));
+  const euros = fromPromise(async ({ input }) => calls.push(`${String(input)} euros`));
+  const invoking = (...invoke: object[]) => machineOf({ invoke }, { actors: { cents, euros } });
+  return { calls, cents, euros, invoking };
+}
+
+it.each(["named", "inline"])("a pending promise is never handed to other %s logic", async (how) => {
+  const { calls, cents, euros, invoking } = bank();
+  const { name } = await started(cluster(), invoking({ src: how === "named" ? "cents" : cents, input: 3000 }));
+  const changed = invoking({ src: how === "named" ? "euros" : euros, input: 30 });
+  expect(await codeOf((await processOf(cluster(), changed, { name })).actors.get("a"))).toBe("ACTOR_MISMATCH");
+  const next = await processOf(cluster(), changed, { name, version: 2 });
+  next.work();
+  await untilIdle(next);
+  expect(calls).toEqual(["30 euros"]);
+});
+
+it.each(["named", "inline"])("a %s promise keeps its input when an invoke is inserted before it", async (how) => {
+  const { calls, cents, euros, invoking } = bank();
+  const price = { src: how === "named" ? "cents" : cents, input: 3000 };
+  const { name } = await started(cluster(), invoking(price));
+  const next = await processOf(cluster(), invoking({ src: how === "named" ? "cents" : euros, input: 1 }, price), {
+    name,
+    version: 2,
+  });
+  next.work();
+  await untilIdle(next);
+  expect(calls.sort()).toEqual([how === "named" ? "1 cents" : "1 euros", "3000 cents"]);
+});
+
+it("edited inline logic that has begun is a mismatch, until migrate says what continues it", async () => {
+  const ids: unknown[] = [];
+  const before = paying(undefined, {
+    id: "pay",
+    src: fromPromise(() => (ids.push(currentEffect()?.id), Promise.reject(new Error("bug")))),
+  });
+  const after = paying(undefined, { id: "pay", src: fromPromise(async () => ids.push(currentEffect()?.id)) });
+  const old = await started(cluster(), before, { effects: { "*": { attempts: 2, delayMs: day / 2 } } });
+  const stop = old.work();
+  await until(() => old.errors.length > 0).then(stop);
+  const options = { name: old.name, version: 2 };
+  await expect((await processOf(cluster(), after, options)).actors.get("a")).rejects.toThrow("not certain");
+  const next = await processOf(cluster(), after, {
+    ...options,
+    migrate: (stored) => ({ ...stored, invokes: { pay: "pay" } }),
+  });
+  next.work();
+  await cluster().advance(day / 2);
+  expect([await outcomeOf(next), ids]).toEqual(["paid", [ids[0], ids[0]]]);
+});
+
+it("inline child machines that swap places keep their logic", async () => {
+  const child = (id: string) => ({
+    input: id,
+    src: createMachine({
+      id,
+      context: ({ input }) => ({ input }),
+      after: { [day]: { actions: sendParent(({ context }) => ({ type: id + String(context.input) })) } },
+    }),
+  });
+  const old = await started(cluster(), machineOf({ invoke: [child("x"), child("y")] }));
+  await untilIdle(old).then(old.work());
+  const next = await processOf(cluster(), machineOf({ invoke: [child("y"), child("x")] }), { name: old.name });
+  next.work();
+  await cluster().advance(day);
+  expect(
+    (await all(next.actors.history("a")))
+      .slice(1)
+      .map(({ event }) => event.type)
+      .sort(),
+  ).toEqual(["xx", "yy"]);
+});
+
+const hold = ({ after, on, entry }: { after?: object; on?: object; entry?: unknown } = {}) => {
+  const busy = { entry, after: { [2 * day]: {}, ...after }, on: { AGAIN: { target: "busy", reenter: true }, ...on } };
+  return machineOf({ initial: "busy", states: { busy, free: {} } });
+};
+
+it.each([
+  ["after", { after: { [day]: "free" } }],
+  ["delayed raise", { entry: raise({ type: "FREE" }, { delay: day }), on: { FREE: "free" } }],
+])("an %s that older code lacks is kept, and blocks nothing", async (_, more) => {
+  const next = await started(cluster(), hold(more));
+  const old = await processOf(cluster(), hold(), { name: next.name });
+  old.work();
+  await old.actors.send("a", { type: "TOUCH" });
+  await cluster().advance(3 * day);
+  expect((await all(old.actors.history("a"))).at(-1)?.event.type).toContain(String(2 * day));
+  next.work();
+  expect([await outcomeOf(next), old.errors]).toEqual(["free", []]);
+});
+
+it("an unknown timer ends when its state is entered again", async () => {
+  const { name } = await started(cluster(), hold({ after: { [day]: "free" } }));
+  const old = await processOf(cluster(), hold(), { name });
+  const jobsAfter = async (type: string) => (
+    await old.actors.send("a", { type }),
+    (await operatorOf(old).read()).jobs.length
+  );
+  expect([await jobsAfter("TOUCH"), await jobsAfter("AGAIN")]).toEqual([2, 1]);
+});
+
+it("list reports a newer actor, and yields the others", async () => {
+  const { name } = await started(cluster(), hold(), { version: 2 });
+  const old = await processOf(cluster(), hold(), { name });
+  await old.actors.start("b");
+  expect([await all(old.actors.list()), old.errors]).toMatchObject([[{ id: "b" }], [{ code: "ACTOR_MISMATCH" }]]);
+});
+
+it("migrateAll gives a sleeping child its new context and timer", async () => {
+  const old = await started(cluster(), paying(machineOf({ context: { euros: 3 } })));
+  await untilIdle(old).then(old.work());
+  const child = machineOf({ after: { 1: { actions: sendParent(({ context }) => ({ type: "CANCEL", ...context })) } } });
+  const next = await processOf(cluster(), paying(child), {
+    name: old.name,
+    version: 2,
+    migrateChildren: {
+      charge: ({ value, context }) => ({ value, context: { cents: (context as { euros: number }).euros * 100 } }),
+    },
+  });
+  expect([await next.actors.migrateAll(), await next.actors.migrateAll()]).toEqual(
+    [2, 0].map((migrated) => ({ migrated, failed: [] })),
+  );
+  next.work();
+  await outcomeOf(next);
+  expect((await all(next.actors.history("a"))).at(-1)?.event).toEqual({ type: "CANCEL", cents: 300 });
+});
