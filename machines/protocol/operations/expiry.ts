@@ -56,8 +56,7 @@ export function withExpiry({ ttlMs, session, sessionTtlMs, stamp }: Expiry, valu
       : session === ""
         ? [ttlMs, stamp + 1]
         : [stamp + ttlMs, sessionTtlMs + stampedFlag];
-  // Clamp the TTL. A TTL that a leader reports includes an allowance for clock drift, so it can exceed `maxTtlMs`,
-  // which version 0.1.0 rejects.
+  // Clamp the TTL. With a stamp added, it can exceed `maxTtlMs`, which version 0.1.0 rejects.
   setTime(view, 2, Math.min(first, maxTtlMs));
   setTime(view, 8, second);
   for (let at = 0; at < session.length; at += 1) bytes[headBytes + at] = session.charCodeAt(at);

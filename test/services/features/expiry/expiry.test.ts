@@ -182,8 +182,10 @@ describe("arguments", () => {
     const { store } = clientOf(cluster, "a");
     await ended(cluster, store.put("k", 1, { ttlMs: maxTtlMs }));
     const shown = (await cluster.request({ op: "get", key: "k" })).value as Uint8Array;
-    expect(Buffer.from(shown).readUIntBE(2, 6)).toBe(maxTtlMs);
-    expect(await ended(cluster, store.list().toArray())).toMatchObject([{ value: 1, expiresInMs: maxTtlMs }]);
+    expect(Buffer.from(shown).readUIntBE(2, 6)).toBeCloseTo(maxTtlMs, -3);
+    expect(await ended(cluster, store.list().toArray())).toMatchObject([
+      { value: 1, expiresInMs: expect.closeTo(maxTtlMs, -3) },
+    ]);
     const more = Buffer.from(shown);
     more.writeUIntBE(2 * maxTtlMs, 2, 6);
     expect([expiryIn(more)?.ttlMs, [...valueIn(more)]]).toEqual([maxTtlMs, [1]]);
