@@ -2,6 +2,7 @@
  * Durable actors over real processes: three nodes, this process as the caller, and a worker in a process of its own.
  *
  *   npm run bench:actors -- [--quick] [PART...]     default: steps timers takeover sleeping
+ *   npm run bench:actors -- [--quick] orders race [--against=BUILT_CHECKOUT]
  *
  * `--quick` only shows that the program works. Its sizes are too small for figures.
  */
@@ -12,11 +13,14 @@ import { assign, fromPromise, setup } from "xstate";
 import { durable } from "#api/actors";
 import { connect } from "#api/client";
 import { forEachOf, median, round } from "#cli/bench/load";
+import { compareOrders, countRace } from "./actors-effects.ts";
 import { type BenchCluster, ensemble, startCluster } from "./cluster.ts";
 import { untilQuiet } from "./processes.ts";
 
 const words = process.argv.slice(2);
 const isQuick = words.includes("--quick");
+const against = words.find((word) => word.startsWith("--against="));
+const defaultParts = ["steps", "timers", "takeover", "sleeping"];
 const callers = 64;
 const runMs = isQuick ? 300 : 3000;
 const rounds = isQuick ? 1 : 5;
@@ -146,6 +150,10 @@ const parts: Record<string, (cluster: BenchCluster) => Promise<void>> = {
       });
     }),
 
+  orders: (cluster) => compareOrders(cluster, against?.slice("--against=".length), rounds, runMs),
+
+  race: (cluster) => countRace(cluster, isQuick ? { timers: 100, effects: 50 } : { timers: 20_000, effects: 4000 }),
+
   sleeping: async (cluster) => {
     const actors = actorsOf(cluster, "sleeping");
     let started = 0;
@@ -167,13 +175,13 @@ const parts: Record<string, (cluster: BenchCluster) => Promise<void>> = {
 };
 
 async function main(): Promise<void> {
-  const names = words.filter((word) => word !== "--quick");
+  const names = words.filter((word) => word !== "--quick" && word !== against);
   const unknown = names.find((name) => !Object.hasOwn(parts, name));
   if (unknown !== undefined) throw new Error(`there is no part ${unknown}, only ${Object.keys(parts).join(", ")}`);
   const cluster = await startCluster(console.error);
   try {
     for (const [name, part] of Object.entries(parts))
-      if (names.length === 0 || names.includes(name)) await part(cluster);
+      if ((names.length === 0 ? defaultParts : names).includes(name)) await part(cluster);
   } finally {
     await cluster.stop();
   }

@@ -17,3 +17,9 @@ it.skipIf(findNatsServer() === undefined)("bench/actors.ts --quick", async () =>
     ),
   );
 });
+
+it.skipIf(findNatsServer() === undefined)("bench/actors.ts --quick orders race", async () => {
+  const program = join(import.meta.dirname, "../../dist/bench/actors.js");
+  const { stdout } = await promisify(execFile)(process.execPath, [program, "--quick", "orders", "race"]);
+  expect(stdout).toMatch(/\d steps\/s.*\n.*\d orders\/s.*\n100 timers.*ratio \d.*\n50 effects.*ratio \d/);
+});
