@@ -277,6 +277,8 @@ export class EffectRun {
     const [endedAt, outcome] = [runtime.now, { status: live.status, value: packOrOmit(live.value) }];
     const counts = (own: EffectJob): boolean =>
       own.kind === "promise" && own.outcome === undefined && (live.status === "done" || own.attempts === job.attempts);
+    const wasCutShort = (job.attempts ?? 1) > (job.failed ?? 0) + 1;
+    const isInDoubt = hasTimedOut || (live.status === "error" && wasCutShort);
     if (hasTimedOut) runtime.report(live.value, address);
     try {
       return await storeResult((trim) =>
@@ -286,7 +288,7 @@ export class EffectRun {
           if (!record.jobs.includes(own)) return { ...changeOf(step.save()), again: true };
           const earlier = runtime.catchUp(step, endedAt);
           if (earlier !== undefined) return earlier;
-          if (hasTimedOut) dropJob(record, address, own, "its last attempt has timed out, so it may have taken effect");
+          if (isInDoubt) dropJob(record, address, own, "an attempt has not ended, so it may have taken effect");
           else removeJob(record, own);
           return trim(changeOf(step.endChild(job.child, outcome, endedAt, live)));
         }),

@@ -21,8 +21,8 @@ const cluster = useTestCluster(ensemble);
 
 function bank() {
   const calls: string[] = [];
-  const cents = fromPromise(async ({ input }) => calls.push(`${String(input)} cents`));
-  const euros = fromPromise(async ({ input }) => calls.push(`${String(input)} euros`));
+  const cents = fromPromise(async ({ input }) => calls.push(`${Number(input)} cents`));
+  const euros = fromPromise(async ({ input }) => calls.push(`${Number(input)} euros`));
   const invoking = (...invoke: object[]) => machineOf({ invoke }, { actors: { cents, euros } });
   return { calls, cents, euros, invoking };
 }

@@ -105,6 +105,24 @@ it.each(["actor", "child"])("a promise of the %s that succeeds after its state w
   ]);
 });
 
+it("a promise that fails after a dead worker has begun it is recorded", async () => {
+  const began = deferred<string>();
+  const dying = await started(
+    cluster(),
+    paying(() => new Promise(() => began.resolve(currentEffect()!.id))),
+  );
+  dying.work({ sessionTtlMs: 3000 });
+  const effect = await began.promise;
+  await cluster().kill(dying.client);
+  const heir = await processOf(
+    cluster(),
+    paying(() => Promise.reject(new Error("refused"))),
+    { name: dying.name },
+  );
+  heir.work();
+  expect([await outcomeOf(heir), await dropsOf(heir.actors)]).toMatchObject(["failed", [{ kind: "promise", effect }]]);
+});
+
 it("an action that the sender lacks runs, and one that nobody has is dropped", async () => {
   const [config, mail] = [{ entry: ["nobody", "mail"] }, vi.fn<() => void>()];
   const { name } = await started(cluster(), machineOf(config));

@@ -1,0 +1,74 @@
+/** The workload `actors` catches a planted bug in each of the five rules of docs/guides/ACTORS.md. */
+import { expect, it, vi } from "vitest";
+import * as children from "#actors/adapt-children";
+import * as drops from "#actors/drops";
+import * as endings from "#actors/endings";
+import * as keys from "#actors/keys";
+import { Step } from "#actors/step";
+import { activeNodes } from "#common/xstate-internals";
+import { runAlone } from "./alone.ts";
+
+const { adaptChildren } = children;
+const { save } = Step.prototype;
+
+/** Each plant has the first seed of its search, and the kind of violation that it must cause. */
+const plants: [string, number, RegExp, () => unknown][] = [
+  [
+    "1: a drop is not recorded",
+    3,
+    /^(vanished|ledger):/,
+    () => vi.spyOn(drops, "takeDrops").mockReturnValue({ drops: [], entries: [] }),
+  ],
+  [
+    "2: a pending promise goes to the logic that has its id",
+    4,
+    /^input:/,
+    () =>
+      vi.spyOn(children, "adaptChildren").mockImplementation((restoring, snapshot, ...rest) => {
+        for (const { id, src } of activeNodes(snapshot).flatMap((node) => node.invoke))
+          for (const child of restoring.record.children) if (child.key === id) child.src = src as string;
+        adaptChildren(restoring, snapshot, ...rest);
+      }),
+  ],
+  [
+    "3: the effects of an actor share an id",
+    1,
+    /^id:/,
+    () => vi.spyOn(keys, "effectId").mockImplementation((_, life) => life),
+  ],
+  [
+    "4: an actor that ends in an error has no alert",
+    11,
+    /^silence:/,
+    () =>
+      vi.spyOn(Step.prototype, "save").mockImplementation(function (this: Step) {
+        delete save.call(this).record.alert;
+        return this;
+      }),
+  ],
+  [
+    "5: a child is not told to stop",
+    1,
+    /^family:/,
+    () => {
+      const { stopChild } = endings;
+      vi.spyOn(endings, "stopChild").mockImplementation((record, address, child, at) => {
+        if (child.isMachine) child.state = "stopping";
+        else stopChild(record, address, child, at);
+      });
+    },
+  ],
+];
+
+async function violationsOf(seed: number): Promise<string[]> {
+  return (await runAlone("actors", { seed, minutes: 0.1 })).violations.map(({ what }) => what);
+}
+
+it.each(plants)("rule %s", async (_, from, kind, plant) => {
+  plant();
+  let seed = from;
+  while (seed < from + 200 && !(await violationsOf(seed)).some((what) => kind.test(what))) seed += 1;
+  vi.restoreAllMocks();
+  expect(seed).toBeLessThan(from + 200);
+  expect(await violationsOf(seed)).toEqual([]);
+});
