@@ -284,6 +284,7 @@ export class SimulatedBus implements Bus {
   #subscriptions: Subscription[] = [];
   #cluster = "";
   #frame = 0;
+  readonly #statuses: BusStatus[] = [];
   #connected = true;
   #closed = false;
 
@@ -361,7 +362,9 @@ export class SimulatedBus implements Bus {
   setConnected(connected: boolean): void {
     if (this.#connected === connected || this.#closed) return;
     this.#connected = connected;
-    this.clock.enter(() => this.#notifyStatus(connected ? "connected" : "disconnected"));
+    // The queue keeps the order, because a change at the very end of a pause overtakes the backlog of the process.
+    this.#statuses.push(connected ? "connected" : "disconnected");
+    this.clock.enter(() => this.#notifyStatus(this.#statuses.shift() as BusStatus));
   }
 
   notifyUndelivered(channel: Channel, frame: number): void {
