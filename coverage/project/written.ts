@@ -83,7 +83,11 @@ export async function runWritten(
     .replaceAll(/[()[\]{}*?!+@|^$]/g, "\\$&");
   const others = [`*/**/${glob}`, `**/?*${glob}`, `**/*${glob}?*`].map((pattern) => `--exclude=${pattern}`);
   const own = ["--reporter=tap-flat", "--coverage.enabled=false"];
-  return runTap([join(installed, "vitest.mjs"), "run", file, ...flags, ...others, ...own]);
+  const command = [join(installed, "vitest.mjs"), "run", file, ...flags, ...own];
+  const outcome = await runTap([...command, ...others]);
+  // vitest 1 takes only one pattern.
+  const isRefused = outcome.message.includes('single value for option "--exclude');
+  return isRefused ? runTap([...command, ...others.slice(0, 1)]) : outcome;
 }
 
 /** Returns the real paths of the files that the runner takes for tests. `file` is one that it should find. */
