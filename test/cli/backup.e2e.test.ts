@@ -320,7 +320,7 @@ it.each(["", '{"quorate":"backup","format":1}\n'])("a file without line ends aft
 it("access rules are saved and restored on request, and a restore says what it has left out", async () => {
   const [plain, file] = [join(directory, "orders.backup"), join(directory, "access.backup")];
   expect((await quorate("restore", plain, "--as", "orders=r1")).out).toMatch(
-    /\nnot restored: locks.*counters; access rules\n$/,
+    /\nnot restored: locks and elections; entries of sessions; access rules\n$/,
   );
   expect((await quorate("restore", plain, "--as", "orders=r2", "--access")).err).toContain("has no access rules");
 

@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { type BackupLine, entryLine, writeBackup } from "#services/backup/file-format";
 import { QuorateError } from "#common/errors";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { encodeValue } from "#services/rpc/values/values";
 import { patience } from "#test/support/test-cluster";
@@ -52,11 +53,9 @@ const intercepting =
     const ensemble = (name: string) => {
       const store = client.ensemble(name);
       if (method === "counter") {
-        const counter = (key: string) => ({
-          ...store.counter(key),
-          add: (by: number, options: object) => first(key).then(() => store.counter(key).add(by, options)),
-        });
-        return { ...store, counter };
+        // A restore looks up the ensemble of a counter right before it writes it.
+        internalsOf(store).ensembleOf = (key) => first(key).then(() => name);
+        return store;
       }
       const write = (key: string, value: unknown, options: object) =>
         first(key).then(() => store[method](key, value, options));
