@@ -9,7 +9,7 @@ import type { Session } from "#services/types/public-types";
 import { actionNamed, Attempt, type Claimed, persist } from "./attempt.ts";
 import { type Call, workerTimeoutMs } from "./call.ts";
 import { dropJob, nameOf } from "./drops.ts";
-import { describeActor, hasCode, isJobFailure, mismatch, NewerActorError } from "./errors.ts";
+import { checkedVerdict, describeActor, hasCode, isJobFailure, mismatch, NewerActorError } from "./errors.ts";
 import { type Address, claimOf, idOf, latestTime, type Wake } from "./keys.ts";
 import { type ActionPayload, type ActorRecord, type JobOf, type Outcome, pauseAfter, removeJob } from "./record.ts";
 import { type Change, type Decision, type Known, ofJob } from "./records.ts";
@@ -258,7 +258,7 @@ export class EffectRun {
 
   #mayRetry({ policy }: Attempt, error: unknown): boolean {
     try {
-      return policy.retryIf === undefined || Boolean(policy.retryIf(error));
+      return policy.retryIf === undefined || checkedVerdict("retryIf", policy.retryIf(error));
     } catch (thrown) {
       this.#runtime.report(thrown, this.#address);
       return false;

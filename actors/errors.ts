@@ -1,7 +1,7 @@
 /** The errors of durable actors, and what a worker does about each. */
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
-import { formatArgument } from "#services/rpc/arguments";
+import { formatArgument, invalid } from "#services/rpc/arguments";
 import { type Address, idOf } from "./keys.ts";
 import { type ActorRecord, stateText } from "./record.ts";
 
@@ -68,4 +68,15 @@ export function textOf(thrown: unknown): string {
   } catch {
     return "a value that is no error";
   }
+}
+
+/**
+ * Returns the result of the user's predicate as a boolean.
+ * @throws QuorateError INVALID_ARGUMENT for a promise, which would count as true whatever its value.
+ */
+export function checkedVerdict(predicate: string, result: unknown): boolean {
+  if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== "function") return Boolean(result);
+  // Nobody else waits for the promise, so its rejection would end the process.
+  Promise.resolve(result).catch(() => undefined);
+  throw invalid(`${predicate} has returned a promise, but it cannot be async`);
 }

@@ -2,7 +2,7 @@
 import type { AnyMachineSnapshot } from "xstate";
 import { QuorateError } from "#common/errors";
 import type { Call } from "./call.ts";
-import { actorFinished, describeActor, noSuchActor } from "./errors.ts";
+import { actorFinished, checkedVerdict, describeActor, noSuchActor } from "./errors.ts";
 import type { Address } from "./keys.ts";
 import { type ActorRecord, stepCount, unlessExpired } from "./record.ts";
 import { recordOf, type Records } from "./records.ts";
@@ -54,7 +54,7 @@ export async function waitFor(
     if (record === undefined) throw noSuchActor(address);
     // With a `keepMs` of 0 the last snapshot has expired when it arrives, and it still counts.
     const { snapshot } = runtime.open(address, record);
-    if (condition(snapshot)) return snapshot;
+    if (checkedVerdict("the condition of waitFor", condition(snapshot))) return snapshot;
     if (record.status !== "active") throw actorFinished(address, record);
   }
   if (signal?.aborted === true)

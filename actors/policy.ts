@@ -36,9 +36,11 @@ export function policyOf({ effects = {} }: Code, kind: "action" | "promise", nam
 
 /** @throws QuorateError INVALID_ARGUMENT unless `table` is a plain object with no other names than `known`. */
 export function checkTable(what: string, table: unknown, noun: string, known: readonly string[]): void {
-  if (Object.prototype.toString.call(table) !== "[object Object]")
+  if (typeof table !== "object" || table === null)
     throw invalid(`${what} must be an object, not ${formatArgument(table)}`);
-  const unknown = Object.keys(table as object).find((name) => !known.includes(name));
+  const tag = Object.prototype.toString.call(table).slice("[object ".length, -1);
+  if (tag !== "Object") throw invalid(`${what} must be a plain object, not ${tag}`);
+  const unknown = Object.keys(table).find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw invalid(`${what} names ${formatArgument(unknown)}, which is no ${noun}${suggestionFor(unknown, known)}`);
 }
@@ -63,5 +65,6 @@ export function checkEffects(root: AnyStateMachine, effects: Readonly<Record<str
     }
     if (maxDelayMs < delayMs) throw invalid(`${what}.maxDelayMs must not be below its delayMs`);
     if (retryIf !== undefined && typeof retryIf !== "function") throw invalid(`${what}.retryIf must be a function`);
+    if (retryIf?.constructor.name === "AsyncFunction") throw invalid(`${what}.retryIf cannot be async`);
   }
 }

@@ -114,6 +114,15 @@ it("a timeout aborts the attempt and frees its slot, and retryIf ends the attemp
   expect(await dropsOf(one.actors)).toMatchObject([{ kind: "promise" }]);
 });
 
+it("retryIf takes no promise for a reason to repeat an effect", async () => {
+  const charge = vi.fn(() => Promise.reject(new Error("declined")));
+  const retryIf = (() => Promise.resolve(false)) as never;
+  const one = await started(cluster(), paying(charge), { effects: { charge: { attempts: 3, delayMs: 0, retryIf } } });
+  one.work();
+  expect([await outcomeOf(one), charge.mock.calls.length]).toEqual(["failed", 1]);
+  expect(one.errors).toMatchObject([{ code: "INVALID_ARGUMENT" }]);
+});
+
 it("an action waits for an operator after its last attempt", async () => {
   const one = await started(
     cluster(),
@@ -140,6 +149,8 @@ it.each([
   [{ "*": { timeoutMs: 2 ** 31 } }, "timeoutMs"],
   [{ "*": { delayMs: 2, maxDelayMs: 1 } }, "maxDelayMs"],
   [{ "*": { retryIf: true } }, "retryIf"],
+  [{ "*": { retryIf: async () => false } }, "cannot be async"],
+  [[], "plain object, not Array"],
 ])("durable() refuses the effects %j", async (effects, text) => {
   await expect(
     processOf(

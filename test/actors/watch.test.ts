@@ -52,3 +52,9 @@ it("strict stores neither an ignored event nor its receipt", async () => {
     "END",
   ]);
 });
+
+it("waitFor takes no promise for a condition that is met", async () => {
+  const { actors } = await started(cluster(), counter);
+  for (const condition of [async () => false, () => Promise.reject(new Error("no"))])
+    expect(await codeOf(actors.waitFor("a", condition as never))).toBe("INVALID_ARGUMENT");
+});
