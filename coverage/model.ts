@@ -130,6 +130,8 @@ export function defineModel(machine: AnyStateMachine, options: ModelOptions<AnyS
   if (
     typeof invariants !== "object" ||
     invariants === null ||
+    // The entries of a Map or a Set are no properties, so none of them would be checked.
+    (Symbol.iterator in invariants && !Array.isArray(invariants)) ||
     Object.values(invariants).some((one) => typeof one !== "function")
   )
     throw new QuorateError(

@@ -1,5 +1,5 @@
 /** Evaluates the invariants of a model in one snapshot. */
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import type { AnyMachineSnapshot } from "xstate";
 import { freeze } from "../freeze.ts";
 import { Checkpoint } from "../in-place.ts";
@@ -22,7 +22,13 @@ export function observing<T>({ snapshot, nowMs, events }: World, work: () => T):
 export function failureOf(invariant: Invariant, world: World): string | undefined {
   try {
     const result = observing(world, () => invariant(world.snapshot));
-    return result === true ? undefined : `returned ${inspect(result, { depth: 0, maxStringLength: 40 })}`;
+    if (result === true) return undefined;
+    if (types.isPromise(result)) {
+      // Nobody else waits for the promise, so its rejection would end the process.
+      Promise.resolve(result).catch(() => undefined);
+      return "returned a promise, but it cannot be async";
+    }
+    return `returned ${inspect(result, { depth: 0, breakLength: Infinity, compact: true, maxStringLength: 40 })}`;
   } catch (thrown) {
     return `threw: ${messageOf(thrown)}`;
   }

@@ -175,6 +175,9 @@ export async function writeTests(job: Job, plan: Plan, old: string | null): Prom
 async function check(job: Job, plan: Plan, path: string, old: string): Promise<Written> {
   const { target, command, options } = job;
   const refused = (reason: string): Written => ({ written: null, faults: [`${path} ${reason}`] });
+  // The comparison below ignores skips, so only the checksum shows that they are the command's own.
+  if (skippedIn(old).length > 0 && isEdited(old) === true)
+    return refused(`was edited by hand, and skips tests: ${editAdvice}`);
   if (hasSameTests(old, textOf(job, plan, path, formsOf(job, old)[0])))
     return resultOf(await run(job, path), skippedIn(old));
   const { isModel } = target.from;

@@ -55,8 +55,13 @@ it("takes a throw, and any result but true, for a failure, also at the start", (
   const invariants = { throws: ({ context }: never) => context["no"]["field"], waits: async () => true };
   expect(check(counter(1), { invariants } as never).violations).toMatchObject([
     { message: expect.stringMatching(/^threw/), test: { steps: [] } },
-    { message: expect.stringMatching(/^returned Promise/) },
+    { message: "returned a promise, but it cannot be async" },
   ]);
+});
+
+it("refuses a Map of invariants, whose entries it would not see", () => {
+  const invariants = new Map([["never", () => false]]);
+  expect(() => defineModel(counter(1), { invariants } as never)).toThrow("functions by name");
 });
 
 it("calls a search exhaustive only if it has seen every state", () => {

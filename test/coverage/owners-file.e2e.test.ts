@@ -41,6 +41,8 @@ it("folds repeated steps, accepts a formatted file, and refuses to overwrite an 
     expect(await generate("egg.js")).toEqual(ends(2, "edited by hand"));
     expect(read(file)).toBe(edited);
   }
+  write(file, formatted.replaceAll("\tit(", "\tit.skip("));
+  expect(await generate("egg.js", "--check")).toEqual(ends(1, "edited by hand, and skips tests"));
   expect(await generate("egg.js", "--force")).toEqual(ends(0, "wrote"));
 });
 
