@@ -390,7 +390,7 @@ export interface Membership {
 export interface EnsembleHistory {
   /** The highest known epoch. That of a keyspace covers all its shards. */
   readonly epoch: number;
-  /** The epoch in which the ensemble was last recovered without data, or 0. */
+  /** The epoch in which the ensemble, or any shard of the keyspace, was last recovered without data, or 0. */
   readonly emptiedAt: number;
 }
 

@@ -1,4 +1,4 @@
-/** The entry that marks an ensemble whose restore has not finished. */
+/** The marks that a restore leaves in an ensemble. */
 import type { EntryLine } from "./file-format.ts";
 
 /**
@@ -14,6 +14,12 @@ export const olderUnfinishedKey = "quorate restore is not finished";
 export function unfinishedKey(sha256: string): string {
   return `${olderUnfinishedKey}: ${sha256}`;
 }
+
+/**
+ * The name of a semaphore whose stored size records that a restore has filled an emptied ensemble. Unlike an entry, it
+ * appears in no list, survives `clear`, and does not occupy the ensemble. It is lost together with the data.
+ */
+export const filledMark = "quorate restore has filled this ensemble";
 
 export function isMark({ key, value }: EntryLine): boolean {
   if (!key.startsWith(olderUnfinishedKey)) return false;

@@ -14,7 +14,7 @@ import { showText } from "../rpc/values/value-text.ts";
 import { isRetryable } from "../rpc/call-errors.ts";
 import { type Job, repeat, step } from "./job.ts";
 import type { Target } from "./keyspaces.ts";
-import { olderUnfinishedKey, unfinishedKey } from "./restore-mark.ts";
+import { filledMark, olderUnfinishedKey, unfinishedKey } from "./restore-mark.ts";
 
 export interface TargetsOptions {
   readonly client: QuorateClient;
@@ -41,6 +41,8 @@ export class RestoreTargets {
   readonly #mark: string;
   /** The emptied ensembles, in which clients may have written. */
   readonly #merged = new Set<string>();
+  /** The targets that were emptied, or have a shard that was. */
+  readonly #emptied = new Set<string>();
 
   constructor(options: TargetsOptions) {
     this.#options = options;
@@ -108,7 +110,30 @@ export class RestoreTargets {
       if (shards === undefined && this.continued.has(name)) await this.#removeOlderMark(name);
   }
 
-  /** Removes the marks. */
+  /** Records that emptied ensembles have their data again, so that no later merge brings deleted keys back. */
+  async markFilled(targets: readonly Target[]): Promise<void> {
+    const { client, job } = this.#options;
+    for (const target of targets) {
+      const { name, sources, ensembles } = target;
+      // `begin` has not read the history of a continued target.
+      if (this.continued.has(name)) await this.#readHistory(target);
+      if (!this.#emptied.has(name)) continue;
+      const filled = sources.filter(({ ensemble, unavailable }) => !unavailable && ensembles.includes(ensemble));
+      const marks = filled.map(({ ensemble }) => client.ensemble(ensemble).semaphore(filledMark, 1));
+      await Promise.all(marks.map((mark) => repeat(job, (call) => mark.resize(1, call))));
+    }
+  }
+
+  /** Returns the sizes that `resize` has set in these ensembles, by the name of the semaphore. */
+  async semaphoresIn(ensembles: readonly string[]): Promise<ReadonlyMap<string, number>> {
+    const { client, job } = this.#options;
+    const found = await Promise.all(
+      ensembles.map((one) => repeat(job, (call) => internalsOf(client.ensemble(one)).readResized(call))),
+    );
+    return new Map(found.flat().map(({ semaphore, permits }) => [semaphore, permits]));
+  }
+
+  /** Removes the marks of the unfinished restore. */
   async finish(targets: readonly Target[]): Promise<void> {
     const { client, job } = this.#options;
     await Promise.all(
@@ -120,27 +145,39 @@ export class RestoreTargets {
   }
 
   /** Returns an epoch that neither the file nor the cluster knows to be exceeded under the saved names. */
-  async #epochAbove({ sources }: Target): Promise<number> {
+  async #epochAbove(target: Target): Promise<number> {
+    const known = await this.#readHistory(target);
+    const saved = Math.max(...target.sources.map(({ epoch }) => epoch));
+    return Math.max(known, firstEpochAbove(saved, this.#options.job.clock.wall()));
+  }
+
+  /** Notes whether the saved name was emptied, and returns its highest known epoch. */
+  async #readHistory({ name, sources }: Target): Promise<number> {
     const { client, job } = this.#options;
     const { ensemble = "", keyspace } = sources[0] ?? {};
     const known = await step(job, (call) => internalsOf(client.admin).historyOf(keyspace ?? ensemble, call));
-    return Math.max(known.epoch, firstEpochAbove(Math.max(...sources.map(({ epoch }) => epoch)), job.clock.wall()));
+    if (known.emptiedAt > 0) this.#emptied.add(name);
+    return known.epoch;
   }
 
   /** A merge into an ensemble that still has its data would bring deleted keys back, and double its counters. */
   async #checkTarget(ensemble: string, { name, sources }: Target): Promise<void> {
     const { client, job, merges = false } = this.#options;
-    const wasEmptied = async (): Promise<boolean> => {
+    const obstacleToMerge = async (): Promise<string | null> => {
       const { emptiedAt } = await step(job, (call) => internalsOf(client.admin).historyOf(ensemble, call));
-      return sources.some((source) => source.ensemble === ensemble && source.epoch < emptiedAt);
+      if (!sources.some((source) => source.ensemble === ensemble && source.epoch < emptiedAt))
+        return `${ensemble} was not emptied since this backup`;
+      const isFilled = (await this.semaphoresIn([ensemble])).has(filledMark);
+      return isFilled ? `A restore has already filled ${ensemble}` : null;
     };
-    if (merges && (await wasEmptied())) return void this.#merged.add(ensemble);
+    const obstacle = merges ? await obstacleToMerge() : undefined;
+    if (obstacle === null) return void this.#merged.add(ensemble);
     await this.#checkEmpty(ensemble, name).catch(async (error: unknown) => {
       if (!(error instanceof QuorateError) || error.code !== "ENSEMBLE_EXISTS") throw error;
       const { merge, only } = job.wording;
-      if (!merges && !(await wasEmptied())) throw error;
+      if (!merges && (await obstacleToMerge()) !== null) throw error;
       const advice = merges
-        ? `${ensemble} was not emptied since this backup, so ${merge} does not apply`
+        ? `${obstacle}, so ${merge} does not apply`
         : `To fill the emptied ${ensemble} beside its clients, use ${only} and ${merge}`;
       throw new QuorateError(error.code, `${error.message}. ${advice}`);
     });

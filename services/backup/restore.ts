@@ -32,6 +32,7 @@ import { receiversOf, type Target, targetsOf, savedEnsembles } from "./keyspaces
 import { handlesReceipts } from "./releases.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
 import { restoreDataLine } from "./restore-data.ts";
+import { filledMark } from "./restore-mark.ts";
 import { restoreRingLine } from "./restore-ring.ts";
 import { RestoreTargets } from "./restore-target.ts";
 import { someOf, type Wording } from "./wording.ts";
@@ -144,8 +145,15 @@ export async function restoreFrom(
   const access = saved && planAccess(saved, await step(job, (call) => client.admin.access(call)), nameOf);
   const conflicts: string[] = [];
   const stores = storesBySource(client, targets, handlesReceipts(status));
+  const resized = new Map<string, ReadonlyMap<string, number>>();
   const writeData = async (ensemble: string, line: DataLine): Promise<void> => {
     const { name, store, receivers } = stores.get(ensemble) as StoreOfTarget;
+    if ("semaphore" in line) {
+      const present = resized.get(name)?.get(line.semaphore);
+      if (line.semaphore === filledMark || present === line.permits) return;
+      if (present !== undefined)
+        return void conflicts.push(`the semaphore ${JSON.stringify(line.semaphore)} of ${name}`);
+    }
     if (await restoreDataLine(store, line, prepared.continued.has(name), job, receivers)) return;
     const what = "key" in line ? `key ${JSON.stringify(line.key)}` : `counter ${JSON.stringify(line.counter)}`;
     conflicts.push(`the ${what} of ${name}`);
@@ -153,6 +161,8 @@ export async function restoreFrom(
   let written: Written;
   try {
     await prepared.begin(targets);
+    if (plan.merge === true)
+      for (const { name, ensembles } of existing) resized.set(name, await prepared.semaphoresIn(ensembles));
     written = await writeAll(
       client,
       checked.lines(),
@@ -160,6 +170,7 @@ export async function restoreFrom(
       { ring: plan.ring !== false && plan.only === undefined, sources: stores },
       job,
     );
+    await prepared.markFilled(targets);
     await prepared.finish(targets);
   } catch (error) {
     throw prepared.unfinished.size === 0 ? error : notFinished(error, [...prepared.unfinished], wording);
@@ -174,7 +185,8 @@ export async function restoreFrom(
   if (conflicts.length > 0 && plan.merge !== true) throw writtenMeanwhile(conflicts, wording);
   if (conflicts.length > 0)
     job.warn(
-      `clients have written ${someOf(conflicts)} since the loss: such a key keeps their value, and such a counter has the sum`,
+      `clients have written ${someOf(conflicts)} since the loss: such a key or semaphore keeps their value. ` +
+        "Such a counter has the sum, in which a once key counts twice if it was used before the backup and since the loss",
     );
   const omits = handlesReceipts(status) ? checked.omits : [...new Set([...checked.omits, "once" as const])];
   const rules = access && { accessRules: access.added.map(([user]) => user) };

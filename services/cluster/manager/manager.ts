@@ -587,7 +587,11 @@ function endedEnsembles(
 
 function historyOf({ ensembles }: ClusterState, entry: EnsembleInfo): EnsembleHistory {
   const shards = entry.shards === undefined ? [] : ensembles.filter(({ keyspace }) => keyspace === entry.name);
-  return { epoch: Math.max(...[entry, ...shards].map(lastEpochOf)), emptiedAt: emptiedAtIn(entry.options) };
+  const all = [entry, ...shards];
+  return {
+    epoch: Math.max(...all.map(lastEpochOf)),
+    emptiedAt: Math.max(...all.map(({ options }) => emptiedAtIn(options))),
+  };
 }
 
 function asQuorateError(error: unknown): QuorateError {

@@ -120,3 +120,36 @@ it("a lost shard is left out of a backup, emptied, and restored beside its clien
   await cluster.settled();
   expect((await cluster.result(cluster.commands.keptCopies())).get("n1")).toContain(lost);
 });
+
+/** Saves a keyspace, loses a shard, and starts it again without data. */
+async function emptiedShard() {
+  const cluster = await KeyspaceCluster.of(3, 1);
+  const only = ["k__shard0of3"];
+  const name = (await cluster.fill(20)).find((key) => shardIn([true, false, false], key)) ?? "";
+  await cluster.result(cluster.store.semaphore(name, 1).resize(4));
+  const restore = await save(cluster, { ensembles: ["k"] });
+  cluster.crash("n1");
+  await cluster.result(cluster.commands.recoverEmpty("k__shard0of3", "n2"));
+  return { cluster, name, restore: (plan: RestoreOptions) => restore({ only, ...plan }) };
+}
+
+it.each([true, false])("a shard that was filled with merge: %s takes no further merge", async (merge) => {
+  const { cluster, name, restore } = await emptiedShard();
+  await restore({ merge });
+  await cluster.result(cluster.store.delete(name));
+  await expect(restore({ merge: true })).rejects.toThrow("has already filled");
+  expect(await cluster.result(cluster.store.get(name))).toBeUndefined();
+  const restoreLater = await save(cluster, { ensembles: ["k"] });
+  await restoreLater({ only: ["k__shard0of3"], as: { k__shard0of3: "copy" }, members: ["n2"] });
+  const semaphores = await cluster.result(internalsOf(cluster.app.ensemble("copy")).readResized({}));
+  expect(semaphores).toMatchObject([{ semaphore: name, permits: 4 }]);
+});
+
+it("a merge keeps the size that a client has given a semaphore since the loss", async () => {
+  const { cluster, name, restore } = await emptiedShard();
+  await cluster.result(cluster.store.semaphore(name, 1).resize(2));
+  const warnings: string[] = [];
+  await restore({ merge: true, onWarning: (text) => void warnings.push(text) });
+  expect(await cluster.result(cluster.store.semaphore(name, 2).available())).toBe(2);
+  expect(warnings).toEqual([expect.stringContaining(`the semaphore "${name}"`)]);
+});
