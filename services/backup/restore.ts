@@ -183,11 +183,7 @@ export async function restoreFrom(
       wording,
     );
   if (conflicts.length > 0 && plan.merge !== true) throw writtenMeanwhile(conflicts, wording);
-  if (conflicts.length > 0)
-    job.warn(
-      `clients have written ${someOf(conflicts)} since the loss: such a key or semaphore keeps their value. ` +
-        "Such a counter has the sum, in which a once key counts twice if it was used before the backup and since the loss",
-    );
+  if (conflicts.length > 0) job.warn(writtenSinceLoss(conflicts));
   const omits = handlesReceipts(status) ? checked.omits : [...new Set([...checked.omits, "once" as const])];
   const rules = access && { accessRules: access.added.map(([user]) => user) };
   return {
@@ -329,5 +325,12 @@ function writtenMeanwhile(keys: readonly string[], wording: Wording): QuorateErr
     "PRECONDITION_FAILED",
     `clients have written ${someOf(keys)} during the restore. Such a key keeps the client's value, and such a counter has the sum. ` +
       `Everything else is restored. To read the saved values, restore the file under another name with ${wording.as}`,
+  );
+}
+
+function writtenSinceLoss(conflicts: readonly string[]): string {
+  return (
+    `clients have written ${someOf(conflicts)} since the loss: such a key or semaphore keeps their value. ` +
+    "Such a counter has the sum, in which a once key counts twice if it was used before the backup and since the loss"
   );
 }
