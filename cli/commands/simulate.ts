@@ -89,9 +89,18 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
       if (options.seed !== undefined) refuseFlags(command, ["seeds", "from"], "with --seed, which runs one seed");
       if (options.results !== undefined && isStream(options.results))
         throw new UsageError("--results takes a regular file, since it is read again; --json prints the same lines");
-      for (const nodes of options.nodes) checkWorkloads(optionsOf(1, { ...flagsOf(options), nodes: [nodes] }));
+      checkCombination(flagsOf(options));
       await run(options, terminal, version);
     });
+}
+
+/** @throws UsageError, so that flags which contradict each other have another exit code than a failed seed. */
+function checkCombination(flags: SeedFlags): void {
+  try {
+    for (const nodes of flags.nodes) checkWorkloads(optionsOf(1, { ...flags, nodes: [nodes] }));
+  } catch (error) {
+    throw error instanceof QuorateError ? new UsageError(error.message) : error;
+  }
 }
 
 async function run(options: SimulateFlags, terminal: Terminal, version: string): Promise<void> {

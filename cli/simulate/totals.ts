@@ -85,6 +85,7 @@ export class Tally {
   /** Formats how often each kind occurred, most frequent first. Kinds that never occurred end their group. */
   table(): string {
     return Object.entries(this.#fired)
+      .filter(([, counts]) => Object.keys(counts).length > 0)
       .map(([group, counts]) => [`${group}:`, ...linesOf(counts)].join("\n"))
       .concat(this.#meetings.table())
       .join("\n");

@@ -84,6 +84,7 @@ export function checkRestorePlan(
   if (typeof tokensAbove !== "bigint" || tokensAbove < 0n || tokensAbove > maxToken)
     throw invalid(`${wording.tokensAbove} takes a fencing token: a bigint from 0 to ${maxToken}`);
   if (ringOnly === true && only !== undefined) throw invalid(`${wording.ringOnly} contradicts ${wording.only}`);
+  if (ringOnly === true && tokensAbove > 0n) throw invalid(`${wording.ringOnly} contradicts ${wording.tokensAbove}`);
   if (merge === true && only === undefined) throw invalid(`${wording.merge} needs ${wording.only}`);
   if (ringOnly === true && ring === false) throw invalid(`${wording.ringOnly} contradicts ${wording.noRing}`);
 }

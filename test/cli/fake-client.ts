@@ -2,7 +2,7 @@
 import { onlySingleKeys } from "#test/support/single-keys";
 import { QuorateError } from "#common/errors";
 import { ownVersions } from "#machines/protocol/cluster/features";
-import { isKeyspaceKey } from "#services/client/stores";
+import { type ClientInternals, withInternals } from "#services/cluster/client-internals";
 import type { ClientOptions, ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/types/public-types";
 
 export interface FakeCluster {
@@ -42,12 +42,11 @@ export function fakeCluster(): FakeCluster {
 export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => Promise<QuorateClient> {
   return async (options) => {
     cluster.connected = options;
-    return {
+    const client: QuorateClient = {
       ensemble: <T>(name: string) => fakeEnsemble(cluster, name) as EnsembleClient<T>,
       keyspace: () => {
         throw new Error("no keyspace here");
       },
-      [isKeyspaceKey]: async () => false,
       ring: () => {
         throw new Error("no ring here");
       },
@@ -94,6 +93,7 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
       watchLeader: () => () => undefined,
       close: async () => void (cluster.closed += 1),
     };
+    return withInternals(client, { isKeyspace: async () => false } as unknown as ClientInternals);
   };
 }
 

@@ -140,6 +140,7 @@ describe("wrong command lines", () => {
     [["--nodes", "3,x"], "from 1 to 9"],
     [["--minutes", "-1"], "above 0"],
     [["--nemesis", "flood"], "is none of"],
+    [["--workloads", "keys", "--nemesis", "effectThrows"], "cannot have the fault"],
     [["--jobs", "0"], "from 1 to 256"],
     [["--schedule", "/no/such/file"], "--schedule needs --seed"],
     [["--seed", "1", "--schedule", "/no/such/file"], "cannot be read"],

@@ -65,6 +65,7 @@ it("creates a missing ensemble, and warns that an existing one keeps its members
 
 it.each<[RestorePlan, string]>([
   [{ ringOnly: true, ring: false }, "<ringOnly> contradicts <noRing>"],
+  [{ ringOnly: true, tokensAbove: 1n }, "<ringOnly> contradicts <tokensAbove>"],
   [{ ringOnly: true }, "f has no ring"],
   [{ as: { c: "d" } }, "f has no ensemble c"],
   [{ as: { a: "b" } }, "two ensembles would get the name b: nothing was written"],
