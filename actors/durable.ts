@@ -20,6 +20,7 @@ import type { Tracer } from "./tracing.ts";
 import type { DurableActors, DurableOptions, WorkOptions } from "./types.ts";
 import { unpack } from "./values.ts";
 import { Worker } from "./worker.ts";
+import { type ChildCharts, childChartsOf } from "./child-charts.ts";
 
 export interface Ports {
   readonly clock: Clock;
@@ -36,6 +37,7 @@ export interface Ports {
 export interface StoredChart {
   readonly version: number;
   readonly definition: unknown;
+  readonly children?: ChildCharts;
 }
 
 type Actors = DurableActors<AnyStateMachine>;
@@ -111,7 +113,11 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
   let isFirstStart = true;
   let chart: Promise<void> | undefined;
   const storeChart = (call: Call): Promise<void> =>
-    (chart ??= writeChart(records, { version, definition: ports.describe(machine) }, call).catch((error: unknown) => {
+    (chart ??= writeChart(
+      records,
+      { version, definition: ports.describe(machine), ...childChartsOf(machine, ports.describe) },
+      call,
+    ).catch((error: unknown) => {
       // The actors work without their drawing. Only an outage is worth another try.
       if (isTransient(error) || call.signal?.aborted === true) chart = undefined;
       else if (!isFatal(error)) runtime.report(error, "");

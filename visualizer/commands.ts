@@ -6,6 +6,7 @@ import type { Json } from "#machines/protocol/trace";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import type { CommandFrame, PageFrame } from "./stream.ts";
+import type { ChartView } from "./chart/drawing.ts";
 
 export type CommandArgs = Readonly<Record<string, Json>>;
 
@@ -98,19 +99,8 @@ export function readPageFrame(text: string): PageFrame | null {
   if (typeof id !== "number" || !Number.isSafeInteger(id)) return null;
   if (type === "counts") return { type, id, of: of === "file" ? of : "here" };
   if (type === "layout") {
-    const { collapsed, hasLabels, hasTokens, hasEventNames } = (view ?? {}) as Record<string, unknown>;
-    if (typeof machine !== "string" || !Array.isArray(collapsed) || !collapsed.every(Number.isSafeInteger)) return null;
-    return {
-      type,
-      id,
-      machine,
-      view: {
-        collapsed: collapsed as number[],
-        hasLabels: hasLabels === true,
-        hasTokens: hasTokens === true,
-        ...(hasEventNames === true && { hasEventNames }),
-      },
-    };
+    const checked = readChartView(view);
+    return typeof machine === "string" && checked !== null ? { type, id, machine, view: checked } : null;
   }
   if (type === "window") {
     if (Number.isSafeInteger(serial)) return { type, id, serial: serial as number };
@@ -122,6 +112,18 @@ export function readPageFrame(text: string): PageFrame | null {
   if (type !== "command" || typeof name !== "string") return null;
   if (typeof args !== "object" || args === null || Array.isArray(args) || !isShallow(args, maxDepth)) return null;
   return { type, id, name, args: args as CommandArgs };
+}
+
+/** Returns null if a page has sent something else. */
+export function readChartView(view: unknown): ChartView | null {
+  const { collapsed, hasLabels, hasTokens, hasEventNames } = (view ?? {}) as Record<string, unknown>;
+  if (!Array.isArray(collapsed) || !collapsed.every(Number.isSafeInteger)) return null;
+  return {
+    collapsed: collapsed as number[],
+    hasLabels: hasLabels === true,
+    hasTokens: hasTokens === true,
+    ...(hasEventNames === true && { hasEventNames }),
+  };
 }
 
 function isShallow(one: unknown, depth: number): boolean {

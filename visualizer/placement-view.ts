@@ -1,7 +1,17 @@
 /** What the page shows about placement. The inspector derives it from the cluster's status, and not from traces. */
+import type { Findings } from "#machines/protocol/cluster/health";
 
 /** The command with which the page asks for a `PlacementView`. */
 export const placementCommand = "cluster.placement";
+
+/** The command with which the page asks for a `PlanView`. */
+export const planCommand = "cluster.plan";
+
+/** The part of `quorate cluster plan` that has not begun. */
+export interface PlanView {
+  readonly moves: readonly ShownMove[];
+  readonly down: readonly { readonly node: string; readonly replaceInMs: number }[];
+}
 
 export interface PlacedNode {
   readonly node: string;
@@ -9,6 +19,8 @@ export interface PlacedNode {
   /** The replicas and the leaders of all ensembles, pinned ones included. */
   readonly replicas: number;
   readonly leaders: number;
+  /** The version of its package. Empty if it is not known. */
+  readonly release: string;
 }
 
 export interface ShownMove {
@@ -25,6 +37,9 @@ export interface PlacementView {
   readonly zones: readonly { readonly zone: string; readonly nodes: readonly PlacedNode[] }[];
   readonly moves: readonly ShownMove[];
   readonly isPaused: boolean;
+  readonly findings: Findings;
+  /** The ensembles of which no replica answers. `PlacedNode.replicas` lacks them. */
+  readonly silent: readonly string[];
   /** The ensembles that are named like a shard, but belong to no keyspace. */
   readonly notShards: readonly string[];
 }

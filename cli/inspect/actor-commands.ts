@@ -1,88 +1,29 @@
 /** What the inspector's tab "Actors" may ask for. All of it is read from the store, so it needs no application's code. */
-import { Call, within } from "#actors/call";
+import { Call } from "#actors/call";
 import type { StoredChart } from "#actors/durable";
-import { idOf } from "#actors/keys";
+import { noSuchActor } from "#actors/errors";
 import { measureJobs } from "#actors/metrics";
-import { checkedAddress, checkKindName } from "#actors/operations";
-import { actorsOf, detailsOf, failingAddresses, historyOf, kindsIn } from "#actors/overview";
-import { statePaths } from "#actors/record";
+import { checkedAddress, checkKindName, deleteActor, post, resolveFailing } from "#actors/operations";
+import { kindsIn } from "#actors/overview";
 import { Records } from "#actors/records";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
-import { toError } from "#common/realms";
 import type { Json } from "#machines/protocol/trace";
 import { storeNamed } from "#services/client/stores";
-import { valueJson } from "#services/rpc/values/value-text";
+import { invalid } from "#services/rpc/arguments";
+import { parseJsonValue, valueJson } from "#services/rpc/values/value-text";
 import type { QuorateClient } from "#services/types/public-types";
-import type { ActorCensus, ActorView, StateCensus } from "#visualizer/actor-views";
+import { type ActorCensus, actorFilters, type KindChart } from "#visualizer/actor-views";
 import { isChartList } from "#visualizer/application-frames";
 import type { ChartDefinition } from "#visualizer/chart/definition";
 import { LayoutThread } from "#visualizer/chart/layout-thread";
-import { wholeView } from "#visualizer/chart/parts";
-import type { CommandArgs, CommandPort } from "#visualizer/commands";
+import { type CommandArgs, type CommandPort, readChartView } from "#visualizer/commands";
+import { type ActorQuery, Census } from "./actor-census.ts";
+import { actorView, familyAt, isFailing } from "./actor-view.ts";
+import { failingActors } from "./failing-actors.ts";
 
-/** The number of ids that the page gets for each state. */
-const listedIds = 100;
-/** A count that takes longer is shown while it grows. */
-const firstWaitMs = 500;
-/** A count rests this many times as long as it took, so that an open page uses a fifth of the time at most. */
-const restFactor = 4;
-const minRestMs = 1000;
-/** A count stops if no page has asked for it for this long. */
-const abandonedMs = 10_000;
-
-/** One pass over all actors of a kind. */
-class Count {
-  readonly states = new Map<string, { count: number; readonly ids: string[] }>();
-  readonly ended: Promise<void>;
-  total = 0;
-  error: Error | undefined;
-  /** The time at which the next pass may begin. It is undefined while this one runs. */
-  nextAt: number | undefined;
-  askedAt = systemClock.now();
-  isAbandoned = false;
-
-  constructor(records: Records) {
-    const beganAt = systemClock.now();
-    this.ended = this.#run(records)
-      .catch((error: unknown) => void (this.error = toError(error)))
-      .then(() => {
-        const now = systemClock.now();
-        this.nextAt = this.isAbandoned ? now : now + Math.max(minRestMs, restFactor * (now - beganAt));
-      });
-  }
-
-  async #run(records: Records): Promise<void> {
-    for await (const { id, record } of actorsOf(records)) {
-      this.total += 1;
-      this.isAbandoned = this.total % 1000 === 0 && systemClock.now() - this.askedAt > abandonedMs;
-      if (this.isAbandoned) return;
-      for (const path of ["", ...statePaths(record.value)]) {
-        const state = this.states.get(path) ?? { count: 0, ids: [] };
-        this.states.set(path, state);
-        if ((state.count += 1) <= listedIds) state.ids.push(id);
-      }
-    }
-  }
-}
-
-/** The passes of one kind. All pages share them, and see the last complete one while the next one runs. */
-class Census {
-  #current: Count | undefined;
-  #complete: Count | undefined;
-
-  async read(records: Records): Promise<Pick<ActorCensus, "states" | "isComplete">> {
-    if (this.#current === undefined || systemClock.now() >= (this.#current.nextAt ?? Infinity))
-      this.#current = new Count(records);
-    const current = this.#current;
-    current.askedAt = systemClock.now();
-    await within(systemClock, firstWaitMs, undefined, current.ended);
-    if (current.error !== undefined) throw current.error;
-    if (current.nextAt !== undefined && !current.isAbandoned) this.#complete = current;
-    const states = Array.from((this.#complete ?? current).states, ([path, state]): StateCensus => ({ path, ...state }));
-    return { states, isComplete: this.#complete !== undefined };
-  }
-}
+/** The inspector keeps the lists of this many kinds. */
+const maxCensuses = 8;
 
 const asJson = (value: unknown): Json => JSON.parse(valueJson(value)) as Json;
 
@@ -104,54 +45,98 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
     args: ["ensemble", ...args],
     run: async (given) => asJson(await read(given, new Call(systemClock))),
   });
-  const commands = {
-    "actors.kinds": reading([], async (args, call) => kindsIn(await storeOf(args), call)),
-    "actors.chart": reading(["kind"], async (args) => {
-      const { store, keys } = await recordsOf(args);
-      const { definition } = Object((await store.get(keys.chart))?.value) as Partial<StoredChart>;
-      // Any writer of the ensemble can have written the key.
-      if (!isChartList([{ name: "", definition }]))
-        throw new QuorateError(
-          "CORRUPT",
-          "this kind has no chart: the next process that calls work or start stores it",
-        );
-      return layouts.layout(definition as ChartDefinition, wholeView);
+  const changing = (
+    args: readonly string[],
+    change: (records: Records, address: string, call: Call, args: CommandArgs) => Promise<unknown>,
+  ): CommandPort => ({
+    ...reading(["kind", "id", ...args], async (given, call) => {
+      await change(await recordsOf(given), checkedAddress(given["id"]), call, given);
+      return {};
     }),
-    "actors.count": reading(["kind"], async (args, call): Promise<ActorCensus> => {
-      const records = await recordsOf(args);
+    changes: true,
+  });
+  let search: Promise<Json> | undefined;
+  const commands = {
+    "actors.failing": {
+      changes: false,
+      args: [],
+      run: () =>
+        (search ??= failingActors(client)
+          .then(asJson)
+          .finally(() => (search = undefined))),
+    },
+    "actors.kinds": reading([], async (args, call) => kindsIn(await storeOf(args), call)),
+    "actors.chart": reading(["kind", "src"], async (args) => chartOf(await recordsOf(args), args)),
+    "actors.layout": reading(["kind", "src", "view"], async (args) => {
+      const view = readChartView(args["view"]);
+      if (view === null) throw invalid("view is no view of a chart");
+      return layouts.layout((await chartOf(await recordsOf(args), args)).definition, view);
+    }),
+    "actors.count": reading(["kind", "filter", "state", "text", "page"], async (args, call): Promise<ActorCensus> => {
+      const [records, query] = [await recordsOf(args), queryOf(args)];
       const name = `${args["ensemble"] as string}/${records.keys.prefix}`;
       const census = censuses.get(name) ?? new Census();
+      censuses.delete(name);
       censuses.set(name, census);
-      const [counted, jobs, failing, chart] = await Promise.all([
-        census.read(records),
+      for (const oldest of [...censuses.keys()].slice(0, -maxCensuses)) censuses.delete(oldest);
+      const [counted, { due, oldestDueMs }, chart] = await Promise.all([
+        census.read(records, query),
         measureJobs(records, call),
-        failingAddresses(records, listedIds),
         records.store.get(records.keys.chart),
       ]);
-      return { ...counted, ...jobs, failingIds: [...new Set(failing.map(idOf))], chartVersion: chart?.version ?? "" };
+      return { ...counted, due, oldestDueMs, chartVersion: chart?.version ?? "" };
     }),
-    "actors.get": reading(["kind", "id"], async (args, call) => viewOf(await recordsOf(args), args["id"], call)),
+    "actors.get": reading(["kind", "id", "member"], async (args, call) =>
+      actorView(await recordsOf(args), checkedAddress(args["id"]), args["member"], call),
+    ),
+    "actors.send": changing(["typed"], (records, address, call, args) =>
+      post(records, address, eventOf(args), call, {}),
+    ),
+    "actors.retry": changing(["member", "job"], resolver("retry")),
+    "actors.skip": changing(["member", "job"], resolver("skip")),
+    "actors.delete": changing([], async (records, address, call) => {
+      if (!(await deleteActor(records, address, call))) throw noSuchActor(address);
+    }),
   };
   return { commands, close: () => layouts.close() };
 }
 
-async function viewOf(records: Records, id: unknown, call: Call): Promise<ActorView> {
-  const address = checkedAddress(id);
-  const [actor, history] = await Promise.all([detailsOf(records, address, call), historyOf(records, address, call)]);
-  const family = [{ ...actor, id: "" }, ...actor.children];
-  const jobs = family.flatMap(({ id: child, jobs: own }) => own.map((job) => ({ child, ...job })));
+function queryOf({ filter: wanted = "all", state = "", text = "", page = 0 }: CommandArgs): ActorQuery {
+  const filter = actorFilters.find((one) => one === wanted);
+  if (filter === undefined) throw invalid(`filter must be one of ${actorFilters.join(", ")}`);
+  if (typeof state !== "string" || typeof text !== "string") throw invalid("state and text must be strings");
+  if (!Number.isSafeInteger(page)) throw invalid("page must be a whole number");
+  return { filter, state, text, page: page as number };
+}
+
+async function chartOf({ store, keys }: Records, { src = [] }: CommandArgs): Promise<KindChart> {
+  const stored = Object((await store.get(keys.chart))?.value) as Partial<StoredChart>;
+  const { definitions = [], links = [] } = stored.children ?? {};
+  let at = 0;
+  for (const name of [src].flat()) at = links.find((link) => link[0] === at && link[1] === name)?.[2] ?? -1;
+  const definition = [stored.definition, ...definitions][at];
+  // Any writer of the ensemble can have written the key.
+  if (!isChartList([{ name: "", definition }]))
+    throw new QuorateError("CORRUPT", "this machine has no chart: the next process that calls work or start stores it");
   return {
-    status: actor.status,
-    state: actor.state,
-    children: actor.children.map(({ id: child, state, status }) => ({ id: child, state, status })),
-    jobs: jobs.map(({ child, kind, name, due, failure }) => ({
-      child,
-      kind,
-      name,
-      due,
-      failures: failure?.count ?? 0,
-    })),
-    steps: history.map(({ step, at, event, state, paths }) => ({ step, at, event: event.type, state, paths })),
-    value: { context: asJson(actor.context ?? null), failures: jobs.map(({ failure }) => failure?.message ?? "") },
+    definition: definition as ChartDefinition,
+    machines: links.flatMap(([parent, name]) => (parent === at ? name : [])),
+  };
+}
+
+function eventOf({ typed }: CommandArgs): unknown {
+  if (typeof typed !== "string") throw invalid("the event is missing");
+  const event = /^\s*[{["']/.test(typed) ? parseJsonValue(typed) : { type: typed.trim() };
+  if (event === undefined) throw invalid('the event is no valid JSON: write {"type":"PAY"}, or only PAY');
+  return event;
+}
+
+/** The page names the member of the family too, because each numbers its own jobs. */
+function resolver(how: "retry" | "skip") {
+  return async (records: Records, address: string, call: Call, { member, job }: CommandArgs): Promise<void> => {
+    if (job !== undefined && typeof job !== "number") throw invalid("job must be a number");
+    const found = (await familyAt(records, address, call)).find((one) => one.address === member && isFailing(one));
+    if (found === undefined || (await resolveFailing(records, found.address, how, call, job)) === 0)
+      throw new QuorateError("PRECONDITION_FAILED", "the job is not failing any more");
   };
 }

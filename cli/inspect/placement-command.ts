@@ -2,11 +2,19 @@
 import { keyspaceOf, parseShard } from "#machines/protocol/cluster/keyspace";
 import type { Json } from "#machines/protocol/trace";
 import { nodeLoads } from "#services/client/placement-status";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterStatus, QuorateClient } from "#services/types/public-types";
 import type { CommandPort } from "#visualizer/commands";
-import { type PlacedNode, placementCommand, type PlacementView } from "#visualizer/placement-view";
+import {
+  type PlacedNode,
+  placementCommand,
+  type PlacementView,
+  planCommand,
+  type PlanView,
+} from "#visualizer/placement-view";
 
 const timeoutMs = 2000;
+const planTimeoutMs = 10_000;
 
 export function placementViewOf(status: ClusterStatus): PlacementView {
   const { versions, leaving = [], moves = [], paused = false } = status;
@@ -16,17 +24,32 @@ export function placementViewOf(status: ClusterStatus): PlacementView {
   };
   const zones = new Map<string, PlacedNode[]>();
   for (const { zone, ...load } of nodeLoads(status))
-    zones.set(zone, [...(zones.get(zone) ?? []), { ...load, state: stateOf(load.node) }]);
+    zones.set(zone, [
+      ...(zones.get(zone) ?? []),
+      { ...load, state: stateOf(load.node), release: versions[load.node]?.release ?? "" },
+    ]);
   const notShards = Object.keys(status.ensembles).filter(
     (name) => parseShard(name) !== undefined && keyspaceOf(name, status.keyspaces) === undefined,
   );
-  return { zones: Array.from(zones, ([zone, nodes]) => ({ zone, nodes })), moves, isPaused: paused, notShards };
+  return {
+    zones: Array.from(zones, ([zone, nodes]) => ({ zone, nodes })),
+    moves,
+    isPaused: paused,
+    notShards,
+    findings: status.health ?? { problems: [], warnings: [] },
+    silent: Object.entries(status.ensembles).flatMap(([name, { views }]) => (views.length === 0 ? name : [])),
+  };
 }
 
 /** Pages that ask at the same time share one survey. */
 export function placementCommands(client: QuorateClient): Readonly<Record<string, CommandPort>> {
-  let running: Promise<unknown> | undefined;
-  const survey = async (): Promise<PlacementView> => placementViewOf(await client.status({ timeoutMs }));
-  const run = (): Promise<Json> => (running ??= survey().finally(() => (running = undefined))) as Promise<Json>;
-  return { [placementCommand]: { changes: false, args: [], run } };
+  const shared = (ask: () => Promise<PlacementView | PlanView>): CommandPort => {
+    let running: Promise<unknown> | undefined;
+    const run = (): Promise<Json> => (running ??= ask().finally(() => (running = undefined))) as Promise<Json>;
+    return { changes: false, args: [], run };
+  };
+  return {
+    [placementCommand]: shared(async () => placementViewOf(await client.status({ timeoutMs }))),
+    [planCommand]: shared(() => internalsOf(client.admin).plan({ timeoutMs: planTimeoutMs })),
+  };
 }

@@ -67,3 +67,12 @@ export type LocksReport = {
     readonly waiting: number;
   }[];
 };
+
+/** What a node tells inspectors about itself, as the context of `vitals:<node>`. */
+export type NodeVitals = {
+  readonly uptimeMs: number;
+  /** Null if the size of the file system is unknown. */
+  readonly disk: { readonly freeBytes: number; readonly totalBytes: number; readonly reserveBytes: number } | null;
+  /** Null until two reports have enclosed an interval. `meanMs` is null if that had no read, write or commit. */
+  readonly load: { readonly perSecond: number; readonly meanMs: number | null } | null;
+};

@@ -36,6 +36,7 @@ import { diskFindings } from "./disk-findings.ts";
 import { NodeWaits } from "./readiness.ts";
 import { statusesOf } from "../rpc/discovery/discovery.ts";
 import { Metrics } from "../runtime/metrics.ts";
+import { reportToInspectors } from "./inspector-reports.ts";
 import { ObsoleteCopies } from "./obsolete-copies.ts";
 import { Outbox } from "../runtime/outbox.ts";
 import { PeerSet, type PeerSetOptions } from "./peer-set.ts";
@@ -139,6 +140,13 @@ class Node implements RunningNode {
       publish: (batch) => publishTrace(bus, log, batch),
     });
     const tracer = this.#tracer;
+    reportToInspectors(tracer, {
+      name,
+      metrics: this.#metrics,
+      space: deps.space,
+      uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
+      state: () => this.#manager?.state ?? null,
+    });
     this.#liveness = new NodeHeartbeats({
       ...{ name, boot, clock, tracer, outbox },
       settings: () => this.#timeouts(),

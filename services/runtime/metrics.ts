@@ -1,14 +1,16 @@
 /**
  * The metrics of a node, in the Prometheus text format. docs/operations/OPERATIONS.md lists them, and a test checks that list.
  *
- * Request latencies are measured only after the first scrape, so they cost nothing on a node that is never scraped.
+ * Request latencies are measured only after the first scrape or inspector, so they cost nothing on a node without one.
  * Slow disk writes are also logged.
  */
+import type { NodeVitals } from "#machines/protocol/trace";
 import type { ResponseCode } from "#machines/protocol/messages";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { NodeStatus } from "../types/public-types.ts";
 import { counter, gauge, header, Histogram } from "./prometheus.ts";
 import { type ClientOp, operations } from "#machines/protocol/operations/operations";
+import { RequestLoad } from "./request-load.ts";
 
 type CountedCode = ResponseCode | "NO_SPACE";
 
@@ -51,6 +53,7 @@ export class Metrics {
   readonly #writes = new Histogram();
   readonly #disk = new Histogram();
   readonly #errors = new Map(initialErrorCodes.map((code) => [code, 0]));
+  readonly #load = new RequestLoad();
   #isMeasuring = false;
   #untimedLeft = 0;
   #lastGetAtMs = -Infinity;
@@ -82,10 +85,19 @@ export class Metrics {
     if (sinceMs === 0 || code === "redirect") return;
     if (op === "get") {
       if (sinceMs !== asLastGet) this.#lastGetMs = this.#clock.now() - sinceMs;
+      this.#load.add(this.#lastGetMs);
       return this.#reads.add(this.#lastGetMs);
     }
     const { histogram } = operations[op];
-    if (histogram !== "none") (histogram === "write" ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
+    const durationMs = this.#clock.now() - sinceMs;
+    this.#load.add(histogram !== "none" || op === "commit" ? durationMs : null);
+    if (histogram !== "none") (histogram === "write" ? this.#writes : this.#reads).add(durationMs);
+  }
+
+  /** Returns the recent load. The first call turns on the measurement of request latencies. */
+  load(): NodeVitals["load"] {
+    this.#isMeasuring = true;
+    return this.#load.read(this.#clock.now());
   }
 
   /** Records the duration of a completed disk write, and logs a slow one. */

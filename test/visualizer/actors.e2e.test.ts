@@ -74,12 +74,15 @@ it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one
   await page.locator('[data-count="waiting"]', { hasText: /^120$/ }).waitFor();
   await page.locator('[data-count="paid.packing"]', { hasText: /^1$/ }).waitFor();
   await page.locator('[data-state="waiting"]').click();
-  await page.getByText("In waiting: 120").waitFor();
+  await page.getByText("1–100 of 120").waitFor();
+  await page.getByRole("button", { name: "Next", exact: true }).click();
+  await page.getByText("101–120 of 120").waitFor();
+  await page.getByLabel("Id", { exact: true }).fill("order-1");
   await page.getByRole("button", { name: "order-1", exact: true }).click();
   await page.locator('[data-job="timer"]').waitFor();
 
   await page.getByRole("button", { name: "1 failing" }).click();
-  await page.getByRole("button", { name: markup }).click();
+  await page.getByRole("button", { name: markup, exact: true }).click();
   await page.locator('[data-job="action"] .problem', { hasText: markup }).waitFor();
   expect(await page.locator("[data-context]").textContent()).toContain(markup);
   await page.locator('.on[data-state="paid.packing"]').waitFor();

@@ -8,8 +8,9 @@ import { placementCommand } from "#visualizer/placement-view";
 import { startInspector } from "#visualizer/server";
 import { launchChromium, type TestBrowser } from "#test/support/chromium";
 import { startInspectedCluster } from "./memory-cluster.ts";
-import { clock, random, ScriptedBus } from "./support.ts";
+import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 import { showView } from "./views.ts";
+import { faultsOf } from "./faults.ts";
 
 let browser: TestBrowser;
 let page: Page;
@@ -73,7 +74,7 @@ it("groups the nodes by zone, and shows each move with its progress", async () =
   await showView(page, "nodes");
   await page.locator("[data-paused]").waitFor();
   const texts = async (selector: string) =>
-    (await page.locator(selector).allInnerTexts()).map((text) => text.replaceAll(/\s+/g, " ").trim());
+    (await page.locator(selector).allInnerTexts()).map((text) => text.replaceAll(/[\s–]+/g, " ").trim());
   expect(await texts('[data-zone="east"] tbody tr')).toEqual(["n1 running 2 2", "n3 down 2 0"]);
   expect(await texts('[data-zone="west"] tbody tr')).toEqual(["n2 leaving 2 0"]);
   expect(await texts('[data-zone=""] tbody tr')).toEqual(["n4 running 0 0"]);
@@ -82,4 +83,50 @@ it("groups the nodes by zone, and shows each move with its progress", async () =
     "users from n2 <b>new</b>",
   ]);
   expect(await page.getByRole("progressbar", { name: "Copy of orders" }).getAttribute("value")).toBe("0.426");
+});
+
+it("fits 12 nodes and 200 ensembles into the table, with a lost ensemble first", async () => {
+  const bus = new ScriptedBus();
+  const inspector = await startInspector({
+    bus,
+    clock,
+    random,
+    port: 0,
+    machines: catalogue,
+    cluster: "shop",
+    log: { write: () => {} },
+  });
+  onTestFinished(() => inspector.close());
+  await page.setViewportSize({ width: 1440, height: 900 });
+  await page.goto(inspector.url);
+  await page.locator('[data-connection="open"]').waitFor();
+  const rows = Array.from({ length: 199 }, (_, at) => [
+    `orders-${at}`,
+    ...[0, 1, 2].map((step) => `n${1 + ((at + step) % 11)}`),
+  ]);
+  const lines = [...rows.map((row) => row.join(" ")), "users n12"];
+  const nodes = Array.from({ length: 11 }, (_, at) => new TracingNode(bus, catalogue.peer, `n${at + 1}`, []));
+  const report = (node: TracingNode): void =>
+    node.send([
+      node.record({ kind: "snapshot", machine: "locks", actor: `members:${node.name}`, context: { lines } }),
+      ...rows
+        .filter((row) => row.includes(node.name))
+        .map(([name, leader]) =>
+          node.record({
+            kind: "snapshot",
+            actor: `peer:${name}/${node.name}`,
+            after: [leader === node.name ? "leading" : "following"],
+            context: { epoch: 1 },
+          }),
+        ),
+    ]);
+  const timer = setInterval(() => nodes.forEach(report), 500);
+  onTestFinished(() => clearInterval(timer));
+  await page.locator('.grid tr:first-child .gone[data-cell="peer users n12"]').waitFor();
+  expect(await page.locator(".grid tbody tr").count()).toBe(200);
+  const [table, frame] = [await page.locator(".grid").boundingBox(), await page.locator(".scroll-x").boundingBox()];
+  expect(table!.width).toBeLessThanOrEqual(frame!.width);
+  await page.getByLabel("Find in the table").fill("orders-19");
+  await page.locator(".grid tbody tr").nth(10).waitFor({ state: "detached" });
+  expect(await faultsOf(page)).toEqual([]);
 });

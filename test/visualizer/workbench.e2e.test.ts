@@ -328,7 +328,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await active("opened");
     await logged(/ignored.*knock/);
     await logged(/refused by \[inline guard\].*open/);
-    await logged(/opening → opened.*done motor/);
+    await logged(/opening → opened.*motor done/);
     expect(await page.locator("[data-actor] strong").allInnerTexts()).toEqual(["door", "motor"]);
     expect(warnings).toEqual([]);
     await expect(once(new WebSocket(`ws://127.0.0.1:${inspector.port}`), "open")).rejects.toThrow("403");

@@ -12,7 +12,7 @@ import { KeysPane } from "./keys-pane.tsx";
 import { LockList } from "./lock-list.tsx";
 import { LogPane } from "./log-pane.tsx";
 import { hello, isLive, hasNoNodes, link, nodes, phase } from "./model.ts";
-import { chart, cluster, isProgram } from "./selection.ts";
+import { chart, cluster, hasOtherOwner, isProgram } from "./selection.ts";
 import { colourOf } from "./palette.ts";
 import { PeerList } from "./peer-list.tsx";
 import { PlacementPanes } from "./placement-panes.tsx";
@@ -90,7 +90,13 @@ function Views({ names }: { readonly names: readonly PageView[] }) {
           type="button"
           aria-current={view === current ? "page" : undefined}
           data-view={view}
-          onClick={() => go(keepsSubject(route.value.view, view) ? { view } : { view, machine: null, node: null })}
+          onClick={() =>
+            go({
+              view,
+              ...(!keepsSubject(route.value.view, view) && { machine: null, node: null }),
+              ...(hasOtherOwner.value && { group: null }),
+            })
+          }
         >
           {viewNames[view]}
         </button>
@@ -255,11 +261,16 @@ function WithDetail({ main }: { readonly main: ComponentChildren }) {
   );
 }
 
+/** Of a larger cluster, the header names only the nodes that are not live. */
+const maxNamedNodes = 5;
+
 function Nodes() {
   if (phase.value === "connecting") return null;
-  const list = [...nodes.value.values()].sort((a, b) => a.node.localeCompare(b.node));
+  const all = [...nodes.value.values()].sort((a, b) => a.node.localeCompare(b.node));
+  const list = all.length > maxNamedNodes ? all.filter(({ state }) => state !== "live") : all;
   return (
     <ul class="nodes" aria-label="Nodes">
+      {list.length < all.length && <li>{`${all.length - list.length} nodes live`}</li>}
       {list.map(({ node, state }) => (
         <li key={node} class={`node c${colourOf(node)} ${state}`} data-node={node} data-node-state={state}>
           <span class="dot" aria-hidden="true" />

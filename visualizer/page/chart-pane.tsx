@@ -12,7 +12,7 @@ import { fit } from "./fit.ts";
 import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
 import { charts } from "./model.ts";
 import { go, route } from "./route.ts";
-import { chart, clientMachines, group, groups, hasTokens, lastMove } from "./selection.ts";
+import { chart, clientMachines, group, groups, hasTokens, isDurable, lastMove } from "./selection.ts";
 import { PointedSource } from "./source-links.tsx";
 import { eventText, guardText, wayText } from "./text.ts";
 import { tests } from "./tests.ts";
@@ -20,6 +20,7 @@ import { Viewport, zoomStep } from "./viewport.tsx";
 import { Badge, Checkbox, Choice } from "./widgets.tsx";
 import { isWorkbench, workbench } from "./workbench.ts";
 import { request } from "./workbench-requests.ts";
+import { childMachines, hasParent, openMachine } from "./child-machines.ts";
 
 const isTableShown = signal(false);
 const problem = signal("");
@@ -30,6 +31,7 @@ const layoutText = {
   failed: "No better layout was found in time. Collapse states, or use the table.",
 };
 
+const childPrompt = "Open a child …";
 const listText = "Too large for arrows: see “Overview”.";
 
 function statusText({ view: shown, layout }: Drawn): string {
@@ -56,7 +58,15 @@ export function ChartPane() {
         <span class={trouble === "" ? "hint" : "problem"} role="status">
           {trouble || (picture === null ? "" : statusText(picture))}
         </span>
-        {!isWorkbench.value && <Heat />}
+        {isDurable.value && childMachines.value.length > 0 && (
+          <Choice
+            label="Child machine"
+            names={[childPrompt, ...childMachines.value.map((child) => child.name)]}
+            chosen={childPrompt}
+            choose={openMachine}
+          />
+        )}
+        {!isWorkbench.value && !isDurable.value && <Heat />}
         <button
           type="button"
           aria-pressed={isTableShown.value}
@@ -94,6 +104,11 @@ function Subject({
   if (!hasTokens.value)
     return (
       <div class="subject grow">
+        {hasParent.value && (
+          <button type="button" onClick={() => openMachine(null)}>
+            ‹ Parent
+          </button>
+        )}
         {inFile.length > 1 ? (
           <Choice
             label="Machine"

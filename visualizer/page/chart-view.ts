@@ -7,13 +7,14 @@ import { definitionHash } from "../chart/definition.ts";
 import type { ChartView, Drawing } from "../chart/drawing.ts";
 import { gridLayout } from "../chart/grid-layout.ts";
 import { isWithin, overviewOf, wholeView } from "../chart/parts.ts";
-import { askLayout } from "./connection.ts";
+import { askLayout, command } from "./connection.ts";
 import { steady } from "./memo.ts";
 import { opening, phase } from "./model.ts";
 import { reads } from "./reads.ts";
 import { route } from "./route.ts";
-import { chart, hasTokens } from "./selection.ts";
+import { chart, hasTokens, isDurable } from "./selection.ts";
 import { isWorkbench } from "./workbench.ts";
+import { durableChart } from "./durable-state.ts";
 
 export interface Drawn {
   /** Identifies the machine, and whether it is on the first page. Each such place has its own view. */
@@ -35,10 +36,10 @@ const layoutTimeoutMs = { empty: 500, drawn: 3000, edited: 500 };
 
 const machine = computed(() => chart.value?.name);
 export const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
-export const place = computed(() => `${isFirstPage.value} ${machine.value}`);
-/** Changes when the workbench has loaded an edited chart under the same name. */
+export const place = computed(() => `${isFirstPage.value} ${isDurable.value} ${machine.value}`);
+/** Changes when an edit or a deployment brings another chart under the same name. */
 export const revision = computed(() =>
-  isWorkbench.value && chart.value !== null ? definitionHash(chart.value.definition) : "",
+  (isWorkbench.value || isDurable.value) && chart.value !== null ? definitionHash(chart.value.definition) : "",
 );
 /** Collapsed states are kept by path, because an edit changes their indexes. */
 const choices = signal<Readonly<Record<string, { readonly paths: readonly string[]; readonly view: ChartView }>>>({});
@@ -95,6 +96,12 @@ const quickLayout = computed(() => {
   return name === undefined || definition === undefined ? null : gridLayout(definition, wanted);
 });
 
+async function layoutOf(name: string, wanted: ChartView): Promise<Drawing | null> {
+  if (!isDurable.peek()) return askLayout(name, wanted);
+  const { result } = await command("actors.layout", { ...durableChart.peek()?.source, view: { ...wanted } });
+  return result as unknown as Drawing | null;
+}
+
 effect(() => {
   const [name, wanted, { layout: given }] = [machine.value, view.value, opening];
   if (drawn.peek()?.place !== place.value) [drawn.value, requestedState.value] = [null, null];
@@ -125,7 +132,7 @@ effect(() => {
     () => show(quick.drawing, "pending"),
     layoutTimeoutMs[earlier === null ? "empty" : isEdited ? "edited" : "drawn"],
   );
-  void askLayout(name, wanted).then((drawing) => {
+  void layoutOf(name, wanted).then((drawing) => {
     clearTimeout(timer);
     show(drawing ?? quick.drawing, drawing === null ? "failed" : "final");
   });

@@ -18,13 +18,17 @@ import { colourOf } from "./palette.ts";
 import { hasTokens, lastMove, lastTaken, places, shown } from "./selection.ts";
 import { placesOfState, placesOfTransitions, pointAtState, withPlaces } from "./source-links.tsx";
 import { enabled, takeOnClick } from "./workbench-requests.ts";
+import { durableActor, listedState, tallies, toggleListed } from "./durable-state.ts";
+import { StatePills } from "./state-pills.tsx";
 
 /** If a drawing has more shapes than this, only the visible ones are in the document. */
 const maxShapes = 400;
 
 /** Whether texts would be too small to read. They are then omitted, and the names of states are enlarged. */
 const isFar = computed(() => scale.value < readable);
-const hasFailed = computed(() => annotationOf(lastMove.value?.record, "@status") === "error");
+const hasFailed = computed(
+  () => durableActor.value?.hasCrashed ?? annotationOf(lastMove.value?.record, "@status") === "error",
+);
 /** The last step of each node, including steps within a top-level state. */
 const recent = steady(() =>
   shown.value.flatMap(({ lastStep }) =>
@@ -53,6 +57,7 @@ export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
       {visible(arrows)}
       <Pulses drawing={drawing} />
       {isFar.value ? <FarNames boxes={drawing.boxes.filter(isInSight)} /> : visible(labels)}
+      <StatePills boxes={drawing.boxes.filter(isInSight)} />
     </svg>
   );
 });
@@ -209,7 +214,7 @@ function State({ box }: { readonly box: Box }) {
       .map(({ node }) => node)
       .join(", "),
   );
-  const isRequested = useDerived(box, () => requestedState.value === path);
+  const isRequested = useDerived(box, () => requestedState.value === path || listedState.value === path);
   const heat = heatOf();
   const seen = heat === null ? undefined : (heat.states[path] ?? 0);
   const marks = `${box.isRegion ? " region" : ""}${here === "" ? "" : " on"}${isRequested ? " sought" : ""}${here !== "" && hasFailed.value ? " failed" : ""}`;
@@ -220,7 +225,7 @@ function State({ box }: { readonly box: Box }) {
       transform={at(box)}
       role="group"
       aria-label={here === "" ? path : `${path}: ${hasTokens.value ? here : "active"}`}
-      onClick={() => pointAtState(path)}
+      onClick={() => (tallies.peek().length > 0 && box.children === "none" ? toggleListed(path) : pointAtState(path))}
     >
       <title>{withPlaces(box.title, placesOfState(path))}</title>
       <rect class="box" width={width} height={height} rx="8" />

@@ -67,7 +67,7 @@ export function fit(): void {
 }
 
 /** The first page has its overview already, and the player of tests needs every label to mark what is not covered. */
-function refit(): void {
+export function refit(): void {
   const chosen = chosenView.peek();
   const isOwnView = chosen === undefined ? !isFirstPage.peek() && tests.peek() === null : ownChoices.has(chosen);
   if (isReady.peek() && isOwnView && isUntouched.peek()) tryFrom(0, false);

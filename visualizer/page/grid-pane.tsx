@@ -14,10 +14,16 @@ import { go } from "./route.ts";
 import { shardNamed } from "./shards.ts";
 import { cell } from "./text.ts";
 import { Badge, TableHead } from "./widgets.tsx";
+import { members, nodeNames as allNodes } from "./members.ts";
 
 /** The minimum widths of the columns, in pixels. If they do not fit, the grid scrolls. */
 const headWidth = 80;
 const cellWidth = 88;
+const denseCellWidth = 24;
+/** With more nodes or ensembles, a cell is one sign, and the ensembles with a problem come first. */
+const maxRoomy = { nodes: 3, ensembles: 12 };
+const isDense = computed(() => allNodes.value.length > maxRoomy.nodes || members.value.size > maxRoomy.ensembles);
+const sought = signal("");
 
 /** The short-lived machines, which the grid omits. */
 const passing = new Set(["exchange", "lease", "request", "locks"]);
@@ -43,20 +49,47 @@ export function GridPane() {
   }, []);
   const actors = lasting.value;
   const byRow = grouped(actors, rowOf);
-  const names = [...nodes.value.keys()].sort();
+  const names = allNodes.value;
   // A peer's own supervisor is shown only after a failure.
   const isNews = (actor: ActorNow): boolean =>
     actor.machine !== "supervisor" || groupOf(actor.actor) === "" || placeOf(actor.at) !== "running";
-  const all = [...new Set(actors.filter(isNews).map(rowOf))].sort(byPeersFirst);
+  const listed = Array.from(members.value.keys(), (name) => `peer ${name}`);
+  const all = [...new Set([...listed, ...actors.filter(isNews).map(rowOf)])].sort(byPeersFirst);
+  const leaderless = new Set(
+    listed.filter((row) => byRow.get(row)?.some(({ at }) => placeOf(at) === "leading") !== true),
+  );
+  const urgency = (row: string): number =>
+    leaderless.has(row) ? 2 : Number((byRow.get(row)?.length ?? 0) < membersIn(row).length);
+  if (isDense.value) all.sort((a, b) => urgency(b) - urgency(a));
   const calmRows = all.filter(
     (row) => !row.startsWith("peer ") && (row.startsWith("liveness ") || byRow.get(row)?.every(isAtRest) === true),
   );
   const hidden = isWhole.value ? [] : calmRows;
-  const rows = all.filter((row) => !hidden.includes(row));
+  const rows = all.filter(
+    (row) =>
+      !hidden.includes(row) &&
+      (!isDense.value || titleOf(row).includes(sought.value) || shardIn(row)?.keyspace.includes(sought.value) === true),
+  );
   return (
     <section class="pane grid-pane" aria-label="Cluster">
+      {isDense.value && (
+        <div class="buttons">
+          <input
+            type="search"
+            class="grow"
+            aria-label="Find in the table"
+            placeholder="Find a name"
+            value={sought.value}
+            onInput={(event) => (sought.value = event.currentTarget.value)}
+          />
+          <span class="hint">★ leads ● follows ○ changes × down</span>
+        </div>
+      )}
       <div class="scroll-x" tabIndex={0} role="region" aria-label="Cluster grid, scrolls sideways">
-        <table class="grid" style={{ minWidth: `${headWidth + names.length * cellWidth}px` }}>
+        <table
+          class={isDense.value ? "grid dense" : "grid"}
+          style={{ minWidth: `${headWidth + names.length * (isDense.value ? denseCellWidth : cellWidth)}px` }}
+        >
           <caption class="hidden">Ensembles and machines by node</caption>
           <TableHead columns={["ensemble", ...names.map((name) => <Badge name={name} />)]} />
           <tbody>
@@ -65,7 +98,11 @@ export function GridPane() {
                 <KeyspaceRow key={row} name={row.slice(keyspaceRow.length)} nodeNames={names} actors={actors} />
               ) : (
                 <tr key={row}>
-                  <th scope="row" class="cut" title={row}>
+                  <th
+                    scope="row"
+                    class={leaderless.has(row) ? "cut problem" : "cut"}
+                    title={leaderless.has(row) ? `${titleOf(row)} has no leader` : row}
+                  >
                     {titleOf(row)}
                   </th>
                   {names.map((name) => (
@@ -102,6 +139,15 @@ function shardIn(row: string) {
   return row.startsWith("peer ") ? shardNamed(row.slice("peer ".length)) : undefined;
 }
 
+/** Returns the nodes that should have a replica in a row. */
+function membersIn(row: string): readonly string[] {
+  if (row.startsWith("peer ")) return members.value.get(row.slice("peer ".length)) ?? [];
+  if (!row.startsWith(keyspaceRow)) return [];
+  return [...members.value].flatMap(([name, own]) =>
+    shardNamed(name)?.keyspace === row.slice(keyspaceRow.length) ? own : [],
+  );
+}
+
 function titleOf(row: string): string {
   const shard = shardIn(row);
   return shard === undefined ? row.replace(/^(peer|handoff) /, "") : `shard ${shard.index}`;
@@ -109,12 +155,10 @@ function titleOf(row: string): string {
 
 /** Gives each keyspace one row, which its shards follow only if it is opened. */
 function withKeyspaces(rows: readonly string[]): string[] {
-  const all = rows.flatMap((row) => {
-    const keyspace = shardIn(row)?.keyspace;
-    if (keyspace === undefined) return row;
-    return opened.value.includes(keyspace) ? [keyspaceRow + keyspace, row] : keyspaceRow + keyspace;
-  });
-  return [...new Set(all)];
+  const byHead = grouped(rows, (row) => (shardIn(row) === undefined ? row : `${keyspaceRow}${shardIn(row)?.keyspace}`));
+  return [...byHead].flatMap(([head, own]) =>
+    opened.value.some((name) => keyspaceRow + name === head) ? [head, ...own] : head,
+  );
 }
 
 /** Shows how many of a keyspace's shards each node holds and leads. */
@@ -154,7 +198,9 @@ function KeyspaceRow({
               data-led={led}
               onClick={toggle}
             >
-              <span class="cell-state cut">{own.length === 1 ? "1 shard" : `${own.length} shards`}</span>{" "}
+              <span class="cell-state cut">
+                {isDense.value ? own.length : own.length === 1 ? "1 shard" : `${own.length} shards`}
+              </span>{" "}
               <span class="cell-facts cut">{`leads ${led}${moving > 0 ? `, ${moving} changing` : ""}`}</span>
             </button>
           </td>
@@ -177,8 +223,10 @@ function rowOf({ machine, actor }: ActorNow): string {
   return group === "" ? machine : `${machine} ${group}`;
 }
 
+const collator = new Intl.Collator("en", { numeric: true });
+
 function byPeersFirst(a: string, b: string): number {
-  return Number(b.startsWith("peer ")) - Number(a.startsWith("peer ")) || a.localeCompare(b);
+  return Number(b.startsWith("peer ")) - Number(a.startsWith("peer ")) || collator.compare(a, b);
 }
 
 function Cell({
@@ -191,10 +239,12 @@ function Cell({
   readonly row: string;
 }) {
   if (actor === undefined) {
-    const isGone = nodes.value.get(node)?.state === "gone";
+    const [own, state] = [membersIn(row), nodes.value.get(node)?.state];
+    const isGone = own.length === 0 ? state === "gone" : own.includes(node) && state !== "live";
+    const [gone, none] = isDense.value ? ["×", ""] : ["gone", "none"];
     return (
       <span class={isGone ? "cell absent gone" : "cell absent"} data-cell={`${row} ${node}`}>
-        {isGone ? "gone" : "none"}
+        {isGone ? gone : none}
       </span>
     );
   }
@@ -208,18 +258,25 @@ function Cell({
       class={`cell${isLeader ? " leads" : ""}`}
       data-cell={`${row} ${node}`}
       data-cell-state={place}
+      title={`${titleOf(row)} on ${node}: ${place}`}
       onClick={() => go({ group: group === "" ? null : group, machine: actor.machine, node, view: "chart" })}
     >
-      <span class="cell-state cut">
-        {isLeader && <span aria-label="leader">★</span>} {place}
-      </span>{" "}
-      <span class="cell-facts cut">
-        {epoch === undefined ? "" : `epoch ${cell(epoch)}`}
-        {actor.machine === "manager" && typeof known === "number" ? `knows ${known} nodes` : ""}
-        {actor.machine === "handoff" && place !== "idle" ? `${cell(checked)} of ${cell(total)}` : ""}
-        {trusted === false ? " untrusted" : ""}
-      </span>
-      <Strip actor={actor.actor} />
+      {isDense.value ? (
+        <span aria-hidden="true">{isLeader ? "★" : isAtRest(actor) ? "●" : "○"}</span>
+      ) : (
+        <>
+          <span class="cell-state cut">
+            {isLeader && <span aria-label="leader">★</span>} {place}
+          </span>{" "}
+          <span class="cell-facts cut">
+            {epoch === undefined ? "" : `epoch ${cell(epoch)}`}
+            {actor.machine === "manager" && typeof known === "number" ? `knows ${known} nodes` : ""}
+            {actor.machine === "handoff" && place !== "idle" ? `${cell(checked)} of ${cell(total)}` : ""}
+            {trusted === false ? " untrusted" : ""}
+          </span>
+          <Strip actor={actor.actor} />
+        </>
+      )}
     </button>
   );
 }

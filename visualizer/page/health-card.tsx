@@ -2,22 +2,26 @@
 import type { ClusterHealth, Finding } from "#machines/protocol/cluster/health";
 import { healthCommand } from "../stream.ts";
 import { type Polled, usePolled } from "./polled.ts";
+import { FindingList, rated } from "./findings.tsx";
 
 const maxNamed = 3;
 
 /** The card's tone, its headline, and the sentence below it. */
-type Shown = readonly [tone: "good" | "weak" | "bad" | "unknown", headline: string, detail: string];
+type Shown = readonly [tone: "good" | "weak" | "bad" | "unknown", headline: string, detail?: string];
 
 export function HealthCard() {
-  const [tone, headline, detail] = show(usePolled<ClusterHealth>(healthCommand));
+  const polled = usePolled<ClusterHealth>(healthCommand);
+  const [tone, headline, detail] = show(polled);
+  const count = polled.kind === "answered" ? polled.result.problems.length : 0;
   return (
     <section class={`pane card ${tone}`} aria-label="Health" data-health={tone}>
-      <h2>Health</h2>
+      <h2>Health {count > 1 && <span class="count">{`${count} problems`}</span>}</h2>
       <p class="verdict" role="status">
         <span class="lamp" aria-hidden="true" />
         {headline}
       </p>
-      <p>{detail}</p>
+      {detail !== undefined && <p>{detail}</p>}
+      {polled.kind === "answered" && <FindingList findings={rated(polled.result)} hasLinks />}
     </section>
   );
 }
@@ -37,26 +41,16 @@ function show(polled: Polled<ClusterHealth>): Shown {
 
 function describe({ healthy, problems, warnings }: ClusterHealth): Shown {
   if (healthy)
-    return [
-      "good",
-      "Healthy",
-      warnings.length === 0 ? "All nodes answer, and have their data." : `Warning: ${firstOf(warnings)}`,
-    ];
+    return warnings.length === 0 ? ["good", "Healthy", "All nodes answer, and have their data."] : ["good", "Healthy"];
   const ofKind = (...kinds: string[]): Finding[] => problems.filter(({ kind }) => kinds.includes(kind));
-  const detail = firstOf(problems);
-  if (ofKind("no-answer").length > 0) return ["bad", "No node answers", detail];
+  if (ofKind("no-answer").length > 0) return ["bad", "No node answers"];
   if (ofKind("not-enabled").length > 0) return ["weak", "No ensemble yet", "Run quorate cluster enable."];
   const idle = ofKind("no-leader").map(({ ensemble }) => ensemble);
-  if (idle.length > 0) return ["bad", `No leader for ${formatNames(idle)}`, detail];
+  if (idle.length > 0) return ["bad", `No leader for ${formatNames(idle)}`];
   const refusing = ofKind("ensemble-refuses", "disk-full");
-  if (refusing.length > 0) return ["bad", "Requests are refused", firstOf(refusing)];
+  if (refusing.length > 0) return ["bad", "Requests are refused"];
   const down = ofKind("node-down").map(({ node }) => node);
-  return ["weak", down.length > 0 ? `Working without ${formatNames(down)}` : "Not healthy", detail];
-}
-
-function firstOf(findings: readonly Finding[]): string {
-  const more = findings.length > 1 ? ` (and ${findings.length - 1} more: see quorate cluster health)` : "";
-  return `${findings[0]?.message ?? ""}${more}`;
+  return ["weak", down.length > 0 ? `Working without ${formatNames(down)}` : "Not healthy"];
 }
 
 function formatNames(names: readonly (string | undefined)[]): string {

@@ -70,9 +70,18 @@ export function KeysPane() {
       <section class="pane keys" aria-label="Keys">
         <div class="buttons">
           <h2>Keys of</h2>
-          <Choice label="Ensemble" names={stores.value} chosen={owner} choose={(name) => go({ group: name })} />
+          <Choice
+            label="Ensemble"
+            names={stores.value}
+            chosen={owner}
+            choose={(name) => {
+              versionText.value = "";
+              go({ group: name });
+            }}
+          />
         </div>
         <KeyList
+          key={owner}
           ensemble={owner}
           choose={(chosen) => {
             key.value = chosen;
@@ -81,7 +90,7 @@ export function KeysPane() {
         />
       </section>
       <section class="pane keys" aria-label="One key">
-        <h2>Read or write a key</h2>
+        <h2>Read or write a key of {owner}</h2>
         <Form owner={owner} commands={commands} />
         {!commands.includes("kv.put") && (
           <p class="empty">Reading only: the inspector was started without --controls.</p>
@@ -142,10 +151,10 @@ function Form({ owner, commands }: { readonly owner: string; readonly commands: 
               key={operation}
               type={operation === "get" ? "submit" : "button"}
               data-operation={operation}
-              disabled={key.value === ""}
+              disabled={key.value === "" || owner === ""}
               onClick={() => operation !== "get" && void run(operation, owner)}
             >
-              {operation}
+              {operation === "get" ? operation : `${operation} in ${owner}`}
             </button>
           ))}
       </div>
@@ -158,7 +167,9 @@ function Result({ line }: { readonly line: OperationLine }) {
   const version = outcome === null ? undefined : field(outcome.result, "version");
   return (
     <tr data-result={outcome === null ? "waiting" : outcome.ok ? "ok" : outcome.code}>
-      <td title={line.ensemble}>{line.what}</td>
+      <td>
+        {line.what} <span class="hint">in {line.ensemble}</span>
+      </td>
       <td>{line.key}</td>
       <td>
         {outcome === null ? "asked" : outcome.ok ? resultText(outcome.result) : `${outcome.code}: ${outcome.message}`}

@@ -18,10 +18,12 @@ const maxNamed = 3;
 const sameCauseMs = 5000;
 
 const ensembleStatus = steady(() =>
-  ensembles.value.map((ensemble) => {
-    const leader = leaders.value.get(ensemble);
-    return { ensemble, leader: leader?.node ?? "", epoch: cell(leader?.context["epoch"]) };
-  }),
+  ensembles.value
+    .map((ensemble) => {
+      const leader = leaders.value.get(ensemble);
+      return { ensemble, leader: leader?.node ?? "", epoch: cell(leader?.context["epoch"]) };
+    })
+    .sort((a, b) => (ensembles.value.length > maxNamed ? Number(b.leader === "") - Number(a.leader === "") : 0)),
 );
 
 export function Overview() {

@@ -1,7 +1,17 @@
-/** The view of the nodes by zone, with their replicas and leaders, and of the running moves. */
-import { type PlacedNode, placementCommand, type PlacementView, type ShownMove } from "../placement-view.ts";
+/** The tab "Nodes": the nodes by zone, the ensembles that have a problem, and the moves. */
+import { grouped } from "../chart/boxes.ts";
+import { placementCommand, type PlacementView, planCommand, type PlanView, type ShownMove } from "../placement-view.ts";
+import { FindingList, rated, type RatedFinding, subjectOf } from "./findings.tsx";
+import { members } from "./members.ts";
+import { NodeTable } from "./node-table.tsx";
 import { type Polled, usePolled } from "./polled.ts";
-import { Badge, TableHead } from "./widgets.tsx";
+import { go, route } from "./route.ts";
+import { durationText } from "./text.ts";
+import { Badge, reveal } from "./widgets.tsx";
+
+/** A plan costs the leader of the root ensemble a survey. */
+const planPauseMs = 5000;
+const maxWaiting = 20;
 
 const reasons = new Map([
   ["missing", "a replica is missing"],
@@ -16,41 +26,96 @@ export function PlacementPanes() {
   const polled = usePolled<PlacementView>(placementCommand);
   const view = polled.kind === "answered" ? polled.result : undefined;
   const nodes = view?.zones.flatMap((zone) => zone.nodes) ?? [];
-  const most = Math.max(1, ...nodes.map(({ replicas }) => replicas));
+  const findings = view === undefined ? [] : rated(view.findings);
+  const about = (subject: ReturnType<typeof subjectOf>) => findings.filter((one) => subjectOf(one) === subject);
+  const down = nodes.flatMap(({ node, state }) => (state === "down" ? node : []));
   return (
     <>
       <section class="pane" aria-label="Nodes by zone">
         <h2>Nodes {view && <span class="count">{nodes.length}</span>}</h2>
-        {view === undefined && <p class="empty">{whyEmpty(polled)}</p>}
-        <div class="zones">
-          {view?.zones.map(({ zone, nodes: members }) => (
-            <table key={zone} class="zone" data-zone={zone}>
-              <caption class="cut">{zone === "" ? "No zone" : `Zone ${zone}`}</caption>
-              <TableHead columns={["node", "state", "replicas", "leaders"]} />
-              <tbody>
-                {members.map((node) => (
-                  <NodeRow key={node.node} node={node} most={most} />
-                ))}
-              </tbody>
-            </table>
+        {view === undefined && <p class={polled.kind === "failed" ? "problem" : "empty"}>{whyEmpty(polled)}</p>}
+        <FindingList findings={about("cluster")} />
+        <div class="zones" tabIndex={0} role="region" aria-label="Table of nodes, scrolls sideways">
+          {view?.zones.map((zone) => (
+            <NodeTable key={zone.zone} {...zone} findings={about("node")} silent={view.silent} />
           ))}
         </div>
       </section>
-      <section class="pane" aria-label="Moves">
-        <h2>Moves {view && <span class="count">{view.moves.length}</span>}</h2>
-        {view?.isPaused === true && (
-          <p class="joint" role="status" data-paused>
-            No new move begins until <code>quorate cluster resume</code>.
-          </p>
-        )}
-        {view?.moves.length === 0 && <p class="empty">No replica is moving.</p>}
-        <ul class="moves">
-          {view?.moves.map((move) => (
-            <MoveItem key={move.ensemble} move={move} />
-          ))}
-        </ul>
-      </section>
+      <div class="side" tabIndex={0} role="region" aria-label="Changes and problems">
+        <section class="pane" aria-label="Moves">
+          <h2>Moves {view && <span class="count">{view.moves.length}</span>}</h2>
+          {view?.isPaused === true && (
+            <p class="joint" role="status" data-paused>
+              No new move begins until <code>quorate cluster resume</code>.
+            </p>
+          )}
+          <FindingList findings={about("moves").filter(({ kind }) => kind !== "moves-paused")} />
+          {view?.moves.length === 0 && <p class="empty">No replica is moving.</p>}
+          <ul class="moves">
+            {view?.moves.map((move) => (
+              <MoveItem
+                key={move.ensemble}
+                move={move}
+                wait={down.includes(move.add ?? "") ? `${move.add} is down` : ""}
+              />
+            ))}
+          </ul>
+          {view !== undefined && <Waiting view={view} />}
+        </section>
+        {about("ensemble").length > 0 && <Ensembles findings={about("ensemble")} down={down} />}
+      </div>
     </>
+  );
+}
+
+function Waiting({ view: { isPaused, moves: running } }: { readonly view: PlacementView }) {
+  const plan = usePolled<PlanView>(planCommand, planPauseMs);
+  if (plan.kind === "failed") return <p class="hint">{`The next moves are not known: ${plan.message}`}</p>;
+  if (plan.kind !== "answered") return null;
+  const moves = plan.result.moves.filter(({ ensemble }) => running.every((one) => one.ensemble !== ensemble));
+  const turn = running.length > 0 ? "the running moves come first" : "its nodes must have been steady for a while";
+  return (
+    <ul class="moves">
+      {plan.result.down
+        .filter(({ replaceInMs }) => replaceInMs > 0)
+        .map(({ node, replaceInMs }) => (
+          <li key={node} data-awaited={node}>
+            The replicas of <Badge name={node} /> wait another {durationText(replaceInMs)} for its return (
+            <code>replaceAfterMs</code>).
+          </li>
+        ))}
+      {moves.slice(0, maxWaiting).map((move, at) => (
+        <MoveItem key={at} move={move} wait={isPaused ? "moves are paused" : turn} />
+      ))}
+      {moves.length > maxWaiting && <li>More moves wait: see quorate cluster plan.</li>}
+    </ul>
+  );
+}
+
+function Ensembles({ findings, down }: Readonly<{ findings: readonly RatedFinding[]; down: readonly string[] }>) {
+  return (
+    <section class="pane" aria-label="Ensembles with problems">
+      <h2>Ensembles with problems</h2>
+      <ul class="moves">
+        {Array.from(
+          grouped(findings, ({ ensemble = "" }) => ensemble),
+          ([name, own]) => {
+            const isChosen = route.value.group === name && route.value.node === null;
+            const places =
+              members.value.get(name)?.map((node) => (down.includes(node) ? `${node} (down)` : node)) ?? [];
+            return (
+              <li key={name} data-ensemble={name} aria-current={isChosen || undefined} ref={isChosen ? reveal : null}>
+                <button type="button" class="link" onClick={() => go({ view: "chart", machine: "peer", group: name })}>
+                  {name}
+                </button>
+                {places.length > 0 && ` on ${places.join(", ")}`}
+                <FindingList findings={own} />
+              </li>
+            );
+          },
+        )}
+      </ul>
+    </section>
   );
 }
 
@@ -61,27 +126,11 @@ function whyEmpty(polled: Polled<PlacementView>): string {
     : "Placement is shown only in the live view of a cluster.";
 }
 
-/** @param most the replicas of the fullest node, whose bar has the full width. */
-function NodeRow({ node: { node, state, replicas, leaders }, most }: Readonly<{ node: PlacedNode; most: number }>) {
-  const count = (value: number) => (
-    <td>
-      {value}
-      <span class="share" aria-hidden="true" style={{ width: `${(100 * value) / most}%` }} />
-    </td>
-  );
-  return (
-    <tr data-placed-node={node} data-state={state} data-replicas={replicas} data-leaders={leaders}>
-      <th scope="row">
-        <Badge name={node} />
-      </th>
-      <td class={state === "down" ? "problem" : undefined}>{state}</td>
-      {count(replicas)}
-      {count(leaders)}
-    </tr>
-  );
-}
-
-function MoveItem({ move: { ensemble, add, remove, reason, copied } }: { readonly move: ShownMove }) {
+/** @param wait why the move does not advance, or empty. */
+function MoveItem({
+  move: { ensemble, add, remove, reason, copied },
+  wait,
+}: Readonly<{ move: ShownMove; wait: string }>) {
   const progress = copied === undefined ? "" : `, ${Math.floor(100 * copied)} % copied`;
   return (
     <li data-move={ensemble}>
@@ -91,6 +140,7 @@ function MoveItem({ move: { ensemble, add, remove, reason, copied } }: { readonl
         {add !== null && [" to ", <Badge key="to" name={add} />]}
       </p>
       <p class="hint">{`${reasons.get(reason) ?? reason}${progress}`}</p>
+      {wait !== "" && <p>{`It waits, because ${wait}.`}</p>}
       {copied !== undefined && <progress aria-label={`Copy of ${ensemble}`} value={copied} />}
     </li>
   );

@@ -4,8 +4,6 @@ import { useEffect } from "preact/hooks";
 import { command } from "./connection.ts";
 import { hello, isLive, phase } from "./model.ts";
 
-const pauseMs = 1000;
-
 export type Polled<T> =
   /** A recording, the past, and an inspector without a client cannot ask the cluster. */
   | { readonly kind: "unavailable" }
@@ -13,7 +11,7 @@ export type Polled<T> =
   | { readonly kind: "failed"; readonly message: string }
   | { readonly kind: "answered"; readonly result: T };
 
-export function usePolled<T>(name: string): Polled<T> {
+export function usePolled<T>(name: string, pauseMs = 1000): Polled<T> {
   const answer = useSignal<Polled<T> | null>(null);
   const isAvailable = isLive.value && hello.value.commands.includes(name);
   const isOpen = phase.value === "open";

@@ -1,6 +1,5 @@
 /** Which chart is shown, and which actors are on it. */
 import { computed, effect } from "@preact/signals";
-import { parseShard } from "#machines/protocol/cluster/keyspace";
 import type { EnsembleSize } from "#machines/protocol/consensus/size";
 import type { LocksReport } from "#machines/protocol/trace";
 import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../active-state.ts";
@@ -8,19 +7,25 @@ import { placementCommand, type PlacementView } from "../placement-view.ts";
 import type { ActorNow, LogEntry } from "../stream.ts";
 import { command } from "./connection.ts";
 import { steady } from "./memo.ts";
-import { charts, hello, world, phase } from "./model.ts";
-import { route } from "./route.ts";
+import { charts, hello, nodes, world, phase } from "./model.ts";
+import { go, route } from "./route.ts";
 import { notShards, storeNameOf } from "./shards.ts";
 import { played, tests } from "./tests.ts";
 import { isWorkbench, simulated } from "./workbench.ts";
+import { durableActor, durableChart } from "./durable-state.ts";
+import { listed, members, surveyedEnsembles } from "./members.ts";
+import { reads } from "./reads.ts";
 
 export const cluster = computed(() => hello.value.cluster);
 
 /** Whether the page shows an application's machines instead of a cluster. */
 export const isProgram = computed(() => hello.value.cluster === "");
 
+/** Whether the chart is that of a kind of durable actor. */
+export const isDurable = computed(() => !isProgram.value && route.value.view === "actors");
+
 /** Several actors share a chart only in a cluster. */
-export const hasTokens = computed(() => !isProgram.value && tests.value === null);
+export const hasTokens = computed(() => !isProgram.value && !isDurable.value && tests.value === null);
 
 export const actors = computed(() => [...world.value.actors.values()]);
 
@@ -36,6 +41,7 @@ export const chart = computed(() => {
   const named = (wanted: string | null | undefined) => charts.value.find(({ name }) => name === wanted);
   if (isWorkbench.value) return charts.value[0] ?? null;
   if (isProgram.value) return named(chosenActor.value?.machine) ?? null;
+  if (isDurable.value) return durableChart.value;
   const { view, machine } = route.value;
   const wanted =
     view === "cluster" ? "peer" : view === "locks" && !clientMachines.includes(machine ?? "") ? "lock" : machine;
@@ -50,23 +56,47 @@ function groupsOf(wanted: string | undefined): string[] {
   ].sort();
 }
 
-export const ensembles = steady(() => usersFirst(groupsOf("peer")));
+const everListed = new Set<string>();
+
+/** The chosen ensemble stays in this list even if no node knows it any more. */
+export const ensembles = steady(() => {
+  const names = new Set(members.value.keys());
+  for (const name of names) everListed.add(name);
+  const wanted = route.value.group;
+  return usersFirst([...(wanted !== null && everListed.has(wanted) ? names.add(wanted) : names)]);
+});
+
+/** A change of this value calls for a new survey. */
+const answering = steady(() => [groupsOf("peer"), listed.value.length]);
 
 effect(() => {
-  const canAsk = phase.value === "open" && hello.value.commands.includes(placementCommand);
-  if (!canAsk || !ensembles.value.some((name) => parseShard(name) !== undefined)) return;
+  reads(answering.value, nodes.value);
+  if (phase.value !== "open" || !hello.value.commands.includes(placementCommand)) return;
   void command(placementCommand, {}).then(({ ok, result }) => {
-    if (ok) notShards.value = (result as unknown as PlacementView).notShards;
+    if (!ok) return;
+    const view = result as unknown as PlacementView;
+    notShards.value = view.notShards;
+    surveyedEnsembles.value = view.silent;
   });
 });
 
-/** The names that hold keys: the ensembles, with each keyspace in place of its shards. */
-export const stores = steady(() => [...new Set(ensembles.value.map(storeNameOf))]);
+/** The store that the address names, whether it exists or not. Without one, it is the first. */
+export const store = computed(() => storeNameOf(route.value.group ?? ensembles.value[0] ?? ""));
 
-/** The store of the chosen ensemble or shard, or else the first one. */
-export const store = computed(
-  () => stores.value.find((name) => name === storeNameOf(route.value.group ?? "")) ?? stores.value[0] ?? group.value,
-);
+/** The names that hold keys: the ensembles, with each keyspace in place of its shards. */
+export const stores = steady(() => [...new Set([...ensembles.value.map(storeNameOf), store.value])].filter(Boolean));
+
+// A view that can write keeps its default in the address, so that no change of the cluster changes the target.
+effect(() => {
+  const { view, group: chosen } = route.value;
+  if ((view === "keys" || view === "actors") && chosen === null && store.value !== "") go({ group: store.value }, true);
+});
+
+/** Whether the address names an owner that holds no keys, such as the node of a `liveness` chart. */
+export const hasOtherOwner = computed(() => {
+  const wanted = route.value.group ?? "";
+  return route.value.view === "chart" && !ensembles.value.some((name) => [name, storeNameOf(name)].includes(wanted));
+});
 
 /** The owners of the chosen machine's actors: ensembles, peers or nodes. Actors without an owner have an empty name. */
 export const groups = steady(() =>
@@ -133,6 +163,7 @@ function clientActors(machine: string): ActorNow[] {
 export const shown = computed<readonly ActorNow[]>(() => {
   if (played.value !== null) return [played.value];
   if (isProgram.value) return chosenActor.value === undefined ? [] : [chosenActor.value];
+  if (isDurable.value) return durableActor.value === null ? [] : [durableActor.value];
   const name = chart.value?.name ?? "";
   if (isOfClients.value) return clientActors(name);
   return actors.value

@@ -7,6 +7,7 @@ import { annotationOf, childErrorOf, isIgnored, refusingGuards } from "../step-o
 import { gapText } from "../world.ts";
 import { charts } from "./model.ts";
 import { findTransition, isProgram } from "./selection.ts";
+import { eventName } from "../chart/wording.ts";
 
 const pad = (value: number, length: number): string => String(value).padStart(length, "0");
 
@@ -92,6 +93,12 @@ function changeText({ before, after }: LogEntry["record"]): string {
 /** The event as the chart calls it. */
 export function eventText({ record }: LogEntry): string {
   if (record.kind !== "step") return record.kind;
+  if (
+    isProgram.value &&
+    /^xstate\.(done|error)\.actor\./.test(record.event) &&
+    findTransition(record.machine, record.transitions[0] ?? "")?.eventType !== ""
+  )
+    return eventName(charts.value.find(({ name }) => name === record.machine)?.definition, record.event);
   return findTransition(record.machine, record.transitions[0] ?? "")?.label ?? record.event;
 }
 

@@ -66,3 +66,8 @@ export function TableHead({ columns }: { readonly columns: readonly ComponentChi
     </thead>
   );
 }
+
+/** As a `ref`, it scrolls its element into sight once. */
+export function reveal(element: Element | null): void {
+  element?.scrollIntoView({ block: "nearest" });
+}

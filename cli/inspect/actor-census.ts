@@ -1,0 +1,123 @@
+/** Counts the actors of a kind, and lists them in pages. */
+import { within } from "#actors/call";
+import { idOf } from "#actors/keys";
+import { actorsOf, addressesBelow, failingAddresses } from "#actors/overview";
+import { statePaths, stateText } from "#actors/record";
+import type { Records } from "#actors/records";
+import { systemClock } from "#api/wiring/system-ports";
+import { toError } from "#common/realms";
+import { type ActorCensus, type ActorFilter, type ActorRow, actorsPerPage } from "#visualizer/actor-views";
+
+export interface ActorQuery {
+  readonly filter: ActorFilter;
+  /** The path of a state, or empty for all. */
+  readonly state: string;
+  /** A part of the id. */
+  readonly text: string;
+  readonly page: number;
+}
+
+/** Further actors are counted, but not listed. */
+const maxRows = 250_000;
+/** A count that takes longer is shown while it grows. */
+const firstWaitMs = 500;
+/** A count rests this many times as long as it took, so that an open page uses a fifth of the time at most. */
+const restFactor = 4;
+const minRestMs = 1000;
+/** A count stops if no page has asked for it for this long. */
+const abandonedMs = 10_000;
+
+/** One pass over all actors of a kind. */
+class Count {
+  readonly states = new Map<string, { count: number; crashed: number }>();
+  readonly statuses = { active: 0, done: 0, error: 0, stopped: 0 };
+  readonly rows: ActorRow[] = [];
+  /** The active paths for each `ActorRow.state`. */
+  readonly paths = new Map<string, readonly string[]>();
+  readonly ended: Promise<void>;
+  total = 0;
+  error: Error | undefined;
+  /** The time at which the next pass may begin. It is undefined while this one runs. */
+  nextAt: number | undefined;
+  askedAt = systemClock.now();
+  isAbandoned = false;
+
+  constructor(records: Records) {
+    const beganAt = systemClock.now();
+    this.ended = this.#run(records)
+      .catch((error: unknown) => void (this.error = toError(error)))
+      .then(() => {
+        const now = systemClock.now();
+        this.nextAt = this.isAbandoned ? now : now + Math.max(minRestMs, restFactor * (now - beganAt));
+      });
+  }
+
+  async #run(records: Records): Promise<void> {
+    for await (const { id, record } of actorsOf(records, () => (this.total += 1))) {
+      this.total += 1;
+      this.isAbandoned = this.total % 1000 === 0 && systemClock.now() - this.askedAt > abandonedMs;
+      if (this.isAbandoned) return;
+      const { status, value, at } = record;
+      const [state, paths] = [stateText(value), statePaths(value)];
+      this.statuses[status] += 1;
+      this.paths.set(state, paths);
+      if (this.rows.length < maxRows) this.rows.push({ id, status, state, atMs: at });
+      for (const path of paths) {
+        const tally = this.states.get(path) ?? { count: 0, crashed: 0 };
+        this.states.set(path, tally);
+        tally[status === "error" ? "crashed" : "count"] += 1;
+      }
+    }
+    // An actor that is stuck without a failure has been idle for longest.
+    this.rows.sort((a, b) => Number(a.status === "done") - Number(b.status === "done") || a.atMs - b.atMs);
+  }
+}
+
+/** The passes of one kind. All pages share them, and see the last complete one while the next one runs. */
+export class Census {
+  #current: Count | undefined;
+  #complete: Count | undefined;
+
+  async read(records: Records, query: ActorQuery): Promise<Omit<ActorCensus, "due" | "oldestDueMs" | "chartVersion">> {
+    const idsOf = (addresses: readonly string[]): Set<string> => new Set(addresses.map(idOf));
+    const [count, failing, dropped] = await Promise.all([
+      this.#latest(records),
+      failingAddresses(records, maxRows).then(idsOf),
+      addressesBelow(records, [records.keys.drops], maxRows).then(idsOf),
+    ]);
+    const { filter, state, text } = query;
+    const passes = ({ id, status }: ActorRow): boolean =>
+      filter === "failing"
+        ? failing.has(id)
+        : filter === "dropped"
+          ? dropped.has(id)
+          : filter === "all" || filter === status;
+    const matches = count.rows.filter(
+      (row) =>
+        passes(row) && row.id.includes(text) && (state === "" || count.paths.get(row.state)?.includes(state) === true),
+    );
+    const page = Math.max(0, Math.min(query.page, Math.ceil(matches.length / actorsPerPage) - 1));
+    return {
+      states: Array.from(count.states, ([path, tally]) => ({ path, ...tally })),
+      totals: { ...count.statuses, all: count.total, failing: failing.size, dropped: dropped.size },
+      isComplete: count === this.#complete,
+      unlisted: count.total - count.rows.length,
+      rows: matches
+        .slice(page * actorsPerPage, (page + 1) * actorsPerPage)
+        .map((row) => ({ ...row, isFailing: failing.has(row.id) })),
+      page,
+      matches: matches.length,
+    };
+  }
+
+  async #latest(records: Records): Promise<Count> {
+    if (this.#current === undefined || systemClock.now() >= (this.#current.nextAt ?? Infinity))
+      this.#current = new Count(records);
+    const current = this.#current;
+    current.askedAt = systemClock.now();
+    await within(systemClock, firstWaitMs, undefined, current.ended);
+    if (current.error !== undefined) throw current.error;
+    if (current.nextAt !== undefined && !current.isAbandoned) this.#complete = current;
+    return this.#complete ?? current;
+  }
+}

@@ -1,0 +1,39 @@
+/** Tells inspectors what no chart shows: the node's vital signs, and the members that the cluster state lists. */
+import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
+import { nodeOf } from "#machines/protocol/identifiers";
+import type { NodeVitals } from "#machines/protocol/trace";
+import type { DiskSpace } from "../storage/space/disk-space.ts";
+import type { Metrics } from "../runtime/metrics.ts";
+import type { Tracer } from "../runtime/tracer.ts";
+
+export interface ReportPorts {
+  readonly name: string;
+  readonly metrics: Metrics;
+  readonly space: DiskSpace | undefined;
+  uptimeMs(): number;
+  state(): ClusterState | null;
+}
+
+/** Inspectors of every release accept this machine name without a chart. */
+const chartless = "locks";
+const maxEnsembles = 1000;
+
+export function reportToInspectors(tracer: Tracer, ports: ReportPorts): void {
+  const { name, metrics, space } = ports;
+  tracer.report(`vitals:${name}`, chartless, (): NodeVitals => {
+    const disk = space?.size && {
+      freeBytes: space.size.freeBytes,
+      totalBytes: space.size.totalBytes,
+      reserveBytes: space.reserveBytes,
+    };
+    return { uptimeMs: Math.floor(ports.uptimeMs()), disk: disk ?? null, load: metrics.load() };
+  });
+  // Each line has the name of an ensemble, and then those of its nodes.
+  tracer.report(`members:${name}`, chartless, () => {
+    const ensembles = ports.state()?.ensembles.filter(({ deleted, shards }) => !deleted && shards === undefined);
+    const lines = ensembles
+      ?.slice(0, maxEnsembles)
+      .map((one) => [one.name, ...(one.views[0] ?? []).map(nodeOf)].join(" "));
+    return lines && { lines };
+  });
+}

@@ -1,0 +1,269 @@
+/**
+ * In each kind of failure, the page agrees with the command line, and has the cause within two clicks. The tests share
+ * one cluster of processes, and damage it further in their order. QUORATE_SCREENSHOTS names a folder for pictures.
+ */
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { createMachine, fromPromise, setup } from "xstate";
+import type { ActorDetails } from "#actors/overview";
+import { durable } from "#api/actors";
+import type { ClusterHealth } from "#machines/protocol/cluster/health";
+import type { QuorateClient } from "#services/types/public-types";
+import { findChromium, launchChromium } from "#test/support/chromium";
+import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";
+import { longTimeouts } from "#test/support/long-timeouts";
+import { faultsOf } from "./faults.ts";
+import { startInspect } from "./inspect-process.ts";
+import { startLossyProxy } from "./lossy-proxy.ts";
+import { showView } from "./views.ts";
+
+const broken = new Set(["crashed", "hung", "failing", "skipped"]);
+
+const order = setup({
+  types: { input: {} as { id: string }, context: {} as { id: string } },
+  actors: {
+    book: fromPromise<void, string>(async ({ input }) => {
+      if (broken.has(input))
+        await (input === "hung" ? new Promise(() => {}) : Promise.reject(new Error(`the ledger refuses ${input}`)));
+    }),
+    parcel: createMachine({
+      id: "parcel",
+      initial: "packing",
+      states: { packing: { on: { PACKED: "sent" } }, sent: { type: "final" } },
+    }),
+  },
+}).createMachine({
+  id: "order",
+  context: ({ input }) => input,
+  initial: "booking",
+  states: {
+    booking: { invoke: { src: "book", input: ({ context }) => context.id, onDone: "waiting" } },
+    waiting: { on: { PAY: "shipping" } },
+    shipping: { invoke: { src: "parcel", onDone: "closed" } },
+    closed: { type: "final" },
+  },
+});
+
+let cluster: ProcessCluster;
+let client: QuorateClient;
+let page: Page;
+let url: string;
+const working = new AbortController();
+const undo: (() => unknown)[] = [];
+const errors: string[] = [];
+
+function inspect(...flags: string[]): Promise<string> {
+  const started = startInspect(["--nats", cluster.url, "--cluster", cluster.name, ...flags]);
+  undo.push(() => started.child.kill("SIGKILL"));
+  return started.url;
+}
+
+const see = (selector: string, hasText: string | RegExp = ""): Promise<void> =>
+  page.locator(selector, { hasText }).first().waitFor();
+
+async function checkLook(name: string): Promise<void> {
+  const folder = process.env["QUORATE_SCREENSHOTS"];
+  for (const [colorScheme, width] of [
+    ["dark", 390],
+    ["light", 1440],
+  ] as const) {
+    await page.setViewportSize({ width, height: 900 });
+    await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+    expect.soft([...(await faultsOf(page)), ...errors], `${name} at ${width}`).toEqual([]);
+    if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });
+  }
+}
+
+/** Finds a finding of `quorate cluster health` on the first screen, and follows its link to `place`. */
+async function followFinding(kind: string, subject: string, place: string): Promise<void> {
+  await showView(page, "cluster");
+  await see(`[data-finding="${kind}"]`, subject);
+  const link = await eventually(`the page and the command agree on ${kind}`, async () => {
+    const { problems, warnings } = JSON.parse(
+      (await cluster.run("cluster", "health", "--json")).stdout,
+    ) as ClusterHealth;
+    const found = [...problems, ...warnings].find((one) => one.kind === kind && one.message.includes(subject));
+    const shown = found && page.locator("[data-health] button", { hasText: found.message });
+    return (await shown?.count()) === 1 && shown;
+  });
+  await checkLook(`${kind}-${subject}-cluster`);
+  await link.click();
+  await see(`${place} [data-finding="${kind}"]`, subject);
+  await checkLook(`${kind}-${subject}-nodes`);
+}
+
+/** Opens a failing actor with two clicks, and returns what the command line says about it. */
+async function openActor(id: string): Promise<ActorDetails> {
+  await showView(page, "cluster");
+  await showView(page, "actors");
+  await page.locator(`[data-failing="${id}"]`).click();
+  await see(`[data-member="${id}"]`);
+  return JSON.parse(
+    (await cluster.run("actors", "get", "order", id, "--ensemble", "shop", "--json")).stdout,
+  ) as ActorDetails;
+}
+
+describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
+  "the page of a cluster in trouble",
+  () => {
+    beforeAll(async () => {
+      vi.stubEnv("QUORATE_SET", `${longTimeouts} changeTimeoutMs=2500`);
+      vi.stubEnv("NODE_OPTIONS", `--require ${JSON.stringify(join(import.meta.dirname, "full-disk.cjs"))}`);
+      cluster = await ProcessCluster.form(["n1", "n2", "n3"]);
+      undo.push(
+        () => cluster.stop(),
+        () => working.abort(),
+      );
+      client = await cluster.client(60_000);
+      await client.admin.ensureEnsemble("shop", { members: ["n1", "n2", "n3"] });
+      await client.admin.ensureEnsemble("archive", { members: ["n3"] });
+      const book = { attempts: 9, delayMs: 3_600_000, retryIf: (error: unknown) => !String(error).includes("crashed") };
+      const orders = durable(order, { store: client.ensemble("shop"), effects: { book }, onError: () => undefined });
+      void orders.work({ signal: working.signal });
+      for (const id of broken) await orders.start(id, { input: { id } });
+      const browser = await launchChromium();
+      undo.push(() => browser.close());
+      page = await browser.context.newPage();
+      page.on("pageerror", (error) => errors.push(String(error)));
+      url = await inspect("--controls", "--show-values");
+    });
+    afterAll(async () => {
+      for (const step of undo.toReversed()) await step();
+      vi.unstubAllEnvs();
+    });
+
+    it("gets no values and no controls without their flags", async () => {
+      let frames = "";
+      page.once("websocket", (socket) => socket.on("framereceived", ({ payload }) => (frames += String(payload))));
+      await page.goto(await inspect());
+      await showView(page, "actors");
+      for (const id of ["crashed", "failing"]) {
+        await page.locator(`[data-failing="${id}"]`).click();
+        await see(`[data-member="${id}"] .problem`, "hidden without --show-values");
+      }
+      expect(frames).toContain("booking");
+      expect(frames).not.toMatch(/the ledger|actors\.(send|retry|skip|delete)/);
+      expect(await page.locator("[data-action]").count()).toBe(0);
+    });
+
+    it("counts a crashed actor apart, shows its error, and asks before it deletes it", async () => {
+      await page.goto(url);
+      const { status } = await openActor("crashed");
+      await see(`[data-status="${status}"] [data-error]`, "the ledger refuses crashed");
+      await see('[data-count="booking"]', "3 + 1 crashed");
+      await see("[data-step]", "book failed");
+      await checkLook("crashed");
+      await page.locator('[data-action="delete"]').click();
+      await see('[role="alertdialog"]', "order crashed in shop");
+      await page.locator("[data-confirm]").click();
+      await see('[data-filter="error"]', "0 crashed");
+    });
+
+    it("retries a failing job, sends an event, and opens the child from its state", async () => {
+      const { jobs } = await openActor("failing");
+      await see("[data-job]", jobs[0]!.failure!.message);
+      await see("[data-job]", "Attempts: 1. Next try");
+      broken.delete("failing");
+      await page.locator('[data-action="retry"]').click();
+      await see('.on[data-state="waiting"]');
+      await page.getByLabel("Event", { exact: true }).fill('{"type":"PAY","cents":1250}');
+      await page.locator('[data-action="send"]').click();
+      await page.locator("[data-step] button", { hasText: "PAY" }).click();
+      await see("[data-payload]", "1250");
+      await page.locator('[data-child-of="shipping"]').press("Space");
+      await see('.on[data-state="packing"]');
+      await checkLook("child");
+      await page.getByRole("button", { name: "Parent" }).click();
+      await see('.on[data-state="shipping"]');
+    });
+
+    it("shows a skipped job as dropped, and says that a pause does not apply", async () => {
+      await openActor("skipped");
+      await page.locator('[data-action="skip"]').click();
+      await page.locator("[data-confirm]").click();
+      await see("[data-dropped]", "an operator has skipped it");
+      await page.getByRole("button", { name: "Pause", exact: true }).click();
+      await see(".durable-head", "this tab shows the present");
+      await page.getByRole("button", { name: "Live", exact: true }).click();
+    });
+
+    it("shows the load of the nodes, and a full disk", async () => {
+      await showView(page, "nodes");
+      await eventually("a latency appears", async () => {
+        await putSurely(client.ensemble("archive"), "key", 1);
+        return /^[\d.]+ ms$/.test(await page.locator('[data-placed-node="n3"] [data-latency]').innerText());
+      });
+      const marker = join(cluster.directory, "n2.full");
+      writeFileSync(marker, "");
+      await followFinding("disk-full", "n2", "tbody[aria-current]");
+      await see('[data-placed-node="n2"] [data-disk="full"]', "reserve");
+      rmSync(marker);
+    });
+
+    it("shows a stalled move", async () => {
+      await eventually("the disk has room", async () => (await client.health()).healthy);
+      for (const name of ["media", "users"]) {
+        await client.admin.ensureEnsemble(name, { replicas: 3 });
+        await putSurely(client.ensemble(name), "large", new Uint8Array(100_000));
+      }
+      const proxy = await startLossyProxy(cluster.url, 50_000);
+      undo.push(() => proxy.close());
+      cluster.startProcess("n4", "n4", "--join", "n1", "--nats", proxy.url);
+      await followFinding("move-stalled", "n4", '[aria-label="Moves"]');
+      await see('[data-placed-node="n4"][data-state="running"]');
+    });
+
+    it("shows a hung job, and starts it again", async () => {
+      const { jobs } = await openActor("hung");
+      await see('[data-phase="hung"]', jobs[0]!.failure!.message);
+      await checkLook("hung");
+      broken.delete("hung");
+      await page.locator('[data-action="retry"]').click();
+      await see('.on[data-state="waiting"]');
+      working.abort();
+    });
+
+    it("keeps a lost ensemble chosen and listed, and counts it on its dead node", async () => {
+      await page.goto("about:blank");
+      await page.goto(url);
+      await showView(page, "keys");
+      await see('[data-operation="put"]', "put in archive");
+      const held = Object.values((await client.status()).ensembles).filter(({ views }) =>
+        views[0]?.some((peer) => peer.startsWith("n3")),
+      );
+      await cluster.kill("n3");
+      await see('[data-node="n3"].gone');
+      expect(await page.getByLabel("Ensemble", { exact: true }).inputValue()).toBe("archive");
+      await followFinding("node-down", "n3", "tbody[aria-current]");
+      await see(`[data-placed-node="n3"][data-replicas="${held.length}"]`);
+      await followFinding("no-leader", "archive", "li[aria-current]");
+      await see('[data-ensemble="archive"]', "n3 (down)");
+      await showView(page, "cluster");
+      await see('.gone[data-cell="peer archive n3"]');
+    });
+
+    it("shows a lost quorum", async () => {
+      await cluster.kill("n2");
+      await followFinding("no-leader", "shop", "li[aria-current]");
+      await see('[data-ensemble="shop"]', "n1, n2 (down), n3 (down)");
+      for (const view of ["chart", "sequence", "log", "why", "keys", "locks", "actors", "controls"]) {
+        await showView(page, view);
+        if (view === "keys" || view === "actors") await see('main .problem[role="alert"]');
+        await checkLook(`quorum-${view}`);
+      }
+    });
+
+    it("shows a lost connection to NATS", async () => {
+      await showView(page, "cluster");
+      await cluster.kill("nats");
+      await see("[data-notice]", "lost its connection to NATS");
+      await see('[data-health="bad"]', "NATS");
+      const { code, stdout, stderr } = await cluster.run("cluster", "health");
+      expect([code === 0, stdout + stderr]).toEqual([false, expect.stringContaining("NATS")]);
+      await see('.gone[data-cell="peer root n1"]');
+      await checkLook("nats");
+    });
+  },
+);
