@@ -28,6 +28,15 @@ const maxTransitions = 5000;
  * await writeFile("door.svg", await drawMachine(doorMachine));
  */
 export async function drawMachine(machine: AnyStateMachine | MachineLike, options: DrawOptions = {}): Promise<string> {
+  return drawWithLinks(machine, options, new Map());
+}
+
+/** @param links the address that a state of an SVG opens, by its path. */
+export async function drawWithLinks(
+  machine: AnyStateMachine | MachineLike,
+  options: DrawOptions,
+  links: ReadonlyMap<string, string>,
+): Promise<string> {
   const { format = "svg", overview = false } = options;
   const invalid = (message: string): QuorateError => new QuorateError("INVALID_ARGUMENT", message);
   checkMajorVersion(machine);
@@ -40,5 +49,5 @@ export async function drawMachine(machine: AnyStateMachine | MachineLike, option
   if (format === "mermaid") return withChartHash(chartMermaid(definition), definition);
   const { layoutChart } = await import("#visualizer/chart/layout");
   const drawing = await layoutChart(definition, overview ? overviewOf(definition, false) : wholeView, "first-sound");
-  return withChartHash(chartSvg(drawing), definition);
+  return withChartHash(chartSvg(drawing, { links }), definition);
 }

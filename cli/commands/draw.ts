@@ -2,9 +2,10 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Command, Option } from "commander";
+import type { AnyStateMachine } from "xstate";
 import { hasChartHash, judgePicture } from "#api/inspection/stored-picture";
 import { UsageError } from "#common/coded-error";
-import { drawMachine } from "#api/inspection/draw-machine";
+import { drawWithLinks } from "#api/inspection/draw-machine";
 import { QuorateError } from "#common/errors";
 import { freeName } from "#visualizer/active-state";
 import { type ChartDefinition, chartDefinition } from "#visualizer/chart/definition";
@@ -14,6 +15,7 @@ import { isFolder, machineFiles } from "#coverage/project/targets";
 import { withBlockedUserCode } from "../charts/user-code.ts";
 import type { Terminal } from "../terminal/output.ts";
 import { withChildren } from "#coverage/project/child-models";
+import { childLinks } from "../charts/child-links.ts";
 
 interface DrawFlags {
   readonly format: "svg" | "mermaid";
@@ -126,7 +128,7 @@ async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: T
   }
   // Some file systems ignore case.
   const used = new Set<string>();
-  const pictures: Picture[] = [];
+  const files = new Map<string, AnyStateMachine>();
   const ending = `${overview ? "-overview" : ""}.${format === "svg" ? "svg" : "mmd"}`;
   const paths = new Map<LoadedModel, string>();
   for (const one of withChildren(models)) {
@@ -147,11 +149,12 @@ async function drawAll(targets: readonly string[], flags: DrawFlags, terminal: T
       terminal.err(`warning: the child machine ${visibleText(name)} is not drawn: ${omission}\n`);
       continue;
     }
-    pictures.push({
-      fileName: base + ending,
-      text: await drawMachine(machine, { format, overview }),
-      chart: chartDefinition(machine),
-    });
+    files.set(base + ending, machine);
+  }
+  const pictures: Picture[] = [];
+  for (const [fileName, machine] of files) {
+    const text = await drawWithLinks(machine, { format, overview }, childLinks(machine, files));
+    pictures.push({ fileName, text, chart: chartDefinition(machine) });
   }
   return pictures;
 }

@@ -1,6 +1,8 @@
 /** A picture shows what the machine does, in the user's own words. Source: docs/guides/INSPECTOR.md, "Read a chart". */
 import { describe, expect, it } from "vitest";
-import { assign, createMachine, raise } from "xstate";
+import { assign, createMachine, raise, spawnChild } from "xstate";
+import { drawWithLinks } from "#api/inspection/draw-machine";
+import { childLinks } from "#cli/charts/child-links";
 import { isChartList } from "#visualizer/application-frames";
 import { chartDefinition } from "#visualizer/chart/definition";
 import type { ChartView } from "#visualizer/chart/drawing";
@@ -35,7 +37,7 @@ const dialog = chartDefinition(
 );
 
 /** Returns the text of each box, chip and arrow by its id. */
-function textsOf(view: ChartView): Record<string, string> {
+function textsOf(view: ChartView, chart = dialog): Record<string, string> {
   const within = ({ id, shape, edges, children }: ChartPart): (readonly [string, string])[] => [
     ...[{ id, label: shape }, ...edges].map((one) => {
       const words = one.label?.lines.flatMap(({ spans }) => spans.map(({ text }) => text)) ?? [];
@@ -43,7 +45,7 @@ function textsOf(view: ChartView): Record<string, string> {
     }),
     ...children.flatMap(within),
   ];
-  return Object.fromEntries(within(partsOf(dialog, view)));
+  return Object.fromEntries(within(partsOf(chart, view)));
 }
 
 describe("a drawing", () => {
@@ -62,6 +64,42 @@ describe("a drawing", () => {
       "*->closed": "CLOSE",
       busy: "× CLOSE [isLate] (ignored) × CLOSE in uploading (ignored)",
     });
+  });
+
+  it("numbers alternatives, cuts a long guard, and names the actor that has failed", () => {
+    const long = "is very late and ".repeat(30);
+    const GO = [{ guard: "isEarly", target: "b" }, { guard: long, target: "c" }, { target: "d" }];
+    const chart = chartDefinition(createMachine({ initial: "a", states: { a: { on: { GO } }, b: {}, c: {}, d: {} } }));
+    expect(textsOf(wholeView, chart)).toMatchObject({
+      "a->b": "GO [1: isEarly]",
+      "a->c": expect.stringMatching(/^GO \[2: .{71}…\]$/),
+      "a->d": "GO [3: else]",
+    });
+    expect(partsOf(chart, wholeView).edges[1]?.title).toContain(long);
+    expect(chartMermaid(chart)).toMatch(/a --> d : GO \[3.+ else\]/);
+    expect(textsOf(wholeView)["busy->editing"]).toContain("upload failed");
+  });
+
+  it("draws one arrow for an event that leads from many states to one", async () => {
+    const on = { CANCEL: "end" };
+    const states = { a: { on }, b: { on }, c: { on }, d: { on }, e: { on: { STOP: "end" } }, end: {} };
+    const machine = createMachine({ initial: "a", states });
+    expect(textsOf(wholeView, chartDefinition(machine))).toMatchObject({
+      "#a->end": "from a, b, c, d",
+      "a->end": "CANCEL",
+    });
+    const svg = await drawWithLinks(machine, {}, new Map());
+    expect([svg.match(/class="edge"/g)?.length, svg.match(/data-edge=/g)?.length]).toEqual([2, 5]);
+  });
+
+  it("links a state to the picture of its child machine", async () => {
+    const child = createMachine({ id: "child" });
+    const machine = createMachine({
+      initial: "a",
+      states: { a: { invoke: { src: child } }, b: { entry: spawnChild(child) }, c: {} },
+    });
+    const svg = await drawWithLinks(machine, {}, childLinks(machine, new Map([["my child.svg", child]])));
+    expect(svg.match(/(?<=<a href="my%20child.svg"><g[^>]*data-state=")\w/g)).toEqual(["a", "b"]);
   });
 
   it("draws no arrow as a fault that has an ordinary event", () => {

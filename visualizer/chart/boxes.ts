@@ -2,6 +2,7 @@
 import { behaviourOf, type ChartState, type ChartTransition, signedName, transitionText } from "./definition.ts";
 import type { Box, ChartView, Chip, Edge, Span, TextLine } from "./drawing.ts";
 import { breakList, breakWords, monoLineHeight, shorten, spansLength, titleLength, visibleText } from "./text.ts";
+import type { WordedTransition } from "./wording.ts";
 
 const padding = 12;
 export const titleRow = 36;
@@ -64,7 +65,13 @@ export function seatsOf(box: Box, names: readonly string[]): { name: string; tex
 }
 
 export function measureChip(id: string, own: readonly ChartTransition[], view: ChartView): Chip {
-  return chipOf(id, [...mutedLines("any state"), ...ownLines(own, view)]);
+  const chip = chipOf(id, [...mutedLines("any state"), ...ownLines(own, view)]);
+  return own.length === 0 ? chip : { ...chip, title: own.map(transitionText).join("\n") };
+}
+
+/** @param names the states that share the arrow which starts at this chip. */
+export function measureSourcesChip(id: string, names: readonly string[]): Chip {
+  return { ...chipOf(id, mutedLines(`from ${names.join(", ")}`, maxNoteLines)), title: names.join("\n") };
 }
 
 /** @param behaviour the actions and actors of the machine as a whole. */
@@ -91,9 +98,10 @@ export const noLabel: Edge["label"] = { x: 0, y: 0, width: 0, height: 0, lines: 
 
 /** Returns the transitions with the parts that a view shows. The dense charts of a cluster have no room for actions. */
 function reduced(
-  transitions: readonly ChartTransition[],
+  given: readonly WordedTransition[],
   { hasLabels, hasEventNames, hasTokens }: ChartView,
 ): readonly ChartTransition[] {
+  const transitions = given.map((one) => ({ ...one, ...one.wording }));
   if (hasLabels) return hasTokens ? transitions.map((one) => ({ ...one, actions: [] })) : transitions;
   if (hasEventNames !== true) return [];
   // Without its guard, a transition would seem to block its event always.

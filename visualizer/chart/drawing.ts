@@ -68,15 +68,18 @@ export interface Box extends Rectangle {
 
 /**
  * "Any state": the source of a transition from a parent to a state within it, or the events that the root handles.
- * One more chip has the root's own actions and actors.
+ * A chip also lists the states that share an arrow. One more chip has the root's own actions and actors.
  */
 export interface Chip extends Rectangle {
   readonly id: string;
+  readonly title?: string;
   readonly lines: readonly TextLine[];
 }
 
 export interface Edge {
   readonly id: string;
+  /** The ids of the further arrows that this one stands for. */
+  readonly merged?: readonly string[];
   /** The path of a box, or the id of a chip. */
   readonly source: string;
   readonly target: string;

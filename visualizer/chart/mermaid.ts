@@ -10,6 +10,7 @@ import {
 } from "./definition.ts";
 import { isWithin } from "./parts.ts";
 import { visibleText } from "./text.ts";
+import { worded } from "./wording.ts";
 
 /** Mermaid's lexer takes these words as keywords, in any case. It names its own nodes `root`, `root_start` and `root_end`. It reads "direction" at the end of a line together with the next line, if that begins with TB, BT, LR or RL. */
 const keywords =
@@ -24,7 +25,10 @@ interface End {
 export function chartMermaid(definition: ChartDefinition): string {
   const byPath = new Map(definition.states.map((state) => [state.path, state]));
   const idOf = identifiers();
-  const arrows = definition.transitions.flatMap((transition) => arrowsOf(transition, definition));
+  // Mermaid has no tooltips, so its guards stay whole.
+  const arrows = worded(definition, Infinity).flatMap((one) =>
+    arrowsOf({ ...one, guard: one.wording?.guard ?? "" }, definition),
+  );
   const withAny = new Set(arrows.filter(({ from }) => from.isAnyInside).map(({ from }) => from.path));
   const lines = ["stateDiagram-v2"];
   const writeChildren = (path: string, pad: string): void => {

@@ -1,8 +1,17 @@
 /** What one view of a chart shows: a tree of boxes with the arrows between them, measured but not placed. */
-import { describe, grouped, measureBox, measureChip, measureLabel, measureRootChip } from "./boxes.ts";
-import { type ChartDefinition, type ChartTransition, rootBehaviourOf } from "./definition.ts";
+import {
+  describe,
+  grouped,
+  measureBox,
+  measureChip,
+  measureLabel,
+  measureRootChip,
+  measureSourcesChip,
+} from "./boxes.ts";
+import { type ChartDefinition, type ChartTransition, rootBehaviourOf, transitionText } from "./definition.ts";
 import type { Box, ChartView, Chip, Drawing, Edge, Rectangle, Size } from "./drawing.ts";
 import { moved } from "./geometry.ts";
+import { worded } from "./wording.ts";
 
 export interface ChartPart {
   /** The path of a state, or the id of a chip; empty for the root. */
@@ -22,6 +31,9 @@ export type PartContent = Omit<Drawing, "machine">;
 
 /** Between a border and the states within it. */
 export const inset = 22;
+
+/** From this number on, equal arrows from sibling states to one target are drawn as one. */
+const minSharing = 4;
 
 export const wholeView: ChartView = { collapsed: [], hasLabels: true, hasTokens: false };
 
@@ -43,7 +55,9 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     const outer = boxOf.get(parent) ?? "";
     boxOf.set(path, collapsed.has(outer) ? outer : path);
   }
-  const ways = definition.transitions.flatMap((transition) => waysOf(transition, boxOf));
+  const ways = (view.hasTokens ? definition.transitions : worded(definition)).flatMap((transition) =>
+    waysOf(transition, boxOf),
+  );
   const staying = grouped(
     ways.filter(({ from, to, transition }) => isWithin(from, to) && transition.source === from),
     ({ from }) => from,
@@ -67,16 +81,29 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
   }
   const hasEvents = view.hasLabels || view.hasEventNames === true;
   const leaving = ways.filter(({ from, to }) => !isWithin(from, to) && (hasEvents || from !== ""));
-  for (const [id, same] of grouped(leaving, ({ from, to }) => `${from || "*"}->${to}`)) {
-    const [from, to] = [parts.get(same[0].from), parts.get(same[0].to)];
-    if (from === undefined || to === undefined) continue;
-    const transitions = same.map(({ transition }) => transition);
-    const source = isWithin(to.id, from.id) ? addChip(`#${id}`, from, to) : from;
+  const arrows = [...grouped(leaving, ({ from, to }) => `${from || "*"}->${to}`)];
+  const likeness = ([id, same]: (typeof arrows)[number]): string => {
+    const [{ from, to }] = same;
+    if (view.hasTokens || isWithin(to, from)) return id;
+    return JSON.stringify([parts.get(from)?.parent?.id, to, same.map(({ transition }) => transitionText(transition))]);
+  };
+  const alike = grouped(arrows, likeness);
+  for (const arrow of arrows) {
+    const equals = alike.get(likeness(arrow)) ?? [arrow];
+    const sharing = equals.length >= minSharing ? equals : [arrow];
+    const [id, [way]] = arrow;
+    const [from, to] = [parts.get(way.from), parts.get(way.to)];
+    if (from === undefined || to === undefined || sharing[0] !== arrow) continue;
+    const transitions = sharing.flatMap(([, same]) => same.map(({ transition }) => transition));
+    const names = sharing.map(([, [one]]) => one.from.split(".").at(-1) ?? "");
+    const shared = sharing.length > 1 ? addPart(`#${id}`, measureSourcesChip(`#${id}`, names), from.parent) : null;
+    const source = shared ?? (isWithin(to.id, from.id) ? addChip(`#${id}`, from, to) : from);
     // An arrow is drawn as a fault only if all of its transitions are faults.
     const kind = transitions.find((transition) => transition.kind !== "fault")?.kind ?? "fault";
     connect(source, to, {
       ...{ id, source: source.id, target: to.id, points: [], kind },
       transitions: transitions.map((transition) => transition.id),
+      ...(shared !== null && { merged: sharing.slice(1).map(([other]) => other) }),
       label: measureLabel(transitions, view),
       title: transitions.map(describe).join("\n"),
     });

@@ -16,6 +16,8 @@ export interface SvgMarks {
     readonly transitions: Readonly<Record<string, number>>;
     readonly states: Readonly<Record<string, number>>;
   };
+  /** The address that a click on a state opens, by the path of the state. */
+  readonly links?: ReadonlyMap<string, string>;
 }
 
 const style = `
@@ -63,14 +65,19 @@ export function shapesSvg(drawing: Drawing, marks: SvgMarks): string {
       return paint(edge, isLast, heatOf(heat?.transitions, edge.transitions));
     });
   return [
-    ...drawing.boxes.map((box) => boxSvg(box, tokens, heat?.states)),
+    ...drawing.boxes.map((box) => linked(boxSvg(box, tokens, heat?.states), marks.links?.get(box.path))),
     ...drawing.chips.map(
-      ({ x, y, width, height, lines }) =>
-        `<g transform="translate(${x} ${y})"><rect class="chip" width="${width}" height="${height}" rx="13"/>${lines.map(lineSvg).join("")}</g>`,
+      ({ x, y, width, height, lines, title }) =>
+        `<g transform="translate(${x} ${y})">${title === undefined ? "" : `<title>${escape(title)}</title>`}<rect class="chip" width="${width}" height="${height}" rx="13"/>${lines.map(lineSvg).join("")}</g>`,
     ),
     ...edges(edgeSvg),
     ...edges(labelSvg),
   ].join("\n");
+}
+
+function linked(svg: string, address: string | undefined): string {
+  if (address === undefined) return svg;
+  return `<a href="${escape(address)}">${svg.replace('<text class="title"', '$& text-decoration="underline"')}</a>`;
 }
 
 function boxSvg(
@@ -97,7 +104,9 @@ function boxSvg(
 }
 
 function edgeSvg(edge: Edge, isLast: boolean, heat: string): string {
-  return `<g class="${escape(edge.kind)}${isLast ? " last" : ""}${heat}" data-edge="${escape(edge.id)}"><path class="edge" d="${roundedPath(edge.points)}"/><path class="head" d="${arrowHead(edge.points)}"/></g>`;
+  // Pictures without a hash are compared by the ids of their arrows.
+  const merged = edge.merged?.map((id) => `<g data-edge="${escape(id)}"/>`).join("") ?? "";
+  return `${merged}<g class="${escape(edge.kind)}${isLast ? " last" : ""}${heat}" data-edge="${escape(edge.id)}"><path class="edge" d="${roundedPath(edge.points)}"/><path class="head" d="${arrowHead(edge.points)}"/></g>`;
 }
 
 function labelSvg(edge: Edge, isLast: boolean, heat: string): string {

@@ -100,6 +100,7 @@ function areaOf({ points }: Edge): Rectangle {
 function Chips({ drawing }: { readonly drawing: Drawing }) {
   return drawing.chips.map((chip) => (
     <g key={chip.id} class="chip" transform={at(chip)}>
+      {chip.title !== undefined && <title>{chip.title}</title>}
       <rect width={chip.width} height={chip.height} rx="13" />
       <Lines lines={chip.lines} taken={lastTaken.value} />
     </g>
