@@ -42,7 +42,7 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
             aria-pressed={filter === query.value.filter}
             onClick={() => {
               listedState.value = "";
-              ask({ filter });
+              ask({ filter, text: "" });
             }}
           >
             {`${number(totals[filter])} ${filterNames[filter]}`}
