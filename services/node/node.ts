@@ -140,13 +140,6 @@ class Node implements RunningNode {
       publish: (batch) => publishTrace(bus, log, batch),
     });
     const tracer = this.#tracer;
-    reportToInspectors(tracer, {
-      name,
-      metrics: this.#metrics,
-      space: deps.space,
-      uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
-      state: () => this.#manager?.state ?? null,
-    });
     this.#liveness = new NodeHeartbeats({
       ...{ name, boot, clock, tracer, outbox },
       settings: () => this.#timeouts(),
@@ -268,6 +261,14 @@ class Node implements RunningNode {
   #makeRouter(): Router {
     const { name, boot, clock, storage } = this.#deps;
     const settings = (): Settings => this.#settings;
+    const uptimeMs = (): number => clock.now() - (this.#ownsNameSinceMs ?? clock.now());
+    reportToInspectors(this.#tracer, {
+      name,
+      metrics: this.#metrics,
+      space: this.#deps.space,
+      uptimeMs,
+      state: () => this.#manager?.state ?? null,
+    });
     return new Router({
       ...{ name, boot, clock, settings, bus: this.#identity.bus, identity: this.#identity, versions: this.#versions },
       ...{ tracer: this.#tracer, liveness: this.#liveness, fullNodes: this.#fullNodes, peers: this.#peers },
@@ -278,7 +279,7 @@ class Node implements RunningNode {
       storeFailure: () => this.#storeFailure,
       findings: () => findingsOf(this.#facts(this.#manager?.status() ?? notLoaded)),
       placement: () => this.#placementReport(),
-      uptimeMs: () => clock.now() - (this.#ownsNameSinceMs ?? clock.now()),
+      uptimeMs,
       admin: new AdminRequests({
         bus: this.#identity.bus,
         calls: this.#calls,

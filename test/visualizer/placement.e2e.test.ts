@@ -105,7 +105,7 @@ it("fits 12 nodes and 200 ensembles into the table, with a lost ensemble first",
     ...[0, 1, 2].map((step) => `n${1 + ((at + step) % 11)}`),
   ]);
   const lines = [...rows.map((row) => row.join(" ")), "users n12"];
-  const nodes = Array.from({ length: 11 }, (_, at) => new TracingNode(bus, catalogue.peer, `n${at + 1}`, []));
+  const nodes = Array.from({ length: 11 }, (_, at) => new TracingNode(bus, catalogue.peer!, `n${at + 1}`, []));
   const report = (node: TracingNode): void =>
     node.send([
       node.record({ kind: "snapshot", machine: "locks", actor: `members:${node.name}`, context: { lines } }),

@@ -27,8 +27,7 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
         {reply.problem === undefined ? <p class="empty">Counting …</p> : <Problem reply={reply} />}
       </section>
     );
-  const { totals, isComplete, states, rows, page, matches, unlisted, due, oldestDueMs } = reply.result;
-  const first = page * actorsPerPage;
+  const { totals, isComplete, states, rows, page, unlisted, due, oldestDueMs } = reply.result;
   // The counted states include those that only older versions of the machine have.
   const paths = [...new Set(["", ...states.map(({ path }) => path), listedState.value])].sort();
   return (
@@ -85,21 +84,28 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
         />
       </form>
       <Rows key={page} rows={rows} />
-      <p class="buttons">
-        <span class="grow" data-matches={matches}>
-          {matches === 0
-            ? "No actor matches."
-            : `${number(first + 1)}–${number(first + rows.length)} of ${number(matches)}`}
-        </span>
-        <button type="button" disabled={page === 0} onClick={() => ask({ page: page - 1 })}>
-          Previous
-        </button>
-        <button type="button" disabled={first + rows.length >= matches} onClick={() => ask({ page: page + 1 })}>
-          Next
-        </button>
-      </p>
+      <Pages {...reply.result} ask={ask} />
       {unlisted > 0 && <p class="problem">{`${number(unlisted)} actors are not listed: see quorate actors list.`}</p>}
     </section>
+  );
+}
+
+function Pages({ rows, page, matches, ask }: ActorCensus & { readonly ask: (change: Partial<ListQuery>) => void }) {
+  const first = page * actorsPerPage;
+  return (
+    <p class="buttons">
+      <span class="grow" data-matches={matches}>
+        {matches === 0
+          ? "No actor matches."
+          : `${number(first + 1)}–${number(first + rows.length)} of ${number(matches)}`}
+      </span>
+      <button type="button" disabled={page === 0} onClick={() => ask({ page: page - 1 })}>
+        Previous
+      </button>
+      <button type="button" disabled={first + rows.length >= matches} onClick={() => ask({ page: page + 1 })}>
+        Next
+      </button>
+    </p>
   );
 }
 

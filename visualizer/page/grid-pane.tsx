@@ -72,19 +72,7 @@ export function GridPane() {
   );
   return (
     <section class="pane grid-pane" aria-label="Cluster">
-      {isDense.value && (
-        <div class="buttons">
-          <input
-            type="search"
-            class="grow"
-            aria-label="Find in the table"
-            placeholder="Find a name"
-            value={sought.value}
-            onInput={(event) => (sought.value = event.currentTarget.value)}
-          />
-          <span class="hint">★ leads ● follows ○ changes × down</span>
-        </div>
-      )}
+      {isDense.value && <Search />}
       <div class="scroll-x" tabIndex={0} role="region" aria-label="Cluster grid, scrolls sideways">
         <table
           class={isDense.value ? "grid dense" : "grid"}
@@ -130,6 +118,22 @@ export function GridPane() {
         </button>
       )}
     </section>
+  );
+}
+
+function Search() {
+  return (
+    <div class="buttons">
+      <input
+        type="search"
+        class="grow"
+        aria-label="Find in the table"
+        placeholder="Find a name"
+        value={sought.value}
+        onInput={(event) => (sought.value = event.currentTarget.value)}
+      />
+      <span class="hint">★ leads ● follows ○ changes × down</span>
+    </div>
   );
 }
 
