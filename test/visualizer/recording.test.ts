@@ -86,7 +86,7 @@ describe("a recording of the simulator", () => {
       seed: "inspector",
       minutes: 0.05,
       record: true,
-      nemesis: ["clockJump"] as never,
+      nemesis: ["wallJump"] as never,
     });
     expect(recording.length).toBeGreaterThan(500);
     const starts = new Map<string, number>();
