@@ -178,6 +178,8 @@ function resultOf(path: string, { code, output }: Ended): Outcome {
     counted === undefined ? lines.filter((line) => /^ok \d+ - (?!.* # SKIP$)/.test(line)).length : Number(counted);
   if (code === 0 && passed > 0) return { path, passed: true, tests: passed, message: "", config: "" };
   if (/\bStartup Error\b/.test(output)) return failure(path, notStarted(output));
+  const missing = /MISSING DEP\w*\s+(.*)/.exec(output)?.[1];
+  if (missing !== undefined) return failure(path, notStarted(`Startup Error: ${missing}`));
   if (lines.includes("1..0") || /^No test files found/m.test(output)) return unseen(path);
   // Node.js indents the tests of a suite, and the flat report of vitest does not.
   const failedLine = counted === undefined ? /^not ok (\d+) - .* > /gm : /^ {4}not ok (\d+) - /gm;
