@@ -123,6 +123,7 @@ describe.each(messageTypes)("%s", (type) => {
       adminDone: 1,
       ringResponse: 2,
       hello: 1,
+      gossip: 1,
       change: 1,
       vnodeCommand: 2,
       vnodeReply: 1,
