@@ -56,6 +56,9 @@ it(`${seeds} seeds of three to five nodes keep every promise, and faults fire`, 
     "0.1",
     "--nodes",
     "5,4,3,3",
+    // This flag keeps the seeds to the consensus core, for which the rate of operations below is meant.
+    "--tellers",
+    "2",
     "--jobs",
     "1",
   );

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { Dispatcher } from "#gateway/dispatcher";
 import { Requests } from "#services/rpc/requests";
 import type { EnsembleClient } from "#services/types/public-types";
-import { patience, storeOf, useTestCluster } from "#test/support/test-cluster";
+import { patience, storeOf, useSteadyCluster } from "#test/support/test-cluster";
 import { type Ask, askDirectly, dispatcherOf, Follower } from "./support.ts";
 
-const cluster = useTestCluster("demo");
+const cluster = useSteadyCluster("demo");
 let gateways: Dispatcher[];
 let store: EnsembleClient<unknown>;
 let calls = 0;

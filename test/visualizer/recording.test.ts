@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { createMachine } from "xstate";
 import type { TraceRecord } from "#machines/protocol/trace";
+import { planOf } from "#simulation/plan";
 import { simulate } from "#simulation/run";
 import { chartDefinition, type ChartDefinition } from "#visualizer/chart/definition";
 import { gridLayout } from "#visualizer/chart/grid-layout";
@@ -82,17 +83,21 @@ describe("a recording that the page saved", () => {
 
 describe("a recording of the simulator", () => {
   it("opens with its violation beside the event of that moment, although wall clocks disagree", async () => {
+    const jumpMs = 60_000;
     const { recording } = await simulate({
       seed: "inspector",
       minutes: 0.05,
       record: true,
-      nemesis: ["wallJump"] as never,
+      schedule: {
+        ...planOf({ seed: "inspector", minutes: 0.05, nemesis: [] }),
+        faults: [{ id: 1, kind: "wallJump", atMs: 1600, forMs: 0, nodes: ["n5"], amount: jumpMs }],
+      },
     });
     expect(recording.length).toBeGreaterThan(500);
     const starts = new Map<string, number>();
     const elapsed = recording.map(({ node, at }) => {
       if (!starts.has(node)) starts.set(node, at);
-      return at - (starts.get(node) ?? at);
+      return (at - (starts.get(node) ?? at)) % jumpMs;
     });
     const path = file("seed-7.ndjson", recording);
     const violations = [{ judge: "linearizability", what: "a stale read", atMs: 2500 }];
@@ -107,7 +112,6 @@ describe("a recording of the simulator", () => {
       entry?.what === "record" ? recording.findIndex((one) => isSame(one, entry.record)) : -1;
     const before = indexOf(entries.slice(0, at).findLast(({ what }) => what === "record"));
     const after = indexOf(entries.slice(at).find(({ what }) => what === "record"));
-    // A few wall clocks have jumped by then. The others agree.
     const middle = (times: readonly number[]): number => times.toSorted((a, b) => a - b)[times.length >> 1] ?? 0;
     expect(middle(elapsed.slice(Math.max(0, before - 10), before + 1))).toBeLessThan(2600);
     expect(middle(elapsed.slice(after, after + 11))).toBeGreaterThan(2400);

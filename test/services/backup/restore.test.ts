@@ -70,7 +70,7 @@ it.each<[RestorePlan, string]>([
   [{ as: { c: "d" } }, "f has no ensemble c"],
   [{ as: { a: "b" } }, "two ensembles would get the name b: nothing was written"],
   [{ access: true }, "f has no access rules: only <backupWithAccess> saves them"],
-])("refuses %j, and closes the file", async (plan, message) => {
+])("refuses %o, and closes the file", async (plan, message) => {
   const steps = new Steps();
   let opened = 0;
   replace(files, "open", (open) => async (path: string, flags: string) => {
