@@ -76,7 +76,18 @@ it("counts each process of a program of one's own, killed ones too, and adds the
 });
 
 it("counts Quorate's own machines in every thread, and tells of those that never ran", async () => {
-  const simulated = await run([command, "simulate", "--seeds", "2", "--minutes", sized("0.04", "0.2"), "--jobs", "2"]);
+  const simulated = await run([
+    command,
+    "simulate",
+    "--seeds",
+    "2",
+    "--minutes",
+    sized("0.04", "0.2"),
+    "--jobs",
+    "2",
+    "--tellers",
+    "2",
+  ]);
   expect(simulated.code).toBe(0);
   expect(counted()).toHaveLength(2);
   const { out } = await merge("--merge", at("seen"));

@@ -183,6 +183,7 @@ const life = [
   "delete-ensemble",
   "create-keyspace",
   "delete-keyspace",
+  "discard",
   "remove",
 ];
 const rank = ([command]: [string, unknown]) => life.indexOf(command.replace("cluster ", ""));

@@ -141,7 +141,7 @@ it.each([
 
 it("the command quorate coverage needs no NATS and no LevelDB either", () => {
   const loaded = loadedBy("coverage", "test/coverage/kinds/session.mjs");
-  expect(packagesOf(loaded)).toEqual(["acorn", "commander", "quorate-xstate"]);
+  expect(packagesOf(loaded)).toEqual(["acorn", "commander", "quorate-xstate", "xstate"]);
   expect(loaded.some((url) => /\/dist\/(simulation|transport|services\/(kv|storage|node))\//.test(url))).toBe(false);
 });
 

@@ -60,6 +60,7 @@ export function exactNumber(literal: string): number | bigint {
 /** Whether rounding the float gives these digits. At a tie, JavaScript rounds up, and C rounds to the even digit. */
 function isRoundedTo(value: number, digits: string): boolean {
   if (significantDigits(value.toPrecision(digits.length)) === digits) return true;
+  // oxlint-disable-next-line oxc/number-arg-out-of-range -- The limit is 100 since ES2018.
   return significantDigits(value.toPrecision(100)) === `${digits}5`;
 }
 
