@@ -129,8 +129,24 @@ export class Attempt {
   /** Records the success of a promise whose actor does not wait for this attempt any more. */
   async recordLate(output: unknown): Promise<void> {
     if (this.#claimed.job.kind !== "promise") return;
+    const wasTaken = (): Promise<boolean> => persist(this.#runtime, this.#givenUp, () => this.#wasTaken());
+    if (!this.hasTimedOut && (await wasTaken().catch(() => false))) return;
     const reason = `the promise has succeeded after ${this.hasTimedOut ? "its timeout" : "the actor had stopped waiting for it"}`;
     await this.#record({ kind: "result", name: this.name, reason, effect: this.#id, value: packOrOmit(output) });
+  }
+
+  /**
+   * Whether the actor has taken the result of another attempt, so that this one's is no loss. Every other end of a
+   * promise that has begun is a drop in the history.
+   */
+  async #wasTaken(): Promise<boolean> {
+    const { records } = this.#runtime;
+    const record = await records.read(this.#address, this.#runtime.workerCall());
+    if (record?.life !== this.#claimed.record.life || record.status === "stopped") return false;
+    if (record.jobs.some(({ seq }) => seq === this.#claimed.job.seq)) return false;
+    const steps = await records.history(this.#address, record);
+    const isComplete = (steps[0]?.step ?? Infinity) <= this.#claimed.record.steps + 1;
+    return isComplete && !steps.some(({ event }) => (event as Partial<Drop>).effect === this.#id);
   }
 
   async #record(dropped: Drop): Promise<void> {

@@ -1,6 +1,7 @@
 /** The rules of docs/guides/ACTORS.md for promises and named actions: A4 and A5. */
 import { describe, expect, it } from "vitest";
 import { assign, enqueueActions, fromPromise, setup } from "xstate";
+import { claimedBy } from "#actors/keys";
 import { currentEffect, type Effect } from "#api/actors";
 import { QuorateError } from "#common/errors";
 import { useTestCluster } from "#test/support/test-cluster";
@@ -269,4 +270,29 @@ describe("A5: failing effects", () => {
       message: expect.stringContaining("event.output.close"),
     });
   });
+});
+
+it("A4: the success of an attempt is no drop if the actor has taken that of another attempt", async () => {
+  const ends: (() => void)[] = [];
+  const machine = payment({ charge: () => new Promise<void>((resolve) => ends.push(resolve)) });
+  const paused = await processOf(cluster(), machine);
+  const other = await processOf(cluster(), machine, { name: paused.name });
+  const [stopPaused, resumed] = [paused.work(), deferred<void>()];
+  await other.actors.start("1");
+  await other.actors.send("1", { type: "PAY" });
+  await until(() => ends.length === 1);
+  // The first worker stalls before the commit of its result, and loses its claim.
+  const stalled = deferred<void>();
+  paused.intercept = (send) => (stalled.resolve(), resumed.promise.then(send));
+  ends[0]?.();
+  await stalled.promise;
+  const claim = (await other.keys()).find((key) => claimedBy(key) !== undefined);
+  await other.store.delete(`actors/${other.name}/${claim}`);
+  other.work();
+  await until(() => ends.length === 2);
+  ends[1]?.();
+  await other.actors.waitFor("1", (snapshot) => snapshot.matches("paid"));
+  resumed.resolve();
+  await stopPaused();
+  expect([...paused.errors, ...other.errors]).toEqual([]);
 });

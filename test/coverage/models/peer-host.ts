@@ -152,7 +152,7 @@ export const peerHostModel = defineModel(peerMachine, {
       (at) => isIn(at, "leading") && at.context.fact.views.flat().includes("b"),
     ),
     // Not "leave": a leader that leaves with nothing under way is gone before anybody can look.
-    updateMembers: from("updateMembers", ["replaceThird", "unknown"]),
+    updateMembers: from("updateMembers", ["replaceThird", "withdraw", "unknown"]),
     stop: { asked: {} },
     ...Object.fromEntries(
       ["prepare", "newEpoch", "commit", "exchange", "handover", "reply"].map((event) => [
