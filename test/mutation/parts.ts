@@ -38,12 +38,12 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
 
   placement: {
     sources: ["services/cluster/placement", "machines/protocol/cluster/planner.ts", "services/node/obsolete-copies.ts"],
-    tests: ["test/services/cluster", "test/machines/planner", "test/services/node/obsolete"],
+    tests: ["test/services/cluster", "test/machines/planner", "test/services/node/members"],
   },
 
   keyspaces: {
     sources: ["services/client/keyspace"],
-    tests: ["test/services/client/keyspace", "test/gateway/keyspace"],
+    tests: ["test/services/client/keyspace"],
   },
 
   import: {

@@ -1,0 +1,13 @@
+/** The workload `operator` excuses only the writes that came after the backup. */
+import { expect, it, vi } from "vitest";
+import { SortedSpool } from "#services/backup/sorted-spool";
+import { runAlone } from "./alone.ts";
+
+it("a backup that leaves entries out is caught, in a seed that passes without that bug", async () => {
+  const run = () => runAlone("operator", { seed: 1, store: "placed", nemesis: ["restore"] });
+  const sound = await run();
+  expect(sound.violations).toEqual([]);
+  expect(sound.counts["lostKeys"]).toBeGreaterThan(0);
+  vi.spyOn(SortedSpool.prototype, "set").mockReturnValue();
+  expect((await run()).violations[0]).toMatchObject({ judge: "durability", what: expect.stringMatching(/is lost$/) });
+});
