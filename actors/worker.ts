@@ -66,7 +66,7 @@ export class Worker {
       abortEffects: () => void this.#forEachLease(({ givenUp }) => givenUp.abort()),
     };
     const clock = {
-      setTimeout: records.clock.setTimer,
+      setTimeout: (callback: () => void, delayMs: number) => records.clock.setTimer(callback, delayMs),
       clearTimeout: (timer: TimerHandle) => records.clock.clearTimer(timer),
     };
     this.#chart = createActor(workerMachine.provide({ actions }), { clock });

@@ -72,3 +72,8 @@ it.each(plants)("rule %s", async (_, from, kind, plant) => {
   expect(seed).toBeLessThan(from + 200);
   expect(await violationsOf(seed)).toEqual([]);
 });
+
+it("a worker whose session cannot open during a blackout tries again", async () => {
+  const workloads = ["keys", "locks", "actors", "handoff"] as const;
+  expect((await runAlone("actors", { seed: 68, minutes: 0.05, workloads })).violations).toEqual([]);
+});
