@@ -5,7 +5,7 @@
 import type { AnyActorRef } from "xstate";
 import type { ActorLike } from "#common/xstate-versions";
 import { QuorateError } from "#common/errors";
-import type { SendFrame } from "#visualizer/application-frames";
+import type { SendFrame } from "#visualizer/application/application-frames";
 import { type ActorOptions, checkActor, InspectedActors } from "./inspection/inspected-actors.ts";
 
 export { QuorateError } from "#common/errors";

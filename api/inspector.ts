@@ -3,7 +3,7 @@ import type { AnyActorRef } from "xstate";
 import "./wiring/text-globals.ts";
 import "./wiring/bundled-require.ts";
 import type { ActorLike } from "#common/xstate-versions";
-import { forApplications, type Inspector, startInspector } from "#visualizer/server";
+import { forApplications, type Inspector, startInspector } from "#visualizer/server/server";
 import { type ActorOptions, checkActor, InspectedActors } from "./inspection/inspected-actors.ts";
 import { makeLog } from "./wiring/log.ts";
 import { systemClock, systemRandom } from "./wiring/system-ports.ts";

@@ -16,12 +16,12 @@ import { type ActorLike, checkMajorVersion } from "#common/xstate-versions";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { transitionId } from "#machines/transition-id";
 import { statesOf } from "#services/runtime/tracer";
-import type { ApplicationFrame, SendFrame, SendOutcome } from "#visualizer/application-frames";
+import type { ApplicationFrame, SendFrame, SendOutcome } from "#visualizer/application/application-frames";
 import { type ChartDefinition, chartDefinition, definitionHash } from "#visualizer/chart/definition";
-import { freeName } from "#visualizer/active-state";
-import { candidatesByLeaf, payloadOf, type StepAnnotations } from "#visualizer/step-outcome";
+import { freeName } from "#visualizer/history/active-state";
+import { candidatesByLeaf, payloadOf, type StepAnnotations } from "#visualizer/application/step-outcome";
 import { isStateMachine } from "./is-machine.ts";
-import { describeThrown, PlainReader } from "#visualizer/plain-data";
+import { describeThrown, PlainReader } from "#visualizer/application/plain-data";
 
 export interface ActorOptions {
   /** The actor's name on the page. Default: the actor's id, or the machine's id if the actor has none. */

@@ -82,7 +82,11 @@ async function build() {
   clean();
   await together(node(binOf("typescript", "tsc"), "-p", "tsconfig.build.json"), vite("visualizer/page/vite.config.ts"));
   await together(
-    node("--input-type=module", "--eval", 'await (await import("./dist/visualizer/drawings.js")).writeDrawings()'),
+    node(
+      "--input-type=module",
+      "--eval",
+      'await (await import("./dist/visualizer/chart/drawings.js")).writeDrawings()',
+    ),
     node("cli/build/coverage-package.mjs"),
     node("cli/build/commonjs.mjs"),
     vite("cli/build/bundle.config.ts"),

@@ -56,7 +56,7 @@ async function formatReports(results: readonly Result[], options: PlanOptions, i
   if (results[0] === undefined) return "";
   const { report: found, plan } = results[0];
   if (options.report === "recording")
-    return (await ifInstalled(() => import("#visualizer/test-recording"))).testRecording(plan, found);
+    return (await ifInstalled(() => import("#visualizer/history/test-recording"))).testRecording(plan, found);
   // The inspector's diagram of the chart is coloured by how often the tests take each transition.
   const { layoutChart } = await ifInstalled(() => import("#visualizer/chart/layout"));
   const heat = { transitions: found.taken, states: found.visited };

@@ -7,7 +7,7 @@ import { hasChartHash, judgePicture } from "#api/inspection/stored-picture";
 import { UsageError } from "#common/coded-error";
 import { drawWithLinks } from "#api/inspection/draw-machine";
 import { QuorateError } from "#common/errors";
-import { freeName } from "#visualizer/active-state";
+import { freeName } from "#visualizer/history/active-state";
 import { type ChartDefinition, chartDefinition } from "#visualizer/chart/definition";
 import { visibleText } from "#visualizer/chart/text";
 import { type LoadedModel, loadModels, safeFileName } from "#coverage/project/load";

@@ -6,7 +6,7 @@ import { statePaths, stateText } from "#actors/record";
 import type { Records } from "#actors/records";
 import { systemClock } from "#api/wiring/system-ports";
 import { toError } from "#common/realms";
-import { type ActorCensus, type ActorFilter, type ActorRow, actorsPerPage } from "#visualizer/actor-views";
+import { type ActorCensus, type ActorFilter, type ActorRow, actorsPerPage } from "#visualizer/cluster/actor-views";
 
 export interface ActorQuery {
   readonly filter: ActorFilter;

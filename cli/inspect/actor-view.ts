@@ -8,7 +8,7 @@ import { type ActorRecord, type HistoryRecord, type Job, numberOf, statePaths, s
 import type { Listed, Records } from "#actors/records";
 import { plain } from "#actors/values";
 import { valueJson } from "#services/rpc/values/value-text";
-import type { ActorView, JobView, MemberView, StepView, ValueIndex } from "#visualizer/actor-views";
+import type { ActorView, JobView, MemberView, StepView, ValueIndex } from "#visualizer/cluster/actor-views";
 import { shorten } from "#visualizer/chart/text";
 
 const maxChildren = 100;

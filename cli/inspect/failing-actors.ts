@@ -8,7 +8,7 @@ import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { keyspaceOf } from "#machines/protocol/cluster/keyspace";
 import { storeNamed } from "#services/client/stores";
 import type { QuorateClient } from "#services/types/public-types";
-import type { FailingActors } from "#visualizer/actor-views";
+import type { FailingActors } from "#visualizer/cluster/actor-views";
 
 const maxActors = 12;
 const timeoutMs = 3000;

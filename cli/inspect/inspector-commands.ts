@@ -6,8 +6,8 @@ import type { Bus, Clock } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
 import type { QuorateClient } from "#services/types/public-types";
 import { type Store, storeNamed } from "#services/client/stores";
-import type { CommandArgs, CommandPort } from "#visualizer/commands";
-import { healthCommand } from "#visualizer/stream";
+import type { CommandArgs, CommandPort } from "#visualizer/server/commands";
+import { healthCommand } from "#visualizer/history/stream";
 import type { NodeFaults } from "../node/fault-bus.ts";
 import { parseValue, valueJson } from "#services/rpc/values/value-text";
 

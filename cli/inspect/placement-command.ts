@@ -4,14 +4,14 @@ import type { Json } from "#machines/protocol/trace";
 import { nodeLoads } from "#services/client/placement-status";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterStatus, QuorateClient } from "#services/types/public-types";
-import type { CommandPort } from "#visualizer/commands";
+import type { CommandPort } from "#visualizer/server/commands";
 import {
   type PlacedNode,
   placementCommand,
   type PlacementView,
   planCommand,
   type PlanView,
-} from "#visualizer/placement-view";
+} from "#visualizer/cluster/placement-view";
 
 const timeoutMs = 2000;
 const planTimeoutMs = 10_000;

@@ -7,7 +7,7 @@ import { describe, expect, it } from "vitest";
 import { readKept } from "#coverage/coverage";
 import { catalogue } from "#machines/catalogue";
 import { chartDefinition } from "#visualizer/chart/definition";
-import { readRecording } from "#visualizer/recording";
+import { readRecording } from "#visualizer/history/recording";
 import { fixtures, installed, offline, scratch } from "./fixtures.ts";
 
 function unpacked(release: string, name: string): string {

@@ -12,7 +12,7 @@ import { gridLayout } from "#visualizer/chart/grid-layout";
 import { layoutLimitMs, LayoutThread } from "#visualizer/chart/layout-thread";
 import { overviewOf, wholeView } from "#visualizer/chart/parts";
 import { chartSvg } from "#visualizer/chart/svg";
-import { drawingOf } from "#visualizer/drawings";
+import { drawingOf } from "#visualizer/chart/drawings";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { doorMachine } from "./fixture-machine.ts";
 

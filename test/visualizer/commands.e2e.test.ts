@@ -2,9 +2,9 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";
 import { QuorateError } from "#common/errors";
-import { type CommandPort, readPageFrame } from "#visualizer/commands";
-import { type Inspector, startInspector } from "#visualizer/server";
-import type { Delta, DoneFrame, HelloFrame, ServerFrame, Window } from "#visualizer/stream";
+import { type CommandPort, readPageFrame } from "#visualizer/server/commands";
+import { type Inspector, startInspector } from "#visualizer/server/server";
+import type { Delta, DoneFrame, HelloFrame, ServerFrame, Window } from "#visualizer/history/stream";
 import { doorMachine } from "./fixture-machine.ts";
 import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 

@@ -7,7 +7,7 @@ import type { Page } from "playwright-core";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Recorded } from "#coverage/coverage";
 import { simulate } from "#simulation/run";
-import { readCountsFile } from "#visualizer/counts-file";
+import { readCountsFile } from "#visualizer/history/counts-file";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
 import { eventually } from "#test/support/cluster";
 import { command, startInspect } from "./inspect-process.ts";

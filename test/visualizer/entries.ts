@@ -1,6 +1,6 @@
 /** Entries as tests write them. */
 import type { TraceRecord } from "#machines/protocol/trace";
-import type { StreamEntry, LogEntry } from "#visualizer/stream";
+import type { StreamEntry, LogEntry } from "#visualizer/history/stream";
 
 export class Script {
   readonly entries: StreamEntry[] = [];

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { assign, createMachine, raise, spawnChild } from "xstate";
 import { drawWithLinks } from "#api/inspection/draw-machine";
 import { childLinks } from "#cli/charts/child-links";
-import { isChartList } from "#visualizer/application-frames";
+import { isChartList } from "#visualizer/application/application-frames";
 import { chartDefinition } from "#visualizer/chart/definition";
 import type { ChartView } from "#visualizer/chart/drawing";
 import { chartMermaid } from "#visualizer/chart/mermaid";

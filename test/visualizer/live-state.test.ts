@@ -1,11 +1,11 @@
 /** What the inspector knows of a cluster. */
 import { beforeEach, describe, expect, it } from "vitest";
 import type { TraceRecord } from "#machines/protocol/trace";
-import { StreamHistory } from "#visualizer/history";
-import { thin } from "#visualizer/hub";
-import { LiveState, silenceMs } from "#visualizer/live-state";
-import { isMove, placeOf } from "#visualizer/active-state";
-import type { StreamEntry } from "#visualizer/stream";
+import { StreamHistory } from "#visualizer/history/history";
+import { thin } from "#visualizer/server/hub";
+import { LiveState, silenceMs } from "#visualizer/server/live-state";
+import { isMove, placeOf } from "#visualizer/history/active-state";
+import type { StreamEntry } from "#visualizer/history/stream";
 
 let n = 0;
 function record(part: Partial<TraceRecord>): TraceRecord {

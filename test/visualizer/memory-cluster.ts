@@ -9,8 +9,8 @@ import { catalogue } from "#machines/catalogue";
 import { defaultSettings } from "#machines/protocol/settings";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
-import { startInspector } from "#visualizer/server";
-import { watchLeaseMs } from "#visualizer/watcher";
+import { startInspector } from "#visualizer/server/server";
+import { watchLeaseMs } from "#visualizer/server/watcher";
 import { eventually } from "#test/support/cluster";
 import { clock as systemClock, random } from "./support.ts";
 

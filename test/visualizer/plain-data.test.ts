@@ -1,7 +1,7 @@
 /** Any data of a user's program can be shown: nothing throws, none of its code runs, and what comes out is small. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { PlainReader } from "#visualizer/plain-data";
+import { PlainReader } from "#visualizer/application/plain-data";
 
 const read = (value: unknown) => new PlainReader(() => 0).read(value);
 

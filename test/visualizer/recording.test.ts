@@ -10,11 +10,11 @@ import { simulate } from "#simulation/run";
 import { chartDefinition, type ChartDefinition } from "#visualizer/chart/definition";
 import { gridLayout } from "#visualizer/chart/grid-layout";
 import { wholeView } from "#visualizer/chart/parts";
-import { StreamHistory } from "#visualizer/history";
-import { LiveState } from "#visualizer/live-state";
-import { withOpening } from "#visualizer/initial-html";
-import { readRecording, recordingLines } from "#visualizer/recording";
-import { type StreamEntry, type HelloFrame, streamVersion } from "#visualizer/stream";
+import { StreamHistory } from "#visualizer/history/history";
+import { LiveState } from "#visualizer/server/live-state";
+import { withOpening } from "#visualizer/server/initial-html";
+import { readRecording, recordingLines } from "#visualizer/history/recording";
+import { type StreamEntry, type HelloFrame, streamVersion } from "#visualizer/history/stream";
 import { Script } from "./entries.ts";
 
 let directory: string;

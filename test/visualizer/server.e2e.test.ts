@@ -5,9 +5,9 @@ import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type ClientOptions, WebSocket } from "ws";
-import { StreamHistory } from "#visualizer/history";
-import type { ServerFrame } from "#visualizer/stream";
-import { type Inspector, startInspector } from "#visualizer/server";
+import { StreamHistory } from "#visualizer/history/history";
+import type { ServerFrame } from "#visualizer/history/stream";
+import { type Inspector, startInspector } from "#visualizer/server/server";
 import { doorMachine } from "./fixture-machine.ts";
 import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 

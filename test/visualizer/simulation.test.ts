@@ -1,7 +1,7 @@
 /** What a click does in `quorate inspect FILE`. Source: docs/guides/INSPECTOR.md, "Try a file". */
 import { expect, it } from "vitest";
 import { assign, createMachine } from "xstate";
-import { plainText } from "#visualizer/plain-text";
+import { plainText } from "#visualizer/application/plain-text";
 import { type SavedSimulation, Simulation } from "#visualizer/workbench/simulation";
 import { viewOf } from "#visualizer/workbench/view";
 import { defineModel } from "#coverage/model";

@@ -2,8 +2,8 @@
 import { createWebSocketReceiver, type StatelyInspectionEvent } from "@statelyai/inspect";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";
-import { type Inspector, startInspector } from "#visualizer/server";
-import { valueOf } from "#visualizer/stately";
+import { type Inspector, startInspector } from "#visualizer/server/server";
+import { valueOf } from "#visualizer/application/stately";
 import { doorMachine } from "./fixture-machine.ts";
 import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 

@@ -1,13 +1,13 @@
 /** What the panes make of entries: arrows, causes, stories, filters, differences. Source 3, 4, 5, 7. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { Causes } from "#visualizer/causes";
-import { differences } from "#visualizer/difference";
-import { parseFilter } from "#visualizer/filter";
-import { causalOrder, sequenceOf, countSkipped } from "#visualizer/sequence";
-import { viewsOf, viewsText } from "#visualizer/active-state";
-import { entryOf, markOf } from "#visualizer/world";
-import { elections, explainElection } from "#visualizer/election-explanation";
-import type { LogEntry } from "#visualizer/stream";
+import { Causes } from "#visualizer/cluster/causes";
+import { differences } from "#visualizer/history/difference";
+import { parseFilter } from "#visualizer/history/filter";
+import { causalOrder, sequenceOf, countSkipped } from "#visualizer/cluster/sequence";
+import { viewsOf, viewsText } from "#visualizer/history/active-state";
+import { entryOf, markOf } from "#visualizer/history/world";
+import { elections, explainElection } from "#visualizer/cluster/election-explanation";
+import type { LogEntry } from "#visualizer/history/stream";
 import { Script } from "./entries.ts";
 
 let script: Script;

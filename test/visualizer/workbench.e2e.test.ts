@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { WebSocket } from "ws";
 import { type AnyStateMachine, assign, createActor, createMachine, fromPromise, sendTo } from "xstate";
 import { inspectActor } from "#api/inspector";
-import { forApplications, startInspector } from "#visualizer/server";
+import { forApplications, startInspector } from "#visualizer/server/server";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
 import { eventually, putSurely } from "#test/support/cluster";
 import { faultsOf } from "./faults.ts";

@@ -1,9 +1,9 @@
 import "./browser-check.ts";
-import "./visible-text.ts";
+import "./widgets/visible-text.ts";
 import { render } from "preact";
 import { App } from "./app.tsx";
-import { connect } from "./connection.ts";
-import { afterPaint } from "./pace.ts";
+import { connect } from "./state/connection.ts";
+import { afterPaint } from "./state/pace.ts";
 import "./styles/base.css";
 import "./styles/frame.css";
 import "./styles/chart.css";

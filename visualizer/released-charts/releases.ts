@@ -4,7 +4,7 @@
  */
 import { type AnyStateMachine, createMachine } from "quorate-xstate";
 import type { ChartDefinition, ChartState } from "../chart/definition.ts";
-import type { Definitions } from "../stream.ts";
+import type { Definitions } from "../history/stream.ts";
 
 export interface ReleasedCharts {
   readonly release: string;

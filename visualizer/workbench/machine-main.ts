@@ -6,7 +6,7 @@ import process from "node:process";
 import { toCodedError } from "#common/coded-error";
 import { unknownOptions } from "#coverage/model";
 import { QuorateError } from "#common/errors";
-import { freeName } from "../active-state.ts";
+import { freeName } from "../history/active-state.ts";
 import { chartDefinition } from "../chart/definition.ts";
 import { adoptEnvironmentOf, type LoadedModel, loadModels } from "#coverage/project/load";
 import { locateMachine } from "#coverage/project/locate";

@@ -5,7 +5,7 @@ import { declaredFor, matches } from "#coverage/plan/declared";
 import { usesGuard, type Input, Inputs } from "#coverage/plan/inputs";
 import { liveChildren, messageOf, nextDueMs, type Step, Stepper, type World } from "#coverage/world";
 import { type ChartDefinition, chartDefinition } from "../chart/definition.ts";
-import { candidatesByLeaf, isGuarded } from "../step-outcome.ts";
+import { candidatesByLeaf, isGuarded } from "../application/step-outcome.ts";
 
 /** A move is plain data, so that it can be repeated after the file has changed. */
 export interface Move {

@@ -1,6 +1,6 @@
 /** Describes a simulation for the page. */
 import { types } from "node:util";
-import { PlainReader } from "../plain-data.ts";
+import { PlainReader } from "../application/plain-data.ts";
 import { activePaths, leafPaths } from "#coverage/chart";
 import { describeEffect } from "#coverage/run/test-chart";
 import { literal } from "#coverage/values";

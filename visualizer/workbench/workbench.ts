@@ -5,8 +5,8 @@
 import { existsSync, realpathSync } from "node:fs";
 import { QuorateError } from "#common/errors";
 import type { Json } from "#machines/protocol/trace";
-import type { CommandPort } from "../commands.ts";
-import type { Definitions, MachineChart } from "../stream.ts";
+import type { CommandPort } from "../server/commands.ts";
+import type { Definitions, MachineChart } from "../history/stream.ts";
 import type { SimulationView, SourcePlaces, WorkbenchRequest } from "./page-protocol.ts";
 import { MachineProcess } from "./machine-process.ts";
 import type { MachineReply, WorkbenchOptions } from "./messages.ts";

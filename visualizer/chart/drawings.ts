@@ -1,0 +1,59 @@
+/**
+ * Drawings of the catalogue, made when Quorate is built: laying a large chart out takes seconds, and nobody should wait for it
+ * when a page opens. The build calls `writeDrawings`.
+ */
+import { readFile, writeFile } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+import { catalogue } from "#machines/catalogue";
+import { type ChartDefinition, chartDefinition, definitionHash } from "./definition.ts";
+import type { ChartView, Drawing } from "./drawing.ts";
+import { overviewOf, wholeView } from "./parts.ts";
+
+/** To be raised with every change of measures or options: drawings that were kept are made anew then. */
+const layoutVersion = 8;
+
+const hashes = new WeakMap<ChartDefinition, string>();
+
+export function drawingKey(
+  definition: ChartDefinition,
+  { collapsed, hasLabels, hasTokens, hasEventNames = false }: ChartView,
+): string {
+  if (!hashes.has(definition)) hashes.set(definition, definitionHash(definition));
+  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}`;
+}
+
+/** The file is in `dist`, also when this module runs from its source. */
+function drawingsFile(): string {
+  const here = import.meta.url.endsWith(".ts") ? "../../dist/visualizer/drawings.json" : "../drawings.json";
+  return fileURLToPath(new URL(here, import.meta.url));
+}
+
+type Drawings = Readonly<Record<string, Drawing>>;
+
+/** By `drawingKey`. */
+export async function readDrawings(): Promise<Drawings> {
+  try {
+    return JSON.parse(await readFile(drawingsFile(), "utf8")) as Drawings;
+  } catch {
+    // Without them charts are laid out when they are first needed.
+    return {};
+  }
+}
+
+/** As it was built, or made now in this thread. */
+export async function drawingOf(
+  definition: ChartDefinition,
+  view: ChartView = { ...wholeView, hasTokens: true },
+): Promise<Drawing> {
+  const built = (await readDrawings())[drawingKey(definition, view)];
+  return built ?? (await import("./layout.ts")).layoutChart(definition, view);
+}
+
+export async function writeDrawings(): Promise<void> {
+  const made: Record<string, Drawing> = {};
+  for (const definition of Object.values(catalogue).map(chartDefinition)) {
+    for (const view of [{ ...wholeView, hasTokens: true }, overviewOf(definition, true)])
+      made[drawingKey(definition, view)] = await drawingOf(definition, view);
+  }
+  await writeFile(drawingsFile(), JSON.stringify(made));
+}

@@ -1,0 +1,214 @@
+/** Explains an election in sentences: how the previous leadership ended, and each state change of the winning peer. */
+import { Causes, isMessageRecord } from "./causes.ts";
+import { groupOf, isAbdication, isElection, isMove, placeOf } from "../history/active-state.ts";
+import type { ChartTransition } from "../chart/definition.ts";
+import type { StreamEntry, LogEntry } from "../history/stream.ts";
+
+export interface ExplanationLine {
+  readonly entry: StreamEntry;
+  readonly text: string;
+  /** `end`: the end of the previous leadership. `way`: a state change of the candidate. `lead`: the candidate became leader. */
+  readonly part: "end" | "way" | "lead";
+  /** How long the candidate was in the state that this line leaves. Absent if its previous move is not among the lines. */
+  readonly durationMs?: number;
+}
+
+export interface ElectionExplanation {
+  readonly election: LogEntry;
+  readonly group: string;
+  readonly title: string;
+  /** The node of the previous leader, or an empty string if it is unknown. */
+  readonly old: string;
+  readonly lines: readonly ExplanationLine[];
+  /** The time from the candidate's first move until it led. */
+  readonly durationMs: number;
+}
+
+/** Returns the elections of an ensemble, newest first. An empty `group` selects all ensembles. */
+export function elections(entries: readonly StreamEntry[], group: string): LogEntry[] {
+  return entries
+    .filter((entry): entry is LogEntry => entry.what === "record" && isElection(entry.record))
+    .filter(({ record }) => group === "" || groupOf(record.actor) === group)
+    .reverse();
+}
+
+export type FindTransition = (machine: string, id: string) => ChartTransition | undefined;
+
+/** The inspector detects a killed node by its silence, so the `gone` entry can follow the election by up to this long. */
+const maxDetectionMs = 10_000;
+/** Senders are searched only this far back from the candidate's first move. A longer search would have to index all entries. */
+const maxDeliveryMs = 2000;
+
+export function explainElection(
+  election: LogEntry,
+  entries: readonly StreamEntry[],
+  find: FindTransition,
+): ElectionExplanation {
+  const group = groupOf(election.record.actor);
+  const before = entries.filter(({ serial }) => serial <= election.serial);
+  const previous = elections(before, group).find(({ serial }) => serial < election.serial);
+  const since = previous?.serial ?? 0;
+  const way = candidateMoves(election, before, since);
+  const earliest = (way[0] ?? election).time - maxDeliveryMs;
+  const causes = new Causes(
+    before.filter((entry) =>
+      entry.time < earliest
+        ? entry.what === "record" && entry.record.actor === election.record.actor
+        : !isMessageRecord(entry),
+    ),
+  );
+  // Other elections may have happened since `previous`, while no page was open.
+  const followed = previouslyFollowed(way[0], causes);
+  const old =
+    followed !== "" && placeOf(way[0]?.record.before ?? []) === "following"
+      ? followed
+      : (previous?.record.node ?? followed);
+  const ends =
+    old === ""
+      ? []
+      : leadershipEnd(
+          old,
+          group,
+          entries.filter(({ serial }) => serial > since),
+          election,
+          way[0] ?? election,
+        );
+  const lines: ExplanationLine[] = [
+    ...ends.map((entry): ExplanationLine => ({ entry, part: "end", text: describeEnd(entry, find) })),
+    ...[...way, election].map((entry, at): ExplanationLine => ({
+      entry,
+      part: entry === election ? "lead" : "way",
+      text: describeStep(entry, causes, find),
+      ...(at > 0 && { durationMs: entry.record.at - (way[at - 1] as LogEntry).record.at }),
+    })),
+  ];
+  const { node, context } = election.record;
+  const epoch = context["epoch"];
+  const from = old === "" || old === node ? "" : ` after ${old}`;
+  return {
+    election,
+    group,
+    old,
+    title: `${node} leads ${group}${typeof epoch === "number" ? ` in epoch ${epoch}` : ""}${from}`,
+    lines,
+    durationMs: election.record.at - (way[0] ?? election).record.at,
+  };
+}
+
+/** Returns the leader that the candidate followed before its first move. */
+function previouslyFollowed(start: LogEntry | undefined, causes: Causes): string {
+  const leader = start === undefined ? undefined : (causes.before(start) ?? start).record.context["leader"];
+  return typeof leader === "string" ? (leader.split("#", 1)[0] ?? "") : "";
+}
+
+/**
+ * Returns the entries that explain why the previous leadership ended: a command from the page, the peer leaving `leading`,
+ * or its node going silent. If a node restarts quickly, the restart is the only trace of its crash.
+ */
+function leadershipEnd(
+  old: string,
+  group: string,
+  since: readonly StreamEntry[],
+  election: LogEntry,
+  start: LogEntry,
+): StreamEntry[] {
+  const command = since.findLast(
+    (entry) =>
+      entry.what === "note" &&
+      entry.kind === "command" &&
+      entry.serial < election.serial &&
+      entry.text.split(/[ ,:]+/).includes(old),
+  );
+  const own = since.find((entry) => {
+    // If the same node was re-elected, entries after that election belong to its new term.
+    if (old === election.record.node && entry.serial > election.serial) return false;
+    if (entry.what === "node")
+      return (
+        entry.node.node === old &&
+        (entry.node.state === "gone" || entry.serial > start.serial) &&
+        entry.time < election.time + maxDetectionMs
+      );
+    if (entry.what !== "record" || entry.serial > election.serial) return false;
+    const { record } = entry;
+    return record.node === old && groupOf(record.actor) === group && isAbdication(record);
+  });
+  return [...(command === undefined ? [] : [command]), ...(own === undefined ? [] : [own])];
+}
+
+/** Returns the new leader's top-level state changes since it last left `following` or `setup`. */
+function candidateMoves(election: LogEntry, before: readonly StreamEntry[], sinceSerial: number): LogEntry[] {
+  const { actor, boot } = election.record;
+  const moves = before.filter(
+    (entry): entry is LogEntry =>
+      entry.what === "record" &&
+      entry.record.actor === actor &&
+      entry.record.boot === boot &&
+      isMove(entry.record) &&
+      entry.serial < election.serial &&
+      entry.serial > sinceSerial,
+  );
+  const start = moves.findLastIndex(
+    ({ record }) => placeOf(record.before) === "following" || placeOf(record.before) === "setup",
+  );
+  return moves.slice(Math.max(0, start));
+}
+
+function describeEnd(entry: StreamEntry, find: FindTransition): string {
+  switch (entry.what) {
+    case "note":
+      return `${entry.text}, by the controls of this page.`;
+    case "node":
+      return entry.node.state === "gone"
+        ? `${entry.node.node}, which led, fell silent: it was stopped, killed or cut off.`
+        : `${entry.node.node}, which led, ended and was started again.`;
+    case "gap":
+      return "Records are missing here.";
+    case "record": {
+      const { record } = entry;
+      const reason = record.data["reason"];
+      const why = typeof reason === "string" && reason !== "" ? reason : eventText(entry, find);
+      const to = record.kind === "stopped" ? "stopped" : `went to ${placeOf(record.after)}`;
+      return `${record.node}, which led, ${to}: ${why}.`;
+    }
+  }
+}
+
+/** Plain-language phrases for the protocol's events. An event without a phrase is shown by its name. */
+const phrases: Readonly<Record<string, string>> = {
+  "after followerTimeout": "it had heard nothing from the leader for as long as a follower waits",
+  leaderGone: "the bus said that nobody is there to answer for the leader",
+  "after electionTimeout": "nobody else had come forward while it waited",
+  "after prefollowTimeout": "the candidate that it had promised did not come back",
+  timeout: "no quorum answered in time",
+  "always [isOutside]": "the members have changed, and it is none of them any more",
+  handover: "the leader handed over",
+  leaseLost: "its lease had run out, and no quorum confirmed it",
+  ready: "it had read its disk",
+  exchangeComplete: "its data is as new as a trusted quorum's",
+  exchangeFailed: "it could not compare with a trusted quorum",
+};
+
+function describeStep(entry: LogEntry, causes: Causes, find: FindTransition): string {
+  const { record } = entry;
+  const text = eventText(entry, find);
+  const { replies } = record.data;
+  const from = Array.isArray(replies) && replies.length > 0 ? ` (answers: ${(replies as string[]).join(", ")})` : "";
+  const cause = causes.causeOf(entry);
+  const by = cause?.how === "message" && from === "" ? `, sent by ${cause.entry.record.node}` : "";
+  const to = record.kind === "stopped" ? "stopped" : placeOf(record.after);
+  return `${record.node}: ${placeOf(record.before)} → ${to}, as ${text}${from}${by}.`;
+}
+
+function eventText({ record }: LogEntry, find: FindTransition): string {
+  const transition = find(record.machine, record.transitions[0] ?? "");
+  const label = transition?.label ?? record.event;
+  if (label === "quorumMet") {
+    const goal = { prepare: "a quorum promised", prelead: "a quorum accepted the new epoch" }[placeOf(record.before)];
+    if (goal !== undefined) return goal;
+    return transition?.guard === "else" || transition?.guard === undefined
+      ? "a quorum answered and named no leader"
+      : `a quorum answered [${transition.guard}]`;
+  }
+  const guard = transition === undefined || transition.guard === "" ? "" : ` [${transition.guard}]`;
+  return phrases[`${label}${guard}`] ?? phrases[label] ?? `of ${label}${guard}`;
+}

@@ -1,0 +1,48 @@
+/** `quorate coverage --report recording`: the planned tests and what they cover, for `quorate inspect --recording`. */
+import type { Plan, Report } from "#coverage/coverage";
+import { playedTests } from "#coverage/emit/playback";
+import { withNames } from "#coverage/emit/transition-names";
+import { chartDefinition } from "../chart/definition.ts";
+import { boxesOf } from "./active-state.ts";
+import { type Definitions, type HelloFrame, type PlannedTest, streamVersion } from "./stream.ts";
+
+export function testRecording(plan: Plan, { taken, visited, uncovered, names }: Report): string {
+  const { name, machine } = plan.model;
+  const definition = chartDefinition(machine);
+  const named = withNames(names);
+  const list = playedTests(plan);
+  const hello: HelloFrame = {
+    type: "hello",
+    version: streamVersion,
+    cluster: `tests of ${name}`,
+    mode: "recording",
+    controls: false,
+    commands: [],
+    values: false,
+    counts: "",
+  };
+  const definitions: Definitions = {
+    type: "definitions",
+    machines: [{ name, definition }],
+    tests: {
+      list,
+      counts: { transitions: taken, states: visited, cells: cellsOf(list) },
+      missing: uncovered.map(({ id, reason }) => ({ id, reason: named(reason) })),
+    },
+  };
+  return `${JSON.stringify(hello)}\n${JSON.stringify(definitions)}\n`;
+}
+
+/** How often each event was handled in each box of the chart. */
+function cellsOf(tests: readonly PlannedTest[]): Record<string, number> {
+  const cells: Record<string, number> = {};
+  for (const { steps } of tests) {
+    for (const [at, { event }] of steps.entries()) {
+      for (const box of event === "" ? [] : boxesOf(steps[at - 1]?.states ?? [])) {
+        const cell = `${box} ${event}`;
+        cells[cell] = (cells[cell] ?? 0) + 1;
+      }
+    }
+  }
+  return cells;
+}

@@ -1,0 +1,256 @@
+/** The chart with its tools: the choice of view, zoom, search, a table view and export. */
+import { signal } from "@preact/signals";
+import { overviewOf, wholeView } from "../../chart/parts.ts";
+import type { MachineChart } from "../../history/stream.ts";
+import { follow, followed, isFollowing, zoomBy } from "./camera.ts";
+import { CellTable } from "./cell-table.tsx";
+import { Chart } from "./chart.tsx";
+import { ChartTable } from "./chart-table.tsx";
+import { chooseView, type Drawn, drawn, revealState, view } from "./chart-view.ts";
+import { saveChart } from "./export.ts";
+import { fit } from "./fit.ts";
+import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
+import { charts } from "../state/model.ts";
+import { go, route } from "../state/route.ts";
+import { chart, clientMachines, group, groups, hasTokens, isDurable, lastMove } from "../state/selection.ts";
+import { PointedSource } from "../workbench/source-links.tsx";
+import { eventText, guardText, wayText } from "../widgets/text.ts";
+import { tests } from "../application/tests.ts";
+import { Viewport, zoomStep } from "./viewport.tsx";
+import { Badge, Checkbox, Choice } from "../widgets/widgets.tsx";
+import { isWorkbench, workbench } from "../workbench/workbench.ts";
+import { request } from "../workbench/workbench-requests.ts";
+import { childMachines, hasParent, openMachine } from "./child-machines.ts";
+
+const isTableShown = signal(false);
+const problem = signal("");
+
+const layoutText = {
+  final: "",
+  pending: "Improving the layout …",
+  failed: "No better layout was found in time. Collapse states, or use the table.",
+};
+
+const childPrompt = "Open a child …";
+const listText = "Too large for arrows: see “Overview”.";
+
+function statusText({ view: shown, layout }: Drawn): string {
+  if (shown.listAspect !== undefined) return listText;
+  return layoutText[layout] || (shown.hasEventNames === true ? "“Details” has guards and actions." : "");
+}
+
+export function ChartPane() {
+  const [current, picture] = [chart.value, drawn.value];
+  if (current === null) return <section class="pane chart-pane" aria-label="Statechart" />;
+  const trouble = problem.value || (isHeatShown.value ? heatProblem.value : "");
+  return (
+    <section class="pane chart-pane" aria-label="Statechart" data-layout={picture?.layout}>
+      <div class="toolbar">
+        <Subject chart={current} />
+        <Tools chart={current} />
+      </div>
+      <Viewport>{picture !== null && <Chart key={picture.place} drawing={picture.drawing} />}</Viewport>
+      {isTableShown.value && <ChartTable chart={current} />}
+      {isHeatShown.value && <CellTable chart={current} />}
+      <div class="toolbar">
+        <LastTransition />
+        <PointedSource />
+        <span class={trouble === "" ? "hint" : "problem"} role="status">
+          {trouble || (picture === null ? "" : statusText(picture))}
+        </span>
+        {isDurable.value && childMachines.value.length > 0 && (
+          <Choice
+            label="Child machine"
+            names={[childPrompt, ...childMachines.value.map((child) => child.name)]}
+            chosen={childPrompt}
+            choose={openMachine}
+          />
+        )}
+        {!isWorkbench.value && !isDurable.value && <Heat />}
+        <button
+          type="button"
+          aria-pressed={isTableShown.value}
+          onClick={() => (isTableShown.value = !isTableShown.value)}
+        >
+          Table
+        </button>
+        <div class="joined" role="group" aria-label="Save the chart">
+          {(["SVG", "PNG", "Mermaid"] as const).map((format) => (
+            <button
+              key={format}
+              type="button"
+              title={`Save as ${format}`}
+              onClick={() => void saveChart(current, format).catch((error: Error) => (problem.value = error.message))}
+            >
+              {format}
+            </button>
+          ))}
+        </div>
+      </div>
+    </section>
+  );
+}
+
+/** Selects the machine, and the owner of the shown actors. */
+function Subject({
+  chart: {
+    name,
+    definition: { id },
+  },
+}: {
+  readonly chart: MachineChart;
+}) {
+  const inFile = workbench.value?.machines ?? [];
+  if (!hasTokens.value)
+    return (
+      <div class="subject grow">
+        {hasParent.value && (
+          <button type="button" onClick={() => openMachine(null)}>
+            ‹ Parent
+          </button>
+        )}
+        {inFile.length > 1 ? (
+          <Choice
+            label="Machine"
+            names={inFile}
+            chosen={name}
+            choose={(next) => void request({ type: "machine", name: next })}
+          />
+        ) : (
+          <h2 class="cut">{isWorkbench.value || tests.value !== null ? name : id}</h2>
+        )}
+        <Trail />
+      </div>
+    );
+  const { view: page } = route.value;
+  const machines = page === "locks" ? clientMachines : charts.value.map((each) => each.name);
+  return (
+    <div class="subject grow">
+      {page === "cluster" ? (
+        <h2>Replicas of</h2>
+      ) : (
+        <Choice label="Machine" names={machines} chosen={name} choose={(machine) => go({ machine })} />
+      )}
+      {groups.value.some(Boolean) && (
+        <Choice label="Ensemble" names={groups.value} chosen={group.value} choose={(next) => go({ group: next })} />
+      )}
+      {page === "chart" && <Trail />}
+    </div>
+  );
+}
+
+/** Shows the common ancestors of the followed states, whose names may be off screen. */
+function Trail() {
+  const [first = [], ...others] = followed.value.map((path) => path.split("."));
+  const end = first.findIndex((key, at) => others.some((keys) => keys[at] !== key));
+  const text = (end === -1 ? first : first.slice(0, end)).map((key) => `› ${key}`).join(" ");
+  return (
+    <span class="hint cut" title={text}>
+      {text}
+    </span>
+  );
+}
+
+function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
+  const find = (field: HTMLInputElement): void => {
+    const wanted = field.value.trim().toLowerCase();
+    const matching = definition.states.filter(({ path }) => path.toLowerCase().includes(wanted));
+    const state =
+      matching.find(({ path, label }) => [path.toLowerCase(), label.toLowerCase()].includes(wanted)) ?? matching[0];
+    problem.value = state === undefined ? "No state has this name." : "";
+    if (state === undefined) return;
+    follow(wanted === "");
+    if (wanted !== "") revealState(state.path);
+  };
+  return (
+    <>
+      <input
+        type="search"
+        class="find"
+        aria-label="Find a state"
+        placeholder="Find a state"
+        onKeyDown={({ key, currentTarget }) => key === "Enter" && find(currentTarget)}
+      />
+      <div class="joined" role="group" aria-label="What is drawn">
+        <button
+          type="button"
+          title="Top-level states, without events"
+          aria-pressed={JSON.stringify(view.value) === JSON.stringify(overviewOf(definition, hasTokens.value))}
+          onClick={() => chooseView(overviewOf(definition, hasTokens.value))}
+        >
+          Overview
+        </button>
+        <button
+          type="button"
+          title="All states and events"
+          aria-pressed={view.value.hasLabels && view.value.collapsed.length === 0}
+          onClick={() => chooseView(wholeView)}
+        >
+          Details
+        </button>
+      </div>
+      <div class="joined" role="group" aria-label="Zoom">
+        <button
+          type="button"
+          aria-label="Zoom out"
+          title="Zoom out (-, or Ctrl and wheel)"
+          onClick={() => zoomBy(1 / zoomStep)}
+        >
+          −
+        </button>
+        <button
+          type="button"
+          aria-label="Zoom in"
+          title="Zoom in (+, or Ctrl and wheel)"
+          onClick={() => zoomBy(zoomStep)}
+        >
+          +
+        </button>
+        <button type="button" title="Show all of the chart, in as much detail as fits (0)" onClick={fit}>
+          Fit
+        </button>
+        <button
+          type="button"
+          title="Keep the active state in sight (F)"
+          aria-pressed={isFollowing.value}
+          onClick={() => (isFollowing.value ? (isFollowing.value = false) : follow(true))}
+        >
+          Follow
+        </button>
+      </div>
+    </>
+  );
+}
+
+function LastTransition() {
+  const entry = lastMove.value;
+  if (entry?.record.kind !== "step")
+    return (
+      <p class="grow cut hint">{`Drag to move. Ctrl and wheel zoom.${isWorkbench.value ? " Click a state for its source." : ""}`}</p>
+    );
+  const cause = `${eventText(entry)}${guardText(entry)}`;
+  return (
+    <p class="grow cut last-transition" data-last-transition title={`Last transition: ${wayText(entry)}, ${cause}`}>
+      {hasTokens.value && <Badge name={entry.record.node} />} <strong>{wayText(entry)}</strong> <code>{cause}</code>
+    </p>
+  );
+}
+
+function Heat() {
+  return (
+    <>
+      <Checkbox label="how often seen" state={isHeatShown} near />
+      {isHeatShown.value && countsFile.value !== "" && (
+        <select
+          data-heat-source
+          aria-label="Seen where"
+          value={heatSource.value}
+          onChange={(event) => chooseHeat(event.currentTarget.value === "file" ? "file" : "here")}
+        >
+          <option value="file">{`in ${countsFile.value}`}</option>
+          <option value="here">by this inspector</option>
+        </select>
+      )}
+    </>
+  );
+}

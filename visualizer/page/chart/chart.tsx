@@ -1,0 +1,313 @@
+/** Renders a drawing, and marks the active states and the last transition. */
+import { computed } from "@preact/signals";
+import type { VNode } from "preact";
+import { useMemo } from "preact/hooks";
+import { arrowHead, initialMark } from "../../chart/arrow.ts";
+import { seatsOf, titleRow, titleY, token } from "../../chart/boxes.ts";
+import type { Box, Drawing, Edge, Rectangle, TextLine } from "../../chart/drawing.ts";
+import { overlap, roundedPath } from "../../chart/geometry.ts";
+import { isWithin } from "../../chart/parts.ts";
+import { shorten, titleLength } from "../../chart/text.ts";
+import { annotationOf } from "../../application/step-outcome.ts";
+import { readable, scale, sight } from "./camera.ts";
+import { requestedState, toggleState } from "./chart-view.ts";
+import { heatLevel, heatOf } from "./heat.ts";
+import { memo, steady, useDerived } from "../widgets/memo.ts";
+import { Paced } from "../state/pace.ts";
+import { colourOf } from "../widgets/palette.ts";
+import { hasTokens, lastMove, lastTaken, places, shown } from "../state/selection.ts";
+import { placesOfState, placesOfTransitions, pointAtState, withPlaces } from "../workbench/source-links.tsx";
+import { enabled, takeOnClick } from "../workbench/workbench-requests.ts";
+import { durableActor, listedState, tallies, toggleListed } from "../durable/durable-state.ts";
+import { StatePills } from "./state-pills.tsx";
+
+/** If a drawing has more shapes than this, only the visible ones are in the document. */
+const maxShapes = 400;
+
+/** Whether texts would be too small to read. They are then omitted, and the names of states are enlarged. */
+const isFar = computed(() => scale.value < readable);
+const hasFailed = computed(
+  () => durableActor.value?.hasCrashed ?? annotationOf(lastMove.value?.record, "@status") === "error",
+);
+/** The last step of each node, including steps within a top-level state. */
+const recent = steady(() =>
+  shown.value.flatMap(({ lastStep }) =>
+    String(lastStep?.record.before) === String(lastStep?.record.after) ? [] : (lastStep?.record.transitions ?? []),
+  ),
+);
+
+/** Each shape watches what marks it, so a step renders only the shapes that it changes. */
+export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
+  const part = drawing.boxes.length + drawing.edges.length > maxShapes ? sight.value : null;
+  const { states, arrows, labels } = useMemo(() => shapesOf(drawing, part), [drawing]);
+  const isInSight = (area: Rectangle): boolean => part === null || overlap(area, part);
+  const visible = (shapes: readonly DrawnShape[]) =>
+    shapes.filter(({ area }) => isInSight(area)).map(({ node }) => node);
+  return (
+    <svg
+      class={isFar.value ? "chart far" : "chart"}
+      width={drawing.width * scale.value}
+      height={drawing.height * scale.value}
+      viewBox={`0 0 ${drawing.width} ${drawing.height}`}
+      role="group"
+      aria-label={`Statechart ${drawing.machine}`}
+    >
+      {visible(states)}
+      <Chips drawing={drawing} />
+      {visible(arrows)}
+      <Pulses drawing={drawing} />
+      {isFar.value ? <FarNames boxes={drawing.boxes.filter(isInSight)} /> : visible(labels)}
+      <StatePills boxes={drawing.boxes.filter(isInSight)} />
+    </svg>
+  );
+});
+
+interface DrawnShape {
+  readonly area: Rectangle;
+  readonly node: VNode;
+}
+
+/**
+ * The initially visible shapes are drawn at once. The others are drawn a few in each frame, as they come near the view.
+ */
+function shapesOf({ boxes, edges }: Drawing, first: Rectangle | null) {
+  const shape = (key: string, area: Rectangle, content: VNode): DrawnShape => ({
+    area,
+    node:
+      first === null ? (
+        content
+      ) : (
+        <Paced key={key} perFrame={8} isUrgent={overlap(area, first)}>
+          {content}
+        </Paced>
+      ),
+  });
+  return {
+    states: boxes.map((box) => shape(box.path, box, <State key={box.path} box={box} />)),
+    arrows: edges.map((edge) => shape(edge.id, areaOf(edge), <Arrow key={edge.id} edge={edge} />)),
+    labels: edges
+      .filter(({ label }) => label.width > 0)
+      .map((edge) => shape(edge.id, edge.label, <Label key={edge.id} edge={edge} />)),
+  };
+}
+
+function areaOf({ points }: Edge): Rectangle {
+  const [xs, ys] = [points.map(({ x }) => x), points.map(({ y }) => y)];
+  const [x, y] = [Math.min(...xs), Math.min(...ys)];
+  return { x, y, width: Math.max(...xs) - x + 1, height: Math.max(...ys) - y + 1 };
+}
+
+function Chips({ drawing }: { readonly drawing: Drawing }) {
+  return drawing.chips.map((chip) => (
+    <g key={chip.id} class="chip" transform={at(chip)}>
+      {chip.title !== undefined && <title>{chip.title}</title>}
+      <rect width={chip.width} height={chip.height} rx="13" />
+      <Lines lines={chip.lines} taken={lastTaken.value} />
+    </g>
+  ));
+}
+
+function Pulses({ drawing }: { readonly drawing: Drawing }) {
+  const [taken, serial] = [lastTaken.value, lastMove.value?.serial];
+  return drawing.edges
+    .filter((edge) => hasAny(edge, taken))
+    .map(({ id, points }) => <path key={`${id} ${serial}`} class="pulse" pathLength={1} d={roundedPath(points)} />);
+}
+
+function hasAny({ transitions }: Edge, ids: readonly string[]): boolean {
+  return transitions.some((id) => ids.includes(id));
+}
+
+function isEnabled(ids: readonly string[]): boolean {
+  return ids.some((id) => enabled.value.has(id));
+}
+
+function useMark(edge: Edge): string {
+  return useDerived(
+    edge,
+    () =>
+      `${hasAny(edge, lastTaken.value) ? " last" : hasAny(edge, recent.value) ? " recent" : ""}${isEnabled(edge.transitions) ? " enabled" : ""}`,
+  );
+}
+
+function at({ x, y }: Rectangle): string {
+  return `translate(${x} ${y})`;
+}
+
+/** Returns how often these transitions were taken, or undefined while the heat map is hidden. */
+function timesTaken(ids: readonly string[]): number | undefined {
+  const heat = heatOf();
+  return heat === null || ids.length === 0 ? undefined : ids.reduce((sum, id) => sum + (heat.transitions[id] ?? 0), 0);
+}
+
+function heatClass(seen: number | undefined): string {
+  return seen === undefined ? "" : ` heat${heatLevel(seen)}`;
+}
+
+function Arrow({ edge }: { readonly edge: Edge }) {
+  const mark = useMark(edge);
+  const seen = timesTaken(edge.transitions);
+  const onClick = takeOnClick(edge.transitions);
+  return (
+    <g class={`edge ${edge.kind}${mark}${heatClass(seen)}`} data-edge={edge.id} data-seen={seen} onClick={onClick}>
+      <title>{withPlaces(edge.title, placesOfTransitions(edge.transitions))}</title>
+      {onClick !== undefined && <path class="hit-area" d={roundedPath(edge.points)} />}
+      <path class="line" d={roundedPath(edge.points)} />
+      <path class="head" d={arrowHead(edge.points)} />
+    </g>
+  );
+}
+
+function Label({ edge }: { readonly edge: Edge }) {
+  const [{ label, title, transitions }, mark] = [edge, useMark(edge)];
+  return (
+    <g class={`edge-label${mark}`} transform={at(label)} onClick={takeOnClick(transitions)}>
+      <title>{withPlaces(title, placesOfTransitions(transitions))}</title>
+      <rect width={label.width} height={label.height} rx="6" />
+      <Lines lines={label.lines} taken={mark.startsWith(" last") ? lastTaken.value : undefined} />
+      {heatOf() !== null && <Count seen={timesTaken(transitions)} x={label.width} />}
+    </g>
+  );
+}
+
+function Count({ seen, x }: { readonly seen: number | undefined; readonly x: number }) {
+  if (seen === undefined || isFar.value) return null;
+  return (
+    <text class={seen === 0 ? "count-mark never" : "count-mark"} x={x - 2} y="-3" text-anchor="end">
+      {seen === 0 ? "never" : `${seen}×`}
+    </text>
+  );
+}
+
+function Lines({
+  lines,
+  taken = [],
+}: {
+  readonly lines: readonly TextLine[];
+  readonly taken: readonly string[] | undefined;
+}) {
+  return (isFar.value ? [] : lines).map(({ x, y, spans, transitions }) => {
+    const isTaken = transitions.some((id) => taken.includes(id));
+    const mark = isTaken ? "hit" : timesTaken(transitions) === 0 ? "never" : "";
+    return (
+      <text
+        key={y}
+        x={x}
+        y={y}
+        class={isEnabled(transitions) ? `${mark} enabled` : mark || undefined}
+        onClick={takeOnClick(transitions)}
+      >
+        {spans.map(({ tone, text }, index) => (
+          <tspan key={index} class={tone}>
+            {text}
+          </tspan>
+        ))}
+      </text>
+    );
+  });
+}
+
+function State({ box }: { readonly box: Box }) {
+  const { path, width, height } = box;
+  const here = useDerived(box, () =>
+    places.value
+      .filter(({ at }) => at.some((active) => isWithin(active, path)))
+      .map(({ node }) => node)
+      .join(", "),
+  );
+  const isRequested = useDerived(box, () => requestedState.value === path || listedState.value === path);
+  const heat = heatOf();
+  const seen = heat === null ? undefined : (heat.states[path] ?? 0);
+  const marks = `${box.isRegion ? " region" : ""}${here === "" ? "" : " on"}${isRequested ? " sought" : ""}${here !== "" && hasFailed.value ? " failed" : ""}`;
+  return (
+    <g
+      class={`state ${box.children}${marks}${heatClass(seen)}`}
+      data-state={path}
+      transform={at(box)}
+      role="group"
+      aria-label={here === "" ? path : `${path}: ${hasTokens.value ? here : "active"}`}
+      onClick={() => (tallies.peek().length > 0 && box.children === "none" ? toggleListed(path) : pointAtState(path))}
+    >
+      <title>{withPlaces(box.title, placesOfState(path))}</title>
+      <rect class="box" width={width} height={height} rx="8" />
+      {box.type === "final" && <rect class="box inner" x="3" y="3" width={width - 6} height={height - 6} rx="5" />}
+      {box.initial && <path class="head" d={initialMark} />}
+      {!isFar.value && (
+        <text class="title" x={box.labelX} y={titleY}>
+          {box.label}
+        </text>
+      )}
+      {box.lines.length > 0 && <Lines lines={box.lines} taken={here === "" ? undefined : lastTaken.value} />}
+      {box.children !== "none" && <Toggle box={box} />}
+      {hasTokens.value && here !== "" && <Tokens box={box} names={here.split(", ")} />}
+      {seen !== undefined && <Count seen={seen} x={width} />}
+    </g>
+  );
+}
+
+function Toggle({ box: { path, children, head } }: { readonly box: Box }) {
+  return (
+    <g
+      class="fold"
+      role="button"
+      tabindex={0}
+      aria-expanded={children === "shown"}
+      aria-label={`States within ${path}`}
+      onClick={() => toggleState(path)}
+      onKeyUp={({ key }) => key === "Tab" && (requestedState.value = path)}
+      onKeyDown={(event) => {
+        if (event.key !== "Enter" && event.key !== " ") return;
+        event.preventDefault();
+        toggleState(path);
+      }}
+    >
+      <rect x="3" y="3" width={head.width - 6} height={titleRow - 6} rx="6" />
+      <path d={children === "shown" ? "M13 16l4.5 4.5l4.5-4.5" : "M15 13.5l4.5 4.5l-4.5 4.5"} />
+    </g>
+  );
+}
+
+/** Tokens have room of their own in top-level states, so they cover nothing. Inner states get a dot for each node. */
+function Tokens({ box, names }: { readonly box: Box; readonly names: readonly string[] }) {
+  if (box.depth > 0 && box.children === "shown") return null;
+  if (box.depth > 0 || isFar.value)
+    return names
+      .slice(0, 5)
+      .map((name, index) => <circle key={index} class={`mark c${colourOf(name)}`} cx={16 + 12 * index} r="5.5" />);
+  return seatsOf(box, names).map(({ name, text, x }) => (
+    <g key={x} class={`token c${colourOf(name)}`} data-token={name} data-at={box.path}>
+      <title>{name || names.join(", ")}</title>
+      <rect x={x} {...token} rx="10" />
+      <text x={x + token.width / 2} y={titleY - 1} text-anchor="middle">
+        {text}
+      </text>
+    </g>
+  ));
+}
+
+/**
+ * Draws the names of states at 11 pixels or more, where they fit. At the smallest scales only top-level states have
+ * room.
+ */
+function FarNames({ boxes }: { readonly boxes: readonly Box[] }) {
+  const size = Math.max(14, 11.1 / scale.value);
+  const isVeryFar = size > titleRow - 4;
+  return (
+    <g class="far-names" font-size={size} stroke-width={isVeryFar ? size / 3 : 0} aria-hidden="true">
+      {boxes.map(({ path, label, x, y, width, height, depth, children, labelX }) => {
+        const isHeading = children === "shown" && !isVeryFar;
+        const available = width - (children === "none" || isVeryFar ? 4 : labelX);
+        const letters = Math.floor((label.length * (available + 16)) / ((titleLength(label) * size) / 14));
+        if (letters < Math.min(4, label.length) || size > height || (isVeryFar && depth > 0)) return null;
+        const place = isHeading
+          ? { x: x + labelX, y: y + titleRow / 2 }
+          : { x: x + width - available / 2 - 2, y: y + height / 2 };
+        return (
+          <text key={path} {...place} dy="0.35em" text-anchor={isHeading ? "start" : "middle"}>
+            {shorten(label, letters)}
+          </text>
+        );
+      })}
+    </g>
+  );
+}

@@ -1,0 +1,56 @@
+/** A small picture of the whole chart that marks the visible part. Pressing or dragging in it moves the camera there. */
+import type { Drawing } from "../../chart/drawing.ts";
+import { isWithin } from "../../chart/parts.ts";
+import { frame, offset, panBy, scale } from "./camera.ts";
+import { memo } from "../widgets/memo.ts";
+import { places } from "../state/selection.ts";
+
+const maxSize = { width: 160, height: 120 };
+
+export function Minimap({ drawing }: { readonly drawing: Drawing }) {
+  const [{ width, height }, zoom, { x, y }] = [frame.value, scale.value, offset.value];
+  if (drawing.width * zoom <= width + 2 && drawing.height * zoom <= height + 2) return null;
+  const factor = Math.min(Math.min(maxSize.width, width / 4) / drawing.width, maxSize.height / drawing.height);
+  const centre = (event: PointerEvent): void => {
+    event.stopPropagation();
+    if (event.buttons !== 1) return;
+    const map = event.currentTarget as Element;
+    map.setPointerCapture(event.pointerId);
+    const { left, top } = map.getBoundingClientRect();
+    const [pointX, pointY] = [(event.clientX - left) / factor, (event.clientY - top) / factor];
+    panBy(width / 2 - pointX * zoom - offset.peek().x, height / 2 - pointY * zoom - offset.peek().y);
+  };
+  return (
+    <svg
+      class="minimap"
+      width={drawing.width * factor}
+      height={drawing.height * factor}
+      viewBox={`0 0 ${drawing.width} ${drawing.height}`}
+      role="img"
+      aria-label="Minimap"
+      onPointerDown={centre}
+      onPointerMove={centre}
+    >
+      <Outlines drawing={drawing} />
+      <ActiveStates drawing={drawing} />
+      <rect class="minimap-window" x={-x / zoom} y={-y / zoom} width={width / zoom} height={height / zoom} />
+    </svg>
+  );
+}
+
+function outline(boxes: Drawing["boxes"]): string {
+  return boxes.map(({ x, y, width, height }) => `M${x} ${y}h${width}v${height}h${-width}Z`).join("");
+}
+
+/** All states are one path, so a chart of a thousand states adds one element. */
+const Outlines = memo(({ drawing }: { readonly drawing: Drawing }) => (
+  <path class="minimap-states" d={outline(drawing.boxes)} />
+));
+
+const ActiveStates = memo(({ drawing }: { readonly drawing: Drawing }) => {
+  const leaves = places.value.flatMap(({ at }) => at);
+  const active = drawing.boxes.filter(
+    ({ path, children }) => children !== "shown" && leaves.some((leaf) => isWithin(leaf, path)),
+  );
+  return <path class="minimap-active" d={outline(active)} />;
+});

@@ -1,0 +1,173 @@
+/** The three cards of the cluster view: health, the leader of each ensemble, and the last change with its cause. */
+import { computed, untracked } from "@preact/signals";
+import { groupOf, isElection } from "../../history/active-state.ts";
+import { explainElection } from "../../cluster/election-explanation.ts";
+import { entryOf } from "../../history/world.ts";
+import { HealthCard } from "./health-card.tsx";
+import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
+import { steady } from "../widgets/memo.ts";
+import { cursor, marks, moves, nodes, slowMaterial } from "../state/model.ts";
+import { reads } from "../state/reads.ts";
+import { go } from "../state/route.ts";
+import { ensembles, findTransition, group, leaders } from "../state/selection.ts";
+import { cell, clockText } from "../widgets/text.ts";
+import { Badge } from "../widgets/widgets.tsx";
+
+const maxNamed = 3;
+/** Elections within this interval usually share one cause, such as a killed node. */
+const sameCauseMs = 5000;
+
+const ensembleStatus = steady(() =>
+  ensembles.value
+    .map((ensemble) => {
+      const leader = leaders.value.get(ensemble);
+      return { ensemble, leader: leader?.node ?? "", epoch: cell(leader?.context["epoch"]) };
+    })
+    .sort((a, b) => (ensembles.value.length > maxNamed ? Number(b.leader === "") - Number(a.leader === "") : 0)),
+);
+
+export function Overview() {
+  return (
+    <div class="glance">
+      <HealthCard />
+      <Leaders />
+      <LastChange />
+    </div>
+  );
+}
+
+function Leaders() {
+  const more = ensembleStatus.value.length - maxNamed;
+  return (
+    <section class="pane card" aria-label="Leaders">
+      <h2>Leaders {more > 0 && <span class="count">{`${more} more in the table`}</span>}</h2>
+      {ensembleStatus.value.length === 0 && <p class="empty">Leaders appear here when an ensemble runs.</p>}
+      {ensembleStatus.value.slice(0, maxNamed).map(({ ensemble, leader, epoch }) => (
+        <p key={ensemble} class="leads cut" data-leader={leader}>
+          {leader === "" ? "Nobody" : <Badge name={leader} />} leads <strong>{ensemble}</strong>{" "}
+          {leader !== "" && <span class="hint">{`in epoch ${epoch}`}</span>}
+        </p>
+      ))}
+    </section>
+  );
+}
+
+/** The newest election. Among elections within `sameCauseMs`, that of the displayed ensemble is preferred. */
+const election = computed(() => {
+  const all = moves.value.filter(({ serial, record }) => serial <= (cursor.value ?? Infinity) && isElection(record));
+  const since = (all.at(-1)?.time ?? 0) - sameCauseMs;
+  return all.findLast(({ time, record }) => time > since && groupOf(record.actor) === group.value) ?? all.at(-1);
+});
+
+/** Explaining an election scans all entries, so it is recomputed only when a leader or a node changes. */
+const explanation = computed(() => {
+  reads(slowNodes.value);
+  const entry = election.value;
+  return entry === undefined ? null : untracked(() => explainElection(entry, slowMaterial.value, findTransition));
+});
+
+/** The nodes, sampled only when `moves` or the cursor changes, so that they match `slowMaterial`. */
+const slowNodes = computed(() => {
+  reads(moves.value, cursor.value);
+  return nodes.peek();
+});
+
+/** The last node that went down after the newest election, unless the explanation of that election already names it. */
+const lostNode = steady(() => {
+  const since = explanation.value?.election.serial ?? 0;
+  const entries = marks.value
+    .filter(({ serial }) => serial > since && serial <= (cursor.value ?? Infinity))
+    .flatMap(entryOf);
+  const gone = entries.findLast(
+    (entry) =>
+      entry.what === "node" && entry.node.state === "gone" && nodes.value.get(entry.node.node)?.state === "gone",
+  );
+  if (gone?.what !== "node" || explanation.value?.lines.some(({ entry }) => entry.serial === gone.serial) === true)
+    return null;
+  return { node: gone.node.node, time: gone.time };
+});
+
+interface ShownChange {
+  readonly ensemble: string;
+  readonly leader: string;
+  readonly previous: string;
+  readonly epoch: number;
+  readonly time: number;
+  readonly why: string;
+}
+
+/** The newest change, whether the inspector observed it or the nodes remember it. One that a later epoch has replaced is never shown. */
+const lastChange = steady<ShownChange | null>(() => {
+  const candidates = leaderChanges.value.map((change): ShownChange => ({
+    ...change,
+    time: change.electedAtMs,
+    why: changeCause(change),
+  }));
+  if (explanation.value !== null) {
+    const { old, lines, group: ensemble, election } = explanation.value;
+    const { node: leader, at: time, context } = election.record;
+    const why = `${lines[0]?.text ?? ""} Then a majority elected ${leader}.`;
+    candidates.unshift({ ensemble, leader, previous: old, epoch: Number(context["epoch"]), time, why });
+  }
+  const current = candidates.filter(({ ensemble, epoch }) => {
+    const epochs = [
+      leaders.value.get(ensemble)?.context["epoch"],
+      ...candidates.map((other) => other.ensemble === ensemble && other.epoch),
+    ];
+    return !epochs.some((other) => Number(other) > epoch);
+  });
+  const recent = current.filter(({ time }) => current.every((other) => other.time - time < sameCauseMs));
+  return recent.find(({ ensemble }) => ensemble === group.value) ?? recent[0] ?? null;
+});
+
+function LastChange() {
+  const [change, lost] = [lastChange.value, lostNode.value];
+  // A node that went down while no page was open is marked as gone only when the next page opens, after the election that it caused.
+  if (
+    lost !== null &&
+    !(
+      change?.previous === lost.node &&
+      change.leader !== lost.node &&
+      change.time !== explanation.value?.election.record.at
+    )
+  )
+    return (
+      <section class="pane card" aria-label="Last change">
+        <h2>
+          Last change <span class="count">{clockText(lost.time)}</span>
+        </h2>
+        <p class="verdict" role="status">{`${lost.node} is gone`}</p>
+        <p>It was stopped, killed or cut off. No leader has been elected since.</p>
+      </section>
+    );
+  if (change === null)
+    return (
+      <section class="pane card" aria-label="Last change">
+        <h2>Last change</h2>
+        <p class="verdict">The last election is not known</p>
+        <p>
+          To see one, stop a leader under{" "}
+          <button type="button" class="link" onClick={() => go({ view: "controls" })}>
+            Controls
+          </button>
+          .
+        </p>
+      </section>
+    );
+  return (
+    <section class="pane card" aria-label="Last change" data-last-election={change.leader}>
+      <h2>
+        Last change <span class="count">{clockText(change.time)}</span>
+      </h2>
+      <p class="verdict" role="status">
+        {changeTitle(change)}
+      </p>
+      <p>
+        <strong>Why:</strong> {`${change.why} `}
+        <button type="button" class="link" onClick={() => go({ view: "why", group: change.ensemble })}>
+          All steps
+        </button>
+      </p>
+    </section>
+  );
+}

@@ -1,0 +1,138 @@
+/** Lists the actors of a kind in pages, by status, state and id. */
+import type { Signal } from "@preact/signals";
+import { type ActorCensus, type ActorFilter, actorFilters, actorsPerPage } from "../../cluster/actor-views.ts";
+import { listedState } from "./durable-state.ts";
+import { Problem, type Reply } from "../widgets/reply.tsx";
+import { go, route } from "../state/route.ts";
+import { durationText } from "../widgets/text.ts";
+import { TableHead } from "../widgets/widgets.tsx";
+
+export type ListQuery = { readonly filter: ActorFilter; readonly text: string; readonly page: number };
+
+const number = (count: number): string => count.toLocaleString("en-US");
+const filterNames: Readonly<Record<ActorFilter, string>> = {
+  all: "actors",
+  active: "active",
+  done: "done",
+  error: "crashed",
+  failing: "failing",
+  dropped: "with drops",
+};
+
+export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensus>; query: Signal<ListQuery> }>) {
+  const ask = (change: Partial<ListQuery>): void => void (query.value = { ...query.value, page: 0, ...change });
+  if (reply.result === undefined)
+    return (
+      <section class="pane durable" aria-label="Ids">
+        {reply.problem === undefined ? <p class="empty">Counting …</p> : <Problem reply={reply} />}
+      </section>
+    );
+  const { totals, isComplete, states, rows, page, unlisted, due, oldestDueMs } = reply.result;
+  // The counted states include those that only older versions of the machine have.
+  const paths = [...new Set(["", ...states.map(({ path }) => path), listedState.value])].sort();
+  return (
+    <section class="pane durable" aria-label="Ids" aria-busy={reply.isStale}>
+      <p class="buttons" data-census={isComplete ? totals.all : "counting"}>
+        {actorFilters.map((filter) => (
+          <button
+            key={filter}
+            type="button"
+            data-filter={filter}
+            aria-pressed={filter === query.value.filter}
+            onClick={() => {
+              listedState.value = "";
+              ask({ filter, text: "" });
+            }}
+          >
+            {`${number(totals[filter])} ${filterNames[filter]}`}
+          </button>
+        ))}
+        {!isComplete && "so far"}
+      </p>
+      {due > 0 && <p>{`Jobs that wait for a worker: ${number(due)}, the oldest for ${durationText(oldestDueMs)}.`}</p>}
+      <form
+        class="buttons"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (query.value.text !== "") go({ node: query.value.text });
+        }}
+      >
+        <select
+          class="choice"
+          aria-label="State"
+          value={listedState.value}
+          onChange={(event) => {
+            listedState.value = event.currentTarget.value;
+            ask({});
+          }}
+        >
+          {paths.map((path) => (
+            <option key={path} value={path}>
+              {path || "Any state"}
+            </option>
+          ))}
+        </select>
+        <input
+          type="search"
+          class="grow"
+          aria-label="Id"
+          placeholder="Find an id"
+          size={8}
+          maxLength={256}
+          value={query.value.text}
+          onInput={(event) => ask({ text: event.currentTarget.value })}
+        />
+      </form>
+      <Rows key={page} rows={rows} />
+      <Pages {...reply.result} ask={ask} />
+      {unlisted > 0 && <p class="problem">{`${number(unlisted)} actors are not listed: see quorate actors list.`}</p>}
+    </section>
+  );
+}
+
+function Pages({ rows, page, matches, ask }: ActorCensus & { readonly ask: (change: Partial<ListQuery>) => void }) {
+  const first = page * actorsPerPage;
+  return (
+    <p class="buttons">
+      <span class="grow" data-matches={matches}>
+        {matches === 0
+          ? "No actor matches."
+          : `${number(first + 1)}–${number(first + rows.length)} of ${number(matches)}`}
+      </span>
+      <button type="button" disabled={page === 0} onClick={() => ask({ page: page - 1 })}>
+        Previous
+      </button>
+      <button type="button" disabled={first + rows.length >= matches} onClick={() => ask({ page: page + 1 })}>
+        Next
+      </button>
+    </p>
+  );
+}
+
+function Rows({ rows }: Pick<ActorCensus, "rows">) {
+  return (
+    <div class="actor-rows">
+      <table hidden={rows.length === 0}>
+        <TableHead columns={["id", "state", "idle for"]} />
+        <tbody>
+          {rows.map(({ id, status, state, atMs, isFailing }) => (
+            <tr key={id} data-actor={id} aria-current={id === route.value.node || undefined}>
+              <th scope="row">
+                <button type="button" class="link" onClick={() => go({ node: id })}>
+                  {id}
+                </button>
+              </th>
+              <td>
+                {state}{" "}
+                {(isFailing || status === "error") && (
+                  <strong class="problem">{status === "error" ? "crashed" : "failing"}</strong>
+                )}
+              </td>
+              <td>{durationText(Date.now() - atMs)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}

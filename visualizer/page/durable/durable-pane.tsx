@@ -1,0 +1,187 @@
+/** The tab "Actors": the durable actors of an ensemble. Ids, states and contexts are rendered only as text. */
+import { batch, useSignal } from "@preact/signals";
+import { useEffect, useLayoutEffect } from "preact/hooks";
+import type { ActorCensus, ActorView, FailingActors, KindChart } from "../../cluster/actor-views.ts";
+import { shorten } from "../../chart/text.ts";
+import { follow } from "../chart/camera.ts";
+import { ChartPane } from "../chart/chart-pane.tsx";
+import { DurableActor } from "./durable-actor.tsx";
+import { DurableList, type ListQuery } from "./durable-list.tsx";
+import { durableActor, durableChart, type KindName, listedState, tallies } from "./durable-state.ts";
+import { refit } from "../chart/fit.ts";
+import { isHeatShown } from "../chart/heat.ts";
+import { hello, isLive } from "../state/model.ts";
+import { Problem, useReply } from "../widgets/reply.tsx";
+import { go, route } from "../state/route.ts";
+import { store, stores } from "../state/selection.ts";
+import { Choice } from "../widgets/widgets.tsx";
+import "../styles/durable.css";
+
+/** The search for failing actors reads from every store. */
+const searchPauseMs = 5000;
+
+export function DurablePane() {
+  const ensemble = store.value;
+  const canRead = hello.value.commands.includes("actors.kinds");
+  const kinds = useReply<string[]>("actors.kinds", canRead && ensemble !== "" ? { ensemble } : null);
+  const kind = route.value.machine ?? kinds.result?.[0];
+  // The address keeps the default, so that a new kind does not take its place.
+  useLayoutEffect(() => {
+    if (kind !== undefined) go({ machine: kind }, true);
+  }, [kind, route.value.machine]);
+  return (
+    <>
+      <section class="pane durable durable-head" aria-label="Actors">
+        <div class="buttons">
+          <h2>Actors of</h2>
+          <Choice
+            label="Ensemble"
+            names={stores.value}
+            chosen={ensemble}
+            choose={(group) => go({ group, machine: null, node: null })}
+          />
+          {kind !== undefined && (
+            <Choice
+              label="Kind"
+              names={[...new Set([...(kinds.result ?? []), kind])]}
+              chosen={kind}
+              choose={(machine) => go({ machine, node: null })}
+            />
+          )}
+          {canRead && <Failing />}
+        </div>
+        {canRead && !isLive.value && (
+          <p class="joint" role="status">
+            The timeline is paused, but this tab shows the present. An actor's past is in its history.
+          </p>
+        )}
+        <Problem reply={kinds} />
+        {!canRead && <p class="empty">This inspector has no client. Start it with quorate up or quorate inspect.</p>}
+        {kinds.result?.length === 0 && (
+          <p class="empty">
+            This ensemble has no durable actors. Start one with <code>durable(machine, {"{ store }"})</code> of
+            quorate/actors.
+          </p>
+        )}
+      </section>
+      {canRead && kind !== undefined && <Kind key={`${ensemble}/${kind}`} ensemble={ensemble} kind={kind} />}
+    </>
+  );
+}
+
+function Failing() {
+  const { result } = useReply<FailingActors>("actors.failing", {}, { pauseMs: searchPauseMs });
+  const { actors = [], isCut = false, unread = [] } = result ?? {};
+  return (
+    <>
+      {actors.length > 0 && <strong class="problem">Failing in this cluster:</strong>}
+      {actors.map(({ ensemble, kind, id }) => (
+        <button
+          key={`${ensemble}/${kind}/${id}`}
+          type="button"
+          class="cut"
+          data-failing={id}
+          title={`in ${ensemble}`}
+          onClick={() => go({ group: ensemble, machine: kind, node: id })}
+        >
+          {`${kind} ${shorten(id, 40)}`}
+        </button>
+      ))}
+      {isCut && <span>and more</span>}
+      {unread.length > 0 && <span class="problem">{`No answer from ${shorten(unread.join(", "), 100)}`}</span>}
+    </>
+  );
+}
+
+/** What a person has opened within one actor: a child machine, one of its instances, and an entry of the history. */
+interface Focus {
+  readonly id: string | null;
+  readonly src: readonly string[];
+  readonly member?: string | undefined;
+  readonly step?: number | undefined;
+}
+
+function Kind({ ensemble, kind }: KindName) {
+  const id = route.value.node;
+  const query = useSignal<ListQuery>({ filter: "all", text: "", page: 0 });
+  const opened = useSignal<Focus>({ id, src: [] });
+  const focus: Focus = opened.value.id === id ? opened.value : { id, src: [] };
+  const { src } = focus;
+  const census = useReply<ActorCensus>(
+    "actors.count",
+    { ensemble, kind, ...query.value, state: listedState.value },
+    { keepsStale: true },
+  );
+  const version = census.result?.chartVersion;
+  const source = { ensemble, kind, src };
+  const chart = useReply<KindChart>("actors.chart", version === undefined ? null : source, { version });
+  const actor = useReply<ActorView>(
+    "actors.get",
+    id === null ? null : { ensemble, kind, id, member: focus.member ?? "" },
+  );
+  const { family = [], steps = [] } = actor.result ?? {};
+  const member = family.find(({ address }) => address === focus.member) ?? family[0];
+  const instance = family.find((one) => String(one.src) === String(src));
+  const past = steps.find(({ step }) => step === focus.step);
+  const paths = String(member?.src) === String(src) ? (past ?? member)?.paths : undefined;
+  const hasCrashed = past === undefined && member?.status === "error";
+
+  useEffect(() => {
+    if (src.length > 0 && focus.member === undefined && instance !== undefined)
+      opened.value = { ...focus, member: instance.address };
+  }, [instance?.address]);
+  useLayoutEffect(() => {
+    const open = (next: readonly string[]): void => void (opened.value = { id: route.peek().node, src: next });
+    isHeatShown.value = false;
+    durableChart.value =
+      chart.result === undefined ? null : { ...chart.result, name: [kind, ...src].join("-"), source, open };
+  }, [chart.result]);
+  useLayoutEffect(
+    () => void (tallies.value = src.length === 0 ? (census.result?.states ?? []) : []),
+    [census.result, src.length],
+  );
+  useLayoutEffect(() => {
+    const at = paths?.filter((path) => !paths.some((other) => other.startsWith(`${path}.`)));
+    durableActor.value =
+      at === undefined
+        ? null
+        : { actor: kind, machine: kind, node: kind, at, context: {}, lastMove: null, lastStep: null, hasCrashed };
+  }, [String(paths), hasCrashed]);
+  // The pane of an actor takes a part of the chart's width.
+  useEffect(refit, [id === null]);
+  useEffect(() => follow(true), [id, focus.step]);
+  useLayoutEffect(() => clearChart, []);
+
+  return (
+    <>
+      <DurableList reply={census} query={query} />
+      {chart.problem === undefined ? (
+        <ChartPane />
+      ) : (
+        <section class="pane" aria-label="Statechart">
+          <Problem reply={chart} />
+        </section>
+      )}
+      {id !== null && (
+        <DurableActor
+          key={id}
+          target={{ ensemble, kind, id }}
+          reply={actor}
+          member={member}
+          step={focus.step}
+          showStep={(step) => (opened.value = { ...focus, step })}
+          showMember={(one) => (opened.value = { id, src: one.src, member: one.address })}
+        />
+      )}
+    </>
+  );
+}
+
+function clearChart(): void {
+  batch(() => {
+    durableChart.value = null;
+    durableActor.value = null;
+    tallies.value = [];
+    listedState.value = "";
+  });
+}

@@ -1,0 +1,156 @@
+/**
+ * The details of one log entry: changes of the context, running timers, effects, messages, its cause and its
+ * consequences.
+ */
+import type { Json } from "#machines/protocol/trace";
+import { Causes, sentBy } from "../../cluster/causes.ts";
+import { differences } from "../../history/difference.ts";
+import { annotationOf, payloadOf } from "../../application/step-outcome.ts";
+import type { StreamEntry, LogEntry } from "../../history/stream.ts";
+import { charts, look, pastProblem, selected, stretch } from "../state/model.ts";
+import { findTransition, isProgram } from "../state/selection.ts";
+import { Author, TableHead } from "../widgets/widgets.tsx";
+import {
+  cell,
+  entryText,
+  eventText,
+  guardsThatRefused,
+  guardText,
+  jsonText,
+  timeText,
+  wayText,
+} from "../widgets/text.ts";
+
+export function DetailPane() {
+  const entry = selected.value;
+  return (
+    <section class="pane detail" aria-label="Detail">
+      <h2>Detail</h2>
+      {pastProblem.value !== "" && (
+        <p class="problem" role="alert">
+          {pastProblem.value}
+        </p>
+      )}
+      {entry === null ? (
+        <p class="empty">Choose a line of the log, an arrow of the sequence, or a mark of the timeline.</p>
+      ) : entry.what === "record" ? (
+        <RecordDetail entry={entry} />
+      ) : (
+        <p data-detail={entry.serial}>{`${timeText(entry.time)} ${entryText(entry)}`}</p>
+      )}
+    </section>
+  );
+}
+
+function RecordDetail({ entry }: { readonly entry: LogEntry }) {
+  const { record } = entry;
+  const causes = new Causes(stretch.value);
+  const before = causes.before(entry);
+  const changes = before === null ? [] : differences(before.record.context, record.context);
+  const cause = causes.causeOf(entry);
+  const effects = causes.effectsOf(entry);
+  const sent = isProgram.value ? [] : sentBy(entry);
+  const refused = isProgram.value ? guardsThatRefused(record) : [];
+  const sender = annotationOf(record, "@from") ?? "";
+  const timers = timersOf(record.machine, record.after);
+  return (
+    <div data-detail={entry.serial}>
+      <p class="headline-record">
+        <Author record={record} /> <strong>{wayText(entry) || eventText(entry)}</strong>
+      </p>
+      <dl>
+        <Fact name="event">{`${eventText(entry)}${guardText(entry)}`}</Fact>
+        <Fact name="actor">{record.actor}</Fact>
+        {sender !== "" && <Fact name="sent by">{sender}</Fact>}
+        {refused.length > 0 && <Fact name="false guards">{refused.join(", ")}</Fact>}
+        <Fact name="when">{timeText(record.at)}</Fact>
+        {record.cause !== "" && <Fact name="request">{record.cause}</Fact>}
+        {record.effects.length > 0 && <Fact name="effects">{record.effects.join(", ")}</Fact>}
+        {timers.length > 0 && <Fact name="timers">{timers.join(", ")}</Fact>}
+        {sent.length > 0 && <Fact name="sent">{sent.map(({ to, kind }) => `${kind} to ${to}`).join(", ")}</Fact>}
+      </dl>
+      <Pairs
+        title="Event"
+        data={Object.entries(isProgram.value ? payloadOf(record.data) : record.data).filter(
+          ([name]) => isProgram.value || name !== "sent",
+        )}
+      />
+      <table class="difference">
+        <caption>{before === null ? "Context (no step before it is known)" : "Context, what changed"}</caption>
+        {changes.length > 0 && <TableHead columns={["field", "before", "after"]} />}
+        <tbody>
+          {changes.map((change) => (
+            <tr key={change.path}>
+              <th scope="row">{change.path}</th>
+              <td>
+                <del>{jsonText(change.before)}</del>
+              </td>
+              <td>
+                <ins>{jsonText(change.after)}</ins>
+              </td>
+            </tr>
+          ))}
+          {changes.length === 0 && (
+            <tr>
+              <td colSpan={3}>{before === null ? "–" : "nothing"}</td>
+            </tr>
+          )}
+        </tbody>
+      </table>
+      <Pairs title="Context after it" data={Object.entries(record.context)} />
+      <ul class="jumps" aria-label="Causes and effects">
+        {cause !== null && (
+          <Jump to={cause.entry} label={cause.how === "message" ? "caused by a message of:" : "step before:"} />
+        )}
+        {effects.slice(0, 8).map((effect) => (
+          <Jump key={effect.serial} to={effect} label="caused:" />
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function Fact({ name, children }: { readonly name: string; readonly children: string }) {
+  return (
+    <>
+      <dt>{name}</dt>
+      <dd>{children}</dd>
+    </>
+  );
+}
+
+function Pairs({ title, data }: { readonly title: string; readonly data: readonly (readonly [string, Json])[] }) {
+  if (data.length === 0) return null;
+  return (
+    <details>
+      <summary>{title}</summary>
+      <dl>
+        {data.map(([name, value]) => (
+          <Fact key={name} name={name}>
+            {isProgram.value ? jsonText(value) : cell(value)}
+          </Fact>
+        ))}
+      </dl>
+    </details>
+  );
+}
+
+function Jump({ to, label }: { readonly to: StreamEntry; readonly label: string }) {
+  return (
+    <li>
+      <button type="button" data-jump={to.serial} onClick={() => look(to)}>
+        {`${label} ${entryText(to)}`}
+      </button>
+    </li>
+  );
+}
+
+/** Returns the delays of the actor's active states, whose timers are running. */
+function timersOf(machine: string, after: readonly string[]): string[] {
+  const definition = charts.value.find(({ name }) => name === machine)?.definition;
+  const isIn = (path: string): boolean => after.some((at) => at === path || at.startsWith(`${path}.`));
+  const own =
+    definition?.transitions.filter(({ source, eventType }) => eventType.startsWith("xstate.after.") && isIn(source)) ??
+    [];
+  return [...new Set(own.map(({ id }) => findTransition(machine, id)?.label.slice("after ".length) ?? ""))];
+}

@@ -1,0 +1,180 @@
+/** The log pane shows the filtered entries as lines, newest first. */
+import { reads } from "../state/reads.ts";
+import { computed, signal } from "@preact/signals";
+import { filterFields, parseFilter } from "../../history/filter.ts";
+import { groupOfRecord, isMove, nameOf } from "../../history/active-state.ts";
+import { annotationOf, childErrorOf, isIgnored } from "../../application/step-outcome.ts";
+import type { StreamEntry, LogEntry } from "../../history/stream.ts";
+import { cursor, hello, isLive, look, missed, moves, news, slowStretch } from "../state/model.ts";
+import { chart, group, isProgram } from "../state/selection.ts";
+import { memo } from "../widgets/memo.ts";
+import { go, route } from "../state/route.ts";
+import { entryText, eventText, guardText, timeText, wayText } from "../widgets/text.ts";
+import { Author, Checkbox } from "../widgets/widgets.tsx";
+import { Windowed } from "../widgets/windowed.tsx";
+
+const rowHeight = 28;
+const maxSkewMs = 2000;
+
+const isEveryStepShown = signal(false);
+
+const filter = computed(() => parseFilter(route.value.filter));
+
+/** Beside a chart, the log shows only that chart's entries. In its own view it shows all of them. */
+const matching = computed<readonly StreamEntry[]>(() => {
+  const isWhole = route.value.view === "log";
+  const name = chart.value?.name;
+  const isWanted = (entry: StreamEntry): boolean => {
+    if (!filter.value(entry)) return false;
+    if (entry.what !== "record") return entry.what === "note" || isWhole;
+    const { record } = entry;
+    if (isProgram.value) return record.kind !== "snapshot";
+    if (record.kind === "snapshot" || (!isEveryStepShown.value && !isMove(record))) return false;
+    return isWhole || (record.machine === name && groupOfRecord(record) === group.value);
+  };
+  reads(news.value);
+  // Heartbeats and messages add no line to a list of moves.
+  const here = isProgram.value || isEveryStepShown.value || !isLive.value ? slowStretch.value : slowStretch.peek();
+  const from = here[0]?.serial ?? 0;
+  const older = isEveryStepShown.value ? [] : moves.value.filter(({ serial }) => serial < from);
+  const newer = isLive.value ? [] : moves.value.filter(({ serial }) => serial > (here.at(-1)?.serial ?? 0));
+  const wanted = [older, here, newer].flatMap((part: readonly StreamEntry[]) => part.filter(isWanted));
+  // Nodes send their records in batches, so the order of arrival is not the order of events. The simulator skews its
+  // clocks on purpose.
+  return isProgram.value || hello.value.mode === "recording"
+    ? wanted
+    : wanted.sort((a, b) => sortTime(a) - sortTime(b));
+});
+
+/** A node's own time orders its records, unless its clock is so far off that their arrival is the better guide. */
+function sortTime(entry: StreamEntry): number {
+  return entry.what === "record" && Math.abs(entry.record.at - entry.time) < maxSkewMs ? entry.record.at : entry.time;
+}
+
+/** Returns the listed entries, oldest first, for stepping through them. */
+export function listed(): readonly StreamEntry[] {
+  return matching.peek();
+}
+
+/** The previous result is kept, so that unchanged lines give the same array. */
+let lastLines: readonly StreamEntry[] = [];
+const lines = computed(() => {
+  const next = matching.value;
+  if (next.length !== lastLines.length || next.some((entry, at) => entry !== lastLines[at])) lastLines = next;
+  return lastLines;
+});
+
+export function LogPane() {
+  const entries = lines.value;
+  const newestFirst = entries.toReversed();
+  const at = cursor.value;
+  return (
+    <section class="pane log" aria-label="Log of transitions">
+      <h2>
+        Transitions <span class="count">{entries.length}</span>
+        {!isProgram.value && <Checkbox label="steps inside states too" state={isEveryStepShown} />}
+      </h2>
+      <FilterBox />
+      {missed.value > 0 && (
+        <p class="gap" data-gap>
+          {`${missed.value} records are not shown: they came faster than they can be read. Scrub to a moment to see those that the inspector kept.`}
+        </p>
+      )}
+      <Windowed
+        rows={newestFirst}
+        rowHeight={rowHeight}
+        label="Transitions, newest first"
+        empty={
+          route.value.filter === ""
+            ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "Stop a leader under Controls to see an election."}`
+            : "No line matches. Shorten the filter."
+        }
+        reveal={at === null ? -1 : newestFirst.findIndex(({ serial }) => serial === at)}
+        row={(entry, _, top) => (
+          <Row key={`${entry.serial}${entry.what}`} entry={entry} top={top} isChosen={entry.serial === at} />
+        )}
+      />
+    </section>
+  );
+}
+
+export function FilterBox() {
+  const fields = isProgram.value ? ["actor", "machine", "event", "from", "to"] : filterFields;
+  return (
+    <input
+      type="search"
+      class="filter"
+      aria-label={`Filter: words like ${fields.map((name) => `${name}:`).join(" ")}`}
+      placeholder={isProgram.value ? "Filter: event:submit to:done" : "Filter: event:commit to:probe node:n1"}
+      title={`Words that all must hold: ${fields.map((name) => `${name}:…`).join(" ")}, or any text; -word excludes.`}
+      value={route.value.filter}
+      onInput={(event) => go({ filter: event.currentTarget.value }, true)}
+    />
+  );
+}
+
+function Row({
+  entry,
+  top,
+  isChosen,
+}: {
+  readonly entry: StreamEntry;
+  readonly top: number;
+  readonly isChosen: boolean;
+}) {
+  const style = { top: `${top}px` };
+  const chosen = isChosen ? " chosen" : entry.serial > (cursor.value ?? Infinity) ? " later" : "";
+  if (entry.what !== "record") {
+    return (
+      <li class={`row note ${entry.what}${chosen}`} data-note={entry.what} style={style}>
+        <button type="button" class="row-button" onClick={() => look(entry)}>
+          <time>{timeText(entry.time)}</time>
+          <span class="whole">{entryText(entry)}</span>
+        </button>
+      </li>
+    );
+  }
+  const { record } = entry;
+  const choose = (): void => {
+    if (isProgram.value) go({ node: nameOf(record.actor) }, true);
+    look(entry);
+  };
+  return (
+    <li
+      class={`row${isMove(record) || isProgram.value ? "" : " quiet"}${outcomeClass(record)}${chosen}`}
+      data-log={entry.serial}
+      style={style}
+    >
+      <button type="button" class="row-button" aria-pressed={isChosen} onClick={choose}>
+        <Step entry={entry} />
+      </button>
+    </li>
+  );
+}
+
+function outcomeClass(record: LogEntry["record"]): string {
+  if (!isProgram.value) return "";
+  const hasFailed = annotationOf(record, "@status") === "error" || childErrorOf(record) !== undefined;
+  return hasFailed ? " failed" : isIgnored(record) ? " quiet ignored" : "";
+}
+
+const Step = memo(({ entry }: { readonly entry: LogEntry }) => {
+  const [{ record }, event, guard] = [entry, eventText(entry), guardText(entry)];
+  return (
+    <>
+      <time>{timeText(record.at)}</time>
+      <Author record={record} />
+      <span class="way" title={`${wayText(entry)}\n${record.before.join(", ")} → ${record.after.join(", ")}`}>
+        {route.value.view === "log" && record.machine !== chart.value?.name ? `${record.machine}: ` : ""}
+        {wayText(entry)}
+      </span>
+      <span
+        class="cause"
+        title={`${event}${guard}${record.effects.length > 0 ? `\n${record.effects.join(", ")}` : ""}`}
+      >
+        {event}
+        <span class="guard">{guard}</span>
+      </span>
+    </>
+  );
+});

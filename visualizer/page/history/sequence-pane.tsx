@@ -1,0 +1,246 @@
+/** A sequence diagram of the messages between nodes, in causal order, with one lane for each node. */
+import { computed, signal } from "@preact/signals";
+import { useRef } from "preact/hooks";
+import { isMove } from "../../history/active-state.ts";
+import { actorSequenceOf, outsideLane } from "../../application/actor-sequence.ts";
+import { parseFilter } from "../../history/filter.ts";
+import { isOfGroup, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../../cluster/sequence.ts";
+import type { StreamEntry } from "../../history/stream.ts";
+import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "../state/model.ts";
+import { actors, ensembles, group, isProgram } from "../state/selection.ts";
+import { steady } from "../widgets/memo.ts";
+import { Paced } from "../state/pace.ts";
+import { colourOf } from "../widgets/palette.ts";
+import { FilterBox } from "./log-pane.tsx";
+import { reads } from "../state/reads.ts";
+import { route, go } from "../state/route.ts";
+import { eventText, timeText, wayText } from "../widgets/text.ts";
+import { Checkbox, Choice } from "../widgets/widgets.tsx";
+import { Windowed } from "../widgets/windowed.tsx";
+
+const rowHeight = 28;
+/** On a phone, lanes are closer and times omit their milliseconds, so that three nodes fit side by side. */
+const isNarrow = matchMedia("(max-width: 700px)").matches;
+const laneWidth = isNarrow ? 94 : 170;
+const leftMargin = isNarrow ? 58 : 84;
+/** The approximate width of one letter of a label, in pixels. */
+const letterWidth = 7.3;
+/** A label keeps at least this many letters, even if it then overlaps the next lane. */
+const minLetters = 26;
+/** The room for the text beside the last lane's dots, in pixels. */
+const rightMargin = 170;
+/** The limit for entries in the diagram, because the causal ordering reads all of them. */
+const maxEntries = 3000;
+/** The lower limit for entries while the diagram is live. */
+const maxLiveEntries = 300;
+/** The number of rows that fit into a tall window. */
+const screenful = 32;
+
+const areHeartbeatsShown = signal(false);
+const isEverythingShown = signal(false);
+
+/** The shown entries. While the diagram is live, they are renewed only once a second. */
+const entries = computed(() => {
+  reads(calm.value);
+  return isLive.value
+    ? { all: slowMaterial.peek(), here: slowStretch.peek() }
+    : { all: slowMaterial.value, here: slowStretch.value };
+});
+
+const members = steady(() =>
+  actors.value
+    .filter(({ actor }) => actor.startsWith(`peer:${route.value.group ?? group.value}/`))
+    .map(({ node }) => node),
+);
+
+const sequence = computed(() => {
+  const holds = parseFilter(route.value.filter);
+  if (isProgram.value) {
+    const steps = slowStretch.value.filter(holds).slice(-maxEntries);
+    return { ...actorSequenceOf(steps, { event: eventText, outcome: wayText }), skipped: 0 };
+  }
+  const owner = route.value.group ?? group.value;
+  const isWanted = (entry: StreamEntry, own: string): boolean => {
+    if (!isOfGroup(entry, own, owner) || !holds(entry)) return false;
+    if (entry.what !== "record" || isEverythingShown.value) return true;
+    const { record } = entry;
+    return (
+      record.machine === "peer" || record.machine === "messages" || record.machine === "exchange" || isMove(record)
+    );
+  };
+  const { all, here } = entries.value;
+  const diagramOf = (part: readonly StreamEntry[]) => {
+    const { lanes, rows } = sequenceOf(part, isWanted, here[0]?.serial ?? 0);
+    // The lanes of members keep their positions, even if they have no messages.
+    const own = [...new Set([...members.value, ...lanes.filter((lane) => nodes.value.has(lane))])].sort();
+    return {
+      lanes: [...new Set([...own, ...lanes])],
+      rows: rows.filter((row) => areHeartbeatsShown.value || !row.isHeartbeat),
+    };
+  };
+  const material = newestUpTo(all, cursor.value);
+  const skipped = countSkipped(material);
+  // Under load all rows are replaced each second, so one screen of them is enough.
+  const few =
+    skipped > 0 && isLive.value && route.value.filter === "" ? diagramOf(material.slice(-2 * screenful)) : null;
+  return { ...(few !== null && few.rows.length >= screenful ? few : diagramOf(material)), skipped };
+});
+
+/** Returns the entries around the selected moment, or the newest ones. */
+function newestUpTo(all: readonly StreamEntry[], at: number | null): readonly StreamEntry[] {
+  const most = at !== null ? Infinity : route.value.filter === "" ? maxLiveEntries : maxEntries;
+  const material: StreamEntry[] = [];
+  for (let index = all.length - 1; index >= 0 && material.length < most; index -= 1)
+    if (areHeartbeatsShown.value || !isRoutine(all[index]!)) material.push(all[index]!);
+  material.reverse();
+  if (at === null || material.length <= maxEntries) return material;
+  const index = material.findIndex(({ serial }) => serial >= at);
+  const end = Math.max(maxEntries, index + maxEntries / 2);
+  return material.slice(Math.max(0, end - maxEntries), end);
+}
+
+export function SequencePane() {
+  const { lanes, rows, skipped } = sequence.value;
+  const at = cursor.value;
+  // While the diagram is live, each row on the screen reuses its elements. All rows change in the same frame,
+  // because a mixture of old and new ones would show an order that never was.
+  const end = useRef(0);
+  if (at === null) end.current = rows.length;
+  const width = leftMargin + Math.max(1, lanes.length) * laneWidth + rightMargin;
+  return (
+    <section class="pane sequence" aria-label="Sequence of messages">
+      <h2>
+        Sequence <span class="count">{rows.length}</span>
+        {!isProgram.value && <Checkbox label="heartbeats" state={areHeartbeatsShown} />}
+        {!isProgram.value && <Checkbox label="every machine" state={isEverythingShown} near />}
+      </h2>
+      {!isProgram.value && (
+        <div class="buttons">
+          <Choice
+            label="Ensemble"
+            names={ensembles.value}
+            chosen={route.value.group ?? group.value}
+            choose={(name) => go({ group: name })}
+          />
+          <FilterBox />
+        </div>
+      )}
+      {skipped > 0 && (
+        <p
+          class="gap"
+          data-untold
+        >{`${skipped} more messages are not shown. Under load, a node reports only the first ones of each second.`}</p>
+      )}
+      <div class="sequence-scroll" tabIndex={0} role="region" aria-label="Sequence, scrolls sideways">
+        <div class="sequence-body" style={{ width: `${width}px` }}>
+          <div class="lane-heads" aria-hidden="true">
+            {lanes.map((lane, index) => (
+              <span key={lane} style={{ left: `${leftMargin + index * laneWidth}px`, width: `${laneWidth}px` }}>
+                <span class={`badge ${laneClass(lane)}`} title={lane}>
+                  {laneName(lane)}
+                </span>
+              </span>
+            ))}
+          </div>
+          <Paced perFrame={1} isUrgent={at !== null}>
+            <Windowed
+              rows={rows}
+              rowHeight={rowHeight}
+              label="Messages, oldest first"
+              empty={
+                isProgram.value
+                  ? "No event has been sent yet."
+                  : "No message matches. Write a key under Keys, or show the heartbeats."
+              }
+              follow={isLive.value}
+              reveal={at === null ? -1 : rows.findIndex(({ entry }) => entry.serial >= at)}
+              row={(row, index, top) => (
+                <li key={index - end.current} class="seq-row" style={{ top: `${top}px` }}>
+                  <Row row={row} lanes={lanes} width={width} isChosen={row.entry.serial === at} />
+                </li>
+              )}
+            />
+          </Paced>
+        </div>
+      </div>
+    </section>
+  );
+}
+
+function laneName(lane: string): string {
+  if (isProgram.value) return lane.split("/").at(-1) ?? lane;
+  return lane.length > 16 ? `${lane.slice(0, 6)}…${lane.slice(-4)}` : lane;
+}
+
+/** Clients have no colour of their own. */
+function laneClass(lane: string): string {
+  if (isProgram.value && lane !== outsideLane) return `c${colourOf(laneName(lane))}`;
+  return nodes.value.has(lane) ? `c${colourOf(lane)}` : "client";
+}
+
+/** Shortens a label to the width. The row's title and the detail pane have the full text. */
+function shortened(label: string, width: number): string {
+  const letters = Math.max(minLetters, Math.floor(width / letterWidth));
+  return label.length <= letters ? label : `${label.slice(0, letters - 1)}…`;
+}
+
+interface RowProps {
+  readonly row: SequenceRow;
+  readonly lanes: readonly string[];
+  readonly width: number;
+  readonly isChosen: boolean;
+}
+
+function Row({ row, lanes, width, isChosen }: RowProps) {
+  const { entry, from, to, kind, isUnseen } = row;
+  // The keys of locks begin with a character that no font has.
+  const label = row.label.replace("\0", "");
+  const xOf = (lane: string): number => leftMargin + (Math.max(0, lanes.indexOf(lane)) + 0.5) * laneWidth;
+  const [start, end] = [xOf(from), xOf(to)];
+  const isArrow = kind === "message" && start !== end;
+  const step = end > start ? 1 : -1;
+  const middle = (start + end) / 2;
+  const text = `${isArrow ? `${from} to ${to}: ` : `${from} `}${label}${isUnseen ? ", no step of the receiver is known" : ""}`;
+  return (
+    <button
+      type="button"
+      title={text}
+
+      onClick={() => look(entry)}
+      class={`row-button ${kind}${isUnseen ? " unseen" : ""}${isChosen ? " chosen" : ""}`}
+      data-arrow={isArrow ? `${from}>${to}` : undefined}
+      data-label={label}
+      data-serial={entry.serial}
+    >
+      <span class="hidden">{text}</span>
+      <svg width={width} height={rowHeight} aria-hidden="true">
+        <path class="lane" d={lanes.map((lane) => `M${xOf(lane)} 0V${rowHeight}`).join("")} />
+        <text class="seq-time" x="2" y="18">
+          {timeText(entry.what === "record" ? entry.record.at : entry.time).slice(0, isNarrow ? 8 : 12)}
+        </text>
+        {isArrow ? (
+          <>
+            <path class="arrow" d={`M${start} 16L${end - step * 8} 22`} />
+            {isUnseen ? (
+              <text x={end - step * 14} y="25" class="lost" text-anchor="middle">
+                ?
+              </text>
+            ) : (
+              <path class="arrow-head" d={`M${end} 22.5l${-step * 10} -5.5v8Z`} />
+            )}
+            <text class="seq-label" x={middle} y="14" text-anchor="middle">
+              {shortened(label, Math.abs(end - start))}
+            </text>
+          </>
+        ) : (
+          <>
+            <circle class={`seq-dot ${laneClass(from)}`} cx={start} cy="14" r="5" />
+            <text class="seq-label" x={start + 10} y="18">
+              {shortened(label, width - start - 10)}
+            </text>
+          </>
+        )}
+      </svg>
+    </button>
+  );
+}

@@ -1,0 +1,44 @@
+/** The ensembles and nodes that the cluster has, whether they answer or not. */
+import { computed, signal } from "@preact/signals";
+import { nodeOf } from "#machines/protocol/identifiers";
+import { groupOf, placeOf, viewsOf } from "../../history/active-state.ts";
+import { steady } from "../widgets/memo.ts";
+import { isLive, nodes, world } from "./model.ts";
+
+/** The names in the last survey. They stand in where nodes do not trace their cluster state, as earlier releases. */
+export const surveyedEnsembles = signal<readonly string[]>([]);
+
+let lastListed: readonly unknown[] = [];
+
+/** The cluster state of the root ensemble's leader, else that of any node, else the last one that was seen. */
+export const listed = computed(() => {
+  const { actors } = world.value;
+  const names = [...nodes.value.keys()];
+  const leader = names.filter((node) => placeOf(actors.get(`peer:root/${node}`)?.at ?? []) === "leading");
+  const lines = [...leader, ...names]
+    .map((node) => actors.get(`members:${node}`)?.context["lines"])
+    .find(Array.isArray);
+  return (lastListed = lines ?? lastListed);
+});
+
+const entries = steady(() => {
+  const all = new Map<string, readonly string[]>(isLive.value ? surveyedEnsembles.value.map((name) => [name, []]) : []);
+  for (const line of listed.value) {
+    const [name = "", ...own] = String(line).split(" ");
+    all.set(name, own);
+  }
+  for (const { machine, actor, context } of world.value.actors.values())
+    if (machine === "peer" && (all.get(groupOf(actor)) ?? []).length === 0)
+      all.set(groupOf(actor), viewsOf([context])[0]?.map(nodeOf) ?? []);
+  return [...all];
+});
+
+/** The nodes of each ensemble. The list is empty if they are not known. */
+export const members = computed(() => new Map(entries.value));
+
+/** This includes the members that went down before the inspector started. */
+export const nodeNames = steady(() =>
+  [...new Set([...nodes.value.keys(), ...[...members.value.values()].flat()])].sort((a, b) =>
+    a.localeCompare(b, "en", { numeric: true }),
+  ),
+);

@@ -1,0 +1,197 @@
+/** Which chart is shown, and which actors are on it. */
+import { computed, effect } from "@preact/signals";
+import type { EnsembleSize } from "#machines/protocol/consensus/size";
+import type { LocksReport } from "#machines/protocol/trace";
+import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../../history/active-state.ts";
+import { placementCommand, type PlacementView } from "../../cluster/placement-view.ts";
+import type { ActorNow, LogEntry } from "../../history/stream.ts";
+import { command } from "./connection.ts";
+import { steady } from "../widgets/memo.ts";
+import { charts, hello, nodes, world, phase } from "./model.ts";
+import { go, route } from "./route.ts";
+import { notShards, storeNameOf } from "./shards.ts";
+import { played, tests } from "../application/tests.ts";
+import { isWorkbench, simulated } from "../workbench/workbench.ts";
+import { durableActor, durableChart } from "../durable/durable-state.ts";
+import { listed, members, surveyedEnsembles } from "./members.ts";
+import { reads } from "./reads.ts";
+
+export const cluster = computed(() => hello.value.cluster);
+
+/** Whether the page shows an application's machines instead of a cluster. */
+export const isProgram = computed(() => hello.value.cluster === "");
+
+/** Whether the chart is that of a kind of durable actor. */
+export const isDurable = computed(() => !isProgram.value && route.value.view === "actors");
+
+/** Several actors share a chart only in a cluster. */
+export const hasTokens = computed(() => !isProgram.value && !isDurable.value && tests.value === null);
+
+export const actors = computed(() => [...world.value.actors.values()]);
+
+/** For an application: the actor that the address names, or else the first one. */
+export const chosenActor = computed(
+  () => simulated.value ?? actors.value.find(({ actor }) => nameOf(actor) === route.value.node) ?? actors.value[0],
+);
+
+/** These charts run in clients, so the page has only the leader's view of them. */
+export const clientMachines = ["lock", "candidate", "session"];
+
+export const chart = computed(() => {
+  const named = (wanted: string | null | undefined) => charts.value.find(({ name }) => name === wanted);
+  if (isWorkbench.value) return charts.value[0] ?? null;
+  if (isProgram.value) return named(chosenActor.value?.machine) ?? null;
+  if (isDurable.value) return durableChart.value;
+  const { view, machine } = route.value;
+  const wanted =
+    view === "cluster" ? "peer" : view === "locks" && !clientMachines.includes(machine ?? "") ? "lock" : machine;
+  return named(wanted) ?? charts.value[0] ?? null;
+});
+
+export const isOfClients = computed(() => hasTokens.value && clientMachines.includes(chart.value?.name ?? ""));
+
+function groupsOf(wanted: string | undefined): string[] {
+  return [
+    ...new Set(actors.value.filter(({ machine }) => machine === wanted).map(({ actor }) => groupOf(actor))),
+  ].sort();
+}
+
+const everListed = new Set<string>();
+
+/** The chosen ensemble stays in this list even if no node knows it any more. */
+export const ensembles = steady(() => {
+  const names = new Set(members.value.keys());
+  for (const name of names) everListed.add(name);
+  const wanted = route.value.group;
+  return usersFirst([...(wanted !== null && everListed.has(wanted) ? names.add(wanted) : names)]);
+});
+
+/** A change of this value calls for a new survey. */
+const answering = steady(() => [groupsOf("peer"), listed.value.length]);
+
+effect(() => {
+  reads(answering.value, nodes.value);
+  if (phase.value !== "open" || !hello.value.commands.includes(placementCommand)) return;
+  void command(placementCommand, {}).then(({ ok, result }) => {
+    if (!ok) return;
+    const view = result as unknown as PlacementView;
+    notShards.value = view.notShards;
+    surveyedEnsembles.value = view.silent;
+  });
+});
+
+/** The store that the address names, whether it exists or not. Without one, it is the first. */
+export const store = computed(() => storeNameOf(route.value.group ?? ensembles.value[0] ?? ""));
+
+/** The names that hold keys: the ensembles, with each keyspace in place of its shards. */
+export const stores = steady(() => [...new Set([...ensembles.value.map(storeNameOf), store.value])].filter(Boolean));
+
+// A view that can write keeps its default in the address, so that no change of the cluster changes the target.
+effect(() => {
+  const { view, group: chosen } = route.value;
+  if ((view === "keys" || view === "actors") && chosen === null && store.value !== "") go({ group: store.value }, true);
+});
+
+/** Whether the address names an owner that holds no keys, such as the node of a `liveness` chart. */
+export const hasOtherOwner = computed(() => {
+  const wanted = route.value.group ?? "";
+  return route.value.view === "chart" && !ensembles.value.some((name) => [name, storeNameOf(name)].includes(wanted));
+});
+
+/** The owners of the chosen machine's actors: ensembles, peers or nodes. Actors without an owner have an empty name. */
+export const groups = steady(() =>
+  isOfClients.value || chart.value?.name === "peer" ? ensembles.value : groupsOf(chart.value?.name),
+);
+
+export const group = computed(() => {
+  const wanted = route.value.group;
+  if (wanted !== null && groups.value.includes(wanted)) return wanted;
+  return groups.value.find((name) => storeNameOf(name) === wanted) ?? groups.value[0] ?? wanted ?? "";
+});
+
+/** The leader of each ensemble. The higher epoch wins, because a partitioned leader may not know of its successor. */
+export const leaders = computed(() => {
+  const leading = actors.value.filter(({ machine, at }) => machine === "peer" && placeOf(at) === "leading");
+  leading.sort((a, b) => Number(a.context["epoch"]) - Number(b.context["epoch"]));
+  return new Map(leading.map((peer) => [groupOf(peer.actor), peer]));
+});
+
+/** Only a leader knows the locks. Without one, this is empty. */
+export const locks = steady<LocksReport>(() => {
+  const leader = nameOf(leaders.value.get(group.value)?.actor ?? "");
+  const report: LocksReport = {
+    sessions: 0,
+    held: 0,
+    locks: [],
+    ...world.value.actors.get(`${locksMachine}:${leader}`)?.context,
+  };
+  return { ...report, locks: report.locks.toSorted((a, b) => a.name.localeCompare(b.name)) };
+});
+
+/** The size that the ensemble's leader has reported last, or undefined. */
+export function sizeOf(ensemble: string): EnsembleSize | undefined {
+  const leader = nameOf(leaders.value.get(ensemble)?.actor ?? "");
+  const { keys, tombstones, bytes } = world.value.actors.get(`size:${leader}`)?.context ?? {};
+  const isComplete = typeof keys === "number" && typeof tombstones === "number" && typeof bytes === "number";
+  return isComplete ? { keys, tombstones, bytes } : undefined;
+}
+
+export const chosenLock = computed(() => {
+  const fitting = locks.value.locks.filter(({ kind }) => kind === "election" || chart.value?.name !== "candidate");
+  return fitting.find(({ kind, name }) => `${kind} ${name}` === route.value.node) ?? fitting[0];
+});
+
+/** The claims for the chosen lock, its candidates, or their sessions. */
+function clientActors(machine: string): ActorNow[] {
+  const { holders = [], queue = [] } = chosenLock.value ?? {};
+  const placed = (sessions: Iterable<string>, state: string): ActorNow[] =>
+    [...sessions].map((name) => ({
+      actor: name,
+      machine,
+      node: name.slice(0, 3),
+      at: [state],
+      context: {},
+      lastMove: null,
+      lastStep: null,
+    }));
+  if (machine === "session") return placed(new Set([...holders, ...queue]), "alive");
+  if (machine === "candidate") return [...placed(holders, "leading"), ...placed(queue, "campaigning")];
+  return [...placed(holders, "held"), ...placed(queue, "claiming.waiting")];
+}
+
+/** The actors on the shown chart. */
+export const shown = computed<readonly ActorNow[]>(() => {
+  if (played.value !== null) return [played.value];
+  if (isProgram.value) return chosenActor.value === undefined ? [] : [chosenActor.value];
+  if (isDurable.value) return durableActor.value === null ? [] : [durableActor.value];
+  const name = chart.value?.name ?? "";
+  if (isOfClients.value) return clientActors(name);
+  return actors.value
+    .filter(({ machine, actor }) => machine === name && groupOf(actor) === group.value)
+    .sort((a, b) => (a.actor < b.actor ? -1 : 1));
+});
+
+/** The state of each shown actor. Heartbeats do not change this value. */
+export const places = steady(() => shown.value.map(({ node, at }) => ({ node, at })));
+
+/** The step whose arrow stays marked until the next. In a cluster only moves between top-level states count. */
+export const lastMove = computed(() =>
+  shown.value
+    .map((actor) => (hasTokens.value ? actor.lastMove : actor.lastStep))
+    .reduce<LogEntry | null>((a, b) => ((b?.serial ?? -1) > (a?.serial ?? -1) ? b : a), null),
+);
+
+export const lastTaken = steady(() => lastMove.value?.record.transitions ?? []);
+
+const transitions = computed(
+  () =>
+    new Map(
+      charts.value.flatMap(({ name, definition }) =>
+        definition.transitions.map((transition) => [`${name} ${transition.id}`, transition] as const),
+      ),
+    ),
+);
+
+export function findTransition(machine: string, id: string) {
+  return transitions.value.get(`${machine} ${id}`);
+}

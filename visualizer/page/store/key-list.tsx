@@ -1,0 +1,101 @@
+/** The keys of an ensemble that begin with a prefix. A watch keeps the list up to date. */
+import { useSignal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
+import type { Json } from "#machines/protocol/trace";
+import { shorten } from "../../chart/text.ts";
+import { command } from "../state/connection.ts";
+import { isLive } from "../state/model.ts";
+import { Checkbox, TableHead } from "../widgets/widgets.tsx";
+
+/** The reply to `kv.list`, as cli/inspect/inspector-commands.ts sends it. */
+type KeyListing = {
+  readonly entries: readonly {
+    readonly key: string;
+    readonly version: string;
+    readonly value?: Json;
+    readonly hidden?: string;
+  }[];
+  readonly isCut: boolean;
+  readonly seen: string;
+};
+
+/** The delay before each request, so that typing and frequent writes cause few lists. */
+const pauseMs = 250;
+const retryMs = 2000;
+
+export function KeyList({ ensemble, choose }: { readonly ensemble: string; readonly choose: (key: string) => void }) {
+  const prefix = useSignal("");
+  const isWatching = useSignal(true);
+  const listing = useSignal<KeyListing | null>(null);
+  const problem = useSignal("");
+  useEffect(() => {
+    let isWanted = ensemble !== "" && isLive.value;
+    const ask = async (known: { readonly seen?: string }): Promise<void> => {
+      if (!isWanted) return;
+      const { ok, result, message } = await command("kv.list", { ensemble, prefix: prefix.value, ...known });
+      if (!isWanted) return;
+      problem.value = message;
+      listing.value = result as KeyListing | null;
+      const next = listing.value === null ? {} : { seen: listing.value.seen };
+      if (isWatching.value || !ok) setTimeout(() => void ask(next), ok ? pauseMs : retryMs);
+    };
+    setTimeout(() => void ask({}), pauseMs);
+    return () => void (isWanted = false);
+  }, [ensemble, prefix.value, isWatching.value, isLive.value]);
+  const { entries = [], isCut = false } = listing.value ?? {};
+  return (
+    <>
+      <div class="buttons">
+        <input
+          type="search"
+          class="grow"
+          aria-label="Prefix"
+          placeholder="Keys that begin with …"
+          value={prefix.value}
+          onInput={(event) => (prefix.value = event.currentTarget.value)}
+        />
+        <Checkbox label="watch for changes" state={isWatching} />
+      </div>
+      {!isLive.value && (
+        <p class="empty" role="status">
+          Paused: the list is not updated. Press Live to see the current keys.
+        </p>
+      )}
+      {problem.value !== "" && (
+        <p class="problem" role="alert">
+          {problem.value}
+        </p>
+      )}
+      {listing.value?.entries.length === 0 && (
+        <p class="empty">
+          There is no such key. Write one: <code>{`quorate kv put ${ensemble} ${prefix.value}hello 1`}</code>
+        </p>
+      )}
+      {entries.length > 0 && <KeyTable entries={entries} choose={choose} />}
+      {isCut && <p class="empty">There are more keys. Type a longer prefix to see them.</p>}
+    </>
+  );
+}
+
+function KeyTable({ entries, choose }: Pick<KeyListing, "entries"> & { readonly choose: (key: string) => void }) {
+  return (
+    <table class="key-list">
+      <TableHead columns={["key", "value", "version"]} />
+      <tbody>
+        {entries.map(({ key, version, value = null, hidden }) => (
+          <tr key={key} data-key={key}>
+            <th scope="row">
+              <button type="button" class="link cut" title={key} onClick={() => choose(key)}>
+                {key}
+              </button>
+            </th>
+            <td key={version} class="cut changed">
+              {hidden === undefined ? shorten(JSON.stringify(value), 200) : `(hidden: ${hidden})`}
+            </td>
+            <td>{version}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}

@@ -1,0 +1,11 @@
+/** Each node has one colour throughout the page. Its name is always shown too, so nothing depends on colour alone. */
+import { nodes } from "../state/model.ts";
+
+const count = 8;
+
+export function colourOf(node: string): number {
+  const names = [...nodes.value.keys()].sort();
+  if (node === "") return count - 1;
+  // A session or an actor is not in the list of nodes, so its colour is derived from its name.
+  return (names.includes(node) ? names.indexOf(node) : Math.abs(Number.parseInt(node.slice(0, 8), 36)) || 0) % count;
+}

@@ -1,0 +1,73 @@
+/** Controls that several panes use. */
+import type { Signal } from "@preact/signals";
+import type { ComponentChild } from "preact";
+import type { TraceRecord } from "#machines/protocol/trace";
+import { nameOf } from "../../history/active-state.ts";
+import { colourOf } from "./palette.ts";
+import { isProgram } from "../state/selection.ts";
+
+/** The name of a node or session, in its colour. */
+export function Badge({ name, like = name }: { readonly name: string; readonly like?: string }) {
+  return (
+    <span class={`badge c${colourOf(like)}`} title={name}>
+      {name}
+    </span>
+  );
+}
+
+/** Shows the author of a step: a node, or an actor of an application. */
+export function Author({ record: { node, actor } }: { readonly record: TraceRecord }) {
+  return <Badge name={isProgram.value ? (nameOf(actor).split("/").at(-1) ?? "") : node} />;
+}
+
+interface ChoiceProps {
+  readonly label: string;
+  readonly names: readonly string[];
+  readonly chosen: string;
+  readonly choose: (name: string) => void;
+}
+
+export function Choice({ label, names, chosen, choose }: ChoiceProps) {
+  return (
+    <select
+      class="choice"
+      aria-label={label}
+      title={label}
+      value={chosen}
+      onChange={(event) => choose(event.currentTarget.value)}
+    >
+      {names.map((name) => (
+        <option key={name} value={name}>
+          {name || "nodes"}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+/** A checkbox that is aligned to the end of its line, unless `near` is set. */
+export function Checkbox({ label, state, near }: Readonly<{ label: string; state: Signal<boolean>; near?: true }>) {
+  return (
+    <label class={near ? "toggle near" : "toggle"}>
+      <input type="checkbox" checked={state.value} onChange={(event) => (state.value = event.currentTarget.checked)} />
+      {label}
+    </label>
+  );
+}
+
+export function TableHead({ columns }: { readonly columns: readonly ComponentChild[] }) {
+  return (
+    <thead>
+      <tr>
+        {columns.map((column) => (
+          <th scope="col">{column}</th>
+        ))}
+      </tr>
+    </thead>
+  );
+}
+
+/** As a `ref`, it scrolls its element into sight once. */
+export function reveal(element: Element | null): void {
+  element?.scrollIntoView({ block: "nearest" });
+}

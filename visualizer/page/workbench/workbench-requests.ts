@@ -1,0 +1,29 @@
+/** Sends the user's clicks to the simulation, and keeps the result of the last one. */
+import { computed, signal } from "@preact/signals";
+import { workbenchCommand, type WorkbenchRequest } from "../../workbench/page-protocol.ts";
+import { command } from "../state/connection.ts";
+import { pointAtTransitions } from "./source-links.tsx";
+import { workbench } from "./workbench.ts";
+
+export const feedback = signal({ isError: false, text: "" });
+
+/** The ids of the transitions that start in an active state. */
+export const enabled = computed(() => new Set(workbench.value?.enabled));
+
+/** @returns whether the request succeeded. */
+export async function request(wanted: WorkbenchRequest): Promise<boolean> {
+  const { ok, result, message } = await command(workbenchCommand, { request: wanted });
+  const text = ok ? (result as string) : `${message.charAt(0).toUpperCase()}${message.slice(1)}`;
+  feedback.value = { isError: !ok, text };
+  return ok;
+}
+
+/** Returns the click handler of a shape that shows these transitions; undefined outside the workbench. */
+export function takeOnClick(ids: readonly string[]): ((event: Event) => void) | undefined {
+  if (workbench.peek() === null || ids.length === 0) return undefined;
+  return (event) => {
+    event.stopPropagation();
+    pointAtTransitions(ids);
+    void request({ type: "transition", ids });
+  };
+}

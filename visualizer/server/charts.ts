@@ -1,0 +1,100 @@
+/** The charts that pages get, and their drawings. A drawing is made when a page first asks for it. */
+import type { AnyStateMachine } from "xstate";
+import type { Clock } from "#machines/protocol/ports";
+import { type ChartDefinition, chartDefinition, definitionHash } from "../chart/definition.ts";
+import type { ChartView, Drawing } from "../chart/drawing.ts";
+import { LayoutThread } from "../chart/layout-thread.ts";
+import { overviewOf, wholeView } from "../chart/parts.ts";
+import { drawingKey, readDrawings } from "../chart/drawings.ts";
+import { freeName } from "../history/active-state.ts";
+import type { Definitions, Opening } from "../history/stream.ts";
+
+export interface ChartsOptions {
+  readonly machines: Readonly<Record<string, AnyStateMachine>>;
+  /** The charts of a recording come with it. */
+  readonly recorded: Definitions | null;
+  readonly clock: Clock;
+  /** There is a new chart. */
+  changed(): void;
+}
+
+const maxCharts = 256;
+const maxDrawings = 64;
+/** The page shows machines of these names in ways of their own. */
+const ownNames: ReadonlySet<string> = new Set(["peer", "messages", "locks"]);
+
+export class Charts {
+  readonly #options: ChartsOptions;
+  /** Those that run in this process, by the name that their records have. */
+  readonly machines: Map<string, AnyStateMachine>;
+  #definitions: Definitions;
+  /** Of applications' machines, by the hash of their definition. */
+  readonly #names = new Map<string, string>();
+  readonly #built = readDrawings();
+  readonly #drawings = new Map<string, Promise<Drawing | null>>();
+  readonly #thread: LayoutThread;
+  #waiting = 0;
+
+  constructor(options: ChartsOptions) {
+    this.#options = options;
+    this.#thread = new LayoutThread(options.clock);
+    this.machines = new Map(Object.entries(options.machines));
+    this.#definitions = options.recorded ?? {
+      type: "definitions",
+      machines: [...this.machines].map(([name, machine]) => ({ name, definition: chartDefinition(machine) })),
+    };
+  }
+
+  get definitions(): Definitions {
+    return this.#definitions;
+  }
+
+  /** A machine of an application. @returns what pages call it; undefined when there are too many. */
+  add(definition: ChartDefinition, machine?: AnyStateMachine): string | undefined {
+    const hash = definitionHash(definition);
+    if (this.#names.has(hash) || this.#names.size >= maxCharts) return this.#names.get(hash);
+    const wanted = ownNames.has(definition.id) ? `app-${definition.id}` : definition.id.replaceAll(":", "-");
+    const name = freeName(new Set(this.#names.values()), wanted);
+    this.#names.set(hash, name);
+    if (machine !== undefined) this.machines.set(name, machine);
+    this.#definitions = { type: "definitions", machines: [...this.#definitions.machines, { name, definition }] };
+    this.#options.changed();
+    return name;
+  }
+
+  /** Replaces all charts. */
+  replace(definitions: Definitions): void {
+    this.#definitions = definitions;
+    this.#options.changed();
+  }
+
+  /** Never rejects. @returns null when there is no such chart, or no layout was found in time. */
+  async draw(machine: string, view: ChartView): Promise<Drawing | null> {
+    const definition = this.#definitions.machines.find(({ name }) => name === machine)?.definition;
+    if (definition === undefined) return null;
+    const key = drawingKey(definition, view);
+    const known = (await this.#built)[key] ?? this.#drawings.get(key);
+    if (known !== undefined || this.#waiting >= maxDrawings) return known ?? null;
+    const [oldest = ""] = this.#drawings.keys();
+    if (this.#drawings.size >= maxDrawings) this.#drawings.delete(oldest);
+    this.#waiting += 1;
+    const drawing = this.#thread.layout(definition, view).finally(() => (this.#waiting -= 1));
+    this.#drawings.set(key, drawing);
+    return drawing;
+  }
+
+  /** The drawing that a page needs first, if it is ready. @param wanted a machine; by default the first one. */
+  async first(wanted: string | undefined, isOfCluster: boolean): Promise<Opening["layout"]> {
+    const { machines, tests } = this.#definitions;
+    const chart = machines.find(({ name }) => name === wanted) ?? machines[0];
+    if (chart === undefined) return null;
+    const view = isOfCluster && tests === undefined ? overviewOf(chart.definition, true) : wholeView;
+    const key = drawingKey(chart.definition, view);
+    const drawing = (await this.#built)[key] ?? (await Promise.race([this.#drawings.get(key), Promise.resolve(null)]));
+    return drawing ? { machine: chart.name, view, drawing } : null;
+  }
+
+  close(): void {
+    this.#thread.close();
+  }
+}
