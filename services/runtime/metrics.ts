@@ -1,5 +1,5 @@
 /**
- * The metrics of a node, in the Prometheus text format. docs/operations/OPERATIONS.md lists them, and a test checks that list.
+ * The metrics of a node, in the Prometheus text format. docs/operations/MONITORING.md lists them, and a test checks that list.
  *
  * Request latencies are measured only after the first scrape or inspector, so they cost nothing on a node without one.
  * Slow disk writes are also logged.

@@ -339,7 +339,7 @@ export interface QuorateNode {
   whenRemoved<Reason extends QuorateError | void = QuorateError>(): Promise<Reason>;
   whenRemoved(): Promise<QuorateError>;
   /**
-   * Resolves when this node's replica of the ensemble is ready, as docs/operations/OPERATIONS.md defines it.
+   * Resolves when this node's replica of the ensemble is ready, as docs/operations/MONITORING.md defines it.
    * @throws QuorateError UNAVAILABLE (timed out), NO_SUCH_ENSEMBLE (the node has no replica of it), NOT_A_MEMBER.
    */
   ready(ensemble: EnsembleName, options?: CallOptions): Promise<void>;

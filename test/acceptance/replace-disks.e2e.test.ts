@@ -1,4 +1,4 @@
-/** The operator of docs/operations/OPERATIONS.md replaces every disk, and trusts `/ready` alone. With `--full` the ensemble has 100,000 keys. */
+/** The operator of docs/operations/RECOVERY.md replaces every disk, and trusts `/ready` alone. With `--full` the ensemble has 100,000 keys. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** A backup or a dump has everything, or says what it lacks: at once, in its report, and at its restore. Source: docs/operations/OPERATIONS.md. */
+/** A backup or a dump has everything, or says what it lacks: at once, in its report, and at its restore. Source: docs/operations/BACKUPS.md. */
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

@@ -8,9 +8,9 @@ import { connect, startNode } from "#api/quorate";
 import { eventually, freePort, putSurely } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
 
-/** Metrics in the table of docs/operations/OPERATIONS.md. */
+/** Metrics in the table of docs/operations/MONITORING.md. */
 function documented(): string[] {
-  const page = readFileSync(new URL("../../docs/operations/OPERATIONS.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/operations/MONITORING.md", import.meta.url), "utf8");
   const rows = page.match(/^\| `quorate_.*$/gm) ?? [];
   return rows.flatMap((row) => row.split(" | ")[0]?.match(/quorate_\w+/g) ?? []);
 }

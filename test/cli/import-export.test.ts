@@ -1,4 +1,4 @@
-/** `quorate kv import` and `kv export` (docs/reference/CLI.md). */
+/** `quorate kv import` and `kv export` (docs/guides/IMPORT.md). */
 import { readFileSync } from "node:fs";
 import { parse } from "csv-parse/sync";
 import fc from "fast-check";

@@ -1,4 +1,4 @@
-/** `quorate kv import --from-nats-kv` (docs/reference/CLI.md), against real NATS servers. */
+/** `quorate kv import --from-nats-kv` (docs/guides/IMPORT.md), against real NATS servers. */
 import { once } from "node:events";
 import { type AddressInfo, createConnection, createServer } from "node:net";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";

@@ -1,4 +1,4 @@
-/** `quorate restore` into ensembles that exist. Source: docs/operations/OPERATIONS.md, "Back up and restore". */
+/** `quorate restore` into ensembles that exist. Source: docs/operations/BACKUPS.md, "Back up and restore". */
 import { describe, expect, it, vi } from "vitest";
 import { type BackupLine, entryLine, writeBackup } from "#services/backup/file-format";
 import { QuorateError } from "#common/errors";

@@ -1,4 +1,4 @@
-/** Loading a project's files without its bundler. Source: docs/guides/COVERAGE.md, "Your project". */
+/** Loading a project's files without its bundler. Source: docs/reference/GENERATED_TESTS.md, "Your project". */
 import { once } from "node:events";
 import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";

@@ -1,4 +1,4 @@
-/** docs/guides/COVERAGE.md, "The file in your repository", "Child machines" and "Invariants", through the command. */
+/** docs/reference/GENERATED_TESTS.md, "The file in your repository", "Child machines" and "Invariants", through the command. */
 import { readdirSync, rmSync } from "node:fs";
 import { format } from "prettier";
 import { expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** docs/guides/COVERAGE.md, "What is covered": on random machines, `createActor` agrees with every claim of a report. */
+/** docs/reference/GENERATED_TESTS.md, "What is covered": on random machines, `createActor` agrees with every claim of a report. */
 import { beforeEach, expect, it, vi } from "vitest";
 import { leafPaths, readChart } from "#coverage/chart";
 import { defineModel, planTests } from "#coverage/coverage";

@@ -1,4 +1,4 @@
-/** Written tests under the runner and the configuration that a project has. Source: docs/guides/COVERAGE.md, "Test runners". */
+/** Written tests under the runner and the configuration that a project has. Source: docs/reference/GENERATED_TESTS.md, "Test runners". */
 import { execFile } from "node:child_process";
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** The mutation scores of Quorate's machines, with plans made anew. docs/guides/COVERAGE.md has the figures. */
+/** The mutation scores of Quorate's machines, with plans made anew. docs/internals/TEST_GENERATOR.md has the figures. */
 import { describe, expect, it } from "vitest";
 import { mutate, planTests, type MutationReport } from "#coverage/coverage";
 import { isFull } from "#test/support/short-run";

@@ -1,4 +1,4 @@
-/** docs/guides/COVERAGE.md, "Side effects": neither the commands nor the written tests let a machine do real work. */
+/** docs/reference/GENERATED_TESTS.md, "Side effects": neither the commands nor the written tests let a machine do real work. */
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";

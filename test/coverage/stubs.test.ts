@@ -1,4 +1,4 @@
-/** docs/guides/COVERAGE.md, "Stubbed guards": only a guard that reads the outside is stubbed, and the report shows the result apart. */
+/** docs/reference/GENERATED_TESTS.md, "Stubbed guards": only a guard that reads the outside is stubbed, and the report shows the result apart. */
 import { existsSync } from "node:fs";
 import { createMachine, not, stateIn } from "xstate";
 import { expect, it } from "vitest";

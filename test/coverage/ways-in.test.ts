@@ -1,4 +1,4 @@
-/** docs/guides/COVERAGE.md: routes and history states are ways into a state, and the report blames a chart only with a proof. */
+/** docs/reference/GENERATED_TESTS.md: routes and history states are ways into a state, and the report blames a chart only with a proof. */
 import { createMachine, setup } from "xstate";
 import { describe, expect, it } from "vitest";
 import { readChart } from "#coverage/chart";

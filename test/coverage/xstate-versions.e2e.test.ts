@@ -1,4 +1,4 @@
-/** docs/guides/COVERAGE.md, "Versions of XState": the built package in a project that has another XState than Quorate. */
+/** docs/reference/GENERATED_TESTS.md, "Versions of XState": the built package in a project that has another XState than Quorate. */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** docs/guides/COVERAGE.md, "Versions of XState": a machine of XState 5.13 gives the results of the newest version. */
+/** docs/reference/GENERATED_TESTS.md, "Versions of XState": a machine of XState 5.13 gives the results of the newest version. */
 import * as newest from "xstate";
 import * as oldest from "xstate-5-13";
 import { describe, expect, it } from "vitest";

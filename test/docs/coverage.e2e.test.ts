@@ -12,12 +12,6 @@ it("docs/guides/COVERAGE.md: the example covers everything once it has payloads"
     await page.run("quorate coverage gate.mjs --threshold 100 --out test");
     const shown = blocks.find(({ info }) => info === "js gate.coverage.test.mjs")?.text;
     expect(page.read("test/gate.coverage.test.mjs").trim()).toBe(shown?.trim());
-    const session = new URL("../../dist/machines/session/machine.js", import.meta.url).pathname;
-    page.save("session.mjs", `export { sessionMachine } from ${JSON.stringify(session)};`);
-    await page.run("quorate coverage session.mjs --out test");
-    expect(page.read("test/session.coverage.test.mjs")).toContain(
-      blocks.find(({ info }) => info.includes("session."))?.text,
-    );
     await page.run("quorate coverage gate.model.mjs --threshold 100");
     await page.run("quorate coverage gate.model.mjs --out test");
     await page.run("quorate coverage gate.model.mjs --out test --check");

@@ -64,9 +64,7 @@ it("the table at the top names every command", () => {
 
 it("the page names no flag that no command has", () => {
   const known = new Set(usages.flatMap(({ flags }) => flags));
-  // The page also shows these flags of etcdctl.
-  const foreign = new Set(["--keys-only", "--count-only"]);
-  expect(flagsIn(page).filter((flag) => !known.has(flag) && !foreign.has(flag))).toEqual([]);
+  expect(flagsIn(page).filter((flag) => !known.has(flag))).toEqual([]);
 });
 
 it.each([

@@ -1,4 +1,4 @@
-/** docs/guides/COVERAGE.md, "Versions of XState": `xstate` may be any version 5, so the package takes only types from it. */
+/** docs/reference/GENERATED_TESTS.md, "Versions of XState": `xstate` may be any version 5, so the package takes only types from it. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

@@ -1,9 +1,19 @@
-/** Each section of docs/operations/OPERATIONS.md and docs/operations/UPGRADING.md has a test in test/procedures, or is listed here with the reason why it needs none. */
+/** Each section of the operator's pages has a test in test/procedures, or a reason here why it needs none. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { type Excuse, gapsIn, testedIn } from "#test/procedures/support/gate";
-import { commandsOf, operations, readPage, root, sectionsIn, upgrading } from "#test/procedures/support/pages";
+import {
+  backups,
+  commandsOf,
+  monitoring,
+  operations,
+  readPage,
+  recovery,
+  root,
+  sectionsIn,
+  upgrading,
+} from "#test/procedures/support/pages";
 import { follow } from "#test/procedures/support/procedure";
 
 const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
@@ -15,17 +25,26 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
       exempt: "The tests have no systemd, Docker or Kubernetes. See test/gates/deploy.e2e.test.ts.",
     },
     "What an ensemble survives": { reference: "It gives the sizes of majorities." },
+    "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
+    "The data directory": { reference: "It lists files." },
+    Limits: { reference: "It lists the resources of a node." },
+  },
+  [backups]: {
+    Backups: { reference: "It introduces the page." },
+    "What a backup can lack": { reference: "It lists the warnings of a backup." },
+  },
+  [recovery]: {
+    Recovery: { reference: "It introduces the page." },
+    Troubleshooting: { reference: "It leads from symptoms to the procedures." },
+  },
+  [monitoring]: {
+    Monitoring: { reference: "It introduces the page." },
     "When a node is ready": { reference: "It defines a signal for which the procedures wait." },
     Health: { reference: "It defines a signal for which the procedures wait." },
-    "What a backup can lack": { reference: "It lists the warnings of a backup." },
-    "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
-    Troubleshooting: { reference: "It leads from symptoms to the procedures." },
     "Why the leader changed": { reference: "It lists the fields of a status." },
     "Health and metrics": { reference: "It lists the paths of the HTTP server." },
     Metrics: { reference: "It lists metrics and alerts." },
     Sizes: { reference: "It defines the numbers of a status." },
-    "The data directory": { reference: "It lists files." },
-    Limits: { reference: "It lists the resources of a node." },
   },
   [upgrading]: {
     Upgrading: { reference: "It leads from each release to its section." },
@@ -57,7 +76,7 @@ function gapsOf(page: string, text = readPage(page)): string[] {
   return gapsIn(sectionsIn(text), tested, excuses[page] ?? {});
 }
 
-it.each([operations, upgrading])("%s has no section and no command block without a test", (page) => {
+it.each(Object.keys(excuses))("%s has no section and no command block without a test", (page) => {
   expect(gapsOf(page)).toEqual([]);
 });
 

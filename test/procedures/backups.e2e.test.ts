@@ -1,10 +1,10 @@
-/** The procedures of docs/operations/OPERATIONS.md that back up, restore and delete data, one after another on one site. */
+/** The procedures of docs/operations/BACKUPS.md that back up, restore and delete data, one after another on one site. */
 import { expect, it, onTestFinished } from "vitest";
 import { connect } from "#api/quorate";
 import { eventually } from "#test/support/cluster";
 import { firstStart } from "./support/first-start.ts";
 import { surely } from "./support/kinds.ts";
-import { commandsOf, operations } from "./support/pages.ts";
+import { commandsOf, backups, operations } from "./support/pages.ts";
 import { proceduresOn, useSite } from "./support/procedure.ts";
 import { endOf } from "./support/shell.ts";
 import type { Site } from "./support/site.ts";
@@ -16,7 +16,7 @@ const procedure = proceduresOn(sharedSite);
 const savedKinds = ["entries", "ttls", "counters", "ring", "rules"] as const;
 
 /** Takes the printed backup, after which the traffic writes more. @returns the time at which the backup began. */
-async function backUp(site: Site, block = commandsOf(operations, "Back up and restore")[0]): Promise<number> {
+async function backUp(site: Site, block = commandsOf(backups, "Back up and restore")[0]): Promise<number> {
   const from = site.ledger.now();
   await site.run(block);
   await site.ledger.moreWrites();
@@ -34,7 +34,7 @@ async function tokenOf(site: Site, ensemble: string): Promise<bigint> {
 
 it(
   "Back up and restore: the copy has all that was written before",
-  procedure(operations, "Back up and restore", async (site, blocks) => {
+  procedure(backups, "Back up and restore", async (site, blocks) => {
     const from = await backUp(site, blocks[0]);
     await site.run(...blocks.slice(1));
     expect(await site.ledger.auditCopy("orders2", from)).toEqual([]);
@@ -56,11 +56,11 @@ it(
 
 it(
   "An interrupted restore: --continue completes it",
-  procedure(operations, "An interrupted restore", async (site, blocks) => {
+  procedure(backups, "An interrupted restore", async (site, blocks) => {
     const from = await backUp(site);
     const wire = await tripwireTo(site.natsUrl, (payload) => payload.includes("ledger/ttl/stock-10"));
     try {
-      const restore = await site.start(commandsOf(operations, "Back up and restore")[1]?.lines[0] ?? "", wire.url);
+      const restore = await site.start(commandsOf(backups, "Back up and restore")[1]?.lines[0] ?? "", wire.url);
       await eventually("the restore is under way", () => wire.hasTripped() || restore.end);
       restore.signal("SIGKILL");
       expect(await endOf(restore)).toBe("SIGKILL");
@@ -77,7 +77,7 @@ it(
 
 it(
   "The whole cluster is lost: only the writes since the backup are lost",
-  procedure(operations, "The whole cluster is lost", async (site, blocks) => {
+  procedure(backups, "The whole cluster is lost", async (site, blocks) => {
     const from = await backUp(site);
     await site.destroy("n1", "n2", "n3");
     site.ledger.excuse(savedKinds, from, site.ledger.now());
@@ -89,7 +89,7 @@ it(
 );
 
 it("The whole cluster is lost: the application may call ensureEnsemble and watch before the restore", async () => {
-  const [site, [creation, restore]] = [sharedSite(), commandsOf(operations, "The whole cluster is lost")];
+  const [site, [creation, restore]] = [sharedSite(), commandsOf(backups, "The whole cluster is lost")];
   const from = await backUp(site);
   await site.destroy("n1", "n2", "n3");
   await site.ledger.stop();
@@ -107,7 +107,7 @@ it("The whole cluster is lost: the application may call ensureEnsemble and watch
 
 it(
   "One disk is left, and no backup: the dump has what n1 had",
-  procedure(operations, "One disk is left, and no backup", async (site, blocks) => {
+  procedure(backups, "One disk is left, and no backup", async (site, blocks) => {
     // When n1 is ready after its restart, it has all that was acknowledged before.
     const from = site.ledger.now();
     await site.ledger.ringIsReplicated();

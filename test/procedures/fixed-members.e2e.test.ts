@@ -1,13 +1,13 @@
-/** The procedure of docs/operations/OPERATIONS.md that restores an ensemble with fixed members. */
+/** The procedure of docs/operations/BACKUPS.md that restores an ensemble with fixed members. */
 import { it } from "vitest";
-import { operations } from "./support/pages.ts";
+import { backups } from "./support/pages.ts";
 import { proceduresOn, useSite } from "./support/procedure.ts";
 
 const procedure = proceduresOn(useSite());
 
 it(
   "Restore ensembles with fixed members: only the writes since the backup are lost",
-  procedure(operations, "Restore ensembles with fixed members", async (site, [backup, restore]) => {
+  procedure(backups, "Restore ensembles with fixed members", async (site, [backup, restore]) => {
     site.lacks = ["rules"];
     await site.runLines(restore?.lines.filter((line) => /^(quorate node|# Wait for|# Start) /.test(line)) ?? []);
     // In a later epoch, the fencing tokens are above those with which an empty ensemble begins.

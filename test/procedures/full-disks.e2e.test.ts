@@ -1,4 +1,4 @@
-/** The procedure of docs/operations/OPERATIONS.md for full disks. The release run follows it on three small file systems that are really full. */
+/** The procedure of docs/operations/RECOVERY.md for full disks. The release run follows it on three small file systems that are really full. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, statfsSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { eventually, isFull } from "#test/support/cluster";
 import { codeOf } from "#test/support/test-cluster";
 import { firstStart } from "./support/first-start.ts";
 import { surely } from "./support/kinds.ts";
-import { operations } from "./support/pages.ts";
+import { recovery } from "./support/pages.ts";
 import { proceduresOn, useSite } from "./support/procedure.ts";
 import type { Site } from "./support/site.ts";
 
@@ -55,7 +55,7 @@ const keepsData = (): Promise<unknown> => surely(() => site().ledger.client.ense
 
 it(
   "A disk fills up: the cluster is healthy after the deletion",
-  procedure(operations, "A disk fills up", async ({ ledger }, blocks) => {
+  procedure(recovery, "A disk fills up", async ({ ledger }, blocks) => {
     const orders = ledger.client.ensemble("orders");
     await surely(() => orders.put("logs/first", 1));
     await site().run(...blocks);
@@ -77,7 +77,7 @@ if (isFull)
       expect(await surely(() => orders.get("kept"))).toMatchObject({ value: "value" });
       expect(await surely(() => orders.lock("while full", () => "held"))).toBe("held");
       await site().runLines(["quorate backup --out full.backup --cluster shop"]);
-      await procedure(operations, "A disk fills up", async (_, blocks) => {
+      await procedure(recovery, "A disk fills up", async (_, blocks) => {
         await site().run(...blocks);
         ledger.resume();
       })();

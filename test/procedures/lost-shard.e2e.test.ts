@@ -1,7 +1,7 @@
-/** The procedure of docs/operations/OPERATIONS.md for a shard without any copy, under the traffic of the ledger. */
+/** The procedure of docs/operations/RECOVERY.md for a shard without any copy, under the traffic of the ledger. */
 import { shardIn } from "#services/rpc/tags";
 import { expect, it } from "vitest";
-import { operations } from "./support/pages.ts";
+import { recovery } from "./support/pages.ts";
 import { proceduresOn, useSite } from "./support/procedure.ts";
 
 const procedure = proceduresOn(useSite());
@@ -11,7 +11,7 @@ const healthy = "until quorate cluster health --cluster shop; do sleep 1; done";
 
 it(
   "A shard is lost: only its own writes since the backup are lost",
-  procedure(operations, "A shard is lost", async (site, blocks) => {
+  procedure(recovery, "A shard is lost", async (site, blocks) => {
     const { ledger } = site;
     await site.runLines([
       ...["n1", "n2", "n3"].map(start),

@@ -1,11 +1,11 @@
-/** The procedures of docs/operations/OPERATIONS.md that restart, replace, add and remove nodes, one after another on one cluster. */
+/** The procedures of OPERATIONS.md and RECOVERY.md that restart, replace, add and remove nodes, on one cluster. */
 import { existsSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { printed } from "./support/shell.ts";
 import { eventually } from "#test/support/cluster";
 import { sized } from "#test/support/short-run";
 import { firstStart } from "./support/first-start.ts";
-import { forNode, operations } from "./support/pages.ts";
+import { forNode, operations, recovery } from "./support/pages.ts";
 import { proceduresOn, useSite } from "./support/procedure.ts";
 import type { Site } from "./support/site.ts";
 
@@ -37,7 +37,7 @@ it(
 // Either of the two printed signals must protect the data alone, so each round ignores one. The short run ignores only the verdict.
 it(
   "Replace a lost disk: replacing all three in turn loses nothing",
-  procedure(operations, "Replace a lost disk", async (site, [block]) => {
+  procedure(recovery, "Replace a lost disk", async (site, [block]) => {
     const ignoredSignals = ["until quorate cluster health", ...sized([], ["# Wait for"])];
     for (const ignored of ignoredSignals) {
       const lines = block?.lines.filter((line) => !line.startsWith(ignored)) ?? [];
@@ -68,7 +68,7 @@ it(
 
 it(
   "A second cluster was created: only the second one's writes are lost",
-  procedure(operations, "A second cluster was created", async (site, blocks) => {
+  procedure(recovery, "A second cluster was created", async (site, blocks) => {
     await site.kill("n2", "n3");
     await site.destroy("n1");
     await site.start("quorate node --name n1 --cluster shop --data data/n1 --enable");
@@ -86,7 +86,7 @@ it(
 
 it(
   "A majority is lost for good: only what n3 lacks is lost",
-  procedure(operations, "A majority is lost for good", async (site, blocks) => {
+  procedure(recovery, "A majority is lost for good", async (site, blocks) => {
     // When n3 is ready after its restart, it has all that was acknowledged before. It misses the writes while it is killed.
     const from = site.ledger.now();
     await site.ledger.ringIsReplicated();

@@ -1,9 +1,9 @@
-/** The procedure of docs/operations/OPERATIONS.md for a membership change that has lost its new view's majority. */
+/** The procedure of docs/operations/RECOVERY.md for a membership change that has lost its new view's majority. */
 import { expect, it } from "vitest";
 import { eventually } from "#test/support/cluster";
 import { decodeFrame } from "#transport/codec";
 import { firstStart } from "./support/first-start.ts";
-import { operations } from "./support/pages.ts";
+import { recovery } from "./support/pages.ts";
 import { proceduresOn, useSite } from "./support/procedure.ts";
 import { endOf } from "./support/shell.ts";
 import { tripwireTo } from "./support/tripwire.ts";
@@ -20,7 +20,7 @@ function commitsTwoViews(payload: Buffer): boolean {
 
 it(
   "A membership change is stuck: it completes when the node is back",
-  procedure(operations, "A membership change is stuck", async (site, blocks) => {
+  procedure(recovery, "A membership change is stuck", async (site, blocks) => {
     // The new view is n3 and n4. The node n4 fails just before it would learn that the views are joint.
     const wire = await tripwireTo(site.natsUrl, commitsTwoViews);
     try {

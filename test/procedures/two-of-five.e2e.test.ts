@@ -1,7 +1,7 @@
-/** The procedure of docs/operations/OPERATIONS.md for the loss of three nodes of five. */
+/** The procedure of docs/operations/RECOVERY.md for the loss of three nodes of five. */
 import { expect, it } from "vitest";
 import { eventually } from "#test/support/cluster";
-import { operations } from "./support/pages.ts";
+import { recovery } from "./support/pages.ts";
 import { proceduresOn, useSite } from "./support/procedure.ts";
 
 const procedure = proceduresOn(useSite());
@@ -11,7 +11,7 @@ const healthy = "until quorate cluster health --cluster shop; do sleep 1; done";
 
 it(
   "Two of five survive: the cluster becomes healthy with all replicas",
-  procedure(operations, "Two of five survive", async (site, blocks) => {
+  procedure(recovery, "Two of five survive", async (site, blocks) => {
     const { ledger } = site;
     await site.runLines([
       ...["n1", "n2", "n3", "n4", "n5"].map(start),

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Story } from "./story.ts";
 
-/** What docs/operations/OPERATIONS.md promises. */
+/** What docs/operations/MONITORING.md promises. */
 const noticedMs = 2000;
 
 const problems = (s: Story, name: string): readonly string[] => s.cluster.node(name)?.status().problems ?? ["down"];

@@ -1,4 +1,4 @@
-/** docs/operations/OPERATIONS.md, "Health", in the simulator: an operator who wipes a node at each healthy verdict loses nothing. */
+/** docs/operations/MONITORING.md, "Health", in the simulator: an operator who wipes a node at each healthy verdict loses nothing. */
 import { expect, it, vi } from "vitest";
 import { RingPart } from "#services/ring/ring-part";
 import { sized } from "#test/support/short-run";

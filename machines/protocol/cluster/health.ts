@@ -1,6 +1,6 @@
 /**
  * The findings that a node reports about itself, and the verdict on a cluster that is made from them.
- * docs/operations/OPERATIONS.md lists the kinds.
+ * docs/operations/MONITORING.md lists the kinds.
  */
 import type { EnsembleName, NodeName } from "../identifiers.ts";
 

@@ -4,6 +4,9 @@ import { join } from "node:path";
 
 export const root = join(import.meta.dirname, "../../..");
 export const operations = "docs/operations/OPERATIONS.md";
+export const backups = "docs/operations/BACKUPS.md";
+export const recovery = "docs/operations/RECOVERY.md";
+export const monitoring = "docs/operations/MONITORING.md";
 export const upgrading = "docs/operations/UPGRADING.md";
 
 export interface Block {

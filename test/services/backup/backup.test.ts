@@ -1,4 +1,4 @@
-/** A backup has everything, or says what it lacks (docs/operations/OPERATIONS.md). */
+/** A backup has everything, or says what it lacks (docs/operations/BACKUPS.md). */
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { QuorateError } from "#common/errors";
 import { lockKey, toJsonBytes } from "#machines/protocol/operations/lock";

@@ -1,4 +1,4 @@
-/** A dump has all data of a stopped node, or names what it has left out (docs/operations/OPERATIONS.md). */
+/** A dump has all data of a stopped node, or names what it has left out (docs/operations/BACKUPS.md). */
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";

@@ -1,4 +1,4 @@
-/** A restore adds access rules, and replaces none (docs/operations/OPERATIONS.md). */
+/** A restore adds access rules, and replaces none (docs/operations/BACKUPS.md). */
 import { expect, it } from "vitest";
 import { applyAccess, planAccess } from "#services/backup/restore-access";
 import { QuorateError } from "#common/errors";

@@ -1,4 +1,4 @@
-/** A restore writes everything or says what it has left out, and undoes no client's write (docs/operations/OPERATIONS.md). */
+/** A restore writes everything or says what it has left out, and undoes no client's write (docs/operations/BACKUPS.md). */
 import files from "node:fs/promises";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { QuorateError } from "#common/errors";

@@ -1,4 +1,4 @@
-/** A restored cluster is the saved one, and a lost shard costs only its own writes: docs/operations/OPERATIONS.md. */
+/** A restored cluster is the saved one, and a lost shard costs only its own writes: docs/operations/BACKUPS.md. */
 import { PassThrough, Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect, it } from "vitest";

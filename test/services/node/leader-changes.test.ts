@@ -1,4 +1,4 @@
-/** Merging the nodes' reports of a change of leader. Source: docs/operations/OPERATIONS.md, "Why the leader changed". */
+/** Merging the nodes' reports of a change of leader. Source: docs/operations/MONITORING.md, "Why the leader changed". */
 import { expect, it } from "vitest";
 import { type LeaderChange, mergeLeaderChanges } from "#machines/protocol/consensus/leader-change";
 

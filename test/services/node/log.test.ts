@@ -1,4 +1,4 @@
-/** The log of a node tells what has happened to it: docs/operations/OPERATIONS.md. */
+/** The log of a node tells what has happened to it: docs/operations/RECOVERY.md. */
 import { expect, it } from "vitest";
 import { TestCluster } from "./cluster.ts";
 

@@ -1,4 +1,4 @@
-/** docs/operations/OPERATIONS.md, "Sizes": where operators see the size of an ensemble. */
+/** docs/operations/MONITORING.md, "Sizes": where operators see the size of an ensemble. */
 import { expect, it } from "vitest";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { TestCluster } from "./cluster.ts";

@@ -1,4 +1,4 @@
-/** docs/operations/OPERATIONS.md, "Health": the verdict is made from the nodes' own lists, and what is unknown is never healthy. */
+/** docs/operations/MONITORING.md, "Health": the verdict is made from the nodes' own lists, and what is unknown is never healthy. */
 import { expect, it, vi } from "vitest";
 import { commitRecordKey } from "#machines/protocol/operations/commit";
 import type { Finding } from "#machines/protocol/cluster/health";

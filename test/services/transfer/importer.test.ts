@@ -1,4 +1,4 @@
-/** An import replaces a stored value only if the user allows it, and says how far it has come (docs/reference/CLI.md). */
+/** An import replaces a stored value only if the user allows it, and says how far it has come (docs/guides/IMPORT.md). */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { SortedSpool } from "#services/backup/sorted-spool";
 import { importEntries, type ImportOptions } from "#services/transfer/import";

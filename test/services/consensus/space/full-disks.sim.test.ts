@@ -1,4 +1,4 @@
-/** docs/operations/OPERATIONS.md "A disk fills up", and decision 0035. */
+/** docs/operations/RECOVERY.md "A disk fills up", and decision 0035. */
 import { describe, expect, it } from "vitest";
 import { mebibyte, SmallDisks, value } from "./small-disks.ts";
 
