@@ -110,9 +110,15 @@ export function planRun(options: RunPlanOptions): Required<Schedule> {
   // Some faults show only if the nodes are sound for long, such as a lock that stays taken.
   const sparesNodes = nemesis === undefined && brought.length > 0 && random.chance(0.25);
   const themed = isShaped || sparesNodes ? [] : core.faults.filter(({ kind }) => general.includes(kind));
-  const single = sparesNodes || options.fixed === true ? [] : random.shuffle(general).slice(0, isShaped ? 2 : 8);
+  // Few runs of several workloads have a store that can lose data, so those get half of all kinds of loss.
+  const isTaken = (kind: FaultKind, rank: number): boolean =>
+    rank < (isShaped ? 2 : isLoss(kind) && workloads.length > 1 ? Math.max(8, general.length / 2) : 8);
+  const single = sparesNodes || options.fixed === true ? [] : random.shuffle(general).filter(isTaken);
   const drawn: DrawnFault[] = [
-    ...single.flatMap((kind) => planSingle(`${seed}/${kind}`, kind, setup)),
+    ...onOneDisk(
+      single.flatMap((kind) => planSingle(`${seed}/${kind}`, kind, setup)),
+      themed,
+    ),
     ...workloads.flatMap((name) => {
       const kinds = catalogue[name].brings.filter((kind) => allowed.includes(kind));
       return kinds.length === 0 ? [] : (catalogue[name].plan?.(streamOf(seed, `faults/${name}`), kinds, setup) ?? []);
@@ -160,6 +166,12 @@ function setupOf(
     setup = { ...setup, ...shape, settings: { ...setup.settings, ...shape?.settings, ...options.settings } };
   }
   return { ...setup, network: options.network ?? setup.network };
+}
+
+/** Aims the losses at the disk of the run's first loss, because the budget for data loss would spare any other. */
+function onOneDisk(faults: readonly Fault[], others: readonly Fault[]): Fault[] {
+  const [first] = [...others, ...faults].filter(({ kind }) => isLoss(kind)).sort((a, b) => a.atMs - b.atMs);
+  return faults.map((fault) => (first && isLoss(fault.kind) ? { ...fault, nodes: first.nodes } : fault));
 }
 
 /** Plans one fault of a kind, so that workloads also meet the kinds that few themes have. */

@@ -79,9 +79,7 @@ class Operator implements Workload {
     const [{ cluster }, roster] = [this.#stage, this.#roster];
     if (!roster.canLoseNode) return false;
     await roster.growTo(replicas + 1);
-    const node = random.pick(cluster.present);
-    await roster.waits.ask(roster.client(), `the removal of ${node}`, (admin) => admin.remove(node), "NOT_IN_CLUSTER");
-    cluster.retire(node);
+    await roster.remove(random.pick(cluster.present));
     return true;
   }
 

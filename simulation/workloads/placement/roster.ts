@@ -2,7 +2,8 @@
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Settings } from "#machines/protocol/settings";
-import type { ClusterStatus } from "#services/types/public-types";
+import { internalsOf } from "#services/cluster/client-internals";
+import type { AdminClient, ClusterStatus } from "#services/types/public-types";
 import type { Violation } from "../../checkers/verdict.ts";
 import type { SimulatedClient } from "../../cluster.ts";
 import type { FaultKind } from "../../faults.ts";
@@ -25,6 +26,9 @@ export const plainFaults: readonly FaultKind[] = [
   "stepDown",
   "handovers",
 ];
+
+/** The time after which the operator wants to know what a removal waits for. */
+const removalMs = 15_000;
 
 export class Roster {
   readonly waits: Waits;
@@ -70,11 +74,32 @@ export class Roster {
 
   /** Waits until the cluster has repaired itself. @param otherFlawOf adds a condition. */
   untilWhole(otherFlawOf: (status: ClusterStatus) => string = () => ""): Promise<void> {
-    return this.waits.untilStatus(
-      this.client(),
-      "the cluster is whole",
-      (status) => this.#flawOf(status) || otherFlawOf(status),
-    );
+    return this.waits.untilStatus(this.client(), "the cluster is whole", (status) => {
+      this.#followAdvice(JSON.stringify(status.health ?? {}));
+      return this.#flawOf(status) || otherFlawOf(status);
+    });
+  }
+
+  /** Removes a node from the cluster, and then stops it for good. */
+  async remove(node: NodeName): Promise<void> {
+    const remove = (admin: AdminClient): Promise<void> =>
+      admin.remove(node, { timeoutMs: removalMs }).catch((error: unknown) => {
+        this.#followAdvice(String(error));
+        throw error;
+      });
+    await this.waits.ask(this.client(), `the removal of ${node}`, remove, "NOT_IN_CLUSTER");
+    this.#stage.cluster.retire(node);
+  }
+
+  /**
+   * Only an operator may give up a copy that a recovery has left out (M9). This one does so when the cluster asks for
+   * it. If the call fails, the cluster asks again.
+   */
+  #followAdvice(message: string): void {
+    const node = /quorate cluster discard (\w+)/.exec(message)?.[1];
+    if (node === undefined || this.#stage.losses === 0) return;
+    const { api, clock } = this.client();
+    clock.enter(() => void Promise.allSettled([internalsOf(api.admin).discard(node)]));
   }
 
   #isRoomy(name: NodeName): boolean {
