@@ -21,7 +21,7 @@ import {
   kindsIn,
   summaryOf,
 } from "#actors/overview";
-import { statePaths } from "#actors/record";
+import { type Job, numberOf, statePaths } from "#actors/record";
 import { Records } from "#actors/records";
 import type { Migrate } from "#actors/types";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
@@ -265,12 +265,18 @@ function resolver(how: "retry" | "skip") {
     const { flags, terminal } = context;
     const [records, address] = [recordsOf(context, kind), checkedAddress(id)];
     const root = existing(records, address, await records.read(address, callOf(context)));
-    const family = summaryOf("", root).failing > 0 ? [address] : [];
+    const family = summaryOf("", root).failing > 0 ? [{ address, record: root }] : [];
     for await (const child of records.descendants(address, root))
-      if (summaryOf("", child.record).failing > 0) family.push(child.address);
+      if (summaryOf("", child.record).failing > 0) family.push(child);
+    const isChosenPromise = (job: Job): boolean =>
+      job.kind === "promise" && job.failure !== undefined && (flags.job ?? numberOf(job)) === numberOf(job);
+    if (how === "skip" && family.some(({ record }) => record.jobs.some(isChosenPromise)))
+      terminal.err(
+        "warning: if a promise is skipped, its state gets no result: send the actor an event that leaves it\n",
+      );
     if (how === "skip" && family.length > 0) await confirm(terminal, flags, "A skipped job never runs. Skip?");
     let jobs = 0;
-    for (const one of family) jobs += await resolveFailing(records, one, how, callOf(context), flags.job);
+    for (const one of family) jobs += await resolveFailing(records, one.address, how, callOf(context), flags.job);
     if (jobs === 0)
       throw new QuorateError(
         "PRECONDITION_FAILED",

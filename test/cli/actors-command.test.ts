@@ -2,7 +2,7 @@
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { assign, createMachine, setup } from "xstate";
+import { assign, createMachine, fromPromise, setup } from "xstate";
 import { day, ensemble, processOf, until, untilIdle } from "#test/actors/support";
 import { useCommandLine } from "./in-process.ts";
 
@@ -74,6 +74,18 @@ it("lists, shows, sends to and deletes actors, whose ids and contexts stay text"
   }
   for (const id of [odd, "b"]) await json("delete", one.name, id);
   expect(await one.keys()).toEqual([expect.stringMatching(/^once/)]);
+});
+
+it("skip warns that the state of a promise goes on waiting", async () => {
+  const charge = fromPromise(() => Promise.reject(new Error("no bank")));
+  const machine = setup({ actors: { charge } }).createMachine({ invoke: { src: "charge", onError: {} } });
+  const one = await processOf(cluster(), machine, { effects: { charge: { attempts: 2, delayMs: day } } });
+  await one.actors.start("a");
+  await until(() => one.errors.length > 0).then(one.work());
+  expect(await actors("skip", one.name, "a", "--yes")).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("its state gets no result"),
+  });
 });
 
 it("A5: retry and skip resolve the failing job of a child", async () => {

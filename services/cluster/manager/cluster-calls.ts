@@ -237,6 +237,7 @@ export class ClusterCalls {
 
   /** Withdraws a change of members whose new members still copy the data. */
   async cancelChange(ensemble: EnsembleName, options: CallOptions): Promise<void> {
+    checkNoKeyspace(this.#member().state, ensemble);
     await this.#ports.membership.updateMembers(ensemble, withdrawal, options).catch((error: unknown) => {
       const code = error instanceof QuorateError ? error.code : null;
       if (code === "INVALID_ARGUMENT")
@@ -275,6 +276,7 @@ export class ClusterCalls {
    */
   async #planChanges(ensemble: EnsembleName, changes: readonly MemberChange[]): Promise<readonly PeerChange[]> {
     const plan = (state: ClusterState): readonly PeerChange[] => {
+      checkNoKeyspace(state, ensemble);
       const info = ensembleNamed(state, ensemble);
       if (info === undefined)
         throw new QuorateError("NO_SUCH_ENSEMBLE", `there is no ensemble ${ensemble} in the cluster`);
@@ -430,4 +432,10 @@ export class ClusterCalls {
       return undefined;
     });
   }
+}
+
+/** @throws QuorateError NO_SUCH_ENSEMBLE */
+function checkNoKeyspace(state: ClusterState, name: EnsembleName): void {
+  if (keyspaceNamed(state, name) !== undefined)
+    throw new QuorateError("NO_SUCH_ENSEMBLE", `${name} is a keyspace, not an ensemble: name one of its shards`);
 }

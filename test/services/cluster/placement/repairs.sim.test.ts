@@ -130,6 +130,15 @@ it("a removal names the node that it waits for, and can be cancelled", async () 
   ]);
 });
 
+it("a change of members says that its name is a keyspace's", async () => {
+  const cluster = await new PlacedCluster(four).begin(1);
+  const { admin } = cluster.app;
+  await cluster.result(admin.ensureKeyspace("wide", { shards: 2 }));
+  await cluster.settled();
+  for (const call of [() => cluster.commands.cancelChange("wide"), () => admin.updateMembers("wide", [{ add: "n4" }])])
+    await expect(cluster.result(call())).rejects.toThrow("name one of its shards");
+});
+
 it("an operator's change can be cancelled while the new member copies", async () => {
   const cluster = await new PlacedCluster(four).begin(1, { members: three });
   expect(await cluster.end(cluster.commands.cancelChange("e0"))).toBe("INVALID_ARGUMENT");
