@@ -1,4 +1,4 @@
-/** The entry `quorate/node-cron`: lets only one instance of a service run each tick of a scheduled job. See docs/guides/LOCKS.md. */
+/** The entry `quorate/node-cron`: lets only one instance of a service run each tick of a scheduled job. See docs/guides/ADAPTERS.md. */
 import "./wiring/text-globals.ts";
 import { randomUUID } from "node:crypto";
 import { QuorateError } from "#common/errors";

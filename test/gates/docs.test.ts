@@ -71,3 +71,10 @@ it("no page tells the circumstances of a past run", () => {
   expect(pages.length).toBeGreaterThan(20);
   expect(pages.filter((name) => diary.test(read(join("docs", name))))).toEqual([]);
 });
+
+it("docs/reference/API.md names every entry of the package", () => {
+  const { exports } = JSON.parse(read("package.json")) as { exports: object };
+  const entries = Object.keys(exports).filter((path) => path !== "./package.json");
+  const page = read("docs/reference/API.md");
+  expect(entries.filter((path) => !page.includes(`\`quorate${path.slice(1)}\``))).toEqual([]);
+});
