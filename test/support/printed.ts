@@ -56,7 +56,7 @@ export class PrintedPage {
     symlinkSync(root, join(this.#directory, "quorate"));
     mkdirSync(join(this.#directory, "node_modules"));
     symlinkSync(root, join(this.#directory, "node_modules/quorate"));
-    for (const name of ["xstate", "vitest"])
+    for (const name of ["xstate", "vitest", "@statelyai"])
       symlinkSync(join(root, "node_modules", name), join(this.#directory, "node_modules", name));
     this.#env = {
       ...process.env,
@@ -81,6 +81,11 @@ export class PrintedPage {
 
   read(name: string): string {
     return readFileSync(join(this.#cwd, name), "utf8");
+  }
+
+  /** Returns what the last command with this text has printed so far, even if it still runs. */
+  outputOf(part: string): string {
+    return this.#processes.findLast(({ line }) => line.includes(part))?.output ?? "";
   }
 
   /** @throws Error when a command fails. */
