@@ -28,6 +28,12 @@ it("the index links every page", () => {
   expect(unlinkedIn(index)).toEqual([]);
 });
 
+it("the index of the decisions links each of them", () => {
+  const decisions = readdirSync(join(root, "docs/internals/decisions")).filter((file) => file !== "README.md");
+  const text = read("docs/internals/decisions/README.md");
+  expect(decisions.filter((file) => !text.includes(`](${file})`))).toEqual([]);
+});
+
 it("an index that lacks a page fails", () => {
   expect(unlinkedIn(index.replaceAll("(guides/LOCKS.md)", ""))).toEqual(["docs/guides/LOCKS.md"]);
 });

@@ -50,13 +50,13 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     Upgrading: { reference: "It leads from each release to its section." },
     "Until finalize": { reference: "It lists the features that an upgrade holds back." },
     "While releases are mixed": { reference: "It lists what old nodes and clients lack." },
-    "From 996bc727": {
+    "From 0.3.0": {
       reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
     },
-    "From f145fb24": {
+    "From 0.2.0": {
       reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
     },
-    "From b3d3653": {
+    "From 0.1.0": {
       reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
     },
     "If the migration stops or finds damage": {
@@ -86,7 +86,7 @@ it("each release of docs/operations/UPGRADING.md is built and upgraded by npm ru
   for (const release of releases) {
     const source = readPage(`test/procedures/releases/${release}.e2e.test.ts`);
     const tested = [...testedIn(source, operations), ...testedIn(source, upgrading)];
-    expect(tested.filter((heading) => ["Upgrade", `From ${release}`].includes(heading))).toHaveLength(1);
+    expect(tested.filter((heading) => ["Upgrade", "From the first release"].includes(heading))).toHaveLength(1);
     expect(readPage("test/releases/upgrade.mjs")).toContain(`"${release}"`);
   }
   expect(readPage(".ci/run")).toMatch(/^without_skips npm run test:upgrade$/m);

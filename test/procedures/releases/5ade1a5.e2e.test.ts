@@ -23,7 +23,7 @@ it(
     await site.ledger.moreWrites();
     await site.ledger.pause();
     const from = site.ledger.now();
-    await site.run(commandsOf(upgrading, "From 5ade1a5")[0]);
+    await site.run(commandsOf(upgrading, "From the first release")[0]);
     expect(await site.audit()).toEqual([]);
     await site.ledger.pause();
     site.ledger.excuse(allKinds, from, site.ledger.now());
@@ -33,8 +33,8 @@ it(
 );
 
 it(
-  "From 5ade1a5: nothing is lost",
-  procedure(upgrading, "From 5ade1a5", async (site, blocks) => {
+  "From the first release: nothing is lost",
+  procedure(upgrading, "From the first release", async (site, blocks) => {
     await site.run(...blocks);
     await expectFinalized(site);
     expect(existsSync(site.path("data/n1/format-2"))).toBe(false);

@@ -13,8 +13,8 @@ const procedure = proceduresOn(
 );
 
 it(
-  "Roll back to b3d3653: nothing is lost",
-  procedure(upgrading, "Roll back to b3d3653", async (site, blocks) => {
+  "Roll back to 0.1.0: nothing is lost",
+  procedure(upgrading, "Roll back to 0.1.0", async (site, blocks) => {
     await upgradeNodes(site);
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);

@@ -13,8 +13,8 @@ const procedure = proceduresOn(
 );
 
 it(
-  "Roll back to f145fb24: nothing is lost",
-  procedure(upgrading, "Roll back to f145fb24", async (site, blocks) => {
+  "Roll back to 0.2.0: nothing is lost",
+  procedure(upgrading, "Roll back in place", async (site, blocks) => {
     await upgradeNodes(site);
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);
