@@ -175,7 +175,7 @@ async function writeChart({ store, keys }: Records, chart: StoredChart, call: Ca
   await store.atomic().check(keys.chart, entry?.version).put(keys.chart, chart).commit(call.next());
 }
 
-function checkedSignal(what: string, options: { readonly signal?: AbortSignal }): AbortSignal | undefined {
+function checkedSignal(what: string, options: Pick<CallOptions, "signal">): AbortSignal | undefined {
   checkNames(what, options, ["signal"]);
   checkOptions(options, 1);
   return options.signal;

@@ -102,7 +102,7 @@ export class Runtime implements Surroundings {
   async send(
     address: Address,
     event: AnyEventObject,
-    { once, strict }: { readonly once?: string; readonly strict?: boolean },
+    { once, strict }: { readonly once?: string | undefined; readonly strict?: boolean | undefined },
     call: Call,
   ): Promise<AnyMachineSnapshot> {
     const receipt = once === undefined ? undefined : new Receipt(this.records, address, once);

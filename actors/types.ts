@@ -23,15 +23,15 @@ export interface EffectPolicy {
    * Attempts in all, under one `currentEffect().id`. Default: 1 for a promise, and no limit for a named action. Attempts
    * that a dead or stopping worker has cut short do not count.
    */
-  attempts?: number;
+  attempts?: number | undefined;
   /** The pause after the first failure. It doubles up to `maxDelayMs`, and is stored. Default: 250. */
-  delayMs?: number;
+  delayMs?: number | undefined;
   /** Default: 30,000, or `delayMs` if that is longer. */
-  maxDelayMs?: number;
+  maxDelayMs?: number | undefined;
   /** Ends an attempt: its signal aborts, its slot is free, and it has failed with the code TIMEOUT. Default: none. */
-  timeoutMs?: number;
+  timeoutMs?: number | undefined;
   /** Returns false for an error that no further attempt can fix. */
-  retryIf?: (error: unknown) => boolean;
+  retryIf?: ((error: unknown) => boolean) | undefined;
 }
 
 /** What an actor has given up: the field `dropped` of an INPUT_DROPPED, and the fields of a `quorate.dropped` event. */
@@ -54,40 +54,40 @@ export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
   /** The ensemble that holds the actors, under keys that begin with `actors/`. */
   readonly store: Omit<EnsembleClient<unknown>, "snapshot">;
   /** Default: the machine's id. Several kinds of actors, and other data, can share a store. */
-  readonly name?: string;
+  readonly name?: string | undefined;
   /** Default: 1. An actor that was stored under a lower version passes through `migrate` before its next step. */
-  readonly version?: number;
-  readonly migrate?: Migrate;
+  readonly version?: number | undefined;
+  readonly migrate?: Migrate | undefined;
   /** Like `migrate`, for the actors of child machines, by the names of those machines. */
-  readonly migrateChildren?: Readonly<Record<string, Migrate>>;
+  readonly migrateChildren?: Readonly<Record<string, Migrate>> | undefined;
   /**
    * Policies by the name of a promise or an action, also of a child machine. "*" has the defaults. After its last
    * attempt, a promise takes `onError`, and an action waits for `quorate actors retry` or `skip`.
    */
-  readonly effects?: Readonly<Record<string, EffectPolicy>>;
+  readonly effects?: Readonly<Record<string, EffectPolicy>> | undefined;
   /** How long a finished actor and its history are kept after its last job, in milliseconds. Default: 7 days. */
-  readonly keepMs?: number;
+  readonly keepMs?: number | undefined;
   /**
    * Receives each error that no call can reject with, such as a failed attempt of a job. `actor` is the id of the actor
    * or of its first ancestor, and is empty if the error concerns none. Default: a process warning.
    */
-  readonly onError?: (error: unknown, where: { actor: string }) => void;
+  readonly onError?: ((error: unknown, where: { actor: string }) => void) | undefined;
 }
 
 export interface SendOptions extends CallOptions {
   /** An idempotency key. Within 24 hours, events for one actor with the same key take effect once. */
-  readonly once?: string;
+  readonly once?: string | undefined;
   /** Rejects with EVENT_IGNORED, and stores neither the event nor its receipt, if no transition takes it. */
-  readonly strict?: boolean;
+  readonly strict?: boolean | undefined;
 }
 
 export interface WorkOptions {
   /** Stops the worker. Effects that are running get 5 seconds to end. */
   readonly signal: AbortSignal;
   /** The number of promises and named actions that this worker runs at a time, from 1 to 1,000. Default: 64. */
-  readonly concurrency?: number;
+  readonly concurrency?: number | undefined;
   /** How long the effects of a dead worker wait for another, in milliseconds. Default: 10,000. The minimum is 3,000. */
-  readonly sessionTtlMs?: number;
+  readonly sessionTtlMs?: number | undefined;
 }
 
 /** An attempt of an invoked promise or of a named action. */
@@ -113,7 +113,7 @@ export interface DurableActors<M extends AnyStateMachine> {
    * Starts an actor, unless it exists. Resolves with its snapshot in both cases.
    * @throws QuorateError STEP_FAILED; INVALID_ARGUMENT if the step cannot be stored.
    */
-  start(id: string, options?: CallOptions & { input?: InputFrom<M> }): Promise<SnapshotFrom<M>>;
+  start(id: string, options?: CallOptions & { input?: InputFrom<M> | undefined }): Promise<SnapshotFrom<M>>;
   /**
    * Resolves with the snapshot after the event, when that is durable. A repeated `once` gives the current snapshot.
    * @throws QuorateError NO_SUCH_ACTOR, ACTOR_FINISHED, STEP_FAILED; INVALID_ARGUMENT if the step cannot be stored;
@@ -136,19 +136,21 @@ export interface DurableActors<M extends AnyStateMachine> {
    * ends when the actor finishes or is deleted, or when `signal` aborts.
    * @throws QuorateError NO_SUCH_ACTOR
    */
-  watch(id: string, options?: { signal?: AbortSignal }): AsyncIterable<SnapshotFrom<M>>;
+  watch(id: string, options?: { signal?: AbortSignal | undefined }): AsyncIterable<SnapshotFrom<M>>;
   /**
    * Stores every active actor and child as this machine and version have it. A sleeping actor otherwise gets its new
    * timers and invokes only with its next step. Resolves with the number of changed actors, and those that do not fit.
    */
-  migrateAll(options?: { signal?: AbortSignal }): Promise<{ migrated: number; failed: { id: string; error: Error }[] }>;
+  migrateAll(options?: {
+    signal?: AbortSignal | undefined;
+  }): Promise<{ migrated: number; failed: { id: string; error: Error }[] }>;
   /**
    * Reads all actors but children, and yields the selected ones. `state` is a path such as `paid.packing`. An actor of a
    * higher `version` is left out, and reported to `onError`.
    */
   list(selector?: {
-    state?: string;
-    status?: "active" | "done" | "error";
+    state?: string | undefined;
+    status?: "active" | "done" | "error" | undefined;
   }): AsyncIterable<{ id: string; snapshot: SnapshotFrom<M> }>;
   /**
    * Yields the last 100 steps, oldest first, each with its event and the state value that it has led to. What the

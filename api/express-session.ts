@@ -28,7 +28,10 @@ export class SessionStore extends Store {
   readonly #prefix: string;
 
   /** @param options `prefix` is prepended to each session id to form its key. Default: `session/`. */
-  constructor(ensemble: EnsembleClient | Keyspace, { prefix = "session/" }: { readonly prefix?: string } = {}) {
+  constructor(
+    ensemble: EnsembleClient | Keyspace,
+    { prefix = "session/" }: { readonly prefix?: string | undefined } = {},
+  ) {
     super();
     this.#ensemble = ensemble;
     this.#prefix = prefix;

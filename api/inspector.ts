@@ -13,9 +13,9 @@ export { drawMachine, type DrawOptions } from "./inspection/draw-machine.ts";
 
 export interface InspectActorOptions extends ActorOptions {
   /** The network interface to listen on. Default: 127.0.0.1. */
-  readonly host?: string;
+  readonly host?: string | undefined;
   /** The port of the page; 0 selects a free one. Default: 7070. Only the first call sets it, because later calls share that page. */
-  readonly port?: number;
+  readonly port?: number | undefined;
 }
 
 export interface ActorInspection {

@@ -91,7 +91,7 @@ export class KeyvQuorate extends EventEmitter {
 
   /** Stores the entries concurrently. The call is not atomic. It resolves with `true` for each entry, which Keyv 5 returns although it declares `void`. */
   async setMany(
-    entries: readonly { readonly key: string; readonly value: unknown; readonly ttl?: number }[],
+    entries: readonly { readonly key: string; readonly value: unknown; readonly ttl?: number | undefined }[],
   ): Promise<void> {
     const lastByKey = new Map(entries.map((entry) => [entry.key, entry]));
     await Promise.all([...lastByKey.values()].map(({ key, value, ttl }) => this.set(key, value, ttl)));

@@ -3,6 +3,7 @@
  * simulate --seed`.
  */
 import "./wiring/text-globals.ts";
+import { definedFields, type Optional } from "#common/options";
 import { QuorateError } from "#common/errors";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { givenNames } from "#services/rpc/shared-options";
@@ -22,23 +23,23 @@ export interface SimulationOptions {
   /** The seed of all random choices. The same options give the same run. */
   readonly seed: Seed;
   /** The number of nodes, 1 to 99. Default: 5. */
-  readonly nodes?: number;
+  readonly nodes?: number | undefined;
   /** The initial number of members of the ensemble, at most `nodes`. Default: derived from the seed. */
-  readonly members?: number;
+  readonly members?: number | undefined;
   /** The simulated time with faults, in minutes, above 0 and at most 1,440. Default: 0.5. */
-  readonly minutes?: number;
+  readonly minutes?: number | undefined;
   /** The workloads to run. Default: drawn from the seed, or those of the core with `members`, `nemesis` or `settings`. */
-  readonly workloads?: readonly WorkloadName[];
+  readonly workloads?: readonly WorkloadName[] | undefined;
   /** The kind of store that the workloads share. Default: drawn from the seed. */
-  readonly store?: StoreKind;
+  readonly store?: StoreKind | undefined;
   /** The kinds of faults to inject. Default: all that the workloads tolerate. */
-  readonly nemesis?: readonly FaultKind[];
+  readonly nemesis?: readonly FaultKind[] | undefined;
   /** Settings of the nodes, as for `startNode`. */
-  readonly settings?: Partial<Settings>;
+  readonly settings?: Optional<Settings> | undefined;
   /** Replays exactly these faults and operations. Pass the `schedule` of an earlier result. */
-  readonly schedule?: Schedule;
+  readonly schedule?: Schedule | undefined;
   /** If true, the result's `recording` holds every trace record. This slows the run down. */
-  readonly record?: boolean;
+  readonly record?: boolean | undefined;
 }
 
 const optionNames = [
@@ -112,7 +113,7 @@ function toRunOptions(options: SimulationOptions): Parameters<typeof run>[0] {
       },
       (settings ?? schedule) === undefined,
     ),
-    ...(settings === undefined ? {} : { settings }),
+    ...(settings === undefined ? {} : { settings: definedFields(settings) }),
     ...(schedule === undefined ? {} : { schedule }),
     ...(record === undefined ? {} : { record }),
   };

@@ -49,13 +49,13 @@ export interface Reaction {
 
 export interface Limits {
   /** The maximum number of abstract states to explore. Default 20,000. */
-  readonly states?: number;
+  readonly states?: number | undefined;
   /** The maximum number of abstract states per configuration, so that an unbounded counter cannot use up `states`. Default 400. */
-  readonly perConfiguration?: number;
+  readonly perConfiguration?: number | undefined;
   /** Integers at the `abstract` paths count as equal from this value upward. By default all integers are distinct. */
-  readonly number?: number;
+  readonly number?: number | undefined;
   /** The maximum number of steps during exploration. Default 400,000. */
-  readonly steps?: number;
+  readonly steps?: number | undefined;
 }
 
 /** As the type of a method, it leaves the model of one machine assignable to `Model`. */
@@ -63,37 +63,39 @@ type Invariant<Snapshot> = { holds(snapshot: Snapshot): boolean }["holds"];
 
 export interface ModelOptions<M extends AnyStateMachine> {
   /** The name of the model in file names and reports. Default: the machine's id. */
-  readonly name?: string;
-  readonly input?: InputFrom<M>;
+  readonly name?: string | undefined;
+  readonly input?: InputFrom<M> | undefined;
   /** Several named inputs, as an alternative to `input`. Tests start the machine with each of them. */
-  readonly inputs?: Readonly<Record<string, InputFrom<M>>>;
-  readonly events?: EventCases<M>;
+  readonly inputs?: Readonly<Record<string, InputFrom<M>>> | undefined;
+  readonly events?: EventCases<M> | undefined;
   /** Event types that only the machine itself raises. Tests never send them. */
-  readonly internal?: readonly string[];
+  readonly internal?: readonly string[] | undefined;
   /** Named outcomes of invoked actors, keyed by id or `src`. By default an actor finishes without output, or fails if it has `onError`. */
-  readonly outcomes?: Readonly<Record<string, Readonly<Record<string, Outcome>>>>;
+  readonly outcomes?: Readonly<Record<string, Readonly<Record<string, Outcome>>>> | undefined;
   /** The part of the context that distinguishes states during exploration, as paths or as a function. Default: the whole context. */
-  readonly abstract?: readonly string[] | ((context: ContextFrom<M>, snapshot: AnyMachineSnapshot) => unknown);
+  readonly abstract?:
+    readonly string[] | ((context: ContextFrom<M>, snapshot: AnyMachineSnapshot) => unknown) | undefined;
   /** Selects the part of the context that tests assert after each step. Default: the whole context. */
-  readonly observe?: (context: ContextFrom<M>, snapshot: AnyMachineSnapshot) => Readonly<Record<string, unknown>>;
+  readonly observe?:
+    ((context: ContextFrom<M>, snapshot: AnyMachineSnapshot) => Readonly<Record<string, unknown>>) | undefined;
   /** The environment's reaction to each effect, keyed by the effect's name. */
-  readonly reactions?: Readonly<
-    Record<string, (params: never, args: { readonly context: ContextFrom<M> }) => Reaction | undefined>
-  >;
+  readonly reactions?:
+    | Readonly<Record<string, (params: never, args: { readonly context: ContextFrom<M> }) => Reaction | undefined>>
+    | undefined;
   /** Durations in milliseconds by which tests advance the clock when no timer is pending. Guards that read the clock need them. */
-  readonly waits?: readonly number[];
+  readonly waits?: readonly number[] | undefined;
   /** Guards whose results the tests stub, by name or by transition id. Use it for guards that depend on something outside the machine. */
-  readonly outsideGuards?: readonly string[];
-  readonly limits?: Limits;
+  readonly outsideGuards?: readonly string[] | undefined;
+  readonly limits?: Limits | undefined;
   /** The criteria to cover if `PlanOptions.cover` is absent. Default: `usualCriteria`. */
-  readonly cover?: readonly Criterion[];
+  readonly cover?: readonly Criterion[] | undefined;
   /** Reasons why items cannot be covered, keyed by item id. A trailing `*` is a wildcard. Covering such an item is an error. */
-  readonly unreachable?: Readonly<Record<string, string>>;
+  readonly unreachable?: Readonly<Record<string, string>> | undefined;
   /**
    * Conditions by name. Each must return true in every snapshot at rest; one that throws has failed. A model with
    * nothing else, apart from a `name`, keeps the inferred payloads.
    */
-  readonly invariants?: Readonly<Record<string, Invariant<SnapshotFrom<M>>>>;
+  readonly invariants?: Readonly<Record<string, Invariant<SnapshotFrom<M>>>> | undefined;
 }
 
 export interface Model<M extends AnyStateMachine = AnyStateMachine> extends ModelOptions<M> {

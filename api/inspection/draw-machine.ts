@@ -11,9 +11,9 @@ import { withChartHash } from "./stored-picture.ts";
 
 export interface DrawOptions {
   /** Default: `svg`. */
-  readonly format?: "svg" | "mermaid";
+  readonly format?: "svg" | "mermaid" | undefined;
   /** Draws only the top-level states, and arrows without their events. For SVG only. Default: false. */
-  readonly overview?: boolean;
+  readonly overview?: boolean | undefined;
 }
 
 /** Larger machines are refused, because the time for the layout grows faster than the number of transitions. */

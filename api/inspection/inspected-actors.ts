@@ -25,11 +25,11 @@ import { describeThrown, PlainReader } from "#visualizer/application/plain-data"
 
 export interface ActorOptions {
   /** The actor's name on the page. Default: the actor's id, or the machine's id if the actor has none. */
-  readonly name?: string;
+  readonly name?: string | undefined;
   /** Selects the part of this actor's context that the page shows. Default: the whole context, truncated. */
-  readonly context?: (context: unknown) => unknown;
+  readonly context?: ((context: unknown) => unknown) | undefined;
   /** Whether the page may send events to the actor and its children. Default: true. */
-  readonly controls?: boolean;
+  readonly controls?: boolean | undefined;
 }
 
 /** The connection to the inspector. */

@@ -1,14 +1,15 @@
 /** The public types of `quorate/testing`. */
+import type { Optional } from "#common/options";
 import type { ClientOptions, QuorateClient, QuorateNode } from "#services/types/public-types";
 import type { Settings } from "#machines/protocol/settings";
 
 export interface TestClusterOptions {
   /** The number of nodes, from 1 to 30. Default 3, named n1, n2, n3. */
-  readonly nodes?: number;
+  readonly nodes?: number | undefined;
   /** The names of up to 1,000 ensembles to create, each on all nodes. Default: `["test"]`. They have leaders when `startTestCluster` resolves. */
-  readonly ensembles?: readonly string[];
+  readonly ensembles?: readonly string[] | undefined;
   /** The settings of every node (docs/reference/SETTINGS.md). The defaults are those of production. */
-  readonly settings?: Partial<Settings>;
+  readonly settings?: Optional<Settings> | undefined;
 }
 
 /** A running test cluster. A call with an unknown node name fails with NOT_IN_CLUSTER. After `stop`, every call but `stop` fails with CLOSED. */

@@ -20,13 +20,13 @@ export interface EmitOptions {
   readonly runner: Runner;
   readonly from: Source;
   /** The command that regenerates the file. It is printed in the file's header. */
-  readonly command?: string;
+  readonly command?: string | undefined;
   /** An extra comment line for the file's header. */
-  readonly remark?: string;
+  readonly remark?: string | undefined;
   /** If true, the tests also check anonymous actions, and fail when the context gains a field. Default false. */
-  readonly strict?: boolean;
+  readonly strict?: boolean | undefined;
   /** If true, the steps of the tests can write files, start processes and reach the network. Default false. */
-  readonly allowSideEffects?: boolean;
+  readonly allowSideEffects?: boolean | undefined;
 }
 
 const width = 120;

@@ -13,25 +13,27 @@ export interface Source {
   readonly name: string;
   readonly isModel: boolean;
   /** The local name of the machine in the generated file, if it differs from the export's name. */
-  readonly as?: string;
+  readonly as?: string | undefined;
   /** An expression that creates the machine. It is needed if the export is a factory, or if the machine is not exported. */
-  readonly made?: string;
+  readonly made?: string | undefined;
   /** If true, the generated file imports the browser stubs before the machine. */
-  readonly needsBrowser?: boolean;
+  readonly needsBrowser?: boolean | undefined;
   /** If true, the generated file imports the machine through `seeded`, because its module reads the clock or random numbers. */
-  readonly needsSeed?: boolean;
+  readonly needsSeed?: boolean | undefined;
   /** If given, the generated file loads the machine with `importSource` and these options. */
-  readonly loader?: {
-    readonly replace?: readonly string[];
-    readonly conditions?: readonly string[];
-    readonly blockSideEffects?: boolean;
-  };
+  readonly loader?:
+    | {
+        readonly replace?: readonly string[] | undefined;
+        readonly conditions?: readonly string[] | undefined;
+        readonly blockSideEffects?: boolean | undefined;
+      }
+    | undefined;
   /** If true, a file for Jest uses `require`, because the project compiles no `import`. */
-  readonly isCommonJs?: boolean;
+  readonly isCommonJs?: boolean | undefined;
   /** If true, the generated file is TypeScript, and has the annotations that a strict type check needs. */
-  readonly isTyped?: boolean;
+  readonly isTyped?: boolean | undefined;
   /** The names that lead from the imported machine to the child machine under test. */
-  readonly child?: readonly string[];
+  readonly child?: readonly string[] | undefined;
 }
 
 /** The placeholder for the import specifier in `Source.made`. */

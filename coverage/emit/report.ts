@@ -63,9 +63,9 @@ export interface Report {
 export function report(
   plan: Plan,
   parts: {
-    readonly run?: RunResult;
-    readonly mutation?: MutationReport;
-    readonly places?: ReadonlyMap<string, string>;
+    readonly run?: RunResult | undefined;
+    readonly mutation?: MutationReport | undefined;
+    readonly places?: ReadonlyMap<string, string> | undefined;
   } = {},
 ): Report {
   const { coverage, graph, model, tests, steps } = plan;

@@ -31,15 +31,16 @@ import { outsideGuards, outsideTest } from "./outside.ts";
 
 export interface FindOptions {
   /** The source text of the machine's file. Its literals become candidate values, and its types shape the payloads. */
-  readonly source?: string;
+  readonly source?: string | undefined;
   /** Polled during the search. If it returns true, the search stops and returns what it has found. */
-  readonly isOver?: () => boolean;
+  readonly isOver?: (() => boolean) | undefined;
   /** The maximum number of steps to try. Default: 100,000 times `effort`. */
-  readonly steps?: number;
+  readonly steps?: number | undefined;
   /** A factor on the step budgets of the search and of the inferred model's limits. Default 1. */
-  readonly effort?: number;
+  readonly effort?: number | undefined;
   /** Called regularly during the search, with the steps tried and the transitions taken so far. */
-  readonly onProgress?: (progress: { readonly steps: number; readonly taken: number; readonly total: number }) => void;
+  readonly onProgress?:
+    ((progress: { readonly steps: number; readonly taken: number; readonly total: number }) => void) | undefined;
 }
 
 export interface Found {

@@ -1,4 +1,5 @@
 /** Searches the sequences of a model's inputs for one that breaks an invariant, and shrinks it. */
+import { definedFields } from "#common/options";
 import { frozenUses } from "../freeze.ts";
 import type { AnyModel } from "../model.ts";
 import { declaredFor } from "../plan/declared.ts";
@@ -9,8 +10,8 @@ import { Frontier, type Visit } from "./frontier.ts";
 
 export interface CheckOptions {
   /** The sequences of the search for payloads. With any, the model counts as inferred. */
-  readonly routes?: readonly KeptTest[];
-  readonly onProgress?: (progress: { readonly steps: number }) => void;
+  readonly routes?: readonly KeptTest[] | undefined;
+  readonly onProgress?: ((progress: { readonly steps: number }) => void) | undefined;
   readonly isOver?: () => boolean;
 }
 
@@ -46,7 +47,7 @@ class Checker {
 
   run(): InvariantCheck {
     const { routes = [] } = this.#options;
-    const { steps, states } = { ...defaultLimits, ...this.#graph.model.limits };
+    const { steps, states } = { ...defaultLimits, ...definedFields(this.#graph.model.limits) };
     const factor = this.#isInferred ? inferredFactor : 1;
     for (const { name } of this.#graph.starts) this.#follow({ start: name, labels: [] });
     // The states near the start come first, because a route may be a detour that no shrinking removes.

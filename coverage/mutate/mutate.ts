@@ -59,9 +59,9 @@ export interface MutationReport {
 
 export interface MutateOptions {
   /** Whether to measure xstate/graph and random walks too. Default true. */
-  readonly baselines?: boolean;
+  readonly baselines?: boolean | undefined;
   /** The seed of the random walks. */
-  readonly seed?: number;
+  readonly seed?: number | undefined;
 }
 
 export function mutate(model: AnyModel, plan: Plan, options: MutateOptions = {}): MutationReport {

@@ -3,6 +3,7 @@
  * consists of the state value, the abstracted context, the order of the pending timers, and the running actors.
  */
 import type { AnyMachineSnapshot } from "xstate";
+import { type Defined, definedFields } from "#common/options";
 import { usualCriteria, type Criterion } from "../criteria.ts";
 import type { Chart } from "../chart.ts";
 import { readChart } from "../chart.ts";
@@ -68,7 +69,7 @@ export class Graph {
   readonly cuts: string[] = [];
   /** Messages about context values, such as functions, that are compared by name only. */
   readonly notices = new Set<string>();
-  readonly #limits: Required<Omit<Limits, "number">>;
+  readonly #limits: Defined<Omit<Limits, "number">>;
   readonly #steps = new WeakMap<World, Map<string, ReturnType<Graph["take"]>>>();
   readonly #perConfiguration = new Map<string, number>();
 
@@ -80,7 +81,7 @@ export class Graph {
     this.inputs = new Inputs(this.chart, model, canDo);
     this.stepper = new Stepper(this.chart, model);
     this.tracer = cover.includes("conditions") ? new Tracer(this.chart) : null;
-    this.#limits = { ...defaultLimits, ...model.limits };
+    this.#limits = { ...defaultLimits, ...definedFields(model.limits) };
     for (const [name, input] of startsOf(model)) {
       const step = this.stepper.start(input, name);
       if (step.error !== null) {

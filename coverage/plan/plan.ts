@@ -110,19 +110,19 @@ export interface KeptTest {
 
 export interface PlanOptions {
   /** The criteria to cover. Default: the model's `cover`, else `usualCriteria`. */
-  readonly cover?: readonly Criterion[];
+  readonly cover?: readonly Criterion[] | undefined;
   /** The maximum number of steps in a test, not counting ignored events. Default 24. */
-  readonly maxSteps?: number;
+  readonly maxSteps?: number | undefined;
   /** The seed for breaking ties between equally good paths. The default, 0, breaks them by name. */
-  readonly seed?: number;
+  readonly seed?: number | undefined;
   /** Earlier tests to reuse as far as their steps are still possible, so that a small edit of the chart changes few tests. */
-  readonly keep?: readonly KeptTest[];
+  readonly keep?: readonly KeptTest[] | undefined;
   /** Whether the system under test supports an input, such as `{ kind: "send", type: "PUSH" }`. The plan avoids unsupported inputs. */
-  readonly canDo?: (input: Input) => boolean;
+  readonly canDo?: ((input: Input) => boolean) | undefined;
   /** Input sequences from `findModel`. The planner uses them for items that its own exploration does not reach. */
-  readonly routes?: readonly KeptTest[];
+  readonly routes?: readonly KeptTest[] | undefined;
   /** Called regularly during the exploration, with the number of steps taken so far. */
-  readonly onProgress?: (progress: { readonly steps: number }) => void;
+  readonly onProgress?: ((progress: { readonly steps: number }) => void) | undefined;
 }
 
 const defaultMaxSteps = 24;

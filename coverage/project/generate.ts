@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { Server } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import { basename, dirname, relative, resolve } from "node:path";
+import { definedFields } from "#common/options";
 import { toCodedError, UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import {
@@ -155,7 +156,7 @@ function isNewChild({ target, path, options }: Job, { jobs }: Project): boolean 
 function modelOf({ target, options: { effort = 1 }, note }: Job): Pick<Found, "model" | "routes"> {
   const { model, from } = target;
   if (!from.isModel) return searchModel(target, { effort, progress: progressOf(model, note) });
-  const given = { ...defaultLimits, ...model.limits };
+  const given = { ...defaultLimits, ...definedFields(model.limits) };
   const scaled = (name: keyof typeof defaultLimits): number => Math.ceil(given[name] * effort);
   const limits = {
     ...given,

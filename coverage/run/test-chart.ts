@@ -18,40 +18,40 @@ import { blocked, blockVariable } from "../side-effects/block.ts";
 /** The assertions of `TestChart.is`, in addition to the states. */
 export interface Seen {
   /** The effects since the previous assertion, in order. */
-  readonly does?: readonly unknown[];
+  readonly does?: readonly unknown[] | undefined;
   /** The context fields that changed since the previous assertion. A removed field has the value `undefined`. */
-  readonly now?: Readonly<Record<string, unknown>>;
+  readonly now?: Readonly<Record<string, unknown>> | undefined;
   /** The whole observed context. */
-  readonly context?: Readonly<Record<string, unknown>>;
+  readonly context?: Readonly<Record<string, unknown>> | undefined;
   /** The status of the snapshot. Default `active`. */
-  readonly status?: string;
+  readonly status?: string | undefined;
   /** The output of a machine that is done. It is checked only if it is given. */
   readonly output?: unknown;
   /** The tags of the active states, in any order. They are checked only if they are given. */
-  readonly tags?: readonly string[];
+  readonly tags?: readonly string[] | undefined;
 }
 
 /** What a step must do. Whatever it leaves out must stay as it was. */
 export interface StepResult extends Pick<Seen, "does" | "status" | "output"> {
   /** The leaf states that become active, given as paths or path suffixes. */
-  readonly to?: string | readonly string[];
+  readonly to?: string | readonly string[] | undefined;
   /** The new values of the context by path, such as `"players.1.score"`. A removed field has the value `undefined`. */
-  readonly now?: Readonly<Record<string, unknown>>;
+  readonly now?: Readonly<Record<string, unknown>> | undefined;
   /** All tags of the active states, in any order. */
-  readonly tags?: readonly string[];
+  readonly tags?: readonly string[] | undefined;
   /** The least number of anonymous actions that the step runs. */
-  readonly inline?: number;
+  readonly inline?: number | undefined;
 }
 
 export interface Checks {
   /** The context fields that the tests know, at any depth. Other fields are ignored. */
-  readonly fields?: Fields;
+  readonly fields?: Fields | undefined;
   /** An alternative to `fields` for two levels, with the fields of nested objects as `form.name`. */
-  readonly knownContext?: readonly string[];
+  readonly knownContext?: readonly string[] | undefined;
   /** If true, every action and every context field is checked, as by `startChart`. */
-  readonly strict?: boolean;
+  readonly strict?: boolean | undefined;
   /** If true, guards and assignments cannot write files, start processes or reach the network. Default false. */
-  readonly blockSideEffects?: boolean;
+  readonly blockSideEffects?: boolean | undefined;
 }
 
 interface Engine {

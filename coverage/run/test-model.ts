@@ -35,7 +35,9 @@ interface Untyped {
  */
 export function testModel(source: unknown, options: Readonly<Record<string, Guess>> = {}): AnyModel {
   const given = options as ModelOptions<AnyStateMachine>;
-  return isModel(source) ? { ...source, ...given } : defineModel(source as AnyStateMachine, given);
+  return isModel(source)
+    ? { ...source, ...given, name: given.name ?? source.name }
+    : defineModel(source as AnyStateMachine, given);
 }
 
 /** Returns a factory with a type that takes any arguments. Generated tests use it. */

@@ -3,6 +3,7 @@
  * test checks docs/reference/SETTINGS.md against this file. "Source" names the corresponding setting of riak_ensemble or riak_core, with its default there in
  * parentheses.
  */
+import type { Optional } from "#common/options";
 import { QuorateError } from "#common/errors";
 import { suggestionFor } from "#common/nearest-name";
 import { defaultMaxValueBytes, largestValueBytes } from "./consensus/object.ts";
@@ -236,7 +237,7 @@ export const settingRelations: readonly Relation[] = [
  * Merges `partial` into the defaults, and validates the result.
  * @throws QuorateError CONFIG, naming the setting or the relation that is violated.
  */
-export function makeSettings(partial: Partial<Settings> = {}): Settings {
+export function makeSettings(partial: Optional<Settings> = {}): Settings {
   const settings: Settings = { ...defaultSettings };
   for (const [name, value] of Object.entries(partial)) {
     if (!Object.hasOwn(defaultSettings, name))

@@ -5,6 +5,7 @@
  * Every call fails with a `QuorateError`. Each doc comment lists the codes that are specific to the call, and
  * `CallOptions` lists the common ones.
  */
+import type { Optional } from "#common/options";
 import type { QuorateError } from "#common/errors";
 import type { ClusterHealth } from "#machines/protocol/cluster/health";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
@@ -41,16 +42,16 @@ export interface NewEnsemble {
    * All versions and fencing tokens of the new ensemble are greater than those of this epoch. A restore sets it.
    * Default: 0.
    */
-  readonly firstEpoch?: number;
+  readonly firstEpoch?: number | undefined;
   /**
    * Takes the name even if a deleted ensemble had it. The new ensemble is empty, and its versions and fencing tokens
    * are above the old one's. Default: false, which refuses the last 1,000 deleted names with ENSEMBLE_EXISTS.
    */
-  readonly reuseName?: boolean;
+  readonly reuseName?: boolean | undefined;
   /** The kind of ensemble. The only one is `kv`, the default. */
-  readonly backend?: string;
+  readonly backend?: string | undefined;
   /** Options for the backend. The backend `kv` has none, so they are ignored. */
-  readonly options?: Readonly<Record<string, unknown>>;
+  readonly options?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** The number of replicas of a placed ensemble, whose members the cluster chooses (docs/operations/PLACEMENT.md). */
@@ -65,15 +66,15 @@ export interface NewPlacedEnsemble extends ReplicaCount, Omit<NewEnsemble, "memb
 /** The options of a new keyspace (docs/guides/KEYSPACES.md). `firstEpoch` and `reuseName` are those of an ensemble. */
 export interface NewKeyspace extends Pick<NewEnsemble, "firstEpoch" | "reuseName"> {
   /** The number of shards, from 1 to 256. It never changes. Default: that of the existing keyspace, or else 16. */
-  readonly shards?: number;
+  readonly shards?: number | undefined;
   /** The number of replicas of each shard, from 1 to 15 and at most the number of nodes. Default: 3. */
-  readonly replicas?: number;
+  readonly replicas?: number | undefined;
 }
 
 /** The options of `stepDown`. */
 export interface StepDownOptions extends CallOptions {
   /** The node whose member is to lead. The call then resolves when it leads. Default: the leader chooses. */
-  readonly to?: NodeName;
+  readonly to?: NodeName | undefined;
 }
 
 /**
@@ -81,52 +82,53 @@ export interface StepDownOptions extends CallOptions {
  * `authenticator`. See docs/operations/NATS.md.
  */
 export interface NatsOptions {
-  readonly user?: string;
-  readonly pass?: string;
-  readonly token?: string;
+  readonly user?: string | undefined;
+  readonly pass?: string | undefined;
+  readonly token?: string | undefined;
   /** The contents of a `.creds` file, or its path. A file is read again at each connection. */
-  readonly creds?: string;
+  readonly creds?: string | undefined;
   /** The seed of an nkey, or the path of a file with it. A file is read again at each connection. */
-  readonly nkey?: string;
+  readonly nkey?: string | undefined;
   /**
    * `{ caFile, certFile, keyFile }`, each a path or PEM text, and other TLS options. If this is set, even to `{}`, a
    * server without TLS is refused. `null` turns TLS off.
    */
-  readonly tls?: object | null;
+  readonly tls?: object | null | undefined;
   /**
    * One or more authenticators of the NATS client, such as `jwtAuthenticator(...)`. They are called at each connection,
    * and may be async. `signal` aborts when the attempt is given up.
    */
   readonly authenticator?:
     | ((nonce?: string, signal?: AbortSignal) => unknown)
-    | readonly ((nonce?: string, signal?: AbortSignal) => unknown)[];
+    | readonly ((nonce?: string, signal?: AbortSignal) => unknown)[]
+    | undefined;
   /**
    * The connection's name in the server's monitoring. Default: `quorate`, the cluster, and the node's name or the
    * client's id.
    */
-  readonly name?: string;
+  readonly name?: string | undefined;
   /** The prefix of the NATS client's inboxes. Quorate's replies do not use inboxes. */
-  readonly inboxPrefix?: string;
+  readonly inboxPrefix?: string | undefined;
   /** Connects only to the configured servers, and never to those that they advertise. Default: false. */
-  readonly ignoreClusterUpdates?: boolean;
+  readonly ignoreClusterUpdates?: boolean | undefined;
   /** Tries the servers in the given order. Default: false. */
-  readonly noRandomize?: boolean;
+  readonly noRandomize?: boolean | undefined;
   /** Milliseconds for one attempt to connect. Default: 5,000. */
-  readonly timeout?: number;
+  readonly timeout?: number | undefined;
   /** Milliseconds between pings. Default: 700. */
-  readonly pingInterval?: number;
+  readonly pingInterval?: number | undefined;
   /** The number of unanswered pings after which another server is tried. Default: 2. */
-  readonly maxPingOut?: number;
+  readonly maxPingOut?: number | undefined;
   /** Milliseconds between two attempts to reach the same server. Default: 100. */
-  readonly reconnectTimeWait?: number;
+  readonly reconnectTimeWait?: number | undefined;
   /** The most milliseconds that are randomly added to `reconnectTimeWait`. Default: 50. */
-  readonly reconnectJitter?: number;
+  readonly reconnectJitter?: number | undefined;
   /** Returns the milliseconds before the next attempt, in place of `reconnectTimeWait` and `reconnectJitter`. */
-  readonly reconnectDelayHandler?: () => number;
+  readonly reconnectDelayHandler?: (() => number) | undefined;
   /** Makes the server acknowledge each protocol message. Default: false. */
-  readonly verbose?: boolean;
+  readonly verbose?: boolean | undefined;
   /** Makes the server check subjects strictly. Default: false. */
-  readonly pedantic?: boolean;
+  readonly pedantic?: boolean | undefined;
 }
 
 /** The part of `NatsConnection` that Quorate uses. A connection of any version of the NATS client fits. */
@@ -154,19 +156,19 @@ export type Logger = (
  */
 export interface ConnectionOptions {
   /** One or more NATS URLs, which may contain credentials. Default: NATS_URL, or `nats://127.0.0.1:4222`. */
-  readonly servers?: string | readonly string[];
+  readonly servers?: string | readonly string[] | undefined;
   /** The user name that access rules and NATS permissions refer to. Default: QUORATE_USER, the NATS user, or `any`. */
-  readonly user?: string;
-  readonly nats?: NatsOptions;
+  readonly user?: string | undefined;
+  readonly nats?: NatsOptions | undefined;
   /**
    * An open `NatsConnection` of your application, which is used in place of `servers` and `nats`. Quorate never closes
    * it. docs/operations/NATS.md lists what it must provide.
    */
-  readonly connection?: SharedConnection;
+  readonly connection?: SharedConnection | undefined;
   /** The path of a JSON file with `servers`, `user` and `nats`. Default: QUORATE_CONFIG. */
-  readonly config?: string;
+  readonly config?: string | undefined;
   /** Receives the log entries. Without it, a node logs to stderr. Exceptions from the logger are ignored. */
-  readonly log?: Logger;
+  readonly log?: Logger | undefined;
 }
 
 /** The options of `connect` or `startNode`, with a checked type for `servers`. */
@@ -188,34 +190,34 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
    * The nodes that found the cluster. Pass the same list to all nodes, at every start. A node that is not in the list
    * joins the cluster. Without `members` and `join`, the node waits for a call of `enable` or `join`.
    */
-  readonly members?: readonly NodeName[];
+  readonly members?: readonly NodeName[] | undefined;
   /**
    * Nodes of an existing cluster, which this node joins unless it is a member already. The node waits until one of them
    * responds.
    */
-  readonly join?: readonly NodeName[];
+  readonly join?: readonly NodeName[] | undefined;
   /**
    * The group of nodes that can fail together with this one, such as a rack or a data centre: a name like that of a
    * node. The replicas of a placed ensemble are spread over the zones. All nodes without a zone share one.
    */
-  readonly zone?: string;
+  readonly zone?: string | undefined;
   /** Ensembles with a fixed membership, in addition to those of the cluster. Pass the same value to all nodes. */
-  readonly ensembles?: Readonly<Record<EnsembleName, EnsembleConfig>>;
+  readonly ensembles?: Readonly<Record<EnsembleName, EnsembleConfig>> | undefined;
   /** The functions that clients can apply by name with `modifyWith`. Pass the same functions to all nodes. */
-  readonly modifiers?: Readonly<Record<string, Modifier>>;
-  readonly settings?: Partial<Settings>;
+  readonly modifiers?: Readonly<Record<string, Modifier>> | undefined;
+  readonly settings?: Optional<Settings> | undefined;
   /**
    * `level` (default) stores objects in LevelDB under `dataDir`. `memory` loses them when the process ends. A function
    * returns a new `abstract-level` database in place of LevelDB; `location` is a folder inside `dataDir`.
    * docs/internals/STORAGE.md lists what the database must guarantee.
    */
-  readonly backend?: "level" | "memory" | ((location: string) => LevelBackend);
-  readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent";
+  readonly backend?: "level" | "memory" | ((location: string) => LevelBackend) | undefined;
+  readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent" | undefined;
   /**
    * Runs the node in a worker thread, which your code cannot block. It cannot be combined with `modifiers`, `log`,
    * `connection`, or a function in `backend` or `nats`.
    */
-  readonly thread?: boolean;
+  readonly thread?: boolean | undefined;
 }
 
 /** An `abstract-level` database, with any types of keys and values. */
@@ -358,13 +360,13 @@ export interface ClientOptions extends ConnectionOptions {
   /**
    * The timeout of calls that have none of their own, in milliseconds. Default: the nodes' setting `requestTimeoutMs`.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * The client rejects a larger encoded value with INVALID_ARGUMENT before sending it. The nodes' setting
    * `maxValueBytes` applies as well, so this option is not needed to store large values. Default and maximum:
    * 8,323,072.
    */
-  readonly maxValueBytes?: number;
+  readonly maxValueBytes?: number | undefined;
 }
 
 /**
@@ -379,9 +381,9 @@ export interface CallOptions {
    * The maximum duration of the call, in milliseconds, above 0 and at most 2,147,483,647. Default: the client's
    * timeout, unless the call states another.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Cancels the call. A write that was already sent may still be applied. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A key with its value, as a read or a write returns it. */
@@ -403,19 +405,21 @@ export interface Entry<T> {
  * by their UTF-8 bytes.
  */
 export type Selector =
-  { readonly key: string } | { readonly prefix: string } | { readonly start?: string; readonly end?: string };
+  | { readonly key: string }
+  | { readonly prefix: string }
+  | { readonly start?: string | undefined; readonly end?: string | undefined };
 
 export interface ListOptions extends CallOptions {
   /** The maximum number of entries. Default: no limit. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** Lists the keys in descending order. */
-  readonly reverse?: boolean;
+  readonly reverse?: boolean | undefined;
   /**
    * Continues after this `Listing.cursor`. It may come from another process, but needs the same selector and direction.
    */
-  readonly cursor?: string;
+  readonly cursor?: string | undefined;
   /** If false, entries have only a key and a version, and `value` is undefined. */
-  readonly values?: boolean;
+  readonly values?: boolean | undefined;
 }
 
 /**
@@ -458,14 +462,14 @@ export interface WatchOptions extends CallOptions {
    * Where the watch starts. `all` (default): the existing entries, then changes. `now`: changes only. `{ cursor }`: the
    * changes after that cursor, or `reset` and all entries if the leader does not have them.
    */
-  readonly from?: "all" | "now" | { readonly cursor: string };
+  readonly from?: "all" | "now" | { readonly cursor: string } | undefined;
   /** If false, events have only a key and a version, and `value` is undefined. */
-  readonly values?: boolean;
+  readonly values?: boolean | undefined;
   /**
    * `latest` (default): a slow reader receives only the newest value of a key. `every`: the reader receives each
    * change, or else `reset`.
    */
-  readonly changes?: "latest" | "every";
+  readonly changes?: "latest" | "every" | undefined;
 }
 
 /** A stream of changes. It continues across changes of leader until it is closed. */
@@ -510,7 +514,7 @@ export interface SessionOptions extends CallOptions {
    * How long the session lives without a renewal, in milliseconds. Default: 10,000. The minimum is 3,000, so that it
    * survives a change of leader.
    */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /**
@@ -533,11 +537,11 @@ export interface Session extends AsyncDisposable {
 
 export interface LockOptions extends CallOptions {
   /** An `exclusive` lock (default) has one holder. A `shared` lock can have many holders, but no exclusive one. */
-  readonly mode?: "exclusive" | "shared";
+  readonly mode?: "exclusive" | "shared" | undefined;
   /** If true, the call does not wait, and its result is `undefined` if the lock is taken. */
-  readonly ifAvailable?: boolean;
+  readonly ifAvailable?: boolean | undefined;
   /** The session that owns the lock. Default: the client's shared session for the ensemble. */
-  readonly session?: Session;
+  readonly session?: Session | undefined;
 }
 
 /**
@@ -591,7 +595,7 @@ export interface RunOptions extends LockOptions {
    * crash or a partition. `run` opens a new session after each loss. It cannot be combined with `session`. Default: the
    * client's shared session, of 10,000.
    */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /** Elects one leader among many processes. docs/guides/LOCKS.md describes it. */
@@ -634,7 +638,7 @@ export interface Semaphore {
    * @throws QuorateError like `EnsembleClient.acquire`; INVALID_ARGUMENT if the semaphore has another number of
    *   permits.
    */
-  acquire(options?: LockOptions & { readonly weight?: number }): Promise<Lock | undefined>;
+  acquire(options?: LockOptions & { readonly weight?: number | undefined }): Promise<Lock | undefined>;
   /**
    * Returns the number of free permits.
    * @throws QuorateError UNAVAILABLE, TIMEOUT; INVALID_ARGUMENT if the semaphore has another number of permits.
@@ -655,7 +659,7 @@ export interface Counter {
    * adds nothing, and returns the result of the first call.
    * @throws QuorateError UNAVAILABLE, UNKNOWN_OUTCOME (repeat the call with the same `once`).
    */
-  add(by?: number, options?: CallOptions & { readonly once?: string }): Promise<number>;
+  add(by?: number, options?: CallOptions & { readonly once?: string | undefined }): Promise<number>;
   /**
    * Returns the current count.
    * @throws QuorateError UNAVAILABLE, TIMEOUT.
@@ -668,9 +672,9 @@ export interface WriteOptions extends CallOptions {
    * The entry's time to live, in milliseconds. It never expires early. A write without `ttlMs` removes a previous
    * expiry.
    */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** The entry is deleted when this session ends. */
-  readonly session?: Session;
+  readonly session?: Session | undefined;
   /** The write is refused with LOCK_LOST if this lock is not held any more, even if the write arrives late. */
   readonly guard?: Lock;
 }
@@ -682,8 +686,8 @@ export interface CommitOptions extends CallOptions {
 
 /** The lifetime of one entry that a commit puts. The fields mean the same as in `WriteOptions`. */
 export interface EntryOptions {
-  readonly ttlMs?: number;
-  readonly session?: Session;
+  readonly ttlMs?: number | undefined;
+  readonly session?: Session | undefined;
 }
 
 /**
@@ -766,7 +770,10 @@ export interface EnsembleClient<T = unknown> extends Transactions<T> {
    * const entry = await store.get("alice");
    * console.log(entry?.value, entry?.version);
    */
-  get(key: string, options?: CallOptions & { readonly readRepair?: boolean }): Promise<Entry<T> | undefined>;
+  get(
+    key: string,
+    options?: CallOptions & { readonly readRepair?: boolean | undefined },
+  ): Promise<Entry<T> | undefined>;
   /**
    * Reads a key like `get`, and resolves an UNKNOWN_OUTCOME. Afterwards no earlier write of the key can take effect if
    * any replica had received it, or if this client had sent it in a call that has ended.
@@ -903,7 +910,7 @@ export interface EnsembleClient<T = unknown> extends Transactions<T> {
   lock<R>(
     name: string,
     work: (lock: Lock) => Promise<R>,
-    options?: LockOptions & { readonly ifAvailable?: false },
+    options?: LockOptions & { readonly ifAvailable?: false | undefined },
   ): Promise<R>;
   /** With `ifAvailable`, `work` runs without waiting, and receives `undefined` if the lock is taken. */
   lock<R>(name: string, work: (lock: Lock | undefined) => Promise<R>, options: LockOptions): Promise<R>;
@@ -923,7 +930,7 @@ export interface EnsembleClient<T = unknown> extends Transactions<T> {
    * @example
    * await using lock = await store.acquire("report", { timeoutMs: 5000 });
    */
-  acquire(name: string, options?: LockOptions & { readonly ifAvailable?: false }): Promise<Lock>;
+  acquire(name: string, options?: LockOptions & { readonly ifAvailable?: false | undefined }): Promise<Lock>;
   /** With `ifAvailable`, the call does not wait, and the result is `undefined` if the lock is taken. */
   acquire(name: string, options: LockOptions): Promise<Lock | undefined>;
   /**
@@ -1047,24 +1054,24 @@ export interface ClusterStatus {
 /** The quorum sizes of ring requests. A vnode is the replica of one partition of the ring. */
 export interface RingOptions {
   /** The number of vnodes that store a key. Default: 3. */
-  readonly n?: number;
+  readonly n?: number | undefined;
   /** The number of vnodes that must reply to a read. Default: a majority of `n`. */
-  readonly r?: number;
+  readonly r?: number | undefined;
   /**
    * The number of vnodes that must reply to a write, from different nodes if the cluster has that many. Default: a
    * majority of `n`.
    */
-  readonly w?: number;
+  readonly w?: number | undefined;
   /**
    * How many of the `r` replies must come from primaries, as opposed to fallbacks. Default: the smaller of `r` and
    * `n - 1`.
    */
-  readonly pr?: number;
+  readonly pr?: number | undefined;
   /**
    * How many of the `w` replies must come from primaries, as opposed to fallbacks. Default: the smaller of `w` and
    * `n - 1`.
    */
-  readonly pw?: number;
+  readonly pw?: number | undefined;
 }
 
 export type RingCallOptions = CallOptions & RingOptions;
@@ -1280,28 +1287,28 @@ export interface BackupCallOptions extends CallOptions {
    * The time limit of each step, in milliseconds: a request with its retries, or a wait for the stream. The call as a
    * whole has no limit. Default: 60,000.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /**
    * Is called at the start and the end of each stage, and at most ten times a second between them. An exception from
    * it is logged.
    */
-  readonly onProgress?: (progress: BackupProgress) => void;
+  readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
   /** Receives each warning that the command would print. An exception from it is logged. */
-  readonly onWarning?: (text: string) => void;
+  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 /** The options of `backup`, which are those of `quorate backup`. */
 export interface BackupOptions extends BackupCallOptions {
   /** Saves only these ensembles, and not the ring. Default: all ensembles and the ring. */
-  readonly ensembles?: readonly EnsembleName[];
+  readonly ensembles?: readonly EnsembleName[] | undefined;
   /** Saves the access rules too. Default: false. */
-  readonly access?: boolean;
+  readonly access?: boolean | undefined;
   /** False leaves out the ring. Default: true. */
-  readonly ring?: boolean;
+  readonly ring?: boolean | undefined;
   /** Saves all other keys if some are damaged, and names those in `lacks`. Default: false, which fails with CORRUPT. */
-  readonly skipDamaged?: boolean;
+  readonly skipDamaged?: boolean | undefined;
   /** Saves the rest if an ensemble or a shard has no leader, and names it in `lacks`. Default: false, which fails. */
-  readonly skipUnavailable?: boolean;
+  readonly skipUnavailable?: boolean | undefined;
 }
 
 /** The result of `backup`: the object of `quorate backup --json`, without `file`. */
@@ -1326,26 +1333,26 @@ export interface BackupReport {
 /** The options of `restore`, which are those of `quorate restore`. */
 export interface RestoreOptions extends BackupCallOptions {
   /** Pins the ensembles that the restore creates to these nodes. Default: they are placed or pinned as they were. */
-  readonly members?: readonly NodeName[];
+  readonly members?: readonly NodeName[] | undefined;
   /** Maps the names of saved ensembles to the names under which they are restored. */
-  readonly as?: Readonly<Record<EnsembleName, EnsembleName>>;
+  readonly as?: Readonly<Record<EnsembleName, EnsembleName>> | undefined;
   /** Continues an interrupted restore of the same file. Default: false. */
-  readonly continue?: boolean;
+  readonly continue?: boolean | undefined;
   /** Restores the file's access rules too, for the users who have no rule yet. Default: false. */
-  readonly access?: boolean;
+  readonly access?: boolean | undefined;
   /** False leaves out the file's entries of the ring. Default: true. */
-  readonly ring?: boolean;
+  readonly ring?: boolean | undefined;
   /** Leaves out the file's ensembles. Default: false. */
-  readonly ringOnly?: boolean;
+  readonly ringOnly?: boolean | undefined;
   /** Restores only these ensembles, keyspaces or shards of the file, and not its ring. Default: everything. */
-  readonly only?: readonly string[];
+  readonly only?: readonly string[] | undefined;
   /**
    * With `only`: fills ensembles or shards that `quorate cluster recover --empty` has emptied since the backup, although
    * clients use them. An entry of a client stays, and a counter gets the sum. Other targets fail with ENSEMBLE_EXISTS.
    */
-  readonly merge?: boolean;
+  readonly merge?: boolean | undefined;
   /** All fencing tokens of the restored ensembles are higher than this one. Default: all that file and cluster know. */
-  readonly tokensAbove?: bigint;
+  readonly tokensAbove?: bigint | undefined;
 }
 
 /** The result of `restore`: the object of `quorate restore --json`, without `file`. */

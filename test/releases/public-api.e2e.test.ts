@@ -7,6 +7,7 @@ import { expect, it } from "vitest";
 import { fixtures, installed, offline, root } from "./fixtures.ts";
 
 const { compare, listedNames } = await import(join(import.meta.dirname, "public-api/names.mjs"));
+const { withTypes } = await import(join(import.meta.dirname, "public-api/types.mjs"));
 
 it("has exactly the entries, exports, types, commands and flags of the committed list", async () => {
   const { gone, unlisted } = await compare(
@@ -23,6 +24,15 @@ it.each(["f145fb24", "996bc727"])("has every name of %s in the committed list", 
   const [names, listed] = [released.toString().trim().split("\n"), new Set(listedNames())];
   expect(names).toContain("entry quorate/testing");
   expect(names.filter((name) => !listed.has(name))).toEqual([]);
+});
+
+it("takes undefined for each optional option under exactOptionalPropertyTypes, except for a guard", () => {
+  type Input = { path: string; takesUndefined: boolean };
+  const inputs: Input[] = withTypes(installed(), (types: { optionalInputs(): Input[] }) => types.optionalInputs());
+  expect(inputs).toContainEqual({ path: "value quorate connect (0) .servers", takesUndefined: true });
+  // An undefined guard is a lock that was not granted, so that write should not compile.
+  const strict = inputs.filter(({ takesUndefined }) => !takesUndefined).map(({ path }) => path);
+  expect(strict).toEqual(inputs.map(({ path }) => path).filter((path) => path.endsWith(" .guard")));
 });
 
 it("compiles a typed program of each release", async () => {

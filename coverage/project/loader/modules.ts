@@ -19,11 +19,11 @@ import { blocked, whileLoading } from "../../side-effects/block.ts";
 
 export interface ImportOptions {
   /** Imports that become inert stand-ins without being tried: packages by name, files by their path in the project. */
-  readonly replace?: readonly string[];
+  readonly replace?: readonly string[] | undefined;
   /** Further conditions of package imports and exports. */
   readonly conditions?: readonly string[] | undefined;
   /** If true, the modules cannot write files, start processes or reach the network. Default false. */
-  readonly blockSideEffects?: boolean;
+  readonly blockSideEffects?: boolean | undefined;
 }
 
 export interface ModulesOptions extends ImportOptions {

@@ -143,7 +143,7 @@ export class RootClient {
       // A command with a `known` field already carries the sender's cluster state, which the leader merges. So an empty initial state is enough.
       initial: encodeState("known" in command ? emptyState(known.id, true) : known),
     });
-    const call = { timeoutMs: this.#ports.timeoutMs(), ...options };
+    const call = { ...options, timeoutMs: options?.timeoutMs ?? this.#ports.timeoutMs() };
     return this.#requests.call(commandOf(rootEnsemble, "modify", clusterKey, { value }), call, (response) => {
       throwFailure(response);
       if (response.value === null) throw new QuorateError("CORRUPT", "the root ensemble answered without a state");

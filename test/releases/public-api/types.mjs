@@ -9,8 +9,10 @@ import { API, SignatureKind, SymbolFlags, TypeFlags } from "typescript/unstable/
 const primitive = TypeFlags.String | TypeFlags.Number | TypeFlags.BigInt | TypeFlags.Null | TypeFlags.Void;
 /** Types that the package does not export are listed down to this many steps. */
 const maxSteps = 5;
+/** Generic methods make new types without end, so the search for inputs has a limit too. */
+const maxInputSteps = 11;
 
-/** Calls `use` with `list()`, which gives all paths, and `has(path)`. */
+/** Calls `use` with `list()`, which gives all paths, `has(path)` and `optionalInputs()`. */
 export function withTypes({ dir, entries }, use) {
   const [file, config] = [join(dir, "entries.ts"), join(dir, "tsconfig.json")];
   const source = entries.map((entry, at) => `import * as entry${at} from "${entry}";\n`).join("");
@@ -28,7 +30,8 @@ export function withTypes({ dir, entries }, use) {
         if (symbol.flags & SymbolFlags.Value) roots.set(`value ${name}`, checker.getTypeOfSymbol(symbol));
       }
     }
-    return use(pathsOf(roots, stepper(checker)));
+    const stepsOf = stepper(checker);
+    return use({ ...pathsOf(roots, stepsOf), optionalInputs: () => optionalInputs(roots, stepsOf, checker) });
   } finally {
     api.close();
   }
@@ -66,6 +69,37 @@ function pathsOf(roots, stepsOf) {
   };
 }
 
+/**
+ * Lists the optional members that programs pass to the package and never get from it, each with its shortest path, and
+ * with whether it takes `undefined` under `exactOptionalPropertyTypes`.
+ */
+function optionalInputs(roots, stepsOf, checker) {
+  const [inputs, outputs] = [0, 1].map(() => ({ types: new Set(), members: new Map() }));
+  const queue = [...roots]
+    .filter(([name]) => name.startsWith("value "))
+    .map(([name, type]) => [name, type, outputs, 0]);
+  for (const [path, type, side, depth] of queue) {
+    if (type === undefined || side.types.has(type) || depth === maxInputSteps) continue;
+    side.types.add(type);
+    for (const [step, next, member] of stepsOf(type)) {
+      // A callback takes no options, and a test cluster returns `clientOptions` only to have them passed on.
+      if ((side === inputs && step.startsWith("(")) || step === ".clientOptions") continue;
+      queue.push([`${path} ${step}`, next, /^\(\d/.test(step) ? inputs : side, depth + 1]);
+      if (member === undefined || !(member.flags & SymbolFlags.Optional)) continue;
+      const place = member.declarations.map((node) => `${node.path}:${node.index}`).join();
+      if (!side.members.has(place)) side.members.set(place, { path: `${path} ${step}`, type: next });
+    }
+  }
+  const explicit = checker.getUndefinedType();
+  const takesUndefined = (type) =>
+    type.isUnionType()
+      ? type.getTypes().includes(explicit)
+      : type === explicit || (type.flags & (TypeFlags.Any | TypeFlags.Unknown)) !== 0;
+  return [...inputs.members]
+    .filter(([place]) => !outputs.members.has(place))
+    .map(([, { path, type }]) => ({ path, takesUndefined: takesUndefined(type) }));
+}
+
 const nameOf = (type) => type?.getAliasSymbol() ?? type?.getSymbol();
 const isOwn = (symbol) => !symbol.declarations.some(({ path }) => /\/node_modules\/(?!quorate\/)/.test(path));
 
@@ -97,7 +131,11 @@ function stepper(checker) {
     );
     return [
       // The name of a member whose key is a symbol ends with a number that differs from run to run.
-      ...members.map((member) => [`.${member.name.replace(/^__(@\w+)@\d+$/, "$1")}`, checker.getTypeOfSymbol(member)]),
+      ...members.map((member) => [
+        `.${member.name.replace(/^__(@\w+)@\d+$/, "$1")}`,
+        checker.getTypeOfSymbol(member),
+        member,
+      ]),
       ...checker.getIndexInfosOfType(type).map(({ valueType }) => ["[]", valueType]),
       ...signatures.flatMap((signature) => [
         ...signature.getParameters().map((parameter, at) => [`(${at})`, checker.getTypeOfSymbol(parameter)]),

@@ -1,4 +1,5 @@
 /** `ensemble.list`: reads a range of keys page by page, and encodes the cursors. */
+import type { Defined } from "#common/options";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
   decodePage,
@@ -86,7 +87,7 @@ async function requestPage(
   });
 }
 
-export interface ListArguments extends Required<Pick<ListOptions, "limit" | "reverse" | "values">> {
+export interface ListArguments extends Defined<Pick<ListOptions, "limit" | "reverse" | "values">> {
   readonly range: Range;
   /** The stored key after which the list begins, or "". */
   readonly first: string;

@@ -49,7 +49,10 @@ export class ClientLocks {
     this.sessions = new Sessions(ports);
   }
 
-  session(ensemble: EnsembleName, options: CallOptions & { readonly ttlMs?: number } = {}): Promise<Session> {
+  session(
+    ensemble: EnsembleName,
+    options: CallOptions & { readonly ttlMs?: number | undefined } = {},
+  ): Promise<Session> {
     return this.sessions.open(ensemble, sessionTtlOf(options), callOptionsOf(options));
   }
 
@@ -251,7 +254,7 @@ export class ClientLocks {
 const claims = new WeakMap<Lock, ClientClaim>();
 
 /** Checks the options of `session`. @returns the session's lifetime. @throws QuorateError INVALID_ARGUMENT */
-export function sessionTtlOf(options: CallOptions & { readonly ttlMs?: number } = {}): number {
+export function sessionTtlOf(options: CallOptions & { readonly ttlMs?: number | undefined } = {}): number {
   checkOptions(options, maxTimeoutMs, ["ttlMs"]);
   const { ttlMs = defaultSessionMs } = options;
   return checkSessionTtl(ttlMs);

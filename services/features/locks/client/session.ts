@@ -161,7 +161,7 @@ export class OpenSession implements Session {
     const sentAt = readInstant(this.#ports.clock);
     const knownGrants = [...this.#knownGrants];
     // The response also reports grants and a new leader, so the timeout is short even for a session with a long lifetime.
-    const call = { timeoutMs: 3 * renewIntervalMs, ...options };
+    const call = { ...options, timeoutMs: options?.timeoutMs ?? 3 * renewIntervalMs };
     // The response lists the user's rights. Check only the claims that exist now against that list, because a later claim may rely on a right that
     // was granted after the response was made.
     const claims = [...this.#claims.values()];

@@ -3,6 +3,7 @@
  * catches up: it replays the leader's history, which is a log of recent changes. If the history lacks the missed changes, the watch compares its keys
  * with the leader's instead. The reader is the application code that iterates over the watch. docs/internals/decisions/0023-watches.md gives the reasons.
  */
+import type { Defined } from "#common/options";
 import { compareBallots, zeroBallot } from "#machines/protocol/consensus/ballot";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type ListPage, maxListed } from "#machines/protocol/operations/list";
@@ -66,7 +67,7 @@ type MissingEntry = Pick<KeyChange, "key" | "version">;
 /** Returns the options with their defaults. @throws QuorateError INVALID_ARGUMENT */
 export function checkWatchOptions(
   options: WatchOptions,
-): Required<Pick<WatchOptions, "from" | "values" | "changes">> & { readonly signal: AbortSignal | undefined } {
+): Defined<Pick<WatchOptions, "from" | "values" | "changes">> & { readonly signal: AbortSignal | undefined } {
   checkOptions(options, 1, ["from", "values", "changes"], ignoredByRangeReads);
   const { from = "all", values = true, changes = "latest", signal } = options;
   const isCursor = typeof from === "object" && from !== null && typeof from.cursor === "string";
