@@ -1,113 +1,145 @@
 /** The command line of `npm run bench`. */
 import { parseArgs } from "node:util";
+import { durableSystems } from "./part.ts";
+import { defaultParts, extraParts, parts } from "./parts/all.ts";
+import type { Sizes } from "./sizes.ts";
 import { systems } from "./systems/all.ts";
-import type { Operation } from "./systems/system.ts";
 
-const partNames = ["throughput", "sizes", "quiet", "warm-up", "failover", "stop", "start", "memory", "scale"] as const;
-export type Part = (typeof partNames)[number];
-const defaultParts: readonly Part[] = ["throughput", "sizes", "quiet", "failover", "start", "memory"];
+const namesOf = (all: readonly { readonly name: string }[]): string[] => all.map(({ name }) => name);
 
-const everySystem = systems.map(({ name }) => name).join(",");
+const flags = {
+  parts: { type: "string", default: namesOf(defaultParts).join(",") },
+  systems: { type: "string" },
+  against: { type: "string" },
+  "against-parts": { type: "string" },
+  rounds: { type: "string", default: "3" },
+  seconds: { type: "string", default: "1.5" },
+  timeout: { type: "string", default: "900" },
+  concurrency: { type: "string", default: "1,64" },
+  operations: { type: "string", default: "put,insert,get,commit" },
+  bytes: { type: "string", default: "4096,65536" },
+  keys: { type: "string", default: "100000" },
+  "memory-systems": { type: "string" },
+  rest: { type: "string", default: "1" },
+  trials: { type: "string" },
+  block: { type: "string", default: "1" },
+  starts: { type: "string" },
+  "data-keys": { type: "string", default: "10000" },
+  "idle-ensembles": { type: "string", default: "250" },
+  timers: { type: "string", default: "20000" },
+  effects: { type: "string", default: "4000" },
+  quiet: { type: "string", default: "60" },
+  nodes: { type: "string", default: "1,3,5" },
+  ensembles: { type: "string", default: "1,16,256" },
+  out: { type: "string", default: "bench.json" },
+  report: { type: "boolean", default: false },
+  write: { type: "boolean", default: false },
+  page: { type: "string" },
+  readme: { type: "string" },
+  pictures: { type: "string" },
+  help: { type: "boolean", default: false },
+} as const;
 
-export const help = `usage: npm run bench -- [options]     about 40 minutes; L is a list, like a,b
-  --parts L             default ${defaultParts.join(",")}; also warm-up,stop,scale
-  --systems L           default ${everySystem}
+const manual = { page: "docs/reference/PERFORMANCE.md", readme: "README.md", pictures: "docs/reference/performance" };
+
+export const help = `usage: npm run bench -- [options]     L is a list, like a,b
+  --parts L             default ${flags.parts.default}
+                        also ${namesOf(extraParts).join(",")}
+  --systems L           some of ${namesOf(systems).join(",")}; each part has its own default
                         limit: a replicated, fsynced put without logic; round-trip: one NATS request
-throughput: begins with one caller on the cold cluster
-  --seconds S           each measurement, default 5
-  --rounds N            every system in turn, N times; medians are printed, default 2
-  --concurrency L       callers, default 1,64,256
-  --operations L        default put,insert,get,update,commit; insert puts new keys; the last two with up to 64 callers
-sizes:
-  --bytes L             of a value, default 1024,4096,16384,65536,262144
-quiet: 20 puts a second on a new cluster
-  --quiet S             for how long, default 60
-warm-up: the first five measurements after a start and after an election
-failover and stop: the leader gets SIGKILL or SIGTERM
-  --trials N            of each system, default 3
-  --block N             so many before it is the next system's turn, default 5
-start:
-  --starts N            of each system, empty and again with data, default 3
-  --data-keys N         default 100000
-memory: of nodes at rest and as keys of 128 bytes are added; then puts and gets of random ones
-  --keys L              default 1000000
-  --memory-systems L    default quorate,jetstream-sync
-scale: of Quorate
-  --nodes L             default 1,3,5
-  --ensembles L         default 1,16,256
-  --rest S              how long nodes are left alone before memory and processor time at rest are read, and how long the
-                        latter is counted; default 3
-  --out FILE            all figures as JSON, default bench.json
-  --page FILE           write the figures into this page, like docs/reference/PERFORMANCE.md
-  --pictures DIR        where to write the figures as SVG
+  --against DIR         another built checkout, which takes turns with this one
+  --against-parts L     the parts in which it does; default all
+  --rounds N            the turns of each system, default ${flags.rounds.default}
+  --seconds S           the duration of one measurement, default ${flags.seconds.default}
+  --timeout S           a turn fails after this long without a figure, default ${flags.timeout.default}
+
+sizes, with the parts that use them:
+  --concurrency L       throughput: callers, default ${flags.concurrency.default}
+  --operations L        throughput: default ${flags.operations.default}; also update; insert puts new keys
+  --bytes L             sizes: the size of a value, default ${flags.bytes.default}
+  --keys L              memory: stored keys, default ${flags.keys.default}
+  --memory-systems L    memory: its systems
+  --rest S              memory, ensembles: the rest before a reading, default ${flags.rest.default}
+  --trials N            failover, stop: outages of each system, default --rounds
+  --block N             failover, stop: outages in one turn, default ${flags.block.default}
+  --starts N            start: its rounds, default --rounds
+  --data-keys N         start, lists, ring: stored keys, default ${flags["data-keys"].default}
+  --idle-ensembles L    ensembles: default ${flags["idle-ensembles"].default}
+  --timers N            workers: timers that are due at once, default ${flags.timers.default}
+  --effects N           workers: effects that are due at once, default ${flags.effects.default}
+  --quiet S             quiet: its duration, default ${flags.quiet.default}
+  --nodes L             scale: default ${flags.nodes.default}
+  --ensembles L         scale: default ${flags.ensembles.default}
+
+results:
+  --out FILE            each figure is added to this file, default ${flags.out.default}; pages show the last run of each part
+  --report              measure nothing, and use the results in that file
+  --page FILE           write the tables into this page
+  --readme FILE         write the headline table into this page
+  --pictures DIR        write pictures as SVG
+  --write               short for --page ${manual.page} --readme ${manual.readme} --pictures ${manual.pictures}
   --help
 
 a short run: npm run bench -- --parts throughput --systems quorate,jetstream --rounds 1 --concurrency 64`;
 
 export interface BenchOptions {
-  readonly parts: readonly Part[];
-  readonly systems: readonly string[];
-  readonly ms: number;
-  readonly rounds: number;
-  readonly levels: readonly number[];
-  readonly operations: readonly Operation[];
-  readonly trials: number;
-  readonly block: number;
-  readonly starts: number;
-  readonly dataKeys: number;
-  readonly keys: readonly number[];
-  readonly memorySystems: readonly string[];
-  readonly nodes: readonly number[];
-  readonly ensembles: readonly number[];
-  readonly bytes: readonly number[];
-  readonly quietMs: number;
-  readonly restMs: number;
+  readonly parts: readonly string[];
+  /** Null leaves the choice to each part. */
+  readonly systems: readonly string[] | null;
+  readonly memorySystems: readonly string[] | null;
+  readonly against: string | null;
+  readonly againstParts: readonly string[];
+  readonly timeoutMs: number;
+  readonly sizes: Sizes;
   readonly out: string;
+  readonly isReport: boolean;
   readonly page: string | null;
+  readonly readme: string | null;
   readonly pictures: string | null;
 }
 
-/** Null: print `help`. @throws Error with what is wrong. */
+/** Returns null for `--help`. @throws Error that names the wrong option. */
 export function readOptions(args: readonly string[]): BenchOptions | null {
-  const text = (otherwise: string) => ({ type: "string", default: otherwise }) as const;
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      ...{ parts: text(defaultParts.join(",")), systems: text(everySystem), seconds: text("5"), rounds: text("2") },
-      ...{ concurrency: text("1,64,256"), operations: text("put,insert,get,update,commit"), trials: text("3") },
-      ...{ block: text("5"), starts: text("3"), "data-keys": text("100000"), keys: text("1000000") },
-      ...{ "memory-systems": text("quorate,jetstream-sync"), nodes: text("1,3,5"), ensembles: text("1,16,256") },
-      ...{ bytes: text("1024,4096,16384,65536,262144"), rest: text("3"), out: text("bench.json") },
-      quiet: text("60"),
-      page: { type: "string" },
-      pictures: { type: "string" },
-      help: { type: "boolean", default: false },
-    },
-  });
+  const { values } = parseArgs({ args: [...args], options: flags });
   if (values.help) return null;
-  const names = systems.map(({ name }) => name);
-  const electing = systems.flatMap(({ name, elects }) => (elects ? [name] : []));
+  if (values["against-parts"] !== undefined && values.against === undefined)
+    throw new Error("--against-parts needs --against");
+  const selected = (option: "systems" | "memory-systems" | "against-parts", known: string[]): string[] | null =>
+    values[option] === undefined ? null : choices(option, values[option], known);
+  const target = (option: keyof typeof manual): string | null =>
+    values[option] ?? (values.write ? manual[option] : null);
   return {
-    parts: choices("parts", values.parts, partNames),
-    systems: choices("systems", values.systems, names),
-    ms: 1000 * number("seconds", values.seconds, Number.MIN_VALUE),
-    rounds: whole("rounds", values.rounds),
-    levels: wholes("concurrency", values.concurrency),
-    operations: choices("operations", values.operations, ["put", "insert", "get", "update", "commit"]),
-    trials: whole("trials", values.trials),
-    block: whole("block", values.block),
-    starts: whole("starts", values.starts),
-    dataKeys: whole("data-keys", values["data-keys"]),
-    keys: wholes("keys", values.keys),
-    memorySystems: choices("memory-systems", values["memory-systems"], electing),
-    nodes: wholes("nodes", values.nodes),
-    ensembles: wholes("ensembles", values.ensembles),
-    bytes: wholes("bytes", values.bytes),
-    quietMs: 1000 * number("quiet", values.quiet, 0.1),
-    restMs: 1000 * number("rest", values.rest, 0.1),
+    parts: choices("parts", values.parts, namesOf(parts)),
+    systems: selected("systems", namesOf(systems)),
+    memorySystems: selected("memory-systems", [...durableSystems, "jetstream"]),
+    against: values.against ?? null,
+    againstParts: selected("against-parts", namesOf(parts)) ?? namesOf(parts),
+    // A longer timer of Node.js would fire at once.
+    timeoutMs: Math.min(2 ** 31 - 1, 1000 * number("timeout", values.timeout, 0.001)),
+    sizes: {
+      ms: 1000 * number("seconds", values.seconds, Number.MIN_VALUE),
+      rounds: whole("rounds", values.rounds),
+      levels: wholes("concurrency", values.concurrency),
+      operations: choices("operations", values.operations, ["put", "insert", "get", "update", "commit"]),
+      bytes: wholes("bytes", values.bytes),
+      keys: wholes("keys", values.keys),
+      restMs: 1000 * number("rest", values.rest, 0.1),
+      trials: whole("trials", values.trials ?? values.rounds),
+      block: whole("block", values.block),
+      starts: whole("starts", values.starts ?? values.rounds),
+      dataKeys: whole("data-keys", values["data-keys"]),
+      idleEnsembles: wholes("idle-ensembles", values["idle-ensembles"]),
+      timers: whole("timers", values.timers),
+      effects: whole("effects", values.effects),
+      quietMs: 1000 * number("quiet", values.quiet, 0.1),
+      nodes: wholes("nodes", values.nodes),
+      ensembles: wholes("ensembles", values.ensembles),
+    },
     out: values.out,
-    page: values.page ?? null,
-    pictures: values.pictures ?? null,
+    isReport: values.report,
+    page: target("page"),
+    readme: target("readme"),
+    pictures: target("pictures"),
   };
 }
 

@@ -1,9 +1,13 @@
 /** What processes cost, as Linux counts it; nothing elsewhere. */
-import { execFileSync } from "node:child_process";
-import { readdir, readFile } from "node:fs/promises";
-import { availableParallelism } from "node:os";
+import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Resident } from "./tasks.ts";
+
+/** The resident memory of a process, in MiB. */
+export interface Resident {
+  readonly total: number;
+  /** The anonymous memory: heaps and stacks. The rest is mapped from files. */
+  readonly own: number;
+}
 
 /** Linux counts a process's time in hundredths of a second, whatever its kernel ticks in. */
 const ticksPerSecond = 100;
@@ -28,43 +32,19 @@ export async function cpuSecondsOf(pids: readonly (number | string)[]): Promise<
   return all.reduce((sum, ticks) => sum + ticks, 0) / ticksPerSecond;
 }
 
-/** The same of processes whose threads all still live, in nanoseconds' detail: for runs of a second. */
-export async function preciseCpuSecondsOf(pids: readonly number[]): Promise<number> {
-  const all = await Promise.all(
-    pids.map(async (pid) => {
-      const threads = await readdir(`/proc/${pid}/task`);
-      const ran = threads.map(async (thread) => (await readProc(`${pid}/task/${thread}`, "schedstat")).split(" ")[0]);
-      return (await Promise.all(ran)).reduce((sum, nanoseconds) => sum + Number(nanoseconds), 0);
-    }),
-  );
-  return all.reduce((sum, nanoseconds) => sum + nanoseconds, 0) / 1e9;
-}
-
-/** The most memory that each has had resident, added up, in MB. */
-export async function peakMegabytesOf(pids: readonly number[]): Promise<number> {
-  const all = await Promise.all(
-    pids.map(async (pid) => Number(/VmHWM:\s+(\d+) kB/.exec(await readProc(pid, "status"))?.[1] ?? 0)),
-  );
-  return all.reduce((sum, kilobytes) => sum + kilobytes, 0) / 1024;
-}
-
-/** The bytes that these processes have written to files since they began. */
-export async function writtenBytesOf(pids: readonly number[]): Promise<number> {
-  const all = await Promise.all(
-    pids.map(async (pid) => Number(/^write_bytes: (\d+)$/m.exec(await readProc(pid, "io"))?.[1] ?? Number.NaN)),
-  );
-  return all.reduce((sum, bytes) => sum + bytes, 0);
-}
-
-/** What `/proc/PID/smaps_rollup` and `/proc/PID/status` say. */
-export function residentIn(rollup: string, status: string): Resident {
-  const of = (text: string, field: string) =>
-    Math.round(Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(text)?.[1] ?? 0) / 102.4) / 10;
-  return { total: of(rollup, "Rss"), own: of(rollup, "Anonymous"), peak: of(status, "VmHWM") };
+/** Parses `/proc/PID/smaps_rollup`. */
+export function residentIn(rollup: string): Resident {
+  const of = (field: string): number =>
+    Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(rollup)?.[1] ?? 0) / 1024;
+  return { total: of("Rss"), own: of("Anonymous") };
 }
 
 export async function residentOf(pid: number): Promise<Resident> {
-  return residentIn(await readProc(pid, "smaps_rollup"), await readProc(pid, "status"));
+  return residentIn(await readProc(pid, "smaps_rollup"));
+}
+
+export async function largestResidentOf(pids: readonly number[]): Promise<Resident> {
+  return (await Promise.all(pids.map(residentOf))).reduce((most, one) => (one.total > most.total ? one : most));
 }
 
 /** The busiest one's share of a core, over so long. */
@@ -87,19 +67,4 @@ export async function untilQuiet(pids: readonly number[]): Promise<void> {
 export function ownCpuSeconds(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1e6;
-}
-
-export function ownPeakMegabytes(): number {
-  return process.resourceUsage().maxRSS / 1024;
-}
-
-/** Gives some processes the last core, and the others the rest. It needs `taskset` of util-linux. @returns undoes it. */
-export function keepApart(some: readonly number[], others: readonly number[]): () => void {
-  const last = availableParallelism() - 1;
-  const pin = (pids: readonly number[], cores: string): void => {
-    for (const pid of pids) execFileSync("taskset", ["--all-tasks", "--pid", "--cpu-list", cores, String(pid)]);
-  };
-  pin(some, String(last));
-  pin(others, `0-${Math.max(0, last - 1)}`);
-  return () => pin([...some, ...others], `0-${last}`);
 }

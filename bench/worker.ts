@@ -1,61 +1,92 @@
-/**
- * One task of `npm run bench`, in a process of its own: starts a system, does to it what the task says, and tells its parent
- * what it saw. Whatever becomes of it, its processes and its folder go with it.
- */
-import { rmSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+/** Runs one turn in a process of its own, so that no system inherits the heap or the compiled code of another. */
+import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
-import { measureMemory } from "./parts/memory.ts";
-import { causeOutages } from "./parts/outage.ts";
-import { measureQuiet } from "./parts/quiet.ts";
-import { measureScale } from "./parts/scale.ts";
-import { measureStarts } from "./parts/start.ts";
-import { measureThroughput } from "./parts/throughput.ts";
-import { measureSizes } from "./parts/sizes.ts";
-import { measureWarmUp } from "./parts/warm-up.ts";
+import { measure } from "#cli/bench/load";
+import { Checkout } from "./checkout.ts";
+import { type Load, required, type Turn } from "./part.ts";
+import { parts } from "./parts/all.ts";
+import { cpuSecondsOf, ownCpuSeconds } from "./processes.ts";
+import type { Figure } from "./results.ts";
+import type { Sizes } from "./sizes.ts";
 import { systemNamed } from "./systems/all.ts";
 import { killAll } from "./systems/member.ts";
-import type { System } from "./systems/system.ts";
-import type { Task, WorkerReport } from "./tasks.ts";
+import { startQuorate } from "./systems/quorate.ts";
+import type { Running } from "./systems/system.ts";
 
-function run(system: System, task: Task, dir: string, report: (what: WorkerReport) => void): Promise<void> {
-  switch (task.part) {
-    case "throughput":
-      return measureThroughput(system, task, dir, report);
-    case "sizes":
-      return measureSizes(system, task, dir, report);
-    case "quiet":
-      return measureQuiet(system, task, dir, report);
-    case "warm-up":
-      return measureWarmUp(system, task, dir, report);
-    case "outage":
-      return causeOutages(system, task, dir, report);
-    case "start":
-      return measureStarts(system, task, dir, report);
-    case "memory":
-      return measureMemory(system, task, dir, report);
-    case "scale":
-      return measureScale(task, dir, report);
-  }
+export interface Task {
+  readonly part: string;
+  readonly system: string;
+  readonly round: number;
+  readonly sizes: Sizes;
+  /** The root of the checkout to measure. */
+  readonly root: string;
+  /** An empty directory, which the parent removes. */
+  readonly dir: string;
 }
+
+export type WorkerMessage = Figure | { readonly failedOperations: number } | { readonly failure: string | null };
 
 const task = JSON.parse(process.argv[2] ?? "{}") as Task;
 const system = systemNamed(task.system);
-if (system === undefined) throw new Error(`no system ${task.system}`);
-const dir = await mkdtemp(join(task.dir, `${task.system}-`));
+const checkout = new Checkout(task.root);
+let running: Running | undefined;
 
-function giveUp(): never {
-  killAll();
-  rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
-  process.exit(130);
+function send(message: WorkerMessage, sent: () => void = () => undefined): void {
+  process.send?.(message, sent);
 }
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(signal, giveUp);
-process.once("disconnect", giveUp);
 
+async function replaceSystem<R extends Running>(start: (dir: string) => Promise<R>): Promise<R> {
+  await running?.stop();
+  running = undefined;
+  const started = await start(await mkdtemp(join(task.dir, "data-")));
+  running = started;
+  return started;
+}
+
+async function load(callers: number, operation: (n: number) => Promise<unknown>, ms = task.sizes.ms): Promise<Load> {
+  const pids = running?.pids() ?? [];
+  let serverBefore = Promise.resolve(0);
+  let clientBefore = 0;
+  let lastError: unknown;
+  const measured = await measure(callers, ms, operation, {
+    begins: () => {
+      serverBefore = cpuSecondsOf(pids);
+      clientBefore = ownCpuSeconds();
+    },
+    failed: (error) => void (lastError = error),
+  });
+  const clientSeconds = ownCpuSeconds() - clientBefore;
+  const serverSeconds = (await cpuSecondsOf(pids)) - (await serverBefore);
+  if (measured.ops === 0) throw new Error(`no operation succeeded: ${String(lastError)}`);
+  if (measured.errors > 0) send({ failedOperations: measured.errors });
+  const microsOf = (seconds: number): number => (1e6 * seconds) / measured.ops;
+  return { ...measured, serverMicros: microsOf(serverSeconds), clientMicros: microsOf(clientSeconds) };
+}
+
+const turn: Turn = {
+  sizes: task.sizes,
+  round: task.round,
+  system,
+  checkout,
+  start: () => replaceSystem((dir) => system.start(dir, checkout)),
+  startQuorate: (options) => replaceSystem((dir) => startQuorate(dir, checkout, options)),
+  load,
+  warmUp: async (operation, ms = 1.5 * task.sizes.ms) => void (await measure(64, ms, operation)),
+  record: (table, row, value) => {
+    if (!Number.isFinite(value)) throw new Error(`"${row}" is ${value}`);
+    send({ table, row, value });
+  },
+};
+
+process.once("exit", killAll);
+for (const event of ["SIGINT", "SIGTERM", "SIGHUP", "disconnect"]) process.once(event, () => process.exit(130));
+
+let failure: string | null = null;
 try {
-  await run(system, task, dir, (what) => process.send?.(what));
-} finally {
-  await rm(dir, { recursive: true, force: true, maxRetries: 5 });
+  await required(parts.find(({ name }) => name === task.part)).measure(turn);
+} catch (error) {
+  console.error(error);
+  failure = String(error);
 }
-process.removeListener("disconnect", giveUp);
-process.disconnect?.();
+await running?.stop();
+send({ failure }, () => process.exit(0));

@@ -1,55 +1,42 @@
-/** Resident memory of nodes at rest, and as keys of 128 bytes are added; and what a put and a get of a random one cost. */
+/** Measures the memory of a member as keys are added, and the rates with random keys. */
 import { setTimeout as delay } from "node:timers/promises";
-import { forEachOf } from "#cli/bench/load";
-import { residentOf, restOf, untilQuiet } from "../processes.ts";
-import { untilItWorks, type System } from "../systems/system.ts";
-import type { MemoryTask, WorkerReport } from "../tasks.ts";
-import { randomKeys } from "./keys.ts";
-import { measureWithCpu } from "./with-cpu.ts";
+import { fill, randomKeys } from "../keys.ts";
+import { counted, durableSystems, type Part, required } from "../part.ts";
+import { largestResidentOf, untilQuiet } from "../processes.ts";
 
-const loadingCallers = 256;
-const loads = [
-  ["put", 64],
-  ["put", 256],
-  ["get", 64],
-] as const;
-
-export async function measureMemory(
-  system: System,
-  task: MemoryTask,
-  dir: string,
-  report: (what: WorkerReport) => void,
-): Promise<void> {
-  const running = await system.start(dir);
-  try {
-    const { cluster, store } = running;
-    const { put, get } = store;
-    if (cluster === undefined || put === undefined || get === undefined) throw new Error(`not of ${system.title}`);
+export const memory: Part = {
+  name: "memory",
+  systems: durableSystems,
+  otherSystems: ["jetstream"],
+  methods: ({ restMs }) => ({
+    keys: "The store is filled, and its compactions end. Then each request takes a random one of its keys.",
+    memory: `The figures are those of the largest member, after ${restMs / 1000} s of rest. Anonymous memory excludes mapped files, which the kernel can evict.`,
+  }),
+  async measure(turn) {
+    const running = await turn.start();
+    const [cluster, put, get] = [required(running.cluster), required(running.store.put), required(running.store.get)];
     const pids = cluster.members.map(({ pid }) => pid);
-    const rest = async (keys: number) => {
+    let stored = 0;
+    for (const count of [0, ...turn.sizes.keys]) {
+      await fill(running.store, count - stored, (n) => `k${stored + n}`);
+      stored = count;
       await cluster.settled();
-      if (keys > 0) await untilQuiet(pids);
-      await delay(task.restMs);
-      const cpuShare = await restOf(pids, task.restMs);
-      const nodes = await Promise.all(pids.map(residentOf));
-      report({ kind: "rest", dimension: "keys", size: keys, nodes, cpuShare });
-    };
-    await rest(0);
-    let held = 0;
-    for (const keys of task.keys) {
-      report({ kind: "says", what: `puts ${keys} keys` });
-      await forEachOf(held, keys - held, loadingCallers, (n) => untilItWorks(() => put(`k${n}`)));
-      held = keys;
-      await rest(keys);
-      const nextKey = randomKeys(keys);
-      for (const [operation, concurrency] of loads) {
-        const once = operation === "put" ? () => put(nextKey()) : () => get(nextKey());
-        const measured = await measureWithCpu(running.pids(), concurrency, task.ms, once);
-        const result = { ...measured, operation, concurrency };
-        report({ kind: "point", dimension: "keys", size: keys, result });
+      if (count > 0) await untilQuiet(pids);
+      await delay(turn.sizes.restMs);
+      const keys = counted(count, "key");
+      const { total, own } = await largestResidentOf(pids);
+      turn.record("memory", `${keys}, resident, MiB`, total);
+      turn.record("memory", `${keys}, anonymous, MiB`, own);
+      if (count === 0) continue;
+      const nextKey = randomKeys(count);
+      for (const [name, operation, callers] of [
+        ["put", put, 64],
+        ["put", put, 256],
+        ["get", get, 64],
+      ] as const) {
+        const { perSecond } = await turn.load(callers, () => operation(nextKey()));
+        turn.record("keys", `${name} among ${keys}, ${callers} callers, per second`, perSecond);
       }
     }
-  } finally {
-    await running.stop();
-  }
-}
+  },
+};

@@ -1,33 +1,25 @@
-/** The latency of puts on a new cluster that has little to do, so that its code stays cold and its processes sleep. */
+/** Measures the latency of puts on a new cluster with little load, whose code stays cold and whose processes sleep. */
 import { setTimeout as delay } from "node:timers/promises";
-import { percentile, round } from "#cli/bench/load";
-import type { System } from "../systems/system.ts";
-import type { QuietTask, WorkerReport } from "../tasks.ts";
-import { keyOf } from "./keys.ts";
+import { percentile } from "#cli/bench/load";
+import { keyOf } from "../keys.ts";
+import { durableSystems, elapsedMs, type Part, required } from "../part.ts";
 
-/** This gives 20 puts a second. */
 const intervalMs = 50;
 
-export async function measureQuiet(
-  system: System,
-  task: QuietTask,
-  dir: string,
-  report: (what: WorkerReport) => void,
-): Promise<void> {
-  const running = await system.start(dir);
-  try {
-    const { put } = running.store;
-    if (put === undefined) throw new Error(`${system.title} stores no values`);
+export const quiet: Part = {
+  name: "quiet",
+  systems: durableSystems,
+  otherSystems: ["jetstream"],
+  methods: ({ quietMs }) => ({ quiet: `A new cluster gets a put every ${intervalMs} ms, for ${quietMs / 1000} s.` }),
+  async measure(turn) {
+    const put = required((await turn.start()).store.put);
     const latencies: number[] = [];
     const beganMs = performance.now();
-    for (let n = 0; n * intervalMs < task.ms; n += 1) {
+    for (let n = 0; n * intervalMs < turn.sizes.quietMs; n += 1) {
       await delay(Math.max(0, beganMs + n * intervalMs - performance.now()));
-      const sentMs = performance.now();
-      await put(keyOf(n));
-      latencies.push(performance.now() - sentMs);
+      latencies.push(await elapsedMs(() => put(keyOf(n))));
     }
-    report({ kind: "quiet", p50Ms: round(percentile(latencies, 0.5)), p99Ms: round(percentile(latencies, 0.99)) });
-  } finally {
-    await running.stop();
-  }
-}
+    turn.record("quiet", "put, p50, ms", percentile(latencies, 0.5));
+    turn.record("quiet", "put, p99, ms", percentile(latencies, 0.99));
+  },
+};

@@ -1,58 +1,30 @@
-/** Quorate with more nodes, and with more ensembles. */
-import { mkdtemp, rm } from "node:fs/promises";
-import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
-import { forEachOf } from "#cli/bench/load";
-import { residentOf, restOf } from "../processes.ts";
-import { startQuorate, type QuorateOptions } from "../systems/quorate.ts";
-import { untilItWorks } from "../systems/system.ts";
-import type { Dimension, ScaleTask, WorkerReport } from "../tasks.ts";
-import { keyCount, keyOf } from "./keys.ts";
-import { measureWithCpu } from "./with-cpu.ts";
+/** Measures Quorate under load with more nodes, and with more ensembles. */
+import { fill, keyCount, keyOf } from "../keys.ts";
+import { counted, type Part, required } from "../part.ts";
 
-const callers = 64;
-
-export async function measureScale(task: ScaleTask, dir: string, report: (what: WorkerReport) => void): Promise<void> {
-  const one = async (options: QuorateOptions, dimension: Dimension, size: number) => {
-    const own = await mkdtemp(join(dir, `${dimension}-`));
-    try {
-      await measureOne(own, options, dimension, size, task, report);
-    } finally {
-      await rm(own, { recursive: true, force: true, maxRetries: 5 });
+export const scale: Part = {
+  name: "scale",
+  systems: ["quorate"],
+  methods: () => ({ scale: "Every ensemble has a member on every node. 64 callers spread their keys over them." }),
+  async measure(turn) {
+    const shapes = [
+      ...turn.sizes.nodes.map((nodes) => ({ nodes, ensembles: 1 })),
+      ...turn.sizes.ensembles.map((ensembles) => ({ nodes: 3, ensembles })),
+    ];
+    const byName = new Map(
+      shapes.map((shape) => [`${counted(shape.nodes, "node")}, ${counted(shape.ensembles, "ensemble")}`, shape]),
+    );
+    for (const [name, shape] of byName) {
+      const { cluster, store } = await turn.startQuorate(shape);
+      await cluster.settled();
+      await fill(store, keyCount);
+      for (const operation of ["put", "get"] as const) {
+        const once = (n: number): Promise<unknown> => required(store[operation])(keyOf(n));
+        await turn.warmUp(once);
+        const { perSecond, serverMicros } = await turn.load(64, once);
+        turn.record("scale", `${operation}, ${name}, per second`, perSecond);
+        turn.record("scale", `${operation}, ${name}, servers' CPU, µs`, serverMicros);
+      }
     }
-  };
-  for (const nodes of task.nodes) await one({ nodes, ensembles: 1 }, "nodes", nodes);
-  for (const ensembles of task.ensembles) await one({ ensembles }, "ensembles", ensembles);
-}
-
-async function measureOne(
-  dir: string,
-  options: QuorateOptions,
-  dimension: Dimension,
-  size: number,
-  task: ScaleTask,
-  report: (what: WorkerReport) => void,
-): Promise<void> {
-  report({ kind: "says", what: `starts with ${dimension} ${size}` });
-  const running = await startQuorate(dir, options);
-  try {
-    const { cluster, store } = running;
-    const { put, get } = store;
-    if (put === undefined || get === undefined) return;
-    await cluster.settled();
-    const pids = cluster.members.map(({ pid }) => pid);
-    await delay(task.restMs);
-    const cpuShare = await restOf(pids, task.restMs);
-    report({ kind: "rest", dimension, size, nodes: await Promise.all(pids.map(residentOf)), cpuShare });
-    await forEachOf(0, keyCount, callers, (n) => untilItWorks(() => put(keyOf(n))));
-    for (const [operation, once] of [
-      ["put", put],
-      ["get", get],
-    ] as const) {
-      const measured = await measureWithCpu(running.pids(), callers, task.ms, (n) => once(keyOf(n)));
-      report({ kind: "point", dimension, size, result: { ...measured, operation, concurrency: callers } });
-    }
-  } finally {
-    await running.stop();
-  }
-}
+  },
+};

@@ -1,37 +1,25 @@
-/** Three processes started: how long until the first put is answered, with nothing on the disks and with many keys. */
-import { mkdtemp, rm } from "node:fs/promises";
-import { join } from "node:path";
-import { forEachOf } from "#cli/bench/load";
-import { untilItWorks, type System } from "../systems/system.ts";
-import type { StartTask, WorkerReport } from "../tasks.ts";
+/** Measures the time from the start of three members to the first acknowledged put. */
+import { fill } from "../keys.ts";
+import { counted, durableSystems, type Part, required } from "../part.ts";
 
-const loadingCallers = 128;
-
-export async function measureStarts(
-  system: System,
-  task: StartTask,
-  dir: string,
-  report: (what: WorkerReport) => void,
-): Promise<void> {
-  for (let trial = 1; trial <= task.trials; trial += 1) {
-    const own = await mkdtemp(join(dir, "start-"));
-    const running = await system.start(own);
-    try {
-      report({ kind: "start", keys: 0, ms: Math.round(running.firstPutMs) });
-      const { cluster } = running;
-      const { put } = running.store;
-      if (trial < task.trials || cluster === undefined || put === undefined) continue;
-      report({ kind: "says", what: `puts ${task.keys} keys` });
-      const fill = () => forEachOf(0, task.keys, loadingCallers, (n) => untilItWorks(() => put(`k${n}`)));
-      await (cluster.fillFast?.(fill) ?? fill());
-      for (let again = 0; again < task.trials; again += 1) {
-        await cluster.settled();
-        await Promise.all(cluster.members.map((member) => member.end("SIGTERM")));
-        report({ kind: "start", keys: task.keys, ms: Math.round(await cluster.startAgain()) });
-      }
-    } finally {
-      await running.stop();
-      await rm(own, { recursive: true, force: true, maxRetries: 5 });
+export const start: Part = {
+  name: "start",
+  systems: durableSystems,
+  otherSystems: ["jetstream"],
+  rounds: ({ starts }) => starts,
+  methods: () => ({
+    start: `A start lasts from spawning all three members to the first acknowledged put. Quorate's \`nats-server\` is already up.`,
+  }),
+  async measure(turn) {
+    const running = await turn.start();
+    const cluster = required(running.cluster);
+    turn.record("start", "empty, ms", running.firstPutMs);
+    await fill(running.store, turn.sizes.dataKeys);
+    // Quorate opens its store differently after a clean stop.
+    for (const signal of turn.system.name === "quorate" ? (["SIGKILL", "SIGTERM"] as const) : (["SIGKILL"] as const)) {
+      await cluster.settled();
+      await Promise.all(cluster.members.map((member) => member.end(signal)));
+      turn.record("start", `${counted(turn.sizes.dataKeys, "key")}, after ${signal}, ms`, await cluster.startAgain());
     }
-  }
-}
+  },
+};

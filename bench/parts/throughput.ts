@@ -1,54 +1,52 @@
-/**
- * Operations a second. The load is the same for all: values of 128 bytes under 1,000 keys or under new ones, and a fixed
- * number of callers that each send their next request when the last one has been answered.
- */
-import { forEachOf, Pool, round } from "#cli/bench/load";
-import { ownPeakMegabytes, peakMegabytesOf } from "../processes.ts";
-import { untilItWorks, type Operation, type Store, type System, type Version } from "../systems/system.ts";
-import { isMeasured, type ThroughputTask, type WorkerReport } from "../tasks.ts";
-import { measureCold } from "./cold.ts";
-import { keyCount, keyOf, newKeys } from "./keys.ts";
-import { measureWithCpu } from "./with-cpu.ts";
+/** Measures the rate, latency and CPU time of the basic operations. */
+import { forEachOf, Pool } from "#cli/bench/load";
+import { fill, keyCount, keyOf, newKeys } from "../keys.ts";
+import { counted, durableSystems, type Part, required, type Turn } from "../part.ts";
+import { type Operation, type Store, untilItWorks, type Version } from "../systems/system.ts";
 
-/** Cold processes on a busy machine may take longer for many than a request may. */
-const callersAtFirst = 20;
+const titles: Readonly<Record<Operation, string>> = {
+  put: "put",
+  insert: "put of a new key",
+  get: "get",
+  update: "compare-and-swap",
+  commit: "commit of two keys",
+};
 
-/** Before anything is measured, each operation, in every system. */
-const warmUpCallers = 64;
-/** The longest period of the cold measurement and of a warm-up. */
-const maxPeriodMs = 750;
-/** In periods. The later operations run much of the code that the first has warmed up. */
-const warmUpTimes: Readonly<Record<Operation, number>> = { put: 4, insert: 0, get: 1, update: 0.5, commit: 2 };
+/** The warm-ups are multiples of `--seconds`. Later operations run much of the code that the puts have warmed up. */
+const warmUps: Readonly<Record<Operation, number>> = { put: 1.5, insert: 0, get: 0.4, update: 0.4, commit: 0.8 };
 
 const nextNewKey = newKeys();
 
-/** A compare-and-swap or a commit takes keys that no other caller is using, so conflicts are not part of the measurement. */
+/** A compare-and-swap or a commit takes keys that no other caller is using, so it never has a conflict. */
 async function operationOn(store: Store, operation: Operation): Promise<(n: number) => Promise<unknown>> {
-  const { put, get, update, commit } = store;
-  if (operation === "put" && put !== undefined) return (n) => put(keyOf(n));
-  if (operation === "insert" && put !== undefined) return () => put(nextNewKey());
-  if (operation === "get" && get !== undefined) return (n) => get(keyOf(n));
-  if (operation === "update" && get !== undefined && update !== undefined) {
-    const pool = new Pool(await readVersions(get));
-    return () =>
-      pool.use(async (one) => {
-        one[1] = await update(one[0], one[1]);
-      });
+  switch (operation) {
+    case "put":
+      return (n) => required(store.put)(keyOf(n));
+    case "insert":
+      return () => required(store.put)(nextNewKey());
+    case "get":
+      return (n) => required(store.get)(keyOf(n));
+    case "update": {
+      const pool = new Pool(await readVersions(store));
+      return () =>
+        pool.use(async (one) => {
+          one[1] = await required(store.update)(one[0], one[1]);
+        });
+    }
+    case "commit": {
+      const pool = new Pool(inPairs(await readVersions(store)));
+      return () =>
+        pool.use(async ([first, second]) => {
+          [first[1], second[1]] = await required(store.commit)(first, second);
+        });
+    }
   }
-  if (operation === "commit" && get !== undefined && commit !== undefined) {
-    const pool = new Pool(inPairs(await readVersions(get)));
-    return () =>
-      pool.use(async ([first, second]) => {
-        [first[1], second[1]] = await commit(first, second);
-      });
-  }
-  throw new Error(`no ${operation} here`);
 }
 
-async function readVersions(get: (key: string) => Promise<Version>): Promise<[string, Version][]> {
+async function readVersions({ get }: Store): Promise<[string, Version][]> {
   const versions: [string, Version][] = [];
-  await forEachOf(0, keyCount, callersAtFirst, async (n) => {
-    versions.push([keyOf(n), await untilItWorks(() => get(keyOf(n)))]);
+  await forEachOf(0, keyCount, 20, async (n) => {
+    versions.push([keyOf(n), await untilItWorks(() => required(get)(keyOf(n)))]);
   });
   return versions;
 }
@@ -57,40 +55,53 @@ function inPairs<T>(items: readonly T[]): [T, T][] {
   return items.flatMap((item, n): [T, T][] => (n % 2 === 1 ? [[items[n - 1] as T, item]] : []));
 }
 
-export async function measureThroughput(
-  system: System,
-  task: ThroughputTask,
-  dir: string,
-  report: (what: WorkerReport) => void,
-): Promise<void> {
-  const running = await system.start(dir);
-  try {
-    report({ kind: "started", ms: Math.round(running.firstPutMs) });
-    const periodMs = Math.min(task.ms, maxPeriodMs);
-    await measureCold(running.store, periodMs, report);
-    const { put } = running.store;
-    if (put !== undefined) await forEachOf(0, keyCount, callersAtFirst, (n) => untilItWorks(() => put(keyOf(n))));
-    // Programs that are compiled while they run have seen little of their work until now; one that has run for a while has.
-    for (const operation of task.operations.filter((one) => warmUpTimes[one] > 0))
-      await measureWithCpu(
-        running.pids(),
-        warmUpCallers,
-        warmUpTimes[operation] * periodMs,
-        await operationOn(running.store, operation),
-      );
-    const steps = task.levels.flatMap((level) =>
-      task.operations.flatMap((operation) => (isMeasured(operation, level) ? [{ operation, level }] : [])),
-    );
-    // New keys come last, because the compactions that they cause would slow the other operations.
-    steps.sort((one, other) => Number(one.operation === "insert") - Number(other.operation === "insert"));
-    for (const { operation, level } of steps) {
-      const once = await operationOn(running.store, operation);
-      const measured = await measureWithCpu(running.pids(), level, task.ms, once);
-      report({ kind: "result", result: { ...measured, operation, concurrency: level } });
-    }
-    const serverMegabytes = round(await peakMegabytesOf(running.pids()));
-    report({ kind: "memory", serverMegabytes, clientMegabytes: round(ownPeakMegabytes()) });
-  } finally {
-    await running.stop();
-  }
+/** Updates and commits are measured with up to 64 callers, and inserts with more than one, which keeps a run short. */
+function isMeasured(operation: Operation, callers: number): boolean {
+  if (operation === "insert") return callers > 1;
+  return operation === "put" || operation === "get" || callers <= 64;
 }
+
+async function measureColdPuts(turn: Turn, put: (key: string) => Promise<unknown>): Promise<void> {
+  const beganMs = performance.now();
+  let count = 0;
+  do await put(keyOf(count++));
+  while (performance.now() - beganMs < turn.sizes.ms);
+  turn.record("throughput", "put, 1 caller, cold, per second", (1000 * count) / (performance.now() - beganMs));
+}
+
+export const throughput: Part = {
+  name: "throughput",
+  systems: [...durableSystems, "jetstream"],
+  otherSystems: ["limit", "round-trip"],
+  methods: () => ({
+    throughput: `_Cold_ is the first load on a new cluster, from a new client. New keys never repeat, and come in random order.
+      A commit checks the versions of two keys and puts both, without conflicts. etcd does that with one \`txn\`.`,
+    latency: "These are the same loads as above. The CPU time of Quorate's servers includes `nats-server`.",
+  }),
+  async measure(turn) {
+    const { store } = await turn.start();
+    if (store.put !== undefined) {
+      await measureColdPuts(turn, store.put);
+      await fill(store, keyCount);
+    }
+    // New keys come last, because the compactions that they cause would slow the other operations.
+    const operations = turn.sizes.operations
+      .filter((operation) => turn.system.operations.includes(operation))
+      .toSorted((one, other) => Number(one === "insert") - Number(other === "insert"));
+    for (const operation of operations) {
+      const once = await operationOn(store, operation);
+      await turn.warmUp(once, warmUps[operation] * turn.sizes.ms);
+      for (const callers of turn.sizes.levels.filter((level) => isMeasured(operation, level))) {
+        const load = await turn.load(callers, once);
+        const name = `${titles[operation]}, ${counted(callers, "caller")}`;
+        turn.record("throughput", `${name}, per second`, load.perSecond);
+        if (operation !== "put" && operation !== "get") continue;
+        turn.record("latency", `${name}, p50, ms`, load.p50Ms);
+        turn.record("latency", `${name}, p99, ms`, load.p99Ms);
+        if (callers !== turn.sizes.levels.at(-1)) continue;
+        turn.record("latency", `${name}, servers' CPU, µs`, load.serverMicros);
+        turn.record("latency", `${name}, client's CPU, µs`, load.clientMicros);
+      }
+    }
+  },
+};

@@ -1,8 +1,8 @@
 /** Puts in each of the first seconds after all nodes have started, and after a follower has become the leader. The client runs all the time. */
 import { forEachOf, median } from "#cli/bench/load";
-import { type Cluster, type System, untilItWorks } from "../systems/system.ts";
-import type { WorkerReport, WarmUpTask } from "../tasks.ts";
-import { keyOf } from "./keys.ts";
+import { keyOf } from "../keys.ts";
+import { durableSystems, type Part, required } from "../part.ts";
+import { type Cluster, untilItWorks } from "../systems/system.ts";
 
 const callers = 256;
 const firstPeriods = 5;
@@ -25,33 +25,26 @@ async function ratesOf(cluster: Cluster, count: number, periodMs: number): Promi
   return puts.map((one) => Math.round((1000 * one) / periodMs));
 }
 
-export async function measureWarmUp(
-  system: System,
-  task: WarmUpTask,
-  dir: string,
-  report: (what: WorkerReport) => void,
-): Promise<void> {
-  const running = await system.start(dir);
-  try {
-    const { cluster } = running;
-    if (cluster === undefined) throw new Error(`${system.title} has no leader`);
-    const measure = async (after: "start" | "election"): Promise<void> => {
-      const rates = await ratesOf(cluster, periods, task.ms);
-      report({
-        kind: "warm-up",
-        after,
-        first: rates.slice(0, firstPeriods),
-        steady: median(rates.slice(firstPeriods)),
-      });
+export const warmUp: Part = {
+  name: "warm-up",
+  systems: [...durableSystems, "jetstream"],
+  methods: ({ ms }) => ({
+    "warm-up": `Puts per second of ${callers} callers, in periods of ${ms / 1000} s. After the election, two members are left.`,
+  }),
+  async measure(turn) {
+    const cluster = required((await turn.start()).cluster);
+    const measureAfter = async (event: string): Promise<void> => {
+      const rates = await ratesOf(cluster, periods, turn.sizes.ms);
+      for (const [n, rate] of rates.slice(0, firstPeriods).entries())
+        turn.record("warm-up", `after ${event}, period ${n + 1}`, rate);
+      turn.record("warm-up", `after ${event}, steady`, median(rates.slice(firstPeriods)));
     };
-    await ratesOf(cluster, 2, task.ms);
+    await ratesOf(cluster, 2, turn.sizes.ms);
     await Promise.all(cluster.members.map((member) => member.end("SIGTERM")));
     await cluster.startAgain();
-    await measure("start");
+    await measureAfter("a start");
     await (await cluster.leader()).end("SIGTERM");
     await untilItWorks(() => cluster.put("ready"));
-    await measure("election");
-  } finally {
-    await running.stop();
-  }
-}
+    await measureAfter("an election");
+  },
+};

@@ -1,95 +1,66 @@
-/** Writes a run's figures into docs/reference/PERFORMANCE.md, between the lines `<!-- bench: NAME -->` and `<!-- /bench -->`. */
-import { comparisonTable } from "./comparison.ts";
-import { tableLine } from "./markdown.ts";
-import { describeRun, type Report } from "./report.ts";
+/** Writes results into Markdown pages, between the lines `<!-- bench: NAME -->` and `<!-- /bench -->`. */
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import type { BenchOptions } from "../options.ts";
+import { type PartResult, publishable } from "../results.ts";
+import { formatHeadline } from "./headline.ts";
+import { drawTable, pictureFiles } from "./pictures.ts";
+import { describeRuns, formatSection, rowsOf } from "./tables.ts";
 
-/** The comparison table has the rates of all systems but the put without logic, so only those rates are given here. */
-function cpuTable({ rows, points }: Report): string[] {
-  const micros = (secondsPer1000: number): number => Math.round(secondsPer1000 * 1000);
-  const puts = rows.filter(({ operation, concurrency }) => operation === "put" && [1, 256].includes(concurrency));
-  const inserts = rows
-    .filter(({ operation, concurrency }) => operation === "insert" && concurrency === 256)
-    .map((row) => ({ ...row, title: `${row.title}, new keys` }));
-  const random = points
-    .filter(
-      ({ operation, dimension, concurrency }) => operation === "put" && dimension === "keys" && concurrency === 256,
-    )
-    .map((row) => ({ ...row, title: `${row.title}, random keys` }));
-  const [one, many] = [1, 256].map((callers) =>
-    puts
-      .find(({ system, concurrency }) => system === "limit" && concurrency === callers)
-      ?.perSecond.toLocaleString("en"),
+type Targets = Pick<BenchOptions, "page" | "readme" | "pictures">;
+
+const blockPattern = /<!-- bench: ([\w-]+) -->\n(?:(?!<!-- bench:)[^])*?<!-- \/bench -->/g;
+
+export function blocksOf(page: string): string[] {
+  return [...page.matchAll(blockPattern)].map(([, name = ""]) => name);
+}
+
+/** @throws Error if a page is missing or has no block. */
+export function checkPages({ page, readme }: Targets): void {
+  for (const path of [page, readme])
+    if (path !== null && blocksOf(readFileSync(path, "utf8")).length === 0)
+      throw new Error(`${path} has no block from <!-- bench: NAME --> to <!-- /bench -->`);
+}
+
+function runWith(table: string, runs: readonly PartResult[]): PartResult | undefined {
+  return runs.find((run) => rowsOf(run, table).length > 0);
+}
+
+function contentOf(block: string, runs: readonly PartResult[], pictures: string | null): string | undefined {
+  if (block === "run") return runs.length === 0 ? undefined : describeRuns(runs);
+  if (block === "headline") return formatHeadline(runs);
+  const run = runWith(block, runs);
+  if (run === undefined) return undefined;
+  const file = pictureFiles[block];
+  const picture = file === undefined || pictures === null ? "" : `\n\n![The table as bars](${join(pictures, file)})`;
+  return formatSection(run, block) + picture;
+}
+
+/**
+ * Replaces every block, so that the page keeps no figure from another file of results.
+ * @param pictures the directory of the pictures, relative to the page.
+ */
+export function fillPage(page: string, saved: readonly PartResult[], pictures: string | null = null): string {
+  const runs = publishable(saved);
+  return page.replaceAll(
+    blockPattern,
+    (_, block: string) =>
+      `<!-- bench: ${block} -->\n\n${contentOf(block, runs, pictures) ?? "Not measured."}\n\n<!-- /bench -->`,
   );
-  const bareRates = `The replicated put without logic reaches ${one} puts per second with one caller, and ${many} with 256 callers.`;
-  return [
-    "| Put of 128 bytes | Callers | p50, ms | p99, ms | Servers, µs of CPU | Client, µs of CPU |",
-    "|---|---:|---:|---:|---:|---:|",
-    ...[...puts, ...inserts, ...random].map(({ title, concurrency, p50Ms, p99Ms, serverCpu, clientCpu }) =>
-      tableLine([title, concurrency, p50Ms, p99Ms, micros(serverCpu), micros(clientCpu)]),
-    ),
-    ...(one === undefined || many === undefined ? [] : ["", bareRates]),
-  ];
 }
 
-function commitTable({ rows }: Report): string[] {
-  return [
-    "| | Callers | Per second | p50, ms |",
-    "|---|---:|---:|---:|",
-    ...rows
-      .filter(({ operation }) => operation === "commit")
-      .map(({ title, concurrency, perSecond, p50Ms }) => tableLine([title, concurrency, perSecond, p50Ms])),
-  ];
-}
-
-function failoverTable({ outages }: Report): string[] {
-  return [
-    "| From SIGKILL of the leader to the next put | Trials | Median, ms | Longest, ms |",
-    "|---|---:|---:|---:|",
-    ...outages
-      .filter(({ of }) => of === "kill")
-      .map(({ title, trials, firstPutMs: { median, most } }) =>
-        tableLine([title, trials, Math.round(median), Math.round(most)]),
-      ),
-  ];
-}
-
-function memoryTable({ rests }: Report): string[] {
-  return [
-    "| Keys of 128 bytes | Resident memory of the largest node, MB | Of that anonymous, MB |",
-    "|---:|---:|---:|",
-    ...rests
-      .filter(({ system, dimension }) => system === "quorate" && dimension === "keys")
-      .map(({ size, largest }) => tableLine([size, Math.round(largest.total), Math.round(largest.own)])),
-  ];
-}
-
-const blocks: Readonly<Record<string, (report: Report) => readonly string[]>> = {
-  run: (report) => [describeRun(report)],
-  comparison: ({ comparison }) => comparisonTable(comparison, { showsGoals: false }),
-  cpu: cpuTable,
-  commits: commitTable,
-  failover: failoverTable,
-  memory: memoryTable,
-};
-
-function patternOf(name: string): RegExp {
-  return new RegExp(`<!-- bench: ${name} -->\\n(?:(?!<!-- bench:)[^])*?<!-- /bench -->`);
-}
-
-/** @throws Error if the page lacks a block. */
-export function checkPage(page: string): void {
-  const missing = Object.keys(blocks).find((name) => !patternOf(name).test(page));
-  if (missing !== undefined) throw new Error(`--page: the file has no block <!-- bench: ${missing} -->`);
-}
-
-/** Replaces every block, so that the page never mixes two runs. */
-export function fillPage(page: string, report: Report): string {
-  checkPage(page);
-  return Object.entries(blocks).reduce(
-    (text, [name, linesOf]) =>
-      text.replace(patternOf(name), () =>
-        [`<!-- bench: ${name} -->`, "", ...linesOf(report), "", "<!-- /bench -->"].join("\n"),
-      ),
-    page,
-  );
+export function writePages({ page, readme, pictures }: Targets, saved: readonly PartResult[]): void {
+  const runs = publishable(saved);
+  for (const path of [page, readme].filter((one) => one !== null)) {
+    const text = readFileSync(path, "utf8");
+    writeFileSync(path, fillPage(text, saved, pictures === null ? null : relative(dirname(path), pictures)));
+    const empty = blocksOf(text).filter((block) => contentOf(block, runs, null) === undefined);
+    if (empty.length > 0) console.error(`${path} has no figures for: ${empty.join(", ")}`);
+  }
+  if (pictures === null) return;
+  mkdirSync(pictures, { recursive: true });
+  for (const [table, file] of Object.entries(pictureFiles)) {
+    const run = runWith(table, runs);
+    if (run !== undefined) writeFileSync(join(pictures, file), drawTable(run, table));
+  }
 }

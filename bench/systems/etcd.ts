@@ -1,11 +1,14 @@
 /** Three members of etcd, through the client that a Node program would use (gRPC). */
+import { createRequire } from "node:module";
 import { join } from "node:path";
-import { Etcd3, type IOptions } from "etcd3";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Etcd3, IOptions, Lock } from "etcd3";
 import { firstPutAfter } from "../writer.ts";
 import { Member, startProcess } from "./member.ts";
 import {
   findProgram,
   freePorts,
+  lockTtlMs,
   requestTimeoutMs,
   untilItWorks,
   untilTrue,
@@ -14,6 +17,9 @@ import {
   type Cluster,
   type System,
 } from "./system.ts";
+
+/** The client is loaded on first use, because gRPC would delay the turns of all other systems. */
+const library = (): typeof import("etcd3") => createRequire(import.meta.url)("etcd3") as typeof import("etcd3");
 
 /**
  * Of a client that tries at once, and every time: by default it leaves a member alone for five seconds after three failures,
@@ -32,7 +38,7 @@ const eager = {
   },
 } as unknown as Omit<IOptions, "hosts">;
 
-export async function startMembers(dir: string): Promise<{ readonly members: Member[]; readonly hosts: string[] }> {
+async function startMembers(dir: string): Promise<{ readonly members: Member[]; readonly hosts: string[] }> {
   const bin = (await findProgram("etcd", "ETCD_BIN")) ?? "etcd";
   const ports = await freePorts(6);
   const url = (index: number) => `http://127.0.0.1:${ports[index]}`;
@@ -58,7 +64,7 @@ class Watch implements Cluster {
   constructor(members: readonly Member[], hosts: readonly string[]) {
     this.members = members;
     this.#hosts = hosts;
-    this.#each = hosts.map((host) => new Etcd3({ ...eager, hosts: host }));
+    this.#each = hosts.map((host) => new (library().Etcd3)({ ...eager, hosts: host }));
     this.#all = this.#connect();
   }
 
@@ -96,7 +102,7 @@ class Watch implements Cluster {
   }
 
   #connect(): Etcd3 {
-    return new Etcd3({ ...eager, hosts: [...this.#hosts] });
+    return new (library().Etcd3)({ ...eager, hosts: [...this.#hosts] });
   }
 
   #statuses() {
@@ -104,20 +110,34 @@ class Watch implements Cluster {
   }
 }
 
+/** A lock of `etcd3` does not wait by itself, so this retries with the mean pause of `redlock`. */
+async function acquire(client: Etcd3, name: string): Promise<Lock> {
+  for (;;) {
+    try {
+      return await client
+        .lock(name)
+        .ttl(lockTtlMs / 1000)
+        .acquire();
+    } catch (error) {
+      if (!(error instanceof library().EtcdLockFailedError)) throw error;
+      await delay(100 + 200 * Math.random());
+    }
+  }
+}
+
 export const etcd: System = {
   name: "etcd",
   title: "etcd",
-  durable: "fsynced by two of three",
   operations: ["put", "insert", "get", "update", "commit"],
-  elects: true,
   missing: async () =>
     (await findProgram("etcd", "ETCD_BIN")) === null ? "no etcd: apt-get install etcd-server, or set ETCD_BIN" : null,
   version: async () => `etcd ${await versionOf(await findProgram("etcd", "ETCD_BIN"))}`,
   start: async (dir) => {
+    library();
     const began = performance.now();
     const { members, hosts } = await startMembers(dir);
     const cluster = new Watch(members, hosts);
-    const client = new Etcd3({ hosts, grpcOptions: { "grpc.max_receive_message_length": -1 } });
+    const client = new (library().Etcd3)({ hosts, grpcOptions: { "grpc.max_receive_message_length": -1 } });
     const stop = async () => {
       client.close();
       cluster.close();
@@ -132,6 +152,9 @@ export const etcd: System = {
           put: (key, bytes = value) => client.put(key).value(Buffer.from(bytes)).exec(),
           get: async (key) => (await client.get(key).exec()).kvs[0]?.mod_revision ?? "0",
           list: async (prefix) => (await client.getAll().prefix(prefix).exec()).kvs.length,
+          putMany: (keys) =>
+            client.kv.txn({ success: keys.map((key) => ({ request_put: { key: Buffer.from(key), value } })) }),
+          acquire: (name) => acquire(client, name),
           update: async (key, version) => {
             const change = client.put(key).value(value);
             const { succeeded, header } = await client.if(key, "Mod", "==", Number(version)).then(change).commit();

@@ -4,7 +4,7 @@
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { jetstreamManager } from "@nats-io/jetstream";
+import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { Kvm, type KV } from "@nats-io/kv";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { firstPutAfter } from "../writer.ts";
@@ -26,8 +26,6 @@ const bucket = "bench";
 interface Servers {
   readonly members: readonly Member[];
   readonly servers: readonly string[];
-  /** Members read this at each start. */
-  readonly mode: { syncs: boolean };
 }
 
 async function startMembers(dir: string, syncs: boolean): Promise<Servers> {
@@ -35,34 +33,30 @@ async function startMembers(dir: string, syncs: boolean): Promise<Servers> {
   const ports = await freePorts(6);
   const names = [0, 1, 2];
   const routes = names.map((n) => `"nats-route://127.0.0.1:${ports[n + 3]}"`).join(", ");
-  const fileOf = (n: number, isSynced: boolean): string => join(dir, `j${n}${isSynced ? "-sync" : ""}.conf`);
+  const fileOf = (n: number): string => join(dir, `j${n}.conf`);
+  const sync = syncs ? ", sync_interval: always" : "";
   for (const n of names) {
     await mkdir(join(dir, `j${n}`));
-    for (const sync of ["", ", sync_interval: always"]) {
-      const config = [
-        `server_name: j${n}`,
-        `listen: "127.0.0.1:${ports[n]}"`,
-        `jetstream { store_dir: ${JSON.stringify(join(dir, `j${n}`))}, max_file_store: 4GB, max_memory_store: 1GB${sync} }`,
-        `cluster { name: bench, listen: "127.0.0.1:${ports[n + 3]}", routes: [${routes}] }`,
-      ];
-      await writeFile(fileOf(n, sync !== ""), `${config.join("\n")}\n`);
-    }
+    const config = [
+      `server_name: j${n}`,
+      `listen: "127.0.0.1:${ports[n]}"`,
+      `jetstream { store_dir: ${JSON.stringify(join(dir, `j${n}`))}, max_file_store: 4GB, max_memory_store: 1GB${sync} }`,
+      `cluster { name: bench, listen: "127.0.0.1:${ports[n + 3]}", routes: [${routes}] }`,
+    ];
+    await writeFile(fileOf(n), `${config.join("\n")}\n`);
   }
-  const mode = { syncs };
-  const args = (n: number) => ["-c", fileOf(n, mode.syncs), "-l", "/dev/null"];
+  const args = (n: number) => ["-c", fileOf(n), "-l", "/dev/null"];
   const members = names.map((n) => new Member(`j${n}`, () => startProcess(bin, args(n))));
-  return { members, servers: names.map((n) => `127.0.0.1:${ports[n]}`), mode };
+  return { members, servers: names.map((n) => `127.0.0.1:${ports[n]}`) };
 }
 
 class Watch implements Cluster {
   readonly members: readonly Member[];
   readonly #servers: readonly string[];
-  readonly #mode: Servers["mode"];
   #connection: NatsConnection | undefined;
   #kv: KV | undefined;
 
-  constructor({ members, servers, mode }: Servers) {
-    this.#mode = mode;
+  constructor({ members, servers }: Servers) {
     this.members = members;
     this.#servers = servers;
   }
@@ -73,7 +67,11 @@ class Watch implements Cluster {
       servers: this.#servers,
       ...{ noAsyncTraces: true, noRandomize: true, maxReconnectAttempts: -1, reconnectTimeWait: 100, timeout: 2000 },
     } as never);
-    this.#kv ??= await new Kvm(this.#connection).create(bucket, { replicas: 3, history: 1 });
+    if (this.#kv !== undefined) return this.#kv;
+    // Servers without a leader drop a request. With the default timeout, each start would seem to take five seconds.
+    const impatient = new Kvm(jetstreamClient(this.#connection, { timeout: 250 }));
+    await impatient.create(bucket, { replicas: 3, history: 1, timeout: 250 });
+    this.#kv = await new Kvm(this.#connection).create(bucket, { replicas: 3, history: 1 });
     return this.#kv;
   }
 
@@ -107,16 +105,6 @@ class Watch implements Cluster {
     return this.firstPut(began);
   }
 
-  /** With an fsync for each put, 100,000 keys would take minutes. */
-  async fillFast(fill: () => Promise<void>): Promise<void> {
-    if (!this.#mode.syncs) return fill();
-    await Promise.all(this.members.map((member) => member.end("SIGTERM")));
-    this.#mode.syncs = false;
-    await this.startAgain();
-    this.#mode.syncs = true;
-    return fill();
-  }
-
   /** Connects, makes the bucket, and puts, as soon as each is possible. */
   async firstPut(began: number): Promise<number> {
     let opening: Promise<unknown> | undefined;
@@ -146,7 +134,7 @@ async function start(dir: string, syncs: boolean): Promise<Running> {
   const { members } = cluster;
   const stop = async () => {
     await cluster.close();
-    await Promise.all(members.map((member) => member.end("SIGTERM")));
+    await Promise.all(members.map((member) => member.end("SIGKILL")));
   };
   try {
     const firstPutMs = await cluster.firstPut(began);
@@ -180,9 +168,7 @@ async function serverVersion(): Promise<string> {
 export const jetstream: System = {
   name: "jetstream",
   title: "JetStream, not syncing",
-  durable: "in the memory of two of three",
   operations: ["put", "insert", "get", "update"],
-  elects: true,
   missing: async () =>
     (await findProgram("nats-server", "NATS_SERVER_BIN")) === null
       ? "no nats-server: apt-get install nats-server, or set NATS_SERVER_BIN"
@@ -201,7 +187,6 @@ export const syncingJetstream: System = {
   ...jetstream,
   name: "jetstream-sync",
   title: "JetStream, syncing",
-  durable: "fsynced by two of three",
   missing: async () => {
     const version = await serverVersion();
     if (canSync(version)) return null;

@@ -24,9 +24,7 @@ function startMember(role: string, url: string, path: string) {
 export const roundTrip: System = {
   name: "round-trip",
   title: "NATS request and reply",
-  durable: "nothing",
   operations: ["get"],
-  elects: false,
   missing,
   start: async (dir) => {
     const began = performance.now();
@@ -51,9 +49,7 @@ export const roundTrip: System = {
 export const replicatedPut: System = {
   name: "limit",
   title: "replicated put without logic",
-  durable: "fsynced by two of three",
   operations: ["put"],
-  elects: false,
   missing,
   start: async (dir) => {
     const began = performance.now();

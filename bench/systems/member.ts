@@ -1,6 +1,7 @@
 /** One process of a system: it can be killed, told to stop, and started again. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 
 const setpriv = "/usr/bin/setpriv";
 /** A process that does not stop within this time is killed. */
@@ -13,11 +14,12 @@ const stopping = new WeakSet<ChildProcess>();
  * Says nothing, unless it ends by itself. In a process group of its own, so that Ctrl-C reaches the bench alone; the kernel
  * kills it with the process that started it, where there is `setpriv` (Linux).
  */
-export function startProcess(bin: string, args: readonly string[], env = process.env): ChildProcess {
+export function startProcess(bin: string, args: readonly string[]): ChildProcess {
   const [file, ...all] = existsSync(setpriv)
     ? ([setpriv, "--pdeathsig", "KILL", "--", bin, ...args] as const)
     : ([bin, ...args] as const);
-  const child = spawn(file, all, { stdio: ["ignore", "ignore", "pipe"], detached: true, env });
+  const child = spawn(file, all, { stdio: ["ignore", "pipe", "pipe"], detached: true });
+  child.stdout?.resume();
   running.add(child);
   let output = "";
   child.stderr?.on("data", (chunk: Buffer) => {
@@ -29,6 +31,12 @@ export function startProcess(bin: string, args: readonly string[], env = process
     if (!stopping.has(child)) process.stderr.write(`${bin} ended with ${code ?? signal}: ${output}\n`);
   });
   return child;
+}
+
+/** Returns the flags with which Node.js writes a CPU profile at its exit, if `BENCH_PROFILE` is set. */
+export function profileFlags(name: string): string[] {
+  const dir = process.env["BENCH_PROFILE"];
+  return dir === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${join(dir, name)}`];
 }
 
 export async function endProcess(child: ChildProcess, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {

@@ -1,22 +1,29 @@
 /** Quorate nodes, a process each, over one nats-server. */
-import { join, resolve } from "node:path";
+import type { ChildProcess } from "node:child_process";
+import { join } from "node:path";
 import { forEachOf } from "#cli/bench/load";
 import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
-import { connect, QuorateError, type EnsembleClient, type QuorateClient } from "#api/quorate";
+import type { EnsembleClient, QuorateClient, QuorateError } from "#api/quorate";
+import type { Checkout } from "../checkout.ts";
 import { firstPutAfter } from "../writer.ts";
-import { Member, startProcess } from "./member.ts";
-import { requestTimeoutMs, untilItWorks, untilTrue, value, type Cluster, type Running, type System } from "./system.ts";
+import { Member, profileFlags, startProcess } from "./member.ts";
+import {
+  requestTimeoutMs,
+  untilItWorks,
+  untilTrue,
+  value,
+  versionOf,
+  type Cluster,
+  type Running,
+  type System,
+} from "./system.ts";
 
-const cluster = "bench";
-export const ensemble = "bench";
+export const clusterName = "bench";
 
 export interface QuorateOptions {
   /** Default 3. */
   readonly nodes?: number;
-  /**
-   * So many ensembles on all nodes, made by the cluster itself; keys are spread over them. Without it the nodes are given one
-   * of fixed members.
-   */
+  /** The number of ensembles, each on all nodes, over which the keys are spread. The default is 1. */
   readonly ensembles?: number;
 }
 
@@ -65,22 +72,6 @@ class Watch implements Cluster {
   }
 }
 
-/** `entrance`: what `quorate node` is told of its cluster, of the n-th node. */
-function startNodes(count: number, dir: string, url: string, entrance: (n: number) => readonly string[]): Member[] {
-  const main = resolve(import.meta.dirname, "../../cli/main.js");
-  const profile = process.env["BENCH_PROFILE"];
-  // A node that is killed during its start leaves a temporary folder, so that has to lie in the folder that the run removes.
-  const env = { ...process.env, TMPDIR: dir };
-  return namesOf(count).map((name, n) => {
-    const args = [
-      ...(profile === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${join(profile, name)}`]),
-      ...[main, "node", "--name", name, "--nats", url, "--cluster", cluster, "--data", join(dir, name)],
-      ...["--log-level", "error", ...entrance(n)],
-    ];
-    return new Member(name, () => startProcess(process.execPath, args, env));
-  });
-}
-
 function namesOf(count: number): string[] {
   return Array.from({ length: count }, (_, n) => `n${n + 1}`);
 }
@@ -106,7 +97,7 @@ async function create(
 
 /** A creation with an unknown outcome is repeated. */
 function unlessItExists(error: unknown): void {
-  if (!(error instanceof QuorateError) || error.code !== "ENSEMBLE_EXISTS") throw error;
+  if ((error as QuorateError).code !== "ENSEMBLE_EXISTS") throw error;
 }
 
 export interface RunningQuorate extends Running {
@@ -118,33 +109,67 @@ export interface RunningQuorate extends Running {
   readonly formedAtMs: number;
   /** Of the ensembles. */
   readonly names: readonly string[];
+  /** The first ensemble. */
+  readonly ensemble: EnsembleClient<Uint8Array>;
+  /** Starts one more node, which joins the cluster. */
+  addNode(): void;
+  /** Starts a command of `quorate` that connects to this cluster. */
+  startCommand(command: string, ...args: string[]): ChildProcess;
 }
 
-export async function startQuorate(dir: string, options: QuorateOptions = {}): Promise<RunningQuorate> {
-  const { nodes = 3, ensembles = 0 } = options;
+export async function startQuorate(
+  dir: string,
+  checkout: Checkout,
+  options: QuorateOptions = {},
+): Promise<RunningQuorate> {
+  const { nodes = 3, ensembles = 1 } = options;
+  const { connect } = await checkout.load<typeof import("#api/quorate")>(".");
   const bin = (await findNatsServer({ fetch: false })) ?? "nats-server";
   const nats = await startNatsServer({ bin, diesWithParent: true });
-  // Before the nodes: as the programs of a NATS user, which are there already.
-  const client = await connect({ cluster, servers: nats.url, timeoutMs: requestTimeoutMs });
-  const names = ensembles === 0 ? [ensemble] : Array.from({ length: ensembles }, (_, n) => `${ensemble}${n}`);
-  const fixed = ["--ensemble", `${ensemble}=${namesOf(nodes).join(",")}`];
+  // The client connects before the nodes start, like an application that is already running.
+  const client = await connect({ cluster: clusterName, servers: nats.url, timeoutMs: requestTimeoutMs });
+  const spawn = (name: string, args: readonly string[]): ChildProcess =>
+    startProcess(process.execPath, [
+      ...profileFlags(name),
+      checkout.command,
+      ...args,
+      "--nats",
+      nats.url,
+      "--cluster",
+      clusterName,
+    ]);
+  const startNode = (name: string): Member => {
+    const args = ["node", "--name", name, "--data", join(dir, name), "--members", namesOf(nodes).join(",")];
+    return new Member(name, () => spawn(name, [...args, "--log-level", "error"]));
+  };
+  const names = Array.from({ length: ensembles }, (_, n) => `bench${n}`);
   const began = performance.now();
-  const members = startNodes(nodes, dir, nats.url, () => {
-    if (ensembles === 0) return fixed;
-    return ["--members", namesOf(nodes).join(",")];
-  });
+  const members = namesOf(nodes).map(startNode);
   const watch = new Watch(members, client, names);
   const stop = async () => {
     await client.close();
-    await Promise.all(members.map((member) => member.end("SIGTERM")));
+    // Only a profile needs a clean exit, which takes long with many ensembles.
+    await Promise.all(
+      members.map((member) => member.end(profileFlags(member.name).length > 0 ? "SIGTERM" : "SIGKILL")),
+    );
     await nats.stop();
   };
   try {
-    const formedAtMs = ensembles > 0 ? await create(client, names, namesOf(nodes)) : began;
-    const firstPutMs = await firstPutAfter(began, () => watch.put("ready"));
-    const stores = names.map((name) => client.ensemble<Uint8Array>(name));
-    const pids = () => [nats.pid, ...pidsOf(members)];
-    return { store: storeOf(stores), firstPutMs, cluster: watch, client, url: nats.url, formedAtMs, names, pids, stop };
+    const formedAtMs = await create(client, names, namesOf(nodes));
+    return {
+      firstPutMs: await firstPutAfter(began, () => watch.put("ready")),
+      store: storeOf(names.map((name) => client.ensemble<Uint8Array>(name))),
+      cluster: watch,
+      client,
+      url: nats.url,
+      formedAtMs,
+      names,
+      ensemble: client.ensemble<Uint8Array>(names[0] ?? ""),
+      addNode: () => void members.push(startNode(`n${members.length + 1}`)),
+      startCommand: (command, ...args) => spawn(command, [command, ...args]),
+      pids: () => [nats.pid, ...pidsOf(members)],
+      stop,
+    };
   } catch (error) {
     await stop();
     throw error;
@@ -156,7 +181,7 @@ function pidsOf(members: readonly Member[]): number[] {
 }
 
 /** A key is always in the same ensemble. */
-function storeOf(stores: readonly EnsembleClient<Uint8Array>[]): Required<Running["store"]> {
+function storeOf(stores: readonly EnsembleClient<Uint8Array>[]): Running["store"] {
   const [only] = stores as [EnsembleClient<Uint8Array>];
   const of = (key: string) =>
     stores.length === 1 ? only : (stores[Number(/\d+$/.exec(key)?.[0] ?? 0) % stores.length] ?? only);
@@ -164,6 +189,7 @@ function storeOf(stores: readonly EnsembleClient<Uint8Array>[]): Required<Runnin
     put: (key, bytes = value) => of(key).put(key, bytes),
     get: async (key) => (await of(key).get(key))?.version ?? "",
     list: async (prefix) => (await only.list({ prefix }).toArray()).length,
+    acquire: (name) => only.acquire(name),
     update: async (key, version) => (await of(key).update(key, String(version), value)).version,
     commit: async ([first, firstVersion], [second, secondVersion]) => {
       const checked = of(first).atomic().check(first, String(firstVersion)).check(second, String(secondVersion));
@@ -176,12 +202,11 @@ function storeOf(stores: readonly EnsembleClient<Uint8Array>[]): Required<Runnin
 export const quorate: System = {
   name: "quorate",
   title: "Quorate",
-  durable: "fsynced by two of three",
   operations: ["put", "insert", "get", "update", "commit"],
-  elects: true,
   missing: async () =>
     (await findNatsServer({ fetch: false })) === null
       ? "no nats-server: apt-get install nats-server, or set NATS_SERVER_BIN"
       : null,
-  start: (dir) => startQuorate(dir, { ensembles: 1 }),
+  version: async () => `nats-server ${await versionOf(await findNatsServer({ fetch: false }))}`,
+  start: startQuorate,
 };

@@ -1,13 +1,13 @@
 /** What is measured: a store of three members that a bench's worker process has started for itself, on loopback. */
 import { execFile } from "node:child_process";
 import { constants } from "node:fs";
-import { access, mkdtemp, rm } from "node:fs/promises";
+import { access } from "node:fs/promises";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { bytesOf } from "#cli/bench/load";
+import type { Checkout } from "../checkout.ts";
 import type { Member } from "./member.ts";
 
 /** An `insert` is a put of a key that does not exist yet. */
@@ -28,6 +28,10 @@ export interface Store {
   readonly commit?: (first: Versioned, second: Versioned) => Promise<readonly [Version, Version]>;
   /** Reads all entries with a prefix that ends in a dot. Answers their number. */
   readonly list?: (prefix: string) => Promise<number>;
+  /** Puts up to 100 keys with one request. A system has it if filling it with single puts would take too long. */
+  readonly putMany?: (keys: readonly string[]) => Promise<unknown>;
+  /** Waits until it holds the lock. */
+  readonly acquire?: (name: string) => Promise<{ release(): Promise<unknown> }>;
 }
 
 /** What can be done to a system whose members elect a leader. */
@@ -41,8 +45,6 @@ export interface Cluster {
   settled(): Promise<void>;
   /** Starts all members, which have been ended, and resolves with the time until the first put is answered. */
   startAgain(): Promise<number>;
-  /** Runs `fill` in a faster configuration. The members have their usual one again from their next start. */
-  fillFast?(fill: () => Promise<void>): Promise<void>;
 }
 
 export interface Running {
@@ -58,17 +60,13 @@ export interface Running {
 export interface System {
   readonly name: string;
   readonly title: string;
-  /** What is on how many disks when a put is answered. */
-  readonly durable: string;
   readonly operations: readonly Operation[];
-  /** Whether it has a leader that can be killed. */
-  readonly elects: boolean;
   /** What is not installed, and how to install it; null when all is here. */
   missing(): Promise<string | null>;
   /** The name and version of its server program, if that is not Node.js. */
   version?(): Promise<string>;
   /** @param dir an empty folder for its data. */
-  start(dir: string): Promise<Running>;
+  start(dir: string, checkout: Checkout): Promise<Running>;
 }
 
 /** What is put unless a part says otherwise. */
@@ -76,6 +74,9 @@ export const value = Buffer.from(bytesOf(128));
 
 /** How long one request may take, of any system. */
 export const requestTimeoutMs = 5000;
+
+/** The lifetime of a lock in etcd and Redis. */
+export const lockTtlMs = 10_000;
 
 /** The path of a program: named by an environment variable, or on the PATH or where Debian puts servers. */
 export async function findProgram(name: string, variable: string): Promise<string | null> {
@@ -131,20 +132,4 @@ export async function untilTrue(what: string, look: () => Promise<boolean>, paus
   await untilItWorks(async () => {
     if (!(await look())) throw new Error(`not within a minute: ${what}`);
   }, pauseMs);
-}
-
-/** Starts a system in a new folder, and removes both after `use`. */
-export async function withSystem<R extends Running, T>(
-  start: (dir: string) => Promise<R>,
-  use: (running: R) => Promise<T>,
-): Promise<T> {
-  const dir = await mkdtemp(join(tmpdir(), "quorate-bench-"));
-  let running: R | undefined;
-  try {
-    running = await start(dir);
-    return await use(running);
-  } finally {
-    await running?.stop();
-    await rm(dir, { recursive: true, force: true, maxRetries: 5 });
-  }
 }

@@ -2,12 +2,13 @@
 import { expect, it } from "vitest";
 import { median, percentile } from "#cli/bench/load";
 import { readOptions } from "../../bench/options.ts";
-import { plan } from "../../bench/plan.ts";
+import { required } from "../../bench/part.ts";
+import { parts } from "../../bench/parts/all.ts";
+import { inTurns, systemsOf } from "../../bench/plan.ts";
 import { residentIn } from "../../bench/processes.ts";
-import { systems } from "../../bench/systems/all.ts";
-import { stepsOf } from "../../bench/tasks.ts";
+import { canSync } from "../../bench/systems/jetstream.ts";
 import { firstPutAfter, Writer } from "../../bench/writer.ts";
-import { newKeys, randomKeys } from "../../bench/parts/keys.ts";
+import { newKeys, randomKeys } from "../../bench/keys.ts";
 
 function optionsOf(...args: string[]) {
   const options = readOptions(args);
@@ -15,12 +16,17 @@ function optionsOf(...args: string[]) {
   return options;
 }
 
-it("measures the comparison by default", () => {
-  const { parts, systems: names, trials, keys, ms, quietMs } = optionsOf();
-  expect(parts).toEqual(["throughput", "sizes", "quiet", "failover", "start", "memory"]);
-  expect(names).toEqual(systems.map(({ name }) => name));
-  expect([trials, keys.at(-1), ms, quietMs]).toEqual([3, 1_000_000, 5000, 60_000]);
+it("runs three rounds by default, and writes pages only on request", () => {
+  expect(optionsOf()).toMatchObject({ sizes: { rounds: 3, trials: 3, starts: 3 }, page: null, readme: null });
+  expect(optionsOf("--write", "--page", "own.md")).toMatchObject({ page: "own.md", readme: "README.md" });
   expect(readOptions(["--help"])).toBeNull();
+});
+
+it("accepts the options of the earlier releases", () => {
+  const line = `--parts throughput,sizes,quiet,warm-up,failover,stop,start,memory,scale --systems quorate,limit,round-trip
+    --seconds 5 --rounds 2 --concurrency 256 --operations update --bytes 9 --quiet 1 --trials 7 --block 5 --starts 4
+    --data-keys 8 --keys 6 --memory-systems etcd --nodes 5 --ensembles 16 --rest 3 --out a --page b --pictures c`;
+  expect(optionsOf(...line.split(/\s+/)).sizes).toMatchObject({ trials: 7, block: 5, starts: 4, dataKeys: 8 });
 });
 
 it.each([
@@ -31,33 +37,36 @@ it.each([
   [["--seconds", ""], "--seconds takes a number"],
   [["--keys", "10,many"], "--keys takes a number"],
   [["--memory-systems", "limit"], "--memory-systems takes some of"],
+  [["--against-parts", "actors"], "needs --against"],
   [["--faster"], "--faster"],
 ])("refuses %j", (args, message) => {
   expect(() => readOptions(args)).toThrow(message);
 });
 
 it("takes turns, in the other order each time", () => {
-  const options = optionsOf("--parts", "failover,stop", "--trials", "7", "--block", "5");
-  const tasks = plan(options, systems, "dir");
-  expect(tasks.map(({ system }) => system)).toEqual([
-    "quorate",
-    "jetstream-sync",
-    "etcd",
-    "etcd",
-    "jetstream-sync",
-    "quorate",
+  expect(inTurns(["a", "b"], 3).map(({ system, round }) => system + round)).toEqual([
+    "a0",
+    "b0",
+    "b1",
+    "a1",
+    "a2",
+    "b2",
   ]);
-  expect(tasks).toMatchObject([{ kinds: ["kill", "stop"], trials: 5 }, {}, {}, { trials: 2 }, {}, {}]);
-  expect(tasks.reduce((sum, task) => sum + stepsOf(task), 0)).toBe(7 * 2 * 3);
 });
 
-it("asks of a system what it can do", () => {
-  const tasks = plan(optionsOf("--rounds", "1", "--parts", "throughput,start,memory,scale"), systems, "dir");
-  const of = (part: string) => tasks.flatMap((task) => (task.part === part ? [task.system] : []));
-  expect(of("throughput")).toEqual(["quorate", "jetstream-sync", "etcd", "jetstream", "limit", "round-trip"]);
-  expect(of("start")).toEqual(["quorate", "jetstream-sync", "etcd"]);
-  expect([...of("memory"), ...of("scale")]).toEqual(["quorate", "jetstream-sync", "quorate"]);
-  expect(tasks).toContainEqual(expect.objectContaining({ system: "limit", operations: ["put"] }));
+it.each([
+  ["locks", "--rounds 1", "quorate,etcd,redis"],
+  ["throughput", "--systems limit,redis", "limit"],
+  ["memory", "--systems quorate,etcd --memory-systems etcd,jetstream", "etcd"],
+  ["actors", "--against other", "quorate,against"],
+  ["ring", "--against other --against-parts actors", "quorate"],
+])("the part %s with %s measures %s", (name, line, expected) => {
+  const part = required(parts.find((one) => one.name === name));
+  expect(systemsOf(part, optionsOf(...line.split(" "))).join()).toBe(expected);
+});
+
+it("lets JetStream sync from version 2.10 on", () => {
+  expect(["", "2.9.25", "2.10.0", "3.0.0"].map(canSync)).toEqual([false, false, true, true]);
 });
 
 it("knows medians and percentiles", () => {
@@ -68,8 +77,8 @@ it("knows medians and percentiles", () => {
 
 it("reads what Linux says of a process's memory", () => {
   const rollup = "5581-7ffe ---p 00000000 00:00 0 [rollup]\nRss:   102400 kB\nPss: 1 kB\nAnonymous:   61440 kB\n";
-  expect(residentIn(rollup, "VmPeak: 9 kB\nVmHWM:   204800 kB\n")).toEqual({ total: 100, own: 60, peak: 200 });
-  expect(residentIn("", "")).toEqual({ total: 0, own: 0, peak: 0 });
+  expect(residentIn(rollup)).toEqual({ total: 100, own: 60 });
+  expect(residentIn("")).toEqual({ total: 0, own: 0 });
 });
 
 it("gives new keys that never repeat, in no order", () => {

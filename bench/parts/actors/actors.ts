@@ -1,0 +1,45 @@
+/** Measures the steps of durable actors, and orders with three effects. */
+import type { Part } from "../../part.ts";
+import type { Answer } from "./process.ts";
+import { startRemote } from "./remote.ts";
+
+const callers = 64;
+/** An order takes far longer than a put, so the warm-up and the measurement each last this multiple of `--seconds`. */
+const periods = 2;
+
+export const actors: Part = {
+  name: "actors",
+  systems: ["quorate"],
+  methods: ({ ms }) => ({
+    actors: `One process has ${callers} callers, and another is the worker. A _step_ is a \`send\` to the caller's own actor.
+      An _order_ is a new actor that invokes three promises in sequence, from \`start\` until \`waitFor\` sees its end. The promises resolve at once.
+      Each rate is measured for ${(periods * ms) / 1000} s, after a warm-up of the same length. Requests and CPU time are those of both processes.`,
+  }),
+  async measure(turn) {
+    const running = await turn.startQuorate();
+    for (const [type, unit] of [
+      ["steps", "step"],
+      ["orders", "order"],
+    ] as const) {
+      const [caller, worker] = await Promise.all([
+        startRemote(turn.checkout, running, type, "caller"),
+        startRemote(turn.checkout, running, type, "worker"),
+      ]);
+      const run = async (): Promise<[Answer, Answer]> => [
+        await caller.ask({ type, callers, ms: periods * turn.sizes.ms }),
+        await worker.ask({ type: "count" }),
+      ];
+      await worker.ask({ type: "work" });
+      if (type === "steps") await caller.ask({ type: "start", input: type, count: callers });
+      await run();
+      const [called, worked] = await run();
+      const perCall = (field: keyof Answer): number => (called[field] + worked[field]) / called.calls;
+      turn.record("actors", `${type} per second`, (1000 * called.calls) / called.ms);
+      turn.record("actors", `commits per ${unit}`, perCall("commits"));
+      turn.record("actors", `reads per ${unit}`, perCall("reads"));
+      if (type === "orders") turn.record("actors", "watches per order", perCall("watches"));
+      turn.record("actors", `clients' CPU per ${unit}, ms`, perCall("cpuMs"));
+      await Promise.all([caller.stop(), worker.stop()]);
+    }
+  },
+};

@@ -1,0 +1,47 @@
+/** The parts of the benchmark, in the order in which they run. */
+import type { Part } from "../part.ts";
+import { actors } from "./actors/actors.ts";
+import { workers } from "./actors/workers.ts";
+import { ensembles } from "./ensembles.ts";
+import { gateway } from "./gateway.ts";
+import { imports } from "./imports.ts";
+import { inspector } from "./inspector.ts";
+import { keyspace } from "./keyspace.ts";
+import { lists } from "./lists.ts";
+import { locks } from "./locks.ts";
+import { memory } from "./memory.ts";
+import { failover, stop } from "./outage.ts";
+import { quiet } from "./quiet.ts";
+import { ring } from "./ring.ts";
+import { scale } from "./scale.ts";
+import { sizes } from "./sizes.ts";
+import { start } from "./start.ts";
+import { throughput } from "./throughput.ts";
+import { warmUp } from "./warm-up.ts";
+import { watches } from "./watches.ts";
+
+/** These parts write docs/reference/PERFORMANCE.md. */
+export const defaultParts: readonly Part[] = [
+  throughput,
+  memory,
+  failover,
+  actors,
+  workers,
+  imports,
+  sizes,
+  stop,
+  start,
+  ensembles,
+  lists,
+  watches,
+  locks,
+  gateway,
+  keyspace,
+  ring,
+  inspector,
+];
+
+/** These parts run only if `--parts` names them. */
+export const extraParts: readonly Part[] = [quiet, warmUp, scale];
+
+export const parts: readonly Part[] = [...defaultParts, ...extraParts];

@@ -1,0 +1,44 @@
+/** Measures many ensembles on three nodes: their creation, their cost at rest, and the loss of a node. */
+import { setTimeout as delay } from "node:timers/promises";
+import { forEachOf } from "#cli/bench/load";
+import { counted, elapsedMs, type Part } from "../part.ts";
+import { largestResidentOf, restOf, untilQuiet } from "../processes.ts";
+import type { RunningQuorate } from "../systems/quorate.ts";
+import { untilItWorks } from "../systems/system.ts";
+
+async function readAll({ client }: RunningQuorate, names: readonly string[]): Promise<void> {
+  await forEachOf(0, names.length, 64, (n) => untilItWorks(() => client.ensemble(names[n] ?? "").get("k")));
+}
+
+export const ensembles: Part = {
+  name: "ensembles",
+  systems: ["quorate"],
+  methods: ({ restMs }) => ({
+    ensembles: `Each of three nodes is a member of every ensemble. An ensemble is available when it answers a read.
+      Idle CPU time is counted for ${(2 * restMs) / 1000} s. The killed node is the one that leads the most ensembles.`,
+  }),
+  async measure(turn) {
+    for (const count of turn.sizes.idleEnsembles) {
+      const record = (row: string, value: number): void =>
+        turn.record("ensembles", `${counted(count, "ensemble")}, ${row}`, value);
+      const running = await turn.startQuorate({ ensembles: count });
+      const { client, cluster, names } = running;
+      await readAll(running, names);
+      record("all created and available, ms", performance.now() - running.formedAtMs);
+
+      const pids = cluster.members.map(({ pid }) => pid);
+      await cluster.settled();
+      await untilQuiet(pids);
+      await delay(2 * turn.sizes.restMs);
+      record("idle CPU of the busiest node, % of a core", 100 * (await restOf(pids, 2 * turn.sizes.restMs)));
+      record("resident memory of the largest node, MiB", (await largestResidentOf(pids)).total);
+
+      const status = await client.status({ timeoutMs: 30_000 });
+      const { member, led } = cluster.members
+        .map((one) => ({ member: one, led: names.filter((name) => status.ensembles[name]?.leader === one.name) }))
+        .reduce((most, one) => (one.led.length > most.led.length ? one : most));
+      const outageMs = await elapsedMs(() => member.end("SIGKILL").then(() => readAll(running, led)));
+      record("all available after SIGKILL of a node, ms", outageMs);
+    }
+  },
+};

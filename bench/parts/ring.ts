@@ -1,0 +1,41 @@
+/** Measures the requests of the ring, and the move of its keys to a new node. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { QuorateClient } from "#api/quorate";
+import { fill, keyCount, keyOf } from "../keys.ts";
+import { counted, elapsedMs, type Part } from "../part.ts";
+import { value } from "../systems/system.ts";
+
+async function untilSettled(client: QuorateClient, nodeCount: number, leastKeys: number): Promise<void> {
+  for (; ; await delay(200)) {
+    const { ring = {}, nodes } = await client.status({ timeoutMs: 30_000 });
+    const settled = nodes
+      .flatMap((node) => ring[node] ?? [])
+      .filter(({ state, toHandOff, keys }) => state === "settled" && toHandOff === 0 && keys >= leastKeys);
+    if (settled.length === nodeCount) return;
+  }
+}
+
+export const ring: Part = {
+  name: "ring",
+  systems: ["quorate"],
+  methods: () => ({
+    ring: "Each key has three copies. A put and a get each wait for two of them.",
+    "ring-move": `A fourth node joins an idle cluster, at the default \`ringHandoffRate\`.
+      The time runs from the start of its process until the former owners have handed off their copies.`,
+  }),
+  async measure(turn) {
+    const { client, addNode } = await turn.startQuorate();
+    const bucket = client.ring<Uint8Array>("bench");
+    const count = Math.max(keyCount, turn.sizes.dataKeys);
+    await untilSettled(client, 3, 0);
+    // The fill is also the warm-up.
+    await fill({ put: (key) => bucket.put(key, value) }, count);
+    const puts = await turn.load(64, (n) => bucket.put(keyOf(n), value));
+    turn.record("ring", "put, 64 callers, per second", puts.perSecond);
+    const gets = await turn.load(64, (n) => bucket.get(keyOf(n)));
+    turn.record("ring", "get, 64 callers, per second", gets.perSecond);
+    addNode();
+    const moveMs = await elapsedMs(() => untilSettled(client, 4, 1));
+    turn.record("ring-move", `3 nodes become 4, ${counted(count, "key")}, ms`, moveMs);
+  },
+};
