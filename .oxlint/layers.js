@@ -21,7 +21,7 @@ export const layerTable = [
     layers: [],
     packages: ["jsonc-parser", "node:stream", "node:v8", ...files],
   },
-  { name: "common", path: /^common\/xstate-internals\.ts$/, layers: [], packages: ["xstate"] },
+  { name: "common", path: /^common\/xstate-(internals|conflicts)\.ts$/, layers: [], packages: ["xstate"] },
   { name: "common", path: /^common\//, layers: [], packages: [] },
   // One module loads msgpackr, in the build that an application's extensions do not reach.
   {

@@ -22,7 +22,7 @@ import { activePaths, parseStubs, type Chart, type Decisions, type GuardOutcome 
 import type { AnyModel, Outcome, Reaction } from "./model.ts";
 import { Checkpoint, copyPlain } from "./in-place.ts";
 import { isActorRef } from "./values.ts";
-import { type History, withoutPreempted } from "./conflicts.ts";
+import { type History, withoutPreempted } from "#common/xstate-conflicts";
 
 export interface AnyEvent {
   readonly type: string;

@@ -11,6 +11,7 @@ import type {
   Subscription,
 } from "xstate";
 import { QuorateError } from "#common/errors";
+import { type History, historyOf, withoutPreempted } from "#common/xstate-conflicts";
 import { transitionsTaken } from "#common/xstate-internals";
 import { type ActorLike, checkMajorVersion } from "#common/xstate-versions";
 import type { TraceRecord } from "#machines/protocol/trace";
@@ -48,6 +49,7 @@ interface ObservedActor {
   readonly options: ActorOptions;
   readonly children: Set<ObservedActor>;
   at: readonly string[];
+  history?: History | undefined;
   effects: string[];
   /** The events that were sent to the actor and that it has not finished processing, oldest first. */
   readonly mailbox: Delivery[];
@@ -198,7 +200,7 @@ export class InspectedActors {
         observed,
         event.event,
         event.snapshot as AnyMachineSnapshot,
-        transitionsTaken(event).map(transitionId),
+        withoutPreempted(transitionsTaken(event), observed.history).map(transitionId),
       );
     } else if (event.type === "@xstate.snapshot") {
       this.#detectFailure(observed, event.event);
@@ -340,6 +342,7 @@ export class InspectedActors {
   ): void {
     const { name: actor, machine, at: before, options } = observed;
     observed.at = statesOf(snapshot);
+    observed.history = historyOf(snapshot);
     this.#n += 1;
     this.#queue.push({
       ...{ node: "", boot: "", n: this.#n, at: Date.now(), actor, machine, kind, before, after: observed.at },

@@ -1,8 +1,8 @@
 /** Proves from a chart's structure alone that a state or a transition is unreachable. Reports blame a chart only with such a proof. */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
+import { defaultTargetsOf } from "#common/xstate-conflicts";
 import { definitionsOf, nodesBelow, pathOf, type Chart, type TransitionInfo } from "../chart.ts";
 import { constantOf } from "../infer/functions.ts";
-import { attempt } from "../infer/recording-proxy.ts";
 
 export class Proofs {
   readonly #chart: Chart;
@@ -92,20 +92,6 @@ export class Proofs {
       return "every state inside handles the event first, without a guard";
     return undefined;
   }
-}
-
-/** Returns the states that a history state enters if it has nothing to restore. A target is an id, or a path below its parent. */
-export function defaultTargetsOf({ config, machine, parent }: AnyStateNode): AnyStateNode[] {
-  if (parent === undefined) return [];
-  if (config.target === undefined || config.target === "") return [parent];
-  const below = nodesBelow(parent);
-  return [config.target].flat().flatMap((target) => {
-    const found = target.startsWith("#")
-      ? attempt(() => machine.getStateNodeById(target))
-      : below.find(({ path }) => path.slice(parent.path.length).join(".") === target);
-    // A target that is not understood here proves nothing about the parent's states.
-    return found ?? below;
-  });
 }
 
 /** In a parallel region, a transition of another region can preempt that of a state. */

@@ -9,7 +9,7 @@ import type { TraceRecord } from "#machines/protocol/trace";
 import { leafPaths, nameTransition, readChart, withAncestors, type Chart } from "../chart.ts";
 import { cellTable, type CellTable, type EmptyCell } from "./cells.ts";
 import { describeTransition } from "../emit/transition-names.ts";
-import { withoutPreempted } from "../conflicts.ts";
+import { withoutPreempted } from "#common/xstate-conflicts";
 
 /** The counts of one machine, as JSON data that can be saved and merged. */
 export interface Counts {

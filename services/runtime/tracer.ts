@@ -3,6 +3,7 @@
  * is a consumer: an inspector with an unexpired trace request, or a `sink` (the simulator or a recorder).
  */
 import type { AnyActorRef, AnyTransitionDefinition, InspectionEvent } from "xstate";
+import { type History, historyOf, withoutPreempted } from "#common/xstate-conflicts";
 import { transitionsTaken } from "#common/xstate-internals";
 import type { Batch, Bus, Clock, Log, TimerHandle } from "#machines/protocol/ports";
 import type { ClientRequest, ClientResponse, PeerMessage, TraceBatch, TraceRequest } from "#machines/protocol/messages";
@@ -35,6 +36,7 @@ interface TracedActor {
   readonly machine: string;
   readonly describe: Describe;
   before: readonly string[];
+  history?: History | undefined;
   effects: string[];
   sent: TracedMessage[];
   subscription: { unsubscribe(): void } | null;
@@ -294,6 +296,7 @@ export class Tracer {
     watched.effects = [];
     watched.sent = [];
     watched.before = statesOf(watched.actor.getSnapshot());
+    watched.history = historyOf(watched.actor.getSnapshot());
     watched.subscription = watched.actor.system.inspect((event) => this.#onInspectionEvent(id, watched, event));
   }
 
@@ -305,9 +308,11 @@ export class Tracer {
       watched.effects.push(type);
       recordSent(watched.sent, type, params);
     } else if (event.type === "@xstate.microstep") {
-      const taken = transitionsTaken(event).filter(
+      const selected = transitionsTaken(event).filter(
         (transition: AnyTransitionDefinition) => transition.eventType !== null || transition.source !== undefined,
       );
+      const taken = withoutPreempted(selected, watched.history);
+      watched.history = historyOf(event.snapshot);
       if (taken.length === 0 && watched.effects.length === 0) return;
       const { effects, sent } = watched;
       const data = summarizeEvent(event.event);

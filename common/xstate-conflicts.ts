@@ -3,12 +3,37 @@
  * transition that a microstep has selected, including those that another one has preempted.
  */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { defaultTargetsOf } from "./plan/proofs.ts";
 
 export type History = Readonly<Record<string, readonly AnyStateNode[] | undefined>>;
 
 const contains = (outer: AnyStateNode, node: AnyStateNode | undefined): boolean =>
   node !== undefined && (node === outer || contains(outer, node.parent));
+
+const treeOf = (node: AnyStateNode): AnyStateNode[] => [node, ...Object.values(node.states).flatMap(treeOf)];
+
+/** Returns what the history states of a machine's snapshot remember. */
+export function historyOf(snapshot: unknown): History | undefined {
+  return (snapshot as { readonly historyValue?: History } | undefined)?.historyValue;
+}
+
+/**
+ * Returns the states that a history state enters if it has nothing to restore. A target is an id, or a path below its
+ * parent. One that is not understood here stands for all of the parent's states.
+ */
+export function defaultTargetsOf({ config, machine, parent }: AnyStateNode): AnyStateNode[] {
+  if (parent === undefined) return [];
+  if (config.target === undefined || config.target === "") return [parent];
+  const below = treeOf(parent);
+  return [config.target].flat().flatMap((target) => {
+    if (!target.startsWith("#"))
+      return below.find(({ path }) => path.slice(parent.path.length).join(".") === target) ?? below;
+    try {
+      return machine.getStateNodeById(target);
+    } catch {
+      return below;
+    }
+  });
+}
 
 function restored(node: AnyStateNode, history: History): readonly AnyStateNode[] {
   if (node.type !== "history") return [node];
