@@ -5,7 +5,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { createMachine, fromPromise, setup } from "xstate";
 import type { ActorDetails } from "#actors/overview";
 import { durable } from "#api/actors";
@@ -14,7 +14,7 @@ import type { QuorateClient } from "#services/types/public-types";
 import { findChromium, launchChromium } from "#test/support/chromium";
 import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";
 import { longTimeouts } from "#test/support/long-timeouts";
-import { faultsOf } from "./faults.ts";
+import { checkLook, screenshotFolder } from "./faults.ts";
 import { startInspect } from "./inspect-process.ts";
 import { startLossyProxy } from "./lossy-proxy.ts";
 import { showView } from "./views.ts";
@@ -63,17 +63,21 @@ function inspect(...flags: string[]): Promise<string> {
 const see = (selector: string, hasText: string | RegExp = ""): Promise<void> =>
   page.locator(selector, { hasText }).first().waitFor();
 
-async function checkLook(name: string): Promise<void> {
-  const folder = process.env["QUORATE_SCREENSHOTS"];
-  for (const [colorScheme, width] of [
-    ["dark", 390],
-    ["light", 1440],
-  ] as const) {
-    await page.setViewportSize({ width, height: 900 });
-    await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
-    expect.soft([...(await faultsOf(page)), ...errors], `${name} at ${width}`).toEqual([]);
-    if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });
+async function checkTabs(name: string): Promise<void> {
+  for (const view of "cluster nodes chart sequence log why keys locks actors controls".split(" ")) {
+    await showView(page, view);
+    await page
+      .getByText(/have not answered yet|Counting …|Reading …/)
+      .first()
+      .waitFor({ state: "detached" });
+    if (name === "quorum" && (view === "keys" || view === "actors")) await see('main .problem[role="alert"]');
+    await checkLook(page, `tabs-${name}-${view}`);
   }
+}
+
+/** Most tabs look alike in most failures, so only a run that saves pictures visits all of them each time. */
+async function pictureTabs(name: string): Promise<void> {
+  if (screenshotFolder !== undefined) await checkTabs(name);
 }
 
 /** Finds a finding of `quorate cluster health` on the first screen, and follows its link to `place`. */
@@ -88,17 +92,16 @@ async function followFinding(kind: string, subject: string, place: string): Prom
     const shown = found && page.locator("[data-health] button", { hasText: found.message });
     return (await shown?.count()) === 1 && shown;
   });
-  await checkLook(`${kind}-${subject}-cluster`);
+  await checkLook(page, `${kind}-${subject}-cluster`);
   await link.click();
   await see(`${place} [data-finding="${kind}"]`, subject);
-  await checkLook(`${kind}-${subject}-nodes`);
+  await checkLook(page, `${kind}-${subject}-nodes`);
 }
 
-/** Opens a failing actor with two clicks, and returns what the command line says about it. */
+/** Opens a failing actor from the first screen, and returns what the command line says about it. */
 async function openActor(id: string): Promise<ActorDetails> {
   await showView(page, "cluster");
-  await showView(page, "actors");
-  await page.locator(`[data-failing="${id}"]`).click();
+  await page.locator(`[data-health] [data-failing="${id}"]`).click();
   await see(`[data-member="${id}"]`);
   return JSON.parse(
     (await cluster.run("actors", "get", "order", id, "--ensemble", "shop", "--json")).stdout,
@@ -129,6 +132,9 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       page.on("pageerror", (error) => errors.push(String(error)));
       url = await inspect("--controls", "--show-values");
     });
+    afterEach(() => {
+      if (errors.length > 0) throw new Error(`the page has thrown:\n${errors.splice(0).join("\n")}`);
+    });
     afterAll(async () => {
       for (const step of undo.toReversed()) await step();
       vi.unstubAllEnvs();
@@ -150,11 +156,12 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
 
     it("counts a crashed actor apart, shows its error, and asks before it deletes it", async () => {
       await page.goto(url);
+      await pictureTabs("actors");
       const { status } = await openActor("crashed");
       await see(`[data-status="${status}"] [data-error]`, "the ledger refuses crashed");
       await see('[data-count="booking"]', "3 + 1 crashed");
       await see("[data-step]", "book failed");
-      await checkLook("crashed");
+      await checkLook(page, "crashed");
       await page.locator('[data-action="delete"]').click();
       await see('[role="alertdialog"]', "order crashed in shop");
       await page.locator("[data-confirm]").click();
@@ -165,6 +172,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       const { jobs } = await openActor("failing");
       await see("[data-job]", jobs[0]!.failure!.message);
       await see("[data-job]", "Attempts: 1. Next try");
+      await checkLook(page, "failing");
       broken.delete("failing");
       await page.locator('[data-action="retry"]').click();
       await see('.on[data-state="waiting"]');
@@ -174,7 +182,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await see("[data-payload]", "1250");
       await page.locator('[data-child-of="shipping"]').press("Space");
       await see('.on[data-state="packing"]');
-      await checkLook("child");
+      await checkLook(page, "child");
       await page.getByRole("button", { name: "Parent" }).click();
       await see('.on[data-state="shipping"]');
     });
@@ -199,6 +207,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       writeFileSync(marker, "");
       await followFinding("disk-full", "n2", "tbody[aria-current]");
       await see('[data-placed-node="n2"] [data-disk="full"]', "reserve");
+      await pictureTabs("disk");
       rmSync(marker);
     });
 
@@ -213,12 +222,13 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       cluster.startProcess("n4", "n4", "--join", "n1", "--nats", proxy.url);
       await followFinding("move-stalled", "n4", '[aria-label="Moves"]');
       await see('[data-placed-node="n4"][data-state="running"]');
+      await pictureTabs("move");
     });
 
     it("shows a hung job, and starts it again", async () => {
       const { jobs } = await openActor("hung");
       await see('[data-phase="hung"]', jobs[0]!.failure!.message);
-      await checkLook("hung");
+      await checkLook(page, "hung");
       broken.delete("hung");
       await page.locator('[data-action="retry"]').click();
       await see('.on[data-state="waiting"]');
@@ -242,17 +252,14 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await see('[data-ensemble="archive"]', "n3 (down)");
       await showView(page, "cluster");
       await see('.gone[data-cell="peer archive n3"]');
+      await pictureTabs("lost");
     });
 
     it("shows a lost quorum", async () => {
       await cluster.kill("n2");
       await followFinding("no-leader", "shop", "li[aria-current]");
       await see('[data-ensemble="shop"]', "n1, n2 (down), n3 (down)");
-      for (const view of ["chart", "sequence", "log", "why", "keys", "locks", "actors", "controls"]) {
-        await showView(page, view);
-        if (view === "keys" || view === "actors") await see('main .problem[role="alert"]');
-        await checkLook(`quorum-${view}`);
-      }
+      await checkTabs("quorum");
     });
 
     it("shows a lost connection to NATS", async () => {
@@ -263,7 +270,8 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       const { code, stdout, stderr } = await cluster.run("cluster", "health");
       expect([code === 0, stdout + stderr]).toEqual([false, expect.stringContaining("NATS")]);
       await see('.gone[data-cell="peer root n1"]');
-      await checkLook("nats");
+      await checkLook(page, "nats");
+      await pictureTabs("nats");
     });
   },
 );

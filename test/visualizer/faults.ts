@@ -1,7 +1,9 @@
 /** What is wrong with the look of a page. */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { join } from "node:path";
 import type { Page } from "playwright-core";
+import { expect } from "vitest";
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
@@ -22,4 +24,23 @@ export async function faultsOf(page: Page, rules?: readonly string[]): Promise<s
     `axe.run(document, ${options}).then(({ violations }) => violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ": " + html.slice(0, 160))))`,
   );
   return [...found, ...(await sizeFaults(page))];
+}
+
+/** If this folder is named, `checkLook` saves each width in both colour schemes there. */
+export const screenshotFolder = process.env["QUORATE_SCREENSHOTS"];
+
+/** Expects no fault on a dark phone and on a light desktop, and leaves the page as the latter. */
+export async function checkLook(page: Page, name: string): Promise<void> {
+  for (const [width, checked, other] of [
+    [390, "dark", "light"],
+    [1440, "light", "dark"],
+  ] as const) {
+    await page.setViewportSize({ width, height: 900 });
+    for (const colorScheme of screenshotFolder === undefined ? [checked] : [other, checked]) {
+      await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+      if (screenshotFolder === undefined) continue;
+      await page.screenshot({ path: join(screenshotFolder, `${name}-${width}-${colorScheme}.png`), fullPage: true });
+    }
+    expect.soft(await faultsOf(page), `${name} at ${width}`).toEqual([]);
+  }
 }

@@ -1,10 +1,13 @@
 /** The card that shows the cluster's verdict, as `quorate cluster health` gives it. The page derives no verdict from traces. */
 import type { ClusterHealth, Finding } from "#machines/protocol/cluster/health";
 import { healthCommand } from "../../history/stream.ts";
+import { FailingList } from "../durable/failing-list.tsx";
 import { type Polled, usePolled } from "../state/polled.ts";
 import { FindingList, rated } from "./findings.tsx";
 
 const maxNamed = 3;
+/** The first screen may stay open all day, so it seldom searches for failing actors. */
+const searchPauseMs = 30_000;
 
 /** The card's tone, its headline, and the sentence below it. */
 type Shown = readonly [tone: "good" | "weak" | "bad" | "unknown", headline: string, detail?: string];
@@ -22,6 +25,11 @@ export function HealthCard() {
       </p>
       {detail !== undefined && <p>{detail}</p>}
       {polled.kind === "answered" && <FindingList findings={rated(polled.result)} hasLinks />}
+      {polled.kind === "answered" && (
+        <p class="buttons failing-actors">
+          <FailingList pauseMs={searchPauseMs} />
+        </p>
+      )}
     </section>
   );
 }

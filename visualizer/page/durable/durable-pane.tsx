@@ -1,13 +1,13 @@
 /** The tab "Actors": the durable actors of an ensemble. Ids, states and contexts are rendered only as text. */
 import { batch, useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect } from "preact/hooks";
-import type { ActorCensus, ActorView, FailingActors, KindChart } from "../../cluster/actor-views.ts";
-import { shorten } from "../../chart/text.ts";
+import type { ActorCensus, ActorView, KindChart } from "../../cluster/actor-views.ts";
 import { follow } from "../chart/camera.ts";
 import { ChartPane } from "../chart/chart-pane.tsx";
 import { DurableActor } from "./durable-actor.tsx";
 import { DurableList, type ListQuery } from "./durable-list.tsx";
 import { durableActor, durableChart, type KindName, listedState, tallies } from "./durable-state.ts";
+import { FailingList } from "./failing-list.tsx";
 import { refit } from "../chart/fit.ts";
 import { isHeatShown } from "../chart/heat.ts";
 import { hello, isLive } from "../state/model.ts";
@@ -48,7 +48,7 @@ export function DurablePane() {
               choose={(machine) => go({ machine, node: null })}
             />
           )}
-          {canRead && <Failing />}
+          {canRead && <FailingList pauseMs={searchPauseMs} namesUnread />}
         </div>
         {canRead && !isLive.value && (
           <p class="joint" role="status">
@@ -56,6 +56,9 @@ export function DurablePane() {
           </p>
         )}
         <Problem reply={kinds} />
+        {canRead && ensemble !== "" && (kinds.result ?? kinds.problem ?? kind) === undefined && (
+          <p class="empty">Reading …</p>
+        )}
         {!canRead && <p class="empty">This inspector has no client. Start it with quorate up or quorate inspect.</p>}
         {kinds.result?.length === 0 && (
           <p class="empty">
@@ -65,30 +68,6 @@ export function DurablePane() {
         )}
       </section>
       {canRead && kind !== undefined && <Kind key={`${ensemble}/${kind}`} ensemble={ensemble} kind={kind} />}
-    </>
-  );
-}
-
-function Failing() {
-  const { result } = useReply<FailingActors>("actors.failing", {}, { pauseMs: searchPauseMs });
-  const { actors = [], isCut = false, unread = [] } = result ?? {};
-  return (
-    <>
-      {actors.length > 0 && <strong class="problem">Failing in this cluster:</strong>}
-      {actors.map(({ ensemble, kind, id }) => (
-        <button
-          key={`${ensemble}/${kind}/${id}`}
-          type="button"
-          class="cut"
-          data-failing={id}
-          title={`in ${ensemble}`}
-          onClick={() => go({ group: ensemble, machine: kind, node: id })}
-        >
-          {`${kind} ${shorten(id, 40)}`}
-        </button>
-      ))}
-      {isCut && <span>and more</span>}
-      {unread.length > 0 && <span class="problem">{`No answer from ${shorten(unread.join(", "), 100)}`}</span>}
     </>
   );
 }

@@ -66,6 +66,9 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
           {problem.value}
         </p>
       )}
+      {ensemble !== "" && isLive.value && listing.value === null && problem.value === "" && (
+        <p class="empty">Reading …</p>
+      )}
       {listing.value?.entries.length === 0 && (
         <p class="empty">
           There is no such key. Write one: <code>{`quorate kv put ${ensemble} ${prefix.value}hello 1`}</code>
