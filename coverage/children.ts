@@ -24,17 +24,23 @@ export function childMachines(machine: AnyStateMachine): Map<string, AnyStateMac
     actions.push(...node.entry, ...node.exit, ...definitionsOf(node).flatMap((one) => one.actions));
   }
   for (const action of actions) add((action as BuiltInAction | undefined)?.src, "child");
-  // The argument of `spawn` is known only to the closure of the function that calls it. The set grows by its helpers.
-  const functions = new Set<unknown>([machine.config.context, ...functionsOfMachine(machine)]);
+  for (const child of machinesSpawnedBy([machine.config.context, ...functionsOfMachine(machine)])) add(child, "child");
+  return children;
+}
+
+/** The argument of `spawn` is known only to the closure of the function that calls it, or of one of its helpers. */
+export function machinesSpawnedBy(callers: readonly unknown[]): AnyStateMachine[] {
+  const functions = new Set(callers);
+  const found: AnyStateMachine[] = [];
   for (const run of functions) {
     if (typeof run !== "function" || !/spawn/i.test(Function.prototype.toString.call(run))) continue;
     for (const value of referencesOf(run).flatMap(({ values }) => values)) {
       functions.add(value);
       const isTable = isPlain(value) && value["__esModule"] !== true;
-      for (const one of isTable ? Object.values(value) : [value]) add(one, "child");
+      found.push(...(isTable ? Object.values(value) : [value]).filter(isMachine));
     }
   }
-  return children;
+  return found;
 }
 
 /**

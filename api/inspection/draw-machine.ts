@@ -31,7 +31,7 @@ export async function drawMachine(machine: AnyStateMachine | MachineLike, option
   return drawWithLinks(machine, options, new Map());
 }
 
-/** @param links the address that a state of an SVG opens, by its path. */
+/** @param links the address that a state opens, by its path. */
 export async function drawWithLinks(
   machine: AnyStateMachine | MachineLike,
   options: DrawOptions,
@@ -46,7 +46,7 @@ export async function drawWithLinks(
   const definition = chartDefinition(machine);
   if (definition.transitions.length > maxTransitions)
     throw invalid(`the machine has ${definition.transitions.length} transitions: at most ${maxTransitions} are drawn`);
-  if (format === "mermaid") return withChartHash(chartMermaid(definition), definition);
+  if (format === "mermaid") return withChartHash(chartMermaid(definition, links), definition);
   const { layoutChart } = await import("#visualizer/chart/layout");
   const drawing = await layoutChart(definition, overview ? overviewOf(definition, false) : wholeView, "first-sound");
   return withChartHash(chartSvg(drawing, { links }), definition);

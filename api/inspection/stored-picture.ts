@@ -4,6 +4,8 @@
  */
 import { createHash } from "node:crypto";
 import type { ChartDefinition } from "#visualizer/chart/definition";
+import { sharedPrefix } from "#visualizer/chart/mermaid";
+import { labelOf, outcomeOf } from "#visualizer/chart/wording";
 
 /** `sameNames` means that the picture has no hash, and the chart's states, events and targets. */
 export type PictureVerdict = "current" | "sameNames" | "outdated";
@@ -38,37 +40,52 @@ export function judgePicture(stored: string, fresh: string, chart: ChartDefiniti
   if (picture !== stored) return withChartHash(picture, chart) === stored ? "current" : "outdated";
   const isWhole = isSvg(fresh) ? isSvg(stored) && stored.endsWith("</svg>\n") : stored.startsWith("stateDiagram-v2\n");
   const hasMovedHash = /(<!--|%%) chart /.test(stored);
-  return isWhole && !hasMovedHash && namesIn(stored) === namesIn(fresh) ? "sameNames" : "outdated";
+  return isWhole && !hasMovedHash && namesIn(stored, chart) === namesIn(fresh, chart) ? "sameNames" : "outdated";
 }
 
 function isSvg(picture: string): boolean {
   return picture.startsWith("<svg");
 }
 
-function namesIn(picture: string): string {
-  return JSON.stringify([...new Set(isSvg(picture) ? svgNames(picture) : mermaidNames(picture))].sort());
+/** The event of an arrow, and its ends. A state has no event. */
+type Name = readonly [event: string, place: string];
+
+function namesIn(picture: string, chart: ChartDefinition): string {
+  // Pictures without a hash say `error` where later ones say `book failed`.
+  const outcomes = new Map<string, string>();
+  for (const one of chart.transitions) {
+    const outcome = outcomeOf(one.eventType);
+    if (outcome !== undefined) outcomes.set(one.label, outcome).set(labelOf(chart, one), outcome);
+  }
+  const names = Array.from(
+    isSvg(picture) ? svgNames(picture) : mermaidNames(picture),
+    ([event, place]) => `${outcomes.get(event) ?? event}: ${place}`,
+  );
+  return JSON.stringify([...new Set(names)].sort());
 }
 
-function* svgNames(svg: string): Generator<string> {
-  for (const [part] of svg.matchAll(/data-(state|edge)="[^"]*"/g)) yield part;
+function* svgNames(svg: string): Generator<Name> {
+  for (const [part] of svg.matchAll(/data-(state|edge)="[^"]*"/g)) yield ["", part];
   for (const [, title = ""] of svg.matchAll(/<title>([^<]*)</g))
     for (const [, text = "", way = ""] of title.matchAll(/^(.*): (stays|.* → .*)$/gm)) yield* arrow(text, way);
   // The root's transitions without a target have no tooltip.
   for (const [chip] of svg.matchAll(/<rect class="chip".*/g))
-    for (const [, text = ""] of chip.matchAll(/(?<!× <\/tspan>)<tspan class="event">([^<]*)/g)) yield* arrow(text, "");
+    for (const [, text = ""] of chip.matchAll(/(?<!× <\/tspan>)<tspan class="event">([^<]*)/g))
+      yield* text.split(", ").flatMap((one) => arrow(one, ""));
 }
 
-function* mermaidNames(mermaid: string): Generator<string> {
+function* mermaidNames(mermaid: string): Generator<Name> {
   // Releases differ in which identifiers they extend by an underscore, and in when they draw the root, `machine`.
-  for (const [, id = ""] of mermaid.matchAll(/^ *state "(?!any state")[^"]*" as (?!machine$)(\w+?)_?$/gm)) yield id;
-  for (const [, from, to, texts = ""] of mermaid.matchAll(/^ *(\S+?)_? --> (\S+?)_?(?: : (.*))?$/gm))
-    for (const text of texts.split("<br>")) yield* arrow(text, `${from} ${to}`);
+  for (const [, id = ""] of mermaid.matchAll(/^ *state "(?!any state")[^"]*" as (?!machine$)(\w+?)_?$/gm))
+    yield ["", id];
+  for (const [, from = "", to, texts = ""] of mermaid.matchAll(/^ *(?:%% )?(\S+?)_? --> (\S+?)_?(?: : (.*))?$/gm))
+    if (!from.startsWith(sharedPrefix)) for (const text of texts.split("<br>")) yield* arrow(text, `${from} ${to}`);
 }
 
 /** Reduces `event [guard] / actions` to the event. Release 0.2.0 draws no transition that only blocks its event. */
-function arrow(escaped: string, way: string): string[] {
+function arrow(escaped: string, way: string): Name[] {
   const text = escaped.replace(/&?#(\d+);/g, (_, code: string) => String.fromCharCode(Number(code)));
   if (text.endsWith(" (ignored)")) return [];
   const event = text.replace(/ (\[|\/ ).*/s, "").replace(/^(xstate\.snapshot\.|snapshot ).*/s, "snapshot");
-  return [`${event}: ${way}`];
+  return [[event, way]];
 }

@@ -142,7 +142,7 @@ it("writes a violation as a test that fails until the chart is corrected, and th
   const { simulation } = await process.call({ type: "start", saved: null });
   expect(simulation?.view).toMatchObject({
     context: { sum: -1 },
-    notice: expect.stringContaining('violates the invariant "solvent"'),
+    violations: [expect.stringContaining('violates the invariant "solvent"')],
   });
   write("bank.js", read("bank.js").replace(" + 1", ""));
   expect(await node("--test-name-pattern=invariant", "bank.coverage.test.js")).toEqual(ends(0, /pass 1\n/));

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { assign, createMachine, raise, spawnChild } from "xstate";
 import { drawWithLinks } from "#api/inspection/draw-machine";
+import { judgePicture } from "#api/inspection/stored-picture";
 import { childLinks } from "#cli/charts/child-links";
 import { isChartList } from "#visualizer/application/application-frames";
 import { chartDefinition } from "#visualizer/chart/definition";
@@ -80,6 +81,16 @@ describe("a drawing", () => {
     expect(textsOf(wholeView)["busy->editing"]).toContain("upload failed");
   });
 
+  it.each(["svg", "mermaid"] as const)("names the actor of each outcome, also in tooltips, as %s", async (format) => {
+    const machine = createMachine({
+      initial: "a",
+      invoke: { src: "poll", onDone: { actions: "note" }, onError: ".b" },
+      states: { a: { invoke: { src: "book", onDone: {}, onError: "b" } }, b: {} },
+    });
+    const outcomes = (await drawWithLinks(machine, { format }, new Map())).match(/(\w+ )?\b(done|error|failed)\b/g);
+    expect([...new Set(outcomes)].sort()).toEqual(["book done", "book failed", "poll done", "poll failed"]);
+  });
+
   it("draws one arrow for an event that leads from many states to one", async () => {
     const on = { CANCEL: "end" };
     const states = { a: { on }, b: { on }, c: { on }, d: { on }, e: { on: { STOP: "end" } }, end: {} };
@@ -90,6 +101,14 @@ describe("a drawing", () => {
     });
     const svg = await drawWithLinks(machine, {}, new Map());
     expect([svg.match(/class="edge"/g)?.length, svg.match(/data-edge=/g)?.length]).toEqual([2, 5]);
+    const mermaid = chartMermaid(chartDefinition(machine));
+    expect([mermaid.match(/^ *[$\w]+ --> /gm)?.length, mermaid.includes('"from a, b, c, d"')]).toEqual([2, true]);
+    // Release 0.2.0 has written each arrow, and no hash.
+    const released = mermaid.replace(/^.*shared_.*\n/gm, "").replaceAll("%% ", "");
+    const verdicts = [released, released.replace("c --> end_", "c --> e")].map((stored) =>
+      judgePicture(stored, mermaid, chartDefinition(machine)),
+    );
+    expect(verdicts).toEqual(["sameNames", "outdated"]);
   });
 
   it("links a state to the picture of its child machine", async () => {
@@ -100,6 +119,12 @@ describe("a drawing", () => {
     });
     const svg = await drawWithLinks(machine, {}, childLinks(machine, new Map([["my child.svg", child]])));
     expect(svg.match(/(?<=<a href="my%20child.svg"><g[^>]*data-state=")\w/g)).toEqual(["a", "b"]);
+    const mermaid = await drawWithLinks(
+      machine,
+      { format: "mermaid" },
+      childLinks(machine, new Map([["it's.mmd", child]])),
+    );
+    expect(mermaid.match(/\w(?= : .*<a href='it%27s.mmd'>)/g)).toEqual(["a", "b"]);
   });
 
   it("draws no arrow as a fault that has an ordinary event", () => {

@@ -14,7 +14,7 @@ import { inspectActor } from "#api/inspector";
 import { forApplications, startInspector } from "#visualizer/server/server";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
 import { eventually, putSurely } from "#test/support/cluster";
-import { faultsOf } from "./faults.ts";
+import { checkLook, faultsOf } from "./faults.ts";
 import { startInspect } from "./inspect-process.ts";
 import { startInspectedCluster } from "./memory-cluster.ts";
 import { clock, random } from "./support.ts";
@@ -64,6 +64,70 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.goto(inspection.url);
     return { actor: actor.start(), ...inspection };
   }
+
+  async function openFile(text: string): Promise<void> {
+    const root = mkdtempSync(join(import.meta.dirname, "../../dist/.workbench-"));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    writeFileSync(join(root, "file.mjs"), `import { assign, createMachine, setup } from "xstate";\n${text}`);
+    const inspect = startInspect([join(root, "file.mjs")]);
+    onTestFinished(() => void inspect.child.kill("SIGTERM"));
+    await page.goto(await inspect.url);
+  }
+
+  it("opens the invoked and the spawned children of a file from their states, and keeps the parent's path", async () => {
+    await openFile(`const child = (id) => createMachine({ id, initial: id + "Idle", states: { [id + "Idle"]: {} } });
+      const bill = child("bill");
+      export const shop = setup({ actors: { parcel: child("parcel"), mail: child("mail") } }).createMachine({
+        id: "shop", initial: "cart", context: {},
+        states: {
+          cart: { on: { PAY: { target: "shipping", actions: assign({ bill: ({ spawn }) => spawn(bill) }) } } },
+          shipping: { invoke: { src: "parcel", onError: "lost" } },
+          lost: { entry: assign(({ spawn }) => ({ mail: spawn("mail") })) },
+        },
+      });`);
+    await press("PAY");
+    await active("shipping");
+    await checkLook(page, "file-children");
+    for (const [state, child] of Object.entries({ shipping: "parcel", cart: "bill", lost: "mail" })) {
+      await page.locator(`[data-child-of="${state}"]`).click();
+      await active(`${child}Idle`);
+      await press("‹ Parent");
+      await active("shipping");
+    }
+    await press("Reject parcel");
+    await active("lost");
+    expect(await page.locator("[data-last-transition] code").innerText()).toBe("parcel failed");
+  });
+
+  it("plays the path that violates an invariant", async () => {
+    await openFile(`import { defineModel } from "quorate/coverage";
+      const count = assign({ pushes: ({ context }) => context.pushes + 1 });
+      const gate = createMachine({
+        id: "gate", initial: "shut", context: { pushes: 0 },
+        states: { shut: { on: { push: { actions: count }, pay: "open" } }, open: {} },
+      });
+      export const rules = defineModel(gate, {
+        invariants: { "a worn gate stays shut": (now) => !(now.matches("open") && now.context.pushes >= 2) },
+      });`);
+    const violation = page.locator("[data-invariant]", { hasText: "a worn gate stays shut" });
+    await violation.waitFor();
+    await active("open");
+    expect(await page.locator(".step-name").allInnerTexts()).toEqual(["start", "push", "push", "pay"]);
+    await checkLook(page, "file-invariant");
+    await press("Step back");
+    await violation.waitFor({ state: "detached" });
+    await press("pay");
+    await violation.waitFor();
+  });
+
+  it("names the actor whose error has ended an application's machine", async () => {
+    const book = fromPromise(() => Promise.reject(new Error("sold out")));
+    await inspected(
+      createMachine({ id: "trip", initial: "a", states: { a: { invoke: { src: "book" } } } }, { actors: { book } }),
+    );
+    expect(await page.locator("[data-failure]").innerText()).toMatch(/^trip failed because book failed: .*sold out/);
+    expect(await page.locator("#app").innerHTML()).not.toContain("xstate.");
+  });
 
   it("opens a file, is clicked to the final state, saves the path as a test, and follows edits", async () => {
     // Inside the package, so that "quorate" means this build.

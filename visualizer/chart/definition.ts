@@ -121,6 +121,11 @@ export function rootBehaviourOf({ description }: ChartDefinition): string[] {
   return description.split(behaviourMark).slice(1);
 }
 
+/** Returns the names of the actors that the machine as a whole invokes. */
+export function rootInvokesOf(definition: ChartDefinition): string[] {
+  return rootBehaviourOf(definition).flatMap((text) => /^invoke \/ (.*)/s.exec(text)?.[1]?.split(", ") ?? []);
+}
+
 /** Returns a transition in UML's notation, `event [guard] / actions`, and says so if it only blocks its event. */
 export function transitionText({ label, guard, actions, ignored }: ChartTransition): string {
   const effect = ignored ? " (ignored)" : actions.length === 0 ? "" : ` / ${actions.join(", ")}`;

@@ -8,7 +8,7 @@ import {
   signedName,
   transitionText,
 } from "./definition.ts";
-import { isWithin } from "./parts.ts";
+import { isWithin, minSharing } from "./parts.ts";
 import { visibleText } from "./text.ts";
 import { worded } from "./wording.ts";
 
@@ -16,24 +16,49 @@ import { worded } from "./wording.ts";
 const keywords =
   /^(?:state|stateDiagram|note|class|classDef|style|scale|\w*direction|click|href|default|as|end|hide|acc\w+|root|\w+_(?:start|end))$/i;
 
+/** Begins the identifier of a node at which a shared arrow starts. No identifier of a state has a dollar sign. */
+export const sharedPrefix = "$shared_";
+
 /** One end of an arrow: a state, or the node "any state" inside it. The root's path is empty. */
 interface End {
   readonly path: string;
   readonly isAnyInside?: boolean;
 }
 
-export function chartMermaid(definition: ChartDefinition): string {
+interface Arrow {
+  readonly from: End;
+  readonly to: End;
+  readonly text: string;
+}
+
+/** @param links the address of the child machine that a state starts, by its path. */
+export function chartMermaid(definition: ChartDefinition, links: ReadonlyMap<string, string> = new Map()): string {
   const byPath = new Map(definition.states.map((state) => [state.path, state]));
   const idOf = identifiers();
   // Mermaid has no tooltips, so its guards stay whole.
   const arrows = worded(definition, Infinity).flatMap((one) =>
-    arrowsOf({ ...one, guard: one.wording?.guard ?? "" }, definition),
+    arrowsOf({ ...one, guard: one.shownGuard ?? "" }, definition),
+  );
+  // Mermaid 10 and 11 draw only the last of several loops on one state, so arrows with the same ends share a label.
+  const joined = Array.from(grouped(arrows, ({ from, to }) => JSON.stringify([from, to])).values(), (same): Arrow => ({
+    ...same[0],
+    text: [...new Set(same.map(({ text }) => text))].join("<br>"),
+  }));
+  const parentOf = ({ from }: Arrow): string | undefined => byPath.get(from.path)?.parent;
+  const outward = joined.filter(({ from, to }) => from.isAnyInside !== true && !isWithin(from.path, to.path));
+  const shared = [...grouped(outward, (one) => JSON.stringify([parentOf(one), one.to, one.text])).values()].filter(
+    ({ length }) => length >= minSharing,
   );
   const withAny = new Set(arrows.filter(({ from }) => from.isAnyInside).map(({ from }) => from.path));
   const lines = ["stateDiagram-v2"];
   const writeChildren = (path: string, pad: string): void => {
     const { type, children } = byPath.get(path) ?? definition;
     if (withAny.has(path)) lines.push(`${pad}state "any state" as ${idOf({ path, isAnyInside: true })}`);
+    for (const [at, same] of shared.entries()) {
+      if (parentOf(same[0]) !== path) continue;
+      const names = same.map(({ from }) => byPath.get(from.path)?.label);
+      lines.push(`${pad}state "from ${escape(names.join(", "))}" as ${sharedPrefix}${at}`);
+    }
     let regions = 0;
     for (const state of children.flatMap((child) => byPath.get(child) ?? [])) {
       const id = idOf(state);
@@ -51,28 +76,30 @@ export function chartMermaid(definition: ChartDefinition): string {
     lines.push(`${pad}}`);
   };
   const writeBehaviour = (end: End, texts: readonly string[], pad: string, isComposite: boolean): void => {
-    if (texts.length === 0) return;
+    const link = links.get(end.path)?.replaceAll("'", "%27");
+    // The statement `click` would be a syntax error in older versions of Mermaid.
+    const shown = [...texts.map(escape), ...(link === undefined ? [] : [`<a href='${link}'>child machine ›</a>`])];
+    if (shown.length === 0) return;
     // Mermaid refuses a description on a composite state.
-    lines.push(`${pad}${isComposite ? "note right of " : ""}${idOf(end)} : ${texts.map(escape).join("<br>")}`);
+    lines.push(`${pad}${isComposite ? "note right of " : ""}${idOf(end)} : ${shown.join("<br>")}`);
   };
   // Mermaid separates regions only inside a composite state, and draws nothing for an empty diagram.
   const isEmpty = definition.children.length === 0;
   const behaviour = rootBehaviourOf(definition);
-  if (definition.type === "parallel" || isEmpty || behaviour.length > 0)
+  if (definition.type === "parallel" || isEmpty || behaviour.length > 0 || links.has(""))
     lines.push(`  state "${escape(definition.id)}" as ${idOf({ path: "" })}`);
   if (!isEmpty) (definition.type === "parallel" ? writeComposite : writeChildren)("", "  ");
   writeBehaviour({ path: "" }, behaviour, "  ", definition.type === "parallel" && !isEmpty);
-  // Mermaid 10 and 11 draw only the last of several loops on one state, so arrows with the same ends share a label.
-  for (const [ends, same] of grouped(arrows, ({ from, to }) => `${idOf(from)} --> ${idOf(to)}`))
-    lines.push(`  ${ends} : ${[...new Set(same.map(({ text }) => text))].join("<br>")}`);
+  // An arrow that a shared one replaces stays as a comment, by which pictures without a hash are compared.
+  const replaced = new Set(shared.flat());
+  for (const one of joined)
+    lines.push(`  ${replaced.has(one) ? "%% " : ""}${idOf(one.from)} --> ${idOf(one.to)} : ${one.text}`);
+  for (const [at, [{ to, text }]] of shared.entries()) lines.push(`  ${sharedPrefix}${at} --> ${idOf(to)} : ${text}`);
   return `${lines.join("\n")}\n`;
 }
 
 /** Mermaid has no node for the root, and cannot route an arrow from a state to one inside it. Such arrows start at "any state". */
-function arrowsOf(
-  transition: ChartTransition,
-  { children }: ChartDefinition,
-): { readonly from: End; readonly to: End; readonly text: string }[] {
+function arrowsOf(transition: ChartTransition, { children }: ChartDefinition): Arrow[] {
   const { source, targets } = transition;
   const text = escape(transitionText(transition));
   const isRoot = (path: string): boolean => path === "" && children.length > 0;

@@ -11,7 +11,7 @@ import {
 import { type ChartDefinition, type ChartTransition, rootBehaviourOf, transitionText } from "./definition.ts";
 import type { Box, ChartView, Chip, Drawing, Edge, Rectangle, Size } from "./drawing.ts";
 import { moved } from "./geometry.ts";
-import { worded } from "./wording.ts";
+import { outcomeOf, worded } from "./wording.ts";
 
 export interface ChartPart {
   /** The path of a state, or the id of a chip; empty for the root. */
@@ -33,7 +33,7 @@ export type PartContent = Omit<Drawing, "machine">;
 export const inset = 22;
 
 /** From this number on, equal arrows from sibling states to one target are drawn as one. */
-const minSharing = 4;
+export const minSharing = 4;
 
 export const wholeView: ChartView = { collapsed: [], hasLabels: true, hasTokens: false };
 
@@ -85,7 +85,11 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
   const likeness = ([id, same]: (typeof arrows)[number]): string => {
     const [{ from, to }] = same;
     if (view.hasTokens || isWithin(to, from)) return id;
-    return JSON.stringify([parts.get(from)?.parent?.id, to, same.map(({ transition }) => transitionText(transition))]);
+    // The failures of different actors count as one event.
+    const texts = same.map(({ transition: one }) =>
+      transitionText({ ...one, label: outcomeOf(one.eventType) ?? one.label }),
+    );
+    return JSON.stringify([parts.get(from)?.parent?.id, to, texts]);
   };
   const alike = grouped(arrows, likeness);
   for (const arrow of arrows) {

@@ -1,13 +1,13 @@
 /** Words events and guards for people. A definition keeps XState's own words, because stored pictures depend on them. */
-import type { ChartDefinition, ChartTransition } from "./definition.ts";
+import { type ChartDefinition, type ChartTransition, rootInvokesOf } from "./definition.ts";
 import { shorten } from "./text.ts";
 
 /** About three lines of a label. */
 const maxGuardLength = 72;
 
 export interface WordedTransition extends ChartTransition {
-  /** What a label shows in place of these fields. A tooltip shows the fields themselves. */
-  readonly wording?: { readonly label?: string; readonly guard: string };
+  /** What a label shows of the guard. A tooltip shows the guard itself. */
+  readonly shownGuard?: string;
 }
 
 /** Numbers the alternatives of an event in the order in which XState tries them, cuts long guards, and names actors. */
@@ -23,10 +23,18 @@ export function worded(definition: ChartDefinition, maxLength = maxGuardLength):
     // The order of one guard and its `else` needs no numbers.
     const isRanked = one.guard !== "" && (guarded.get(keyOf(one)) ?? 0) > 1;
     const guard = `${isRanked ? `${rank}: ` : ""}${shorten(one.guard, maxLength)}`;
-    // Pictures without a hash are compared by the event names in the root's chip.
-    const isNamed = one.source !== "" && !one.ignored && /^xstate\.(done|error)\.actor\./.test(one.eventType);
-    return { ...one, wording: { guard, ...(isNamed && { label: eventName(definition, one.eventType) }) } };
+    return { ...one, label: labelOf(definition, one), shownGuard: guard };
   });
+}
+
+/** Returns the label of a transition, with the name of the actor if its event is an actor's outcome. */
+export function labelOf(definition: ChartDefinition, { eventType, label }: ChartTransition): string {
+  return outcomeOf(eventType) === undefined ? label : eventName(definition, eventType);
+}
+
+/** Returns `done` or `error` for the event with which an actor ends. */
+export function outcomeOf(type: string): string | undefined {
+  return /^xstate\.(done|error)\.actor\./.exec(type)?.[1];
 }
 
 /** Returns `book failed` for `xstate.error.actor.0.order.booking`, and the like. A user's own type stays as it is. */
@@ -35,14 +43,25 @@ export function eventName(definition: ChartDefinition | undefined, type: string)
   if (type === "xstate.init") return "started";
   const transition = definition?.transitions.find(({ eventType }) => eventType === type);
   const [, outcome, id = ""] = /^xstate\.(done|error)\.actor\.(.*)$/s.exec(type) ?? [];
-  if (outcome === undefined) return transition?.label ?? type.replace(/^xstate\.after\.(\d+)\..*/s, "after $1 ms");
+  if (outcome === undefined) return transition?.label ?? unhandledName(type);
   // Without an id of its own, XState calls an actor by its number and the id of its state.
   const [, position, stateId] = /^(\d+)\.(.*)$/s.exec(id) ?? [];
   const state = definition?.states.find(
     ({ path }) => path === transition?.source || `${definition.id}.${path}` === stateId,
   );
-  const src = state?.invokes[Number(position)];
+  const invokes = definition !== undefined && stateId === definition.id ? rootInvokesOf(definition) : state?.invokes;
+  const src = invokes?.[Number(position)];
   const name =
     stateId === undefined ? id : src === undefined || src === "inline actor" ? stateId.split(".").at(-1) : src;
-  return `${name} ${outcome === "done" ? "done" : "failed"}`;
+  return `${name === "*" ? "any actor" : name} ${outcome === "done" ? "done" : "failed"}`;
+}
+
+/** Names an event of XState for which the chart has no transition of its own. */
+function unhandledName(type: string): string {
+  return type
+    .replace(/^xstate\.after\.(\d+)\..*/s, "after $1 ms")
+    .replace(/^xstate\.after\.([^.]+)\..*/s, "after $1")
+    .replace(/^xstate\.done\.state\.(?:.*\.)?(.*)/s, "$1 done")
+    .replace(/^xstate\.snapshot\.(?:.*\.)?(.*)/s, "snapshot $1")
+    .replace(/^xstate\.stop$/, "stop");
 }

@@ -16,6 +16,7 @@ import type { Simulation } from "./simulation.ts";
 import { viewOf } from "./view.ts";
 import { BlockedCalls } from "#coverage/project/blocked-calls";
 import { withChildren } from "#coverage/project/child-models";
+import { childStates } from "#coverage/child-states";
 import { blocked } from "#coverage/side-effects/block";
 import { openSimulation, violationsIn } from "./open-simulation.ts";
 
@@ -44,7 +45,11 @@ async function load(options: WorkbenchOptions, wanted: string): Promise<Result> 
   const directory = process.cwd();
   const { states, transitions } = locateMachine(machine, [...files], directory);
   const places = { directory, states: [...states], transitions: [...transitions] };
-  return { chart: { name, names, definition: chartDefinition(machine), places } };
+  const machines = new Map(Array.from(all, ([key, { model }]) => [key, model.machine]));
+  const links = [...machines].flatMap(([parent, one]) =>
+    childStates(one, machines).map(([state, child]) => ({ parent, state, child })),
+  );
+  return { chart: { name, names, links, definition: chartDefinition(machine), places } };
 }
 
 async function handle(call: MachineCall): Promise<Result> {
@@ -59,9 +64,14 @@ async function handle(call: MachineCall): Promise<Result> {
   else if (call.type === "restart") simulation.restart(call.json);
   const view = viewOf(simulation);
   const sentence = (text: string): string => text && `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
-  const notes = [...violationsIn(simulation), ...blockedCalls.notices, ...unknownOptions(opened.loaded.model)];
+  const notes = [...blockedCalls.notices, ...unknownOptions(opened.loaded.model)];
   const notice = [...notes.map(sentence), view.notice || sentence(opened.loaded.notice ?? "")].join(" ").trim();
-  return { simulation: { view: { ...view, notice }, saved: simulation.saved } };
+  return {
+    simulation: {
+      view: { ...view, notice, violations: violationsIn(simulation).map(sentence) },
+      saved: simulation.saved,
+    },
+  };
 }
 
 const send = process.send?.bind(process);

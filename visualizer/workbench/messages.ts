@@ -1,6 +1,6 @@
 /** The messages between `quorate inspect FILE` and the process in which the user's file runs. */
 import type { ChartDefinition } from "../chart/definition.ts";
-import type { SimulationView, SourcePlaces, WorkbenchRequest } from "./page-protocol.ts";
+import type { ChildLink, SimulationView, SourcePlaces, WorkbenchRequest } from "./page-protocol.ts";
 import type { SaveOptions } from "./save-test.ts";
 import type { SavedSimulation } from "./simulation.ts";
 
@@ -23,6 +23,7 @@ export interface MachineReply {
   readonly chart?: {
     readonly name: string;
     readonly names: readonly string[];
+    readonly links: readonly ChildLink[];
     readonly definition: ChartDefinition;
     readonly places: SourcePlaces;
   };

@@ -58,6 +58,8 @@ export interface SimulationView {
   readonly guards: readonly { readonly key: string; readonly text: string; readonly answer: GuardAnswer }[];
   /** The ids of the transitions that start in an active state. */
   readonly enabled: readonly string[];
+  /** One sentence for each invariant that fails at the end of the path. */
+  readonly violations?: readonly string[];
   /** Why the machine does not start, or what a reload did to the path. */
   readonly notice: string;
 }
@@ -72,12 +74,20 @@ export interface SourcePlaces {
   readonly transitions: readonly (readonly [string, string])[];
 }
 
+/** A state of one machine of the file that starts another. */
+export interface ChildLink {
+  readonly parent: string;
+  readonly state: string;
+  readonly child: string;
+}
+
 export interface WorkbenchView extends SimulationView {
   readonly file: string;
   /** Absent until a chart is loaded. */
   readonly places?: SourcePlaces | undefined;
   /** The names of all machines in the file. */
   readonly machines: readonly string[];
+  readonly links: readonly ChildLink[];
   /** Why the saved file cannot be loaded, with file and line. The previous chart stays in use. */
   readonly loadError: string;
 }

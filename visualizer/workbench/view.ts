@@ -150,7 +150,9 @@ function stepOf(moves: Moves, { move, step }: AppliedMove, before: World | undef
     ([key, value]) => `${value ? "if" : "unless"} ${moves.chart.byId.has(key) ? guardText(moves, key) : key}`,
   );
   return {
-    label: [name, custom?.json ?? "", ...overrides].filter((part) => part !== "").join(" "),
+    label: [name.replace(/=done\b/, " done").replace(/=error\b/, " failed"), custom?.json ?? "", ...overrides]
+      .filter((part) => part !== "")
+      .join(" "),
     states: leafPaths(step.world.snapshot.value),
     taken: step.taken,
     outcome: outcomeText(moves, before, step),

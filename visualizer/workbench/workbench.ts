@@ -7,7 +7,7 @@ import { QuorateError } from "#common/errors";
 import type { Json } from "#machines/protocol/trace";
 import type { CommandPort } from "../server/commands.ts";
 import type { Definitions, MachineChart } from "../history/stream.ts";
-import type { SimulationView, SourcePlaces, WorkbenchRequest } from "./page-protocol.ts";
+import type { ChildLink, SimulationView, SourcePlaces, WorkbenchRequest } from "./page-protocol.ts";
 import { MachineProcess } from "./machine-process.ts";
 import type { MachineReply, WorkbenchOptions } from "./messages.ts";
 import type { SavedSimulation } from "./simulation.ts";
@@ -33,9 +33,12 @@ export class Workbench {
   #spare: MachineProcess | undefined;
   #chart: MachineChart | undefined;
   #names: readonly string[] = [];
+  #links: readonly ChildLink[] = [];
   #places: SourcePlaces | undefined;
   #view = notStarted;
   #saved: SavedSimulation | null = null;
+  /** The paths of the machines that are not shown, so that a visit to a child keeps the path of its parent. */
+  readonly #parked = new Map<string, SavedSimulation | null>();
   #loadError = "";
   #isClosed = false;
   #publish: (definitions: Definitions) => void = () => undefined;
@@ -87,8 +90,10 @@ export class Workbench {
       next.end();
       this.#prepareSpare();
     } else {
-      if (chart.name !== this.#chart?.name && this.#names.includes(chart.name))
-        [this.#saved, this.#view] = [null, notStarted];
+      if (chart.name !== this.#chart?.name && this.#names.includes(chart.name)) {
+        this.#parked.set(this.#chart?.name ?? "", this.#saved);
+        [this.#saved, this.#view] = [this.#parked.get(chart.name) ?? null, notStarted];
+      }
       this.#current?.end();
       [this.#current, this.#names, this.#chart] = [
         next,
@@ -96,6 +101,7 @@ export class Workbench {
         { name: chart.name, definition: chart.definition },
       ];
       this.#places = chart.places;
+      this.#links = chart.links;
       void this.#start(next);
     }
     this.#changed();
@@ -138,6 +144,7 @@ export class Workbench {
       ...this.#view,
       file: this.#options.target,
       machines: this.#names,
+      links: this.#links,
       places: this.#places,
       loadError: this.#loadError,
     };

@@ -3,6 +3,8 @@ import { computed, useSignal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
 import { grouped, describe } from "../../chart/boxes.ts";
 import { isWithin } from "../../chart/parts.ts";
+import { outcomeOf } from "../../chart/wording.ts";
+import type { LogEntry } from "../../history/stream.ts";
 import { nameOf } from "../../history/active-state.ts";
 import { plainText } from "../../application/plain-text.ts";
 import { annotationOf } from "../../application/step-outcome.ts";
@@ -11,6 +13,7 @@ import { steady } from "../widgets/memo.ts";
 import { hello, isLive } from "../state/model.ts";
 import { go } from "../state/route.ts";
 import { actors, chart, chosenActor } from "../state/selection.ts";
+import { eventText } from "../widgets/text.ts";
 
 const maxFailures = 3;
 
@@ -61,12 +64,18 @@ export function Failures() {
   const failed = actors.value.flatMap(({ lastStep }) =>
     annotationOf(lastStep?.record, "@status") === "error" ? (lastStep ?? []) : [],
   );
-  return failed.slice(0, maxFailures).map(({ serial, record }) => (
-    <p key={serial} class="notice failure" role="alert" data-failure={nameOf(record.actor)}>
-      <strong>{nameOf(record.actor)} failed</strong>
-      {record.event === "" ? "" : ` on ${record.event}`}: {annotationOf(record, "@error")}
+  return failed.slice(0, maxFailures).map((entry) => (
+    <p key={entry.serial} class="notice failure" role="alert" data-failure={nameOf(entry.record.actor)}>
+      <strong>{nameOf(entry.record.actor)} failed</strong>
+      {occasionOf(entry)}: {annotationOf(entry.record, "@error")}
     </p>
   ));
+}
+
+function occasionOf(entry: LogEntry): string {
+  const { event } = entry.record;
+  if (event === "xstate.init") return " at its start";
+  return event === "" ? "" : ` ${outcomeOf(event) === "error" ? "because" : "on"} ${eventText(entry)}`;
 }
 
 export function NoActors() {

@@ -1,4 +1,5 @@
 /** A table of states and events, with how often each pair has occurred. Pairs that never occurred are highlighted. */
+import { labelOf } from "../../chart/wording.ts";
 import type { MachineChart } from "../../history/stream.ts";
 import { countsFile, foreignOf, heatOf, heatSource } from "./heat.ts";
 import { TableHead } from "../widgets/widgets.tsx";
@@ -8,7 +9,9 @@ export function CellTable({ chart }: { readonly chart: MachineChart }) {
   if (heat === null) return null;
   const { definition } = chart;
   const events = [...new Set(definition.transitions.map(({ eventType }) => eventType))].filter((name) => name !== "");
-  const label = new Map(definition.transitions.map((transition) => [transition.eventType, transition.label]));
+  const label = new Map(
+    definition.transitions.map((transition) => [transition.eventType, labelOf(definition, transition)]),
+  );
   const met = definition.children.reduce(
     (sum, state) => sum + events.filter((event) => (heat.cells[`${state} ${event}`] ?? 0) > 0).length,
     0,

@@ -1,6 +1,7 @@
 /** The chart as a table: every transition, also those that the picture lists inside a box or leaves out. */
 import type { ChartDefinition, ChartTransition } from "../../chart/definition.ts";
 import { isWithin } from "../../chart/parts.ts";
+import { labelOf } from "../../chart/wording.ts";
 import type { MachineChart } from "../../history/stream.ts";
 import { heatOf } from "./heat.ts";
 import { hasTokens, lastTaken, places } from "../state/selection.ts";
@@ -76,7 +77,7 @@ function StateRows({ path, definition, taken, counts }: StateRowsProps) {
               {heading}
             </th>
           )}
-          <td>{transition.label}</td>
+          <td>{labelOf(definition, transition)}</td>
           <td>{transition.guard}</td>
           <td>{targetText(transition)}</td>
           <td>{transition.actions.join(", ")}</td>

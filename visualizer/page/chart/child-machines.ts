@@ -5,6 +5,8 @@ import { durableChart } from "../durable/durable-state.ts";
 import { steady } from "../widgets/memo.ts";
 import { go } from "../state/route.ts";
 import { actors, chart, chosenActor, isDurable, isProgram } from "../state/selection.ts";
+import { isWorkbench, workbench } from "../workbench/workbench.ts";
+import { request } from "../workbench/workbench-requests.ts";
 
 export interface ChildMachine {
   /** Its `src` or its id. */
@@ -22,7 +24,7 @@ const names = steady<readonly string[]>(() => {
   return below.map((name) => name.slice(ownName.value.length + 1)).filter((name) => !name.includes("/"));
 });
 
-export const childMachines = computed(() =>
+const runningChildren = computed(() =>
   names.value.map((name): ChildMachine => {
     const { id = "", states = [], transitions = [] } = chart.value?.definition ?? {};
     const spawn = `spawnChild(${name})`;
@@ -36,16 +38,41 @@ export const childMachines = computed(() =>
   }),
 );
 
+const links = steady(() => workbench.value?.links ?? []);
+const parentsInFile = computed(() =>
+  links.value.filter(({ child }) => child === chart.value?.name).map(({ parent }) => parent),
+);
+/** The machine from which each child of a file was opened, because several can start the same one. */
+const openedFrom = new Map<string, string>();
+
+export const childMachines = computed((): ChildMachine[] => {
+  if (!isWorkbench.value) return runningChildren.value;
+  return links.value
+    .filter(({ parent }) => parent === chart.value?.name)
+    .map(({ child, state }) => ({ name: child, states: [state] }));
+});
+
+function openInFile(child: string | null): void {
+  const [shown, parents] = [chart.peek()?.name ?? "", parentsInFile.peek()];
+  if (child !== null) openedFrom.set(child, shown);
+  void request({
+    type: "machine",
+    name: child ?? parents.find((one) => one === openedFrom.get(shown)) ?? parents[0] ?? "",
+  });
+}
+
 export const hasParent = computed(() =>
   isDurable.value
     ? (durableChart.value?.source.src.length ?? 0) > 0
-    : isProgram.value && actors.value.some(({ actor }) => ownName.value.startsWith(`${nameOf(actor)}/`)),
+    : parentsInFile.value.length > 0 ||
+      (isProgram.value && actors.value.some(({ actor }) => ownName.value.startsWith(`${nameOf(actor)}/`))),
 );
 
 /** @param name a child, or null for the parent. */
 export function openMachine(name: string | null): void {
   const moved = (path: readonly string[]): string[] => (name === null ? path.slice(0, -1) : [...path, name]);
   const durable = durableChart.peek();
-  if (durable === null) go({ node: moved(ownName.peek().split("/")).join("/") });
+  if (isWorkbench.peek()) openInFile(name);
+  else if (durable === null) go({ node: moved(ownName.peek().split("/")).join("/") });
   else durable.open(moved(durable.source.src));
 }

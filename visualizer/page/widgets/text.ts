@@ -93,13 +93,10 @@ function changeText({ before, after }: LogEntry["record"]): string {
 /** The event as the chart calls it. */
 export function eventText({ record }: LogEntry): string {
   if (record.kind !== "step") return record.kind;
-  if (
-    isProgram.value &&
-    /^xstate\.(done|error)\.actor\./.test(record.event) &&
-    findTransition(record.machine, record.transitions[0] ?? "")?.eventType !== ""
-  )
-    return eventName(charts.value.find(({ name }) => name === record.machine)?.definition, record.event);
-  return findTransition(record.machine, record.transitions[0] ?? "")?.label ?? record.event;
+  const transition = findTransition(record.machine, record.transitions[0] ?? "");
+  if (!isProgram.value || transition?.eventType === "") return transition?.label ?? record.event;
+  const definition = charts.value.find(({ name }) => name === record.machine)?.definition;
+  return eventName(definition, record.event);
 }
 
 export function guardText({ record }: LogEntry): string {

@@ -30,6 +30,11 @@ export function WorkbenchPanes({ view }: Props) {
           {view.loadError}
         </p>
       )}
+      {view.violations?.map((text) => (
+        <p key={text} class="notice failure" role="alert" data-invariant>
+          {text}
+        </p>
+      ))}
       <main class="panes view-application view-workbench">
         <ChartPane />
         <div class="side">
