@@ -1,13 +1,13 @@
 /** Measures the memory of a member as keys are added, and the rates with random keys. */
 import { setTimeout as delay } from "node:timers/promises";
 import { fill, randomKeys } from "../keys.ts";
-import { counted, durableSystems, type Part, required } from "../part.ts";
+import { counted, type Part, required } from "../part.ts";
 import { largestResidentOf, untilQuiet } from "../processes.ts";
 
 export const memory: Part = {
   name: "memory",
-  systems: durableSystems,
-  otherSystems: ["jetstream"],
+  systems: ["quorate", "jetstream-sync"],
+  otherSystems: ["etcd", "jetstream"],
   methods: ({ restMs }) => ({
     keys: "The store is filled, and its compactions end. Then each request takes a random one of its keys.",
     memory: `The figures are those of the largest member, after ${restMs / 1000} s of rest. Anonymous memory excludes mapped files, which the kernel can evict.`,

@@ -1,15 +1,15 @@
 /** Measures puts and gets of larger values. */
 import { bytesOf, forEachOf } from "#cli/bench/load";
 import { keyCount, keyOf } from "../keys.ts";
-import { durableSystems, type Part, required } from "../part.ts";
+import { type Part, required } from "../part.ts";
 import { untilItWorks } from "../systems/system.ts";
 
 const totalMebibytes = 16;
 
 export const sizes: Part = {
   name: "sizes",
-  systems: durableSystems,
-  otherSystems: ["jetstream"],
+  systems: ["quorate", "jetstream-sync"],
+  otherSystems: ["etcd", "jetstream"],
   methods: () => ({ sizes: `The values are incompressible. The keys in use hold at most ${totalMebibytes} MiB.` }),
   async measure(turn) {
     const { store } = await turn.start();

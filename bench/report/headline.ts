@@ -17,6 +17,7 @@ export function formatHeadline(runs: readonly PartResult[]): string | undefined 
   );
   if (rows.length === 0) return undefined;
   const titles = used.flatMap((run) => Object.entries(run.titles)).filter(([name]) => durableSystems.includes(name));
-  const note = "Each system has three members, and values have 128 bytes. JetStream's gets are not linearizable.";
+  const note =
+    "Each system has three members, and values have 128 bytes. JetStream's gets are not linearizable. A dash means not measured.";
   return `${formatTable(rows, Object.fromEntries(titles))}\n\n${describeSetup(used)}\n${note}`;
 }

@@ -25,7 +25,7 @@ export function formatNumber(value: number): string {
 
 /** Formats the median, followed by the range if the rounds differ. */
 export function formatCell(values: readonly number[] = []): string {
-  if (values.length === 0) return "";
+  if (values.length === 0) return "–";
   const [least, most] = [Math.min(...values), Math.max(...values)].map(formatNumber);
   return formatNumber(median(values)) + (least === most ? "" : ` (${least}–${most})`);
 }

@@ -3,6 +3,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { forEachOf } from "#cli/bench/load";
 import { Checkout } from "../../checkout.ts";
+import { untilItWorks } from "../../systems/system.ts";
 
 export type Command =
   | { readonly type: "work" | "count" }
@@ -82,7 +83,9 @@ async function obey(command: Command): Promise<void> {
   if (command.type === "work") void actors.work({ signal: new AbortController().signal });
   else if (command.type === "verify") await verify(command.count);
   else if (command.type === "start")
-    await forEachOf(0, command.count, 256, (n) => actors.start(String(n), { input: command.input }));
+    await forEachOf(0, command.count, 256, (n) =>
+      untilItWorks(() => actors.start(String(n), { input: command.input })),
+    );
   else if ("ms" in command)
     await forEachOf(0, command.callers, command.callers, async (n) => {
       do {
