@@ -7,40 +7,54 @@ import { realClock } from "./real-clock.ts";
  * is needed because a cluster under constant load is never idle.
  */
 const maxWaitTurns = 32;
-/** Overdue timers that are this close together fire in one turn. The span is far below the gap between a heartbeat and its timeout. */
-const batchMs = 20;
+/** The clock runs at most this far past a timer that has not fired, far less than from a heartbeat to its timeout. */
+const maxLateMs = 20;
 
 interface Timer {
   readonly callback: () => void;
   readonly dueMs: number;
-  readonly handle: TimerHandle;
 }
 
 /**
- * A real-time clock on which frames and disk writes take precedence over timers. After a stall of the process (a busy machine, a breakpoint, slow
- * code under test), heartbeat timers and their timeouts are all overdue. They fire in the order of their due times, and the work that one timer
- * causes ends before the next timer fires. So a stall causes no election, and fails no quorum round. Only a stall that outlasts the timeout of a call
- * can fail that call.
+ * A clock that follows real time while the process keeps up. Frames and disk writes take precedence over timers, and the
+ * monotonic time waits for an overdue timer. So a stall of the process (a busy machine, a breakpoint, slow code under
+ * test) uses up no timeout: it causes no election, and fails no quorum round. The wall time never waits.
  */
 export class ClusterClock implements Clock {
-  readonly now = realClock.now;
   readonly wall = realClock.wall;
-  readonly #overdue = new Set<Timer>();
+  /** The timers in the order of their due times. */
+  readonly #timers: Timer[] = [];
+  /** The real timer for the first of them. */
+  #alarm: TimerHandle | undefined;
+  #nowMs = 0;
+  #stalledMs = 0;
   #deferred = 0;
   #isFiring = false;
 
+  readonly now = (): number => {
+    const freeMs = realClock.now() - this.#stalledMs;
+    const limitMs = (this.#timers[0]?.dueMs ?? Infinity) + maxLateMs;
+    this.#stalledMs += Math.max(0, freeMs - limitMs);
+    // Rounding must not turn the time back.
+    this.#nowMs = Math.max(this.#nowMs, Math.min(freeMs, limitMs));
+    return this.#nowMs;
+  };
+
+  /** The real time that `now` had left out at its last call. */
+  get stalledMs(): number {
+    return this.#stalledMs;
+  }
+
   readonly setTimer = (callback: () => void, delayMs: number): TimerHandle => {
-    const handle = realClock.setTimer(() => {
-      this.#overdue.add(timer);
-      if (!this.#isFiring) this.#fireWhenIdle(maxWaitTurns);
-    }, delayMs);
-    const timer: Timer = { callback, dueMs: this.now() + delayMs, handle };
+    const timer: Timer = { callback, dueMs: this.now() + (delayMs > 0 ? delayMs : 0) };
+    const index = this.#countDueBy(timer.dueMs);
+    this.#timers.splice(index, 0, timer);
+    if (index === 0) this.#arm();
     return timer;
   };
 
   readonly clearTimer = (timer: TimerHandle): void => {
-    realClock.clearTimer((timer as Timer).handle);
-    this.#overdue.delete(timer as Timer);
+    if (this.#remove(timer as Timer) && this.#timers.length === 0) this.#arm();
   };
 
   readonly defer = (callback: () => void): void => {
@@ -56,30 +70,54 @@ export class ClusterClock implements Clock {
     while (this.#deferred > 0 || this.#isFiring) await new Promise<void>((resolve) => realClock.defer(resolve));
   }
 
+  #countDueBy(atMs: number): number {
+    let [low, high] = [0, this.#timers.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#timers[middle] as Timer).dueMs <= atMs) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #remove(timer: Timer): boolean {
+    // A stall is counted before the timer that limits the time is gone.
+    this.now();
+    const index = this.#timers.lastIndexOf(timer, this.#countDueBy(timer.dueMs) - 1);
+    if (index >= 0) this.#timers.splice(index, 1);
+    return index >= 0;
+  }
+
+  #arm(): void {
+    if (this.#alarm !== undefined) realClock.clearTimer(this.#alarm);
+    const [first] = this.#timers;
+    if (first === undefined || this.#isFiring) return;
+    this.#alarm = realClock.setTimer(() => this.#fireWhenIdle(maxWaitTurns), Math.ceil(first.dueMs - this.now()));
+  }
+
   #fireWhenIdle(turnsLeft: number): void {
-    this.#isFiring = this.#overdue.size > 0;
-    if (!this.#isFiring) return;
+    this.#isFiring = true;
     realClock.defer(() => {
-      if (this.#deferred > 0 && turnsLeft > 0) return this.#fireWhenIdle(turnsLeft - 1);
-      try {
-        return this.#fireEarliest();
-      } finally {
-        this.#fireWhenIdle(maxWaitTurns);
-      }
+      if (this.#deferred > 0 && turnsLeft > 0) this.#fireWhenIdle(turnsLeft - 1);
+      else this.#fireDue();
     });
   }
 
-  #fireEarliest(): void {
-    const timers = [...this.#overdue].sort((a, b) => a.dueMs - b.dueMs);
-    const untilMs = (timers[0]?.dueMs ?? 0) + batchMs;
-    // A callback may clear a later timer of its batch.
-    for (const timer of timers) if (timer.dueMs <= untilMs && this.#overdue.delete(timer)) timer.callback();
+  #fireDue(): void {
+    try {
+      // A callback may clear a later timer of its batch.
+      for (const timer of this.#timers.slice(0, this.#countDueBy(this.now())))
+        if (this.#remove(timer)) timer.callback();
+    } finally {
+      this.#isFiring = false;
+      this.#arm();
+    }
   }
 }
 
 /** The clock of one boot of a node. After `halt`, none of its callbacks runs, as in a killed process. */
 export class HaltableClock implements Clock {
-  readonly now = realClock.now;
+  readonly now = (): number => this.#clock.now();
   readonly wall = realClock.wall;
   readonly #clock: Clock;
   readonly #timers = new Set<TimerHandle>();

@@ -61,7 +61,8 @@ export class InProcessCluster {
         network,
         disk: new MemoryDisk(),
         vnodeDisk: new Map(),
-        skippedMs: () => this.#skippedMs,
+        // Entries expire by real time, so a stall counts for them like a call of `advance`.
+        skippedMs: () => this.#skippedMs + Math.floor(this.#clock.stalledMs),
       };
       this.#nodes.set(name, { host, process: new NodeProcess(host) });
     }

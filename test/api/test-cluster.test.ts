@@ -202,6 +202,28 @@ it("a stall of the process causes no election, and fails no request", async ({ e
   expect(await client.pingQuorum("test")).toEqual(before);
 });
 
+it("load on a slow machine causes no election, and entries still expire", async ({ expect, onTestFinished }) => {
+  const short = { tickMs: 25, leaseMs: 50, followerTimeoutMs: 100, quorumTimeoutMs: 75 };
+  const cluster = await startTestCluster({ settings: { ...settings, ...short } });
+  onTestFinished(cluster.stop);
+  const client = await cluster.connect();
+  const store = client.ensemble("test");
+  const stall = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  const before = await client.pingQuorum("test");
+  // The cluster is never idle, so overdue timers fire while quorum rounds are open.
+  const calls: Promise<string>[] = [];
+  for (let turn = 0; turn < 120; turn += 1) {
+    calls.push(codeOf(store.put(`k${turn % 20}`, turn, { ttlMs: 50 })), codeOf(store.get(`k${(turn + 5) % 20}`)));
+    await new Promise(setImmediate);
+    stall(short.tickMs);
+  }
+  expect(new Set(await Promise.all(calls))).toEqual(new Set(["ok"]));
+  await store.put("brief", 1, { ttlMs: 200 });
+  stall(300);
+  expect(await store.get("brief")).toBeUndefined();
+  expect(await client.pingQuorum("test")).toEqual(before);
+});
+
 it("a test cluster runs under fake timers, and is found through NATS_URL", async ({ expect, onTestFinished }) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers().unstubAllEnvs());

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { Dispatcher } from "#gateway/dispatcher";
 import { Requests } from "#services/rpc/requests";
 import type { EnsembleClient } from "#services/types/public-types";
-import { patience, storeOf, useSteadyCluster } from "#test/support/test-cluster";
+import { patience, storeOf, useTestCluster } from "#test/support/test-cluster";
 import { type Ask, askDirectly, dispatcherOf, Follower } from "./support.ts";
 
-const cluster = useSteadyCluster("demo");
+const cluster = useTestCluster("demo");
 let gateways: Dispatcher[];
 let store: EnsembleClient<unknown>;
 let calls = 0;
@@ -41,7 +41,8 @@ async function stored(prefix: string): Promise<Map<string, unknown>> {
 /** Returns the operations that clients of this process have sent since the call of this function. */
 function spyOnOperations(): () => string[] {
   const spy = vi.spyOn(Requests.prototype, "call");
-  return () => spy.mock.calls.map(([{ op }]) => op);
+  // The nodes send requests of their own to the root ensemble, at any time.
+  return () => spy.mock.calls.flatMap(([{ ensemble, op }]) => (ensemble === "demo" ? op : []));
 }
 
 it("has the present entries, then synced, then the changes as soon as they happen", async () => {

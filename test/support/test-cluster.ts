@@ -13,20 +13,9 @@ export const settings = { requestTimeoutMs: patience.timeout };
 
 /** Starts one cluster for all tests of a file, because a start waits half a second for its elections. @returns its getter. */
 export function useTestCluster(...ensembles: string[]): () => TestCluster {
-  return useClusterWith(ensembles, {});
-}
-
-/** For tests that need one leader throughout. A long stall of the process deposes none, and a failover takes seconds. */
-export function useSteadyCluster(...ensembles: string[]): () => TestCluster {
-  return useClusterWith(ensembles, { followerTimeoutMs: 5000, quorumTimeoutMs: 10_000 });
-}
-
-function useClusterWith(ensembles: string[], timeouts: object): () => TestCluster {
   let cluster: TestCluster;
   beforeAll(async () => {
-    cluster = await (isOnKeyspace
-      ? startWithKeyspaces(ensembles)
-      : startTestCluster({ ensembles, settings: { ...settings, ...timeouts } }));
+    cluster = await (isOnKeyspace ? startWithKeyspaces(ensembles) : startTestCluster({ ensembles, settings }));
   });
   afterAll(() => cluster.stop());
   return () => cluster;
