@@ -13,6 +13,7 @@ import { isFull, shortRunFlags } from "./test/support/short-run.ts";
 const conditions = ["quorate-source", ...defaultServerConditions.filter((condition) => condition !== "module")];
 
 /** A file's suffix names its tier: see CONTRIBUTING.md. */
+const plain = "test/**/!(*.sim|*.e2e).test.ts";
 const simulation = "test/**/*.sim.test.ts";
 const endToEnd = "test/**/*.e2e.test.ts";
 
@@ -24,6 +25,23 @@ const endToEndSample = [
   "test/coverage/light.e2e.test.ts",
   "test/acceptance/kill-leader.e2e.test.ts",
   "test/gateway/service.e2e.test.ts",
+];
+
+/** `npm test` leaves these long files of the plain tier to `npm run test:rest`. Shorter ones cover each of their areas. */
+const longPlain = [
+  "test/actors/{drops,effects,failures,isolation}.test.ts",
+  "test/api/advance.test.ts",
+  "test/cli/{import-export,keyspaces,locks-command,names-like-shards,placement}.test.ts",
+  "test/gateway/{locks,write-back}.test.ts",
+  "test/limits/{actors,gateway,keyspaces}.test.ts",
+  "test/releases/migration.test.ts",
+  "test/services/client/{backup,keys,keyspace/calls}.test.ts",
+  "test/services/cluster/identity/first-start.test.ts",
+  "test/services/cluster/manager/{deletion,membership}.test.ts",
+  "test/services/features/expiry/expiry-clock.test.ts",
+  "test/services/features/locks/{candidates,every-path,leader,timeouts}.test.ts",
+  "test/services/ring/{healing,members}.test.ts",
+  "test/services/storage/{damage,check/check,tree/tree}.test.ts",
 ];
 
 /** Tests that replace a module or a global provider, or watch every actor of their process. */
@@ -51,7 +69,7 @@ const withReleases = process.env["QUORATE_RELEASES"] === undefined ? ["test/proc
 
 const notNow = ["test/fixtures/**", ...measurements, ...releaseOnly, ...withReleases];
 
-/** `npm run coverage:all`: the machines of every test file are counted. Otherwise nothing is loaded. */
+/** `node test/coverage/run-all.mjs`: the machines of every test file are counted. Otherwise nothing is loaded. */
 const recording = process.env["QUORATE_COVERAGE"] === undefined ? [] : ["test/support/record.ts"];
 
 const everyTier = [...recording, "test/support/xstate-warnings.ts"];
@@ -84,7 +102,8 @@ function project(test: InlineConfig, alias: Alias[] = []): UserWorkspaceConfig {
   };
 }
 
-const plainFiles = { include: ["test/**/*.test.ts"], exclude: [simulation, endToEnd, ...isolatedPlain] };
+/** The sample of simulations shares this project, because each project transforms and loads the sources again. */
+const quickFiles = { include: [plain, ...simulationSample], exclude: [...longPlain, ...isolatedPlain] };
 const oldestXstateFiles = ["test/generated/**/*.test.ts", "test/services/consensus/heartbeats/liveness.test.ts"];
 
 /** These suites of an ensemble's calls run again on a keyspace: see test/support/on-keyspace.ts. */
@@ -120,9 +139,9 @@ const usersXstate: Plugin = {
 /** `npm test` runs the quick projects, and `npm run test:rest` the slow ones. */
 const tiers = [
   project({ ...endToEndTier, name: "quick e2e", include: endToEndSample }),
-  project({ ...simulationTier, name: "quick sim", include: simulationSample }),
-  project({ ...plainTier, name: "quick plain", ...plainFiles }),
-  project({ ...plainTier, name: "quick isolated", include: isolatedPlain, isolate: true }),
+  project({ ...plainTier, name: "quick plain", ...quickFiles }),
+  project({ ...plainTier, name: "slow plain", include: longPlain }),
+  project({ ...plainTier, name: "slow plain isolated", include: isolatedPlain, isolate: true }),
   project({
     ...simulationTier,
     name: "slow sim",

@@ -25,7 +25,7 @@ async function hunt(plant: Plant): Promise<{ readonly seed: number; readonly ran
 }
 
 /** `npm test` hunts these. */
-export const sample: readonly Plant[] = plants.filter((_, index) => index % 12 === 1);
+export const sample: readonly Plant[] = plants.filter((_, index) => index % 24 === 1);
 
 /** Defines one test for each plant of `some`. */
 export function describePlants(some: readonly Plant[]): void {

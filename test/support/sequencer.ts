@@ -19,6 +19,9 @@ const longest = job?.order ?? [
   "test/simulation/run.sim.test.ts",
   "test/simulation/data-model.sim.test.ts",
   "test/services/storage/flips.sim.test.ts",
+  "test/services/features/locks/every-path.test.ts",
+  "test/simulation/seeds.sim.test.ts",
+  "test/planted/sample.sim.test.ts",
 ];
 
 function rankOf({ moduleId }: TestSpecification): number {

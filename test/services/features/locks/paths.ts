@@ -3,11 +3,16 @@ import { Dispatcher } from "#gateway/dispatcher";
 import { grantIn } from "#gateway/lock-text";
 import { openStore } from "#gateway/store";
 import type { DetachedGrant } from "#services/features/locks/client/detached-locks";
+import { loadLocks } from "#services/features/locks/client/calls";
+import { loadTransactions } from "#services/features/transactions/client/calls";
 import type { Lock, QuorateClient } from "#services/types/public-types";
 import { askDirectly, orThrow } from "#test/gateway/support";
 import { secured } from "../../node/access/secured.ts";
 import { seededRandom } from "../../node/cluster.ts";
 import { codeOf, watched } from "./clients.ts";
+
+// Virtual time does not wait for a module that a client loads on first use.
+await Promise.all([loadLocks(), loadTransactions()]);
 
 export const paths = ["an ensemble", "a keyspace", "the gateway", "the gateway and a keyspace"] as const;
 
