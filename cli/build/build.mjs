@@ -24,7 +24,7 @@ const sources = [
   "cli",
   "bench",
 ];
-/** The coverage package gets copies of the last two. */
+/** The coverage package gets copies of the last three. */
 const otherInputs = [
   "package.json",
   "package-lock.json",
@@ -32,6 +32,7 @@ const otherInputs = [
   "tsconfig.build.json",
   "LICENSE",
   "docs/guides/COVERAGE.md",
+  "docs/reference/GENERATED_TESTS.md",
 ];
 const stamp = join(root, "dist/.sources");
 
@@ -77,6 +78,14 @@ function clean() {
   writeFileSync(drawings, kept);
 }
 
+/** The CommonJS build has copied exactly the declarations that the package's entries reach. */
+function removePrivateDeclarations() {
+  for (const folder of sources)
+    for (const name of readdirSync(join(root, "dist", folder), { recursive: true, encoding: "utf8" }))
+      if (name.endsWith(".d.ts") && !existsSync(join(root, "dist/cjs", folder, name)))
+        rmSync(join(root, "dist", folder, name));
+}
+
 async function build() {
   const vite = (config) => node(binOf("vite", "vite"), "build", "--config", config);
   clean();
@@ -91,8 +100,10 @@ async function build() {
     node("cli/build/commonjs.mjs"),
     vite("cli/build/bundle.config.ts"),
   );
-  // This step comes last, because it overwrites a file that the CommonJS build reads.
+  // Each of these steps overwrites or removes files that the steps before it read.
   await vite("cli/build/testing.config.ts");
+  await node("cli/build/merge-client.mjs");
+  removePrivateDeclarations();
   // npm sets this mode only when it links the command, and a link to this folder may exist already.
   chmodSync(join(root, "dist/cli/main.js"), 0o755);
 }

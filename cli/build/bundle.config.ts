@@ -46,7 +46,6 @@ export default defineConfig({
     emptyOutDir: false,
     target: "node20",
     minify: false,
-    sourcemap: true,
     rolldownOptions: {
       // See cli/main.ts.
       external:

@@ -53,6 +53,7 @@ await build({
       output: {
         format: "cjs",
         exports: "named",
+        comments: { jsdoc: false },
         intro: introOf,
         entryFileNames: "[name].js",
         chunkFileNames: "chunks/[name].js",

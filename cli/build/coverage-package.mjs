@@ -33,8 +33,7 @@ function add(file) {
     }
     const own = text
       .replaceAll(/quorate(\\?)\/coverage/g, name)
-      .replaceAll(/(--import |from ")quorate\/record/g, `$1${name}/record`)
-      .replace(/\n\/\/# sourceMappingURL=.*\s*$/, "\n");
+      .replaceAll(/(--import |from ")quorate\/record/g, `$1${name}/record`);
     mkdirSync(dirname(join(out, one)), { recursive: true });
     writeFileSync(join(out, one), own);
   }
@@ -95,4 +94,5 @@ const manifest = {
 };
 writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 writeFileSync(join(out, "LICENSE"), readFileSync(join(root, "LICENSE")));
-writeFileSync(join(out, "README.md"), readFileSync(join(root, "docs/guides/COVERAGE.md")));
+const pages = ["docs/guides/COVERAGE.md", "docs/reference/GENERATED_TESTS.md"];
+writeFileSync(join(out, "README.md"), pages.map((page) => readFileSync(join(root, page), "utf8")).join("\n"));

@@ -15,6 +15,6 @@ export default defineConfig({
     emptyOutDir: false,
     target: "node20",
     minify: false,
-    rolldownOptions: { output: { entryFileNames: "testing.js", codeSplitting: false } },
+    rolldownOptions: { output: { entryFileNames: "testing.js", codeSplitting: false, comments: { jsdoc: false } } },
   },
 });

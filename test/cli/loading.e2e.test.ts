@@ -19,8 +19,19 @@ function loadedBy(...args: string[]): string[] {
   return loadedByNode(main, ...args);
 }
 
-/** Files that Node.js has run, as it counts coverage. */
+/** The files that Node.js has run, and the modules that the build has merged into them. */
 function loadedByNode(...args: string[]): string[] {
+  return filesRunBy(...args).flatMap((url) => {
+    const text = url.includes("/dist/api/merged/") ? readFileSync(new URL(url), "utf8") : "";
+    return [
+      url,
+      ...Array.from(text.matchAll(/^\/\/(?:#region)? (dist\/.*)$/gm), ([, path]) => `file://${root}${path}`),
+    ];
+  });
+}
+
+/** Files that Node.js has run, as it counts coverage. */
+function filesRunBy(...args: string[]): string[] {
   const counts = mkdtempSync(join(dir, "counts-"));
   const env = { ...process.env, NODE_V8_COVERAGE: counts };
   execFileSync(process.execPath, args, { cwd: root, env, stdio: "ignore" });
@@ -90,6 +101,14 @@ it("quorate/testing loads neither NATS nor LevelDB, and quorate loads no part of
   expect(loaded("quorate").filter((url) => /\/dist\/.*(test-cluster\/|memory-|services\/node\/)/.test(url))).toEqual(
     [],
   );
+});
+
+it("quorate/client loads its modules from a few files, and no statechart", () => {
+  const args = ["--input-type=module", "--eval", 'import "quorate/client"'];
+  expect(filesRunBy(...args).filter((url) => url.includes(`${root}dist/`)).length).toBeLessThan(30);
+  const loaded = loadedByNode(...args);
+  expect(loaded).toContain(`file://${root}dist/services/client/client.js`);
+  expect(packagesOf(loaded).filter((name) => !name.startsWith("@nats-io/"))).toEqual(["msgpackr", "tweetnacl"]);
 });
 
 it("a client and a node load neither the loader of source files nor esbuild", () => {

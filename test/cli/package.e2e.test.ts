@@ -174,7 +174,28 @@ it("leaves out the development tools, and no published module imports one", () =
   expect(imported.filter((path) => !isPublished(path))).toEqual([]);
 });
 
-it("no script needs a POSIX shell, except that of CI", () => {
-  const scripts = Object.entries<string>(manifest.scripts).filter(([name]) => name !== "ci");
+it("unpacks to at most 15 MB", async () => {
+  const args = ["pack", "--dry-run", "--json", "--ignore-scripts"];
+  const [packed] = JSON.parse((await promisify(execFile)("npm", args, { cwd: root })).stdout);
+  expect(packed.files).toContainEqual(expect.objectContaining({ path: "dist/cjs/api/client.js" }));
+  expect(packed.unpackedSize).toBeLessThanOrEqual(15_000_000);
+});
+
+it("the entries share one class QuorateError, and one connect", async () => {
+  const program = `import * as main from "quorate"; import * as client from "quorate/client";
+    import { durable } from "quorate/actors";
+    const errors = await Promise.all([client.connect, main.startNode, async () => durable({}, {})].map((call) => call().catch((error) => error)));
+    console.log(main.connect === client.connect, ...errors.map((error) => error.constructor === main.QuorateError));`;
+  expect(await node("--input-type=module", "--eval", program)).toBe("true true true true");
+});
+
+it("CONTRIBUTING.md explains each script, and names no other", () => {
+  const page = readFileSync(join(root, "CONTRIBUTING.md"), "utf8");
+  const named = page.match(/(?<=npm run )[\w:-]+|(?<=npm )(?:test|start)/g);
+  expect(new Set([...(named ?? []), "prepare", "pretest"])).toEqual(new Set(Object.keys(manifest.scripts)));
+});
+
+it("no script needs a POSIX shell", () => {
+  const scripts = Object.entries<string>(manifest.scripts);
   expect(scripts.filter(([, script]) => /[$;'(]|(?<!&)&(?!&)/.test(script))).toEqual([]);
 });

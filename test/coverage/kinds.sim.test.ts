@@ -1,6 +1,6 @@
 /**
  * Machines of the kinds that applications have, with nothing given: payloads are found, the written tests pass, and faults that
- * people make are caught. `npm run coverage:table` measures any folder of machines the same way.
+ * people make are caught. `node test/coverage/table.mjs` measures any folder of machines the same way.
  */
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

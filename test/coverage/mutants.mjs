@@ -1,4 +1,4 @@
-/** `npm run coverage:mutants`: the generated tests of each of Quorate's own charts must notice 97% of its mutants. */
+/** `node test/coverage/mutants.mjs`: the generated tests of each of Quorate's own charts must notice 97% of its mutants. */
 import { spawnSync } from "node:child_process";
 
 const machines = [

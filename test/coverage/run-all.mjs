@@ -1,5 +1,5 @@
 /**
- * `npm run coverage:all [DIR]`: runs all tests and some more simulations while every machine of every process is counted
+ * `node test/coverage/run-all.mjs [DIR]`: runs all tests and some more simulations while every machine of every process is counted
  * (quorate/record), and prints what was seen. Three times: of systems and simulations; with the peer's plan on a real peer; with
  * the tests of charts alone, which prove nothing about a system. Counts stay in DIR.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run coverage:table FOLDER`: what `quorate coverage` takes of each machine in a folder with nothing given, whether the tests
+ * `node test/coverage/table.mjs FOLDER`: what `quorate coverage` takes of each machine in a folder with nothing given, whether the tests
  * that it writes pass, and the CPU seconds of these tests and of the whole command. Beside it xstate/graph with the same payloads and
  * outputs.
  */
