@@ -1,6 +1,6 @@
 /**
- * The public types of `quorate`, in one file so that users can read the whole API in one place. docs/reference/API.md
- * is the manual.
+ * The public types of `quorate`, in one file so that users can read the whole API in one place. The API reference is
+ * generated from their comments.
  *
  * Every call fails with a `QuorateError`. Each doc comment lists the codes that are specific to the call, and
  * `CallOptions` lists the common ones.
@@ -184,7 +184,10 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
   /** The name of this node, unique in the cluster: 1 to 64 letters, digits, `-` or `_`. */
   readonly name: NodeName;
   readonly cluster: string;
-  /** The data directory. It is created if it does not exist. Only one process can use it at a time. */
+  /**
+   * The data directory. It is created if it does not exist. Only one process can use it at a time. With a relative
+   * path, the process must not change its working directory.
+   */
   readonly dataDir: string;
   /**
    * The nodes that found the cluster. Pass the same list to all nodes, at every start. A node that is not in the list
@@ -212,6 +215,7 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
    * docs/internals/STORAGE.md lists what the database must guarantee.
    */
   readonly backend?: "level" | "memory" | ((location: string) => LevelBackend) | undefined;
+  /** The lowest level that is written to stderr, as JSON lines. Default: `warn`. */
   readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent" | undefined;
   /**
    * Runs the node in a worker thread, which your code cannot block. It cannot be combined with `modifiers`, `log`,
@@ -1196,7 +1200,7 @@ export interface AdminClient {
   /**
    * Deletes an ensemble. Its members delete their copies in the background. A new ensemble needs `reuseName` to take
    * its name. Stop its writers first: a majority of members that is cut off from the cluster goes on acknowledging
-   * writes, and these are lost.
+   * writes, and these are lost. The call warns of members that have not confirmed the deletion within a second.
    * @throws QuorateError NO_SUCH_ENSEMBLE
    */
   deleteEnsemble(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
@@ -1243,7 +1247,7 @@ export interface AdminClient {
    */
   finalize(options?: CallOptions): Promise<readonly string[]>;
   /**
-   * Makes the ensemble's leader step down, so that a new one is elected.
+   * Makes the ensemble's leader step down, so that a new one is elected. Resolves when it has left its epoch.
    * @throws QuorateError UNAVAILABLE (there is no leader, or `to` cannot lead now), NO_SUCH_ENSEMBLE; NOT_A_MEMBER if
    *   `to` holds no member; CONFIG if the leader runs a release without `to`.
    */
@@ -1251,7 +1255,8 @@ export interface AdminClient {
   /**
    * Recovers an ensemble that has permanently lost its quorum, by making the replica on `node` its only member. Writes
    * that only other replicas had are lost, and deleted keys can reappear. A placed ensemble gets its replicas back by
-   * itself, and a pinned one with `updateMembers`. The default timeout is 60,000 ms.
+   * itself, and a pinned one with `updateMembers`. Resolves when the node serves the ensemble. The default timeout is
+   * 60,000 ms.
    * @throws QuorateError INVALID_ARGUMENT if the ensemble has a leader; NO_SUCH_ENSEMBLE if the node has no replica of
    *   it.
    */
@@ -1299,7 +1304,7 @@ export interface BackupCallOptions extends CallOptions {
 
 /** The options of `backup`, which are those of `quorate backup`. */
 export interface BackupOptions extends BackupCallOptions {
-  /** Saves only these ensembles, and not the ring. Default: all ensembles and the ring. */
+  /** Saves only these ensembles and keyspaces, and not the ring. Default: all ensembles and the ring. */
   readonly ensembles?: readonly EnsembleName[] | undefined;
   /** Saves the access rules too. Default: false. */
   readonly access?: boolean | undefined;
@@ -1334,7 +1339,7 @@ export interface BackupReport {
 export interface RestoreOptions extends BackupCallOptions {
   /** Pins the ensembles that the restore creates to these nodes. Default: they are placed or pinned as they were. */
   readonly members?: readonly NodeName[] | undefined;
-  /** Maps the names of saved ensembles to the names under which they are restored. */
+  /** Maps the names of saved ensembles and keyspaces to the names under which they are restored. */
   readonly as?: Readonly<Record<EnsembleName, EnsembleName>> | undefined;
   /** Continues an interrupted restore of the same file. Default: false. */
   readonly continue?: boolean | undefined;
@@ -1452,7 +1457,7 @@ export interface QuorateClient {
    * Writes a backup into ensembles that are new or empty, and merges its entries of the ring, as `quorate restore`
    * does. The whole backup is checked before the first write, so a stream is first copied to a temporary file. A stream
    * that is not read to its end is destroyed, unless the call is refused for its arguments.
-   * @param source a stream of bytes, or the path of a file.
+   * @param source the path of a file, or a stream without an encoding. In object mode it must yield bytes or text.
    * @throws QuorateError CORRUPT (the backup is damaged or truncated), CONFIG (it cannot be read, or is no backup),
    * TIMEOUT (the stream gives no data), ENSEMBLE_EXISTS (an ensemble is not empty), PRECONDITION_FAILED (clients have
    * written restored keys meanwhile), and the errors of writes. The message says if the option `continue` is needed.
