@@ -57,6 +57,8 @@ it("every source path in a page exists", () => {
       .filter((word) => /^[\w.-]+\/[\w./-]*$/.test(word) && folders.has(word.split("/")[0]))
       // `quorate coverage` writes such files into the reader's project.
       .filter((path) => !path.includes(".coverage.test."))
+      // `npm run docs:api` writes this folder, and git ignores it.
+      .filter((path) => !path.startsWith(".typedoc/html/"))
       .map((path) => ({ page, path })),
   );
   expect(paths.length).toBeGreaterThan(100);
