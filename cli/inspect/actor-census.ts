@@ -35,6 +35,7 @@ class Count {
   /** The active paths for each `ActorRow.state`. */
   readonly paths = new Map<string, readonly string[]>();
   readonly ended: Promise<void>;
+  readonly beganAt = systemClock.now();
   total = 0;
   error: Error | undefined;
   /** The time at which the next pass may begin. It is undefined while this one runs. */
@@ -43,12 +44,11 @@ class Count {
   isAbandoned = false;
 
   constructor(records: Records) {
-    const beganAt = systemClock.now();
     this.ended = this.#run(records)
       .catch((error: unknown) => void (this.error = toError(error)))
       .then(() => {
         const now = systemClock.now();
-        this.nextAt = this.isAbandoned ? now : now + Math.max(minRestMs, restFactor * (now - beganAt));
+        this.nextAt = this.isAbandoned ? now : now + Math.max(minRestMs, restFactor * (now - this.beganAt));
       });
   }
 
@@ -101,6 +101,7 @@ export class Census {
       states: Array.from(count.states, ([path, tally]) => ({ path, ...tally })),
       totals: { ...count.statuses, all: count.total, failing: failing.size, dropped: dropped.size },
       isComplete: count === this.#complete,
+      ageMs: systemClock.now() - count.beganAt,
       unlisted: count.total - count.rows.length,
       rows: matches
         .slice(page * actorsPerPage, (page + 1) * actorsPerPage)

@@ -41,7 +41,7 @@ const show = (view: string, of = page) => showView(of, view);
 const filter = (text: string, of = page) => setFilter(of, text);
 
 async function showAllRows(): Promise<void> {
-  const more = page.getByRole("button", { name: /more rows/ });
+  const more = page.getByRole("button", { name: /other machines/ });
   if ((await more.count()) > 0) await more.click();
 }
 

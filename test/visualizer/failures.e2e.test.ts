@@ -260,6 +260,8 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await followFinding("no-leader", "shop", "li[aria-current]");
       await see('[data-ensemble="shop"]', "n1, n2 (down), n3 (down)");
       await checkTabs("quorum");
+      await showView(page, "why");
+      await see(".why [data-outage]", "No answer from n2, n3. shop can elect no leader");
     });
 
     it("shows a lost connection to NATS", async () => {
@@ -270,6 +272,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       const { code, stdout, stderr } = await cluster.run("cluster", "health");
       expect([code === 0, stdout + stderr]).toEqual([false, expect.stringContaining("NATS")]);
       await see('.gone[data-cell="peer root n1"]');
+      expect(await page.locator(".glance").innerText()).not.toMatch(/Nobody leads|is gone/);
       await checkLook(page, "nats");
       await pictureTabs("nats");
     });

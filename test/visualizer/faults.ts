@@ -36,10 +36,12 @@ export async function checkLook(page: Page, name: string): Promise<void> {
     [1440, "light", "dark"],
   ] as const) {
     await page.setViewportSize({ width, height: 900 });
+    // The page fits its chart again 150 ms after a resize. Only the pictures depend on that.
+    if (screenshotFolder !== undefined) await page.waitForTimeout(400);
     for (const colorScheme of screenshotFolder === undefined ? [checked] : [other, checked]) {
       await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
       if (screenshotFolder === undefined) continue;
-      await page.screenshot({ path: join(screenshotFolder, `${name}-${width}-${colorScheme}.png`), fullPage: true });
+      await page.screenshot({ path: join(screenshotFolder, `${name}-${width}-${colorScheme}.png`) });
     }
     expect.soft(await faultsOf(page), `${name} at ${width}`).toEqual([]);
   }

@@ -87,6 +87,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
       });`);
     await press("PAY");
     await active("shipping");
+    expect(await page.locator(".inputs").innerText()).toContain("Resolve bill");
     await checkLook(page, "file-children");
     for (const [state, child] of Object.entries({ shipping: "parcel", cart: "bill", lost: "mail" })) {
       await page.locator(`[data-child-of="${state}"]`).click();

@@ -26,6 +26,8 @@ export interface ActorCensus {
   readonly totals: Readonly<Record<ActorFilter, number>>;
   /** Is false while the first count is still running. */
   readonly isComplete: boolean;
+  /** The time since this count began. The more actors there are, the less often they are counted. */
+  readonly ageMs: number;
   /** The number of actors that no page lists: those beyond the limit, and those of a later release. */
   readonly unlisted: number;
   /** One page of the actors that match the question, with its number and the number of all matches. */

@@ -11,7 +11,7 @@ import { GridPane } from "./cluster/grid-pane.tsx";
 import { KeysPane } from "./store/keys-pane.tsx";
 import { LockList } from "./store/lock-list.tsx";
 import { LogPane } from "./history/log-pane.tsx";
-import { hello, isLive, hasNoNodes, link, nodes, phase } from "./state/model.ts";
+import { hello, isCutOff, isLive, hasNoNodes, link, nodes, phase } from "./state/model.ts";
 import { chart, cluster, hasOtherOwner, isProgram } from "./state/selection.ts";
 import { colourOf } from "./widgets/palette.ts";
 import { PeerList } from "./cluster/peer-list.tsx";
@@ -265,7 +265,7 @@ function WithDetail({ main }: { readonly main: ComponentChildren }) {
 const maxNamedNodes = 5;
 
 function Nodes() {
-  if (phase.value === "connecting") return null;
+  if (phase.value === "connecting" || isCutOff.value) return null;
   const all = [...nodes.value.values()].sort((a, b) => a.node.localeCompare(b.node));
   const list = all.length > maxNamedNodes ? all.filter(({ state }) => state !== "live") : all;
   return (

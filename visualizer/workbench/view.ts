@@ -1,5 +1,7 @@
 /** Describes a simulation for the page. */
 import { types } from "node:util";
+import type { AnyActorRef } from "xstate";
+import { isMachine } from "#coverage/model";
 import { PlainReader } from "../application/plain-data.ts";
 import { activePaths, leafPaths } from "#coverage/chart";
 import { describeEffect } from "#coverage/run/test-chart";
@@ -94,12 +96,20 @@ function isJsonShaped(value: unknown): boolean {
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
+/** XState numbers a child that is spawned without an id, as `x:22`. The name of its logic says more. */
+function actorNameOf({ chart }: Moves, world: World | undefined, id: string): string {
+  const children = Object.values(world?.snapshot.children ?? {}) as readonly (AnyActorRef | undefined)[];
+  const src = /^x:\d+$/.test(id) ? children.find((child) => child?.id === id)?.src : undefined;
+  const name = typeof src === "string" ? src : isMachine(src) ? src.id : undefined;
+  return chart.actors.get(id) ?? (name === undefined ? id : `${name} (${id})`);
+}
+
 function describeInput(
   moves: Moves,
   world: World,
   { input, move }: OfferedMove,
 ): Omit<InputOption, "label" | "preview"> {
-  const actorName = (id = ""): string => moves.chart.actors.get(id) ?? id;
+  const actorName = (id = ""): string => actorNameOf(moves, world, id);
   if (input === undefined)
     return {
       kind: move.custom?.kind === "done" ? "resolve" : "reject",
@@ -145,7 +155,8 @@ function stepOf(moves: Moves, { move, step }: AppliedMove, before: World | undef
   const waitedMs = step.world.nowMs - (before?.nowMs ?? 0);
   const base =
     custom === undefined ? label : custom.kind === "send" ? custom.target : `${custom.target}=${custom.kind}`;
-  const name = waitedMs > 0 ? `after ${waitedMs} ms` : base.replace(/^.*(?==[^=]*$)/s, (id) => actors.get(id) ?? id);
+  const name =
+    waitedMs > 0 ? `after ${waitedMs} ms` : base.replace(/^.*(?==[^=]*$)/s, (id) => actorNameOf(moves, before, id));
   const overrides = Object.entries(guards).map(
     ([key, value]) => `${value ? "if" : "unless"} ${moves.chart.byId.has(key) ? guardText(moves, key) : key}`,
   );

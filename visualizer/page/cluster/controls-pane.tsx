@@ -6,9 +6,15 @@ import { signal, type Signal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
 import { placeOf } from "../../history/active-state.ts";
 import { command } from "../state/connection.ts";
-import { hello, isLive, nodes, world } from "../state/model.ts";
-import { ensembles } from "../state/selection.ts";
+import { hello, isCutOff, isLive, nodes, world } from "../state/model.ts";
+import { nodeNames } from "../state/members.ts";
+import { ensembles, group } from "../state/selection.ts";
 import { colourOf } from "../widgets/palette.ts";
+import { go } from "../state/route.ts";
+import { Choice } from "../widgets/widgets.tsx";
+
+/** With more ensembles, only the chosen one has a button. */
+const maxButtons = 12;
 
 interface Feedback {
   readonly ok: boolean;
@@ -41,19 +47,28 @@ export function ControlsPane() {
         </p>
       </section>
     );
-  const names = [...nodes.value.keys()].sort();
+  const names = nodeNames.value;
   const leaders = [...world.value.actors.values()].filter(
     ({ machine, at }) => machine === "peer" && placeOf(at) === "leading",
   );
+  const hasMany = ensembles.value.length > maxButtons;
   const has = (name: string): boolean => commands.includes(name);
   return (
     <section class="pane controls" aria-label="Controls">
       <h2>Controls</h2>
       {!isLive.value && <p class="empty">The page shows the past; what you do here happens now.</p>}
       <NodeTable names={names} has={has} />
-      {has("peer.stepDown") && (
+      {has("peer.stepDown") && !isCutOff.value && (
         <p class="buttons">
-          {ensembles.value.map((ensemble) => {
+          {hasMany && (
+            <Choice
+              label="Ensemble"
+              names={ensembles.value}
+              chosen={group.value}
+              choose={(name) => go({ group: name })}
+            />
+          )}
+          {(hasMany ? [group.value] : ensembles.value).map((ensemble) => {
             const leader = leaders.find(({ actor }) => actor.startsWith(`peer:${ensemble}/`));
             return (
               <button
@@ -98,7 +113,7 @@ function NodeTable({ names, has }: { readonly names: readonly string[]; readonly
             <th scope="row">
               <span class={`badge c${colourOf(node)}`}>{node}</span>
             </th>
-            <td>{nodes.value.get(node)?.state}</td>
+            <td>{isCutOff.value ? "not known" : (nodes.value.get(node)?.state ?? "gone")}</td>
             <td class="buttons">
               {(["pause", "resume", "kill", "restart"] as const)
                 .filter((name) => has(`node.${name}`))

@@ -31,7 +31,7 @@ export function FindingList({ findings, hasLinks }: Readonly<{ findings: readonl
       {findings.slice(0, maxListed).map((one) => (
         <li key={one.message} data-finding={one.kind} class={one.isWarning ? undefined : "problem"}>
           {hasLinks ? (
-            <button type="button" class="link" onClick={() => open(one)}>
+            <button type="button" class="link" title={one.message} onClick={() => open(one)}>
               {textOf(one)}
             </button>
           ) : (

@@ -88,7 +88,7 @@ export function GridPane() {
                 <tr key={row}>
                   <th
                     scope="row"
-                    class={leaderless.has(row) ? "cut problem" : "cut"}
+                    class={leaderless.has(row) ? "problem" : undefined}
                     title={leaderless.has(row) ? `${titleOf(row)} has no leader` : row}
                   >
                     {titleOf(row)}
@@ -114,7 +114,7 @@ export function GridPane() {
           aria-pressed={isWhole.value}
           onClick={() => (isWhole.value = !isWhole.value)}
         >
-          {isWhole.value ? "Show ensembles only" : `Show ${hidden.length} more rows`}
+          {isWhole.value ? "Show ensembles only" : "Show the other machines of the nodes"}
         </button>
       )}
     </section>

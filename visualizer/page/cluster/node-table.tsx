@@ -44,13 +44,17 @@ function NodeRows({ node, state, replicas, leaders, release, findings, silent }:
           <Badge name={node} />
         </th>
         <td class={state === "down" ? "problem" : undefined}>{state}</td>
-        <td>{held}</td>
-        <td>{leaders}</td>
-        <td>{disk ? <Disk {...disk} /> : "–"}</td>
-        <td data-rate>{load ? Math.ceil(load.perSecond).toLocaleString("en-US") : "–"}</td>
-        <td data-latency>{typeof load?.meanMs === "number" ? `${load.meanMs.toFixed(1)} ms` : "–"}</td>
-        <td>{uptimeMs === undefined ? "–" : durationText(uptimeMs)}</td>
-        <td>{release || "–"}</td>
+        <td data-label="replicas">{held}</td>
+        <td data-label="leaders">{leaders}</td>
+        <td class="disk">{disk ? <Disk {...disk} /> : "–"}</td>
+        <td data-label="requests/s" data-rate>
+          {load ? Math.ceil(load.perSecond).toLocaleString("en-US") : "–"}
+        </td>
+        <td data-label="latency" data-latency>
+          {typeof load?.meanMs === "number" ? `${load.meanMs.toFixed(1)} ms` : "–"}
+        </td>
+        <td data-label="uptime">{uptimeMs === undefined ? "–" : durationText(uptimeMs)}</td>
+        <td data-label="version">{release || "–"}</td>
       </tr>
       {own.length > 0 && (
         <tr>
@@ -71,7 +75,7 @@ function Disk({ freeBytes, totalBytes, reserveBytes }: NonNullable<NodeVitals["d
     <div class={isFull ? "problem" : undefined} data-disk={isFull ? "full" : "free"}>
       {`${sizeText(freeBytes)} of ${sizeText(totalBytes)} free`}{" "}
       <span class="hint">{`reserve ${sizeText(reserveBytes)}`}</span>
-      <span class="track" aria-hidden="true">
+      <span class="gauge" aria-hidden="true">
         <span class="share" style={{ width: `${100 * used}%` }} />
       </span>
     </div>

@@ -6,7 +6,7 @@ import { entryOf } from "../../history/world.ts";
 import { HealthCard } from "./health-card.tsx";
 import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
 import { steady } from "../widgets/memo.ts";
-import { cursor, marks, moves, nodes, slowMaterial } from "../state/model.ts";
+import { cursor, isCutOff, marks, moves, nodes, slowMaterial } from "../state/model.ts";
 import { reads } from "../state/reads.ts";
 import { go } from "../state/route.ts";
 import { ensembles, findTransition, group, leaders } from "../state/selection.ts";
@@ -30,9 +30,18 @@ export function Overview() {
   return (
     <div class="glance">
       <HealthCard />
-      <Leaders />
-      <LastChange />
+      {isCutOff.value ? <Unknown title="Leaders" /> : <Leaders />}
+      {isCutOff.value ? <Unknown title="Last change" /> : <LastChange />}
     </div>
+  );
+}
+
+function Unknown({ title }: { readonly title: string }) {
+  return (
+    <section class="pane card" aria-label={title}>
+      <h2>{title}</h2>
+      <p>Not known without NATS.</p>
+    </section>
   );
 }
 

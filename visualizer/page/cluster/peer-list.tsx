@@ -4,6 +4,8 @@ import type { ActorNow } from "../../history/stream.ts";
 import { chart, group, isOfClients, leaders, shown, sizeOf } from "../state/selection.ts";
 import { HandoffList } from "./handoff-list.tsx";
 import { LockList } from "../store/lock-list.tsx";
+import { Outage } from "./outage.tsx";
+import { isCutOff } from "../state/model.ts";
 import { RequestList } from "./request-list.tsx";
 import { route } from "../state/route.ts";
 import { cell } from "../widgets/text.ts";
@@ -23,7 +25,8 @@ export function PeerList() {
       <h2>
         {title} <Headline />
       </h2>
-      {rows.length === 0 && (
+      {chart.value?.name === "peer" && <Outage ensemble={group.value} />}
+      {rows.length === 0 && chart.value?.name !== "peer" && (
         <p class="empty">None runs now. Choose another machine, or an earlier moment in the log.</p>
       )}
       {rows.length > 0 && (
@@ -80,7 +83,7 @@ function Size() {
 /** A summary that screen readers announce when it changes. */
 function Headline() {
   const leader = leaders.value.get(group.value);
-  if (chart.value?.name !== "peer") return null;
+  if (chart.value?.name !== "peer" || isCutOff.value) return null;
   const epoch = leader?.context["epoch"];
   const text =
     leader === undefined

@@ -3,8 +3,9 @@ import { computed } from "@preact/signals";
 import type { LeaderChange } from "#machines/protocol/consensus/leader-change";
 import { elections, type ElectionExplanation, explainElection } from "../../cluster/election-explanation.ts";
 import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
+import { Outage } from "./outage.tsx";
 import { cursor, isLive, look, news, slowMaterial } from "../state/model.ts";
-import { ensembles, findTransition, group } from "../state/selection.ts";
+import { ensembles, findTransition, group, leaders } from "../state/selection.ts";
 import { reads } from "../state/reads.ts";
 import { go, route } from "../state/route.ts";
 import { clockText, durationText, timeText } from "../widgets/text.ts";
@@ -40,9 +41,8 @@ export function WhyPane() {
         <h2>Why did the leader change?</h2>
         <Choice label="Ensemble" names={ensembles.value} chosen={owner.value} choose={(name) => go({ group: name })} />
       </div>
-      {found.length === 0 && (
-        <p class="empty">The nodes remember no election of this ensemble. Stop a leader under Controls.</p>
-      )}
+      {isLive.value && !leaders.value.has(owner.value) && <Outage ensemble={owner.value} />}
+      {found.length === 0 && <p class="empty">No node that answers remembers an election of this ensemble.</p>}
       {found.map(({ story, change }, index) =>
         story === undefined ? (
           <RememberedChange key={`epoch ${change.epoch}`} change={change} isOpen={index === 0} />

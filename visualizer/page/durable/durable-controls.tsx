@@ -9,7 +9,7 @@ export type ActorName = KindName & { readonly id: string };
 
 const doneTexts = {
   send: "the event is stored, and a worker applies it",
-  retry: "the job is due now",
+  retry: "the job was handed to the workers again",
   skip: "skipped",
   delete: "deleted",
 };

@@ -9,6 +9,7 @@ import { TableHead } from "../widgets/widgets.tsx";
 
 export type ListQuery = { readonly filter: ActorFilter; readonly text: string; readonly page: number };
 
+const recentMs = 3000;
 const number = (count: number): string => count.toLocaleString("en-US");
 const filterNames: Readonly<Record<ActorFilter, string>> = {
   all: "actors",
@@ -27,7 +28,7 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
         {reply.problem === undefined ? <p class="empty">Counting …</p> : <Problem reply={reply} />}
       </section>
     );
-  const { totals, isComplete, states, rows, page, unlisted, due, oldestDueMs } = reply.result;
+  const { totals, isComplete, ageMs, states, rows, page, unlisted, due, oldestDueMs } = reply.result;
   // The counted states include those that only older versions of the machine have.
   const paths = [...new Set(["", ...states.map(({ path }) => path), listedState.value])].sort();
   return (
@@ -85,6 +86,7 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
       </form>
       <Rows key={page} rows={rows} />
       <Pages {...reply.result} ask={ask} />
+      <p class="hint">{`Counted and listed ${ageMs < recentMs ? "just now" : `${durationText(ageMs)} ago`}.`}</p>
       {unlisted > 0 && <p class="problem">{`${number(unlisted)} actors are not listed: see quorate actors list.`}</p>}
     </section>
   );

@@ -2,7 +2,7 @@
 import { reads } from "../state/reads.ts";
 import { computed, signal } from "@preact/signals";
 import { filterFields, parseFilter } from "../../history/filter.ts";
-import { groupOfRecord, isMove, nameOf } from "../../history/active-state.ts";
+import { groupOf, groupOfRecord, isMove, nameOf } from "../../history/active-state.ts";
 import { annotationOf, childErrorOf, isIgnored } from "../../application/step-outcome.ts";
 import type { StreamEntry, LogEntry } from "../../history/stream.ts";
 import { cursor, hello, isLive, look, missed, moves, news, slowStretch } from "../state/model.ts";
@@ -86,7 +86,7 @@ export function LogPane() {
         label="Transitions, newest first"
         empty={
           route.value.filter === ""
-            ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "Stop a leader under Controls to see an election."}`
+            ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "The steps of an election appear here."}`
             : "No line matches. Shorten the filter."
         }
         reveal={at === null ? -1 : newestFirst.findIndex(({ serial }) => serial === at)}
@@ -165,6 +165,7 @@ const Step = memo(({ entry }: { readonly entry: LogEntry }) => {
       <time>{timeText(record.at)}</time>
       <Author record={record} />
       <span class="way" title={`${wayText(entry)}\n${record.before.join(", ")} → ${record.after.join(", ")}`}>
+        {route.value.view === "log" && <span class="hint">{`${groupOf(record.actor)} `}</span>}
         {route.value.view === "log" && record.machine !== chart.value?.name ? `${record.machine}: ` : ""}
         {wayText(entry)}
       </span>

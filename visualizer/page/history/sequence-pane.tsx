@@ -20,9 +20,11 @@ import { Windowed } from "../widgets/windowed.tsx";
 
 const rowHeight = 28;
 /** On a phone, lanes are closer and times omit their milliseconds, so that three nodes fit side by side. */
-const isNarrow = matchMedia("(max-width: 700px)").matches;
-const laneWidth = isNarrow ? 94 : 170;
-const leftMargin = isNarrow ? 58 : 84;
+const narrow = matchMedia("(max-width: 700px)");
+const isNarrow = signal(narrow.matches);
+narrow.addEventListener("change", () => (isNarrow.value = narrow.matches));
+const laneWidth = computed(() => (isNarrow.value ? 94 : 170));
+const leftMargin = computed(() => (isNarrow.value ? 58 : 84));
 /** The approximate width of one letter of a label, in pixels. */
 const letterWidth = 7.3;
 /** A label keeps at least this many letters, even if it then overlaps the next lane. */
@@ -106,7 +108,7 @@ export function SequencePane() {
   // because a mixture of old and new ones would show an order that never was.
   const end = useRef(0);
   if (at === null) end.current = rows.length;
-  const width = leftMargin + Math.max(1, lanes.length) * laneWidth + rightMargin;
+  const width = leftMargin.value + Math.max(1, lanes.length) * laneWidth.value + rightMargin;
   return (
     <section class="pane sequence" aria-label="Sequence of messages">
       <h2>
@@ -135,7 +137,10 @@ export function SequencePane() {
         <div class="sequence-body" style={{ width: `${width}px` }}>
           <div class="lane-heads" aria-hidden="true">
             {lanes.map((lane, index) => (
-              <span key={lane} style={{ left: `${leftMargin + index * laneWidth}px`, width: `${laneWidth}px` }}>
+              <span
+                key={lane}
+                style={{ left: `${leftMargin.value + index * laneWidth.value}px`, width: `${laneWidth.value}px` }}
+              >
                 <span class={`badge ${laneClass(lane)}`} title={lane}>
                   {laneName(lane)}
                 </span>
@@ -195,7 +200,7 @@ function Row({ row, lanes, width, isChosen }: RowProps) {
   const { entry, from, to, kind, isUnseen } = row;
   // The keys of locks begin with a character that no font has.
   const label = row.label.replace("\0", "");
-  const xOf = (lane: string): number => leftMargin + (Math.max(0, lanes.indexOf(lane)) + 0.5) * laneWidth;
+  const xOf = (lane: string): number => leftMargin.value + (Math.max(0, lanes.indexOf(lane)) + 0.5) * laneWidth.value;
   const [start, end] = [xOf(from), xOf(to)];
   const isArrow = kind === "message" && start !== end;
   const step = end > start ? 1 : -1;
@@ -216,7 +221,7 @@ function Row({ row, lanes, width, isChosen }: RowProps) {
       <svg width={width} height={rowHeight} aria-hidden="true">
         <path class="lane" d={lanes.map((lane) => `M${xOf(lane)} 0V${rowHeight}`).join("")} />
         <text class="seq-time" x="2" y="18">
-          {timeText(entry.what === "record" ? entry.record.at : entry.time).slice(0, isNarrow ? 8 : 12)}
+          {timeText(entry.what === "record" ? entry.record.at : entry.time).slice(0, isNarrow.value ? 8 : 12)}
         </text>
         {isArrow ? (
           <>

@@ -390,3 +390,6 @@ export function forgetWorld(): void {
   live = new InspectedState();
   liveVersion.value += 1;
 }
+
+/** Whether the inspector has lost NATS. The silence of a node then says nothing about that node. */
+export const isCutOff = computed(() => hello.value.mode === "live" && isLive.value && link.value !== "connected");

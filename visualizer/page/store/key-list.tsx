@@ -88,8 +88,8 @@ function KeyTable({ entries, choose }: Pick<KeyListing, "entries"> & { readonly 
         {entries.map(({ key, version, value = null, hidden }) => (
           <tr key={key} data-key={key}>
             <th scope="row">
-              <button type="button" class="link cut" title={key} onClick={() => choose(key)}>
-                {key}
+              <button type="button" class="link" title={key} onClick={() => choose(key)}>
+                {shorten(key, 200)}
               </button>
             </th>
             <td key={version} class="cut changed">

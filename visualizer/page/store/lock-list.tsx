@@ -1,5 +1,5 @@
 /** Locks, elections and semaphores as the leader knows them: who holds each, and who waits for it. */
-import { calm, hello, isLive, shownTime } from "../state/model.ts";
+import { calm, hello, isCutOff, isLive, shownTime } from "../state/model.ts";
 import { reads } from "../state/reads.ts";
 import { go } from "../state/route.ts";
 import { chosenLock, group, leaders, locks } from "../state/selection.ts";
@@ -13,7 +13,7 @@ export function LockList() {
       <section class="pane locks" aria-label="Locks">
         <h2>Locks</h2>
         <p class="empty" data-locks-unknown>
-          {`${group.value || "The ensemble"} has no leader, and only a leader knows its locks. Locks may still be held.`}
+          {`${group.value || "The ensemble"} ${isCutOff.value ? "is out of reach" : "has no leader"}, and only a leader knows its locks. Locks may still be held.`}
         </p>
       </section>
     );

@@ -6,7 +6,7 @@ import type { StreamEntry, LogEntry } from "../../history/stream.ts";
 import { annotationOf, childErrorOf, isIgnored, refusingGuards } from "../../application/step-outcome.ts";
 import { gapText } from "../../history/world.ts";
 import { charts } from "../state/model.ts";
-import { findTransition, isProgram } from "../state/selection.ts";
+import { chart, findTransition, isProgram } from "../state/selection.ts";
 import { eventName } from "../../chart/wording.ts";
 
 const pad = (value: number, length: number): string => String(value).padStart(length, "0");
@@ -94,9 +94,10 @@ function changeText({ before, after }: LogEntry["record"]): string {
 export function eventText({ record }: LogEntry): string {
   if (record.kind !== "step") return record.kind;
   const transition = findTransition(record.machine, record.transitions[0] ?? "");
-  if (!isProgram.value || transition?.eventType === "") return transition?.label ?? record.event;
-  const definition = charts.value.find(({ name }) => name === record.machine)?.definition;
-  return eventName(definition, record.event);
+  if (transition !== undefined && (!isProgram.value || transition.eventType === "")) return transition.label;
+  // The step of a played test names no machine.
+  const own = record.machine === "" ? chart.value : charts.value.find(({ name }) => name === record.machine);
+  return eventName(own?.definition, record.event);
 }
 
 export function guardText({ record }: LogEntry): string {
