@@ -1,7 +1,6 @@
 /**
- * `npm run docs:readme-pictures`: the pictures of README and docs/guides/INSPECTOR.md, taken from the real page beside a real cluster:
- * a put, then the leader is killed by the page's button, comes back and leaves the ensemble. Then the example of docs/guides/COVERAGE.md, and an application.
- * It needs the program `apngasm`. The pictures look best with the font Inter.
+ * Takes the screenshots in docs/pictures from the real page: of a cluster, of generated tests, and of an application.
+ * It needs the programs `apngasm` and `pngquant`. The pictures look best with the font Inter.
  */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,8 +12,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { chromium, type Page } from "playwright-core";
 import { it } from "vitest";
 import { createActor } from "xstate";
+import { connect } from "#api/client";
 import { inspectActor } from "#api/inspector";
 import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
+import { findChromium } from "#test/support/chromium";
+import { orderCount, startOrders } from "./orders.ts";
 import { player } from "../visualizer/player.ts";
 
 const target = resolve(import.meta.dirname, "../../docs/pictures");
@@ -41,10 +43,16 @@ async function settle(page: Page): Promise<void> {
   await page.evaluate("Promise.allSettled(document.getAnimations().map((animation) => animation.finished))");
 }
 
+/** Reduces a picture to a palette. */
+async function shrink(path: string): Promise<void> {
+  await promisify(execFile)("pngquant", ["--nofs", "--strip", "--force", "--output", path, path]);
+}
+
 async function take(page: Page, name: string, part: { readonly clip?: typeof mainPane } = {}): Promise<void> {
   await settle(page);
   await page.mouse.move(0, 0);
   await page.screenshot({ path: join(target, `page-${name}.png`), ...part });
+  await shrink(join(target, `page-${name}.png`));
 }
 
 async function show(page: Page, view: string): Promise<void> {
@@ -58,7 +66,6 @@ async function leaderOf(page: Page): Promise<string> {
 
 async function record(page: Page, data: string): Promise<void> {
   await page.locator('[data-token][data-at="leading"]').waitFor({ timeout: 60_000 });
-  await page.locator('[data-health="good"]').waitFor();
   await promisify(execFile)(process.execPath, [main, "kv", "put", "demo", "alice", "10", "--data", data]);
   await show(page, "sequence");
   await page.locator("input.filter").fill("machine:messages");
@@ -105,6 +112,23 @@ async function animateElection(page: Page, folder: string): Promise<void> {
   await promisify(execFile)("apngasm", [join(target, "page-cluster.png"), join(folder, "frame01.png"), "-z0"]);
 }
 
+async function showActors(page: Page, servers: string): Promise<void> {
+  const client = await connect({ cluster: "demo", servers, timeoutMs: 60_000 });
+  const working = new AbortController();
+  try {
+    await startOrders(client, working.signal);
+    await page.getByRole("button", { name: "Live", exact: true }).click();
+    await page.setViewportSize({ ...size, height: 820 });
+    await show(page, "actors");
+    await page.locator("[data-failing]").click();
+    await page.locator(`[data-census="${orderCount}"]`).waitFor();
+    await take(page, "actors");
+  } finally {
+    working.abort();
+    await client.close();
+  }
+}
+
 async function showApplication(page: Page): Promise<void> {
   const actor = createActor(player).start();
   const { url, stop } = await inspectActor(actor, { port: 0 });
@@ -138,7 +162,7 @@ async function changeMembers(page: Page, leaving: string, data: string): Promise
 async function showTests(page: Page): Promise<void> {
   const [, gate = ""] = /```js\n(.*?)```/s.exec(readFileSync(resolve(target, "../guides/COVERAGE.md"), "utf8")) ?? [];
   // Here, because the example imports xstate.
-  const folder = mkdtempSync(join(import.meta.dirname, "tests-"));
+  const folder = mkdtempSync(resolve(main, "../../.tests-"));
   writeFileSync(join(folder, "gate.mjs"), gate);
   const coverage = [main, "coverage", join(folder, "gate.mjs"), "--report", "recording"];
   const recording = join(folder, "gate.ndjson");
@@ -173,16 +197,18 @@ it("takes the screenshots", async () => {
   );
   const ended = new Promise((done) => up.once("close", done));
   const browser = await chromium.launch({
-    executablePath: process.env["CHROMIUM_BIN"] ?? "/usr/bin/chromium",
-    args: ["--no-sandbox", "--disable-gpu"],
+    executablePath: findChromium() ?? "chromium",
+    args: ["--no-sandbox", "--disable-gpu", "--disable-lcd-text", "--disable-background-networking"],
   });
   try {
     await untilReady(up);
     const file = JSON.parse(readFileSync(join(directory, "up.json"), "utf8")) as { inspector: { url: string } };
     const page = await browser.newPage({ viewport: size });
     page.setDefaultTimeout(60_000);
-    await page.goto(file.inspector.url);
+    // The first screen searches for failing actors, and its requests would appear in the sequence diagram.
+    await page.goto(`${file.inspector.url}#/c/demo?view=chart`);
     await record(page, directory);
+    await showActors(page, nats.url);
     await showTests(page);
     await showApplication(page);
   } finally {
