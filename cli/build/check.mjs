@@ -7,15 +7,19 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
-const checks = [
-  JSON.parse(readFileSync(join(root, "package.json"), "utf8")).scripts.lint,
-  "prettier --check --cache --log-level warn .",
-  "tsc -p visualizer/page/tsconfig.json",
-  ...(process.argv.includes("--built") ? [] : ["tsc -p tsconfig.build.json --noEmit"]),
-];
+/** These settings of V8 and of Go, in which the type checkers are written, trade memory for CPU time. */
+const nodeFlags =
+  "--min-semi-space-size=64 --max-semi-space-size=64 --single-threaded-gc --max-inlined-bytecode-size-cumulative=100";
+const env = { GOGC: "300", ...process.env };
+const checks = {
+  lint: JSON.parse(readFileSync(join(root, "package.json"), "utf8")).scripts.lint,
+  format: `node ${nodeFlags} node_modules/prettier/bin/prettier.cjs --check --cache --log-level warn .`,
+  "types of the page": "tsc -p visualizer/page/tsconfig.json",
+  ...(process.argv.includes("--built") ? {} : { types: "tsc -p tsconfig.build.json --noEmit" }),
+};
 
-for (const command of checks)
-  exec(command, { cwd: root, maxBuffer: Infinity }, (error, stdout, stderr) => {
-    process.stdout.write(`${error === null ? "passed" : "FAILED"}: ${command}\n${stdout}${stderr}`);
+for (const [name, command] of Object.entries(checks))
+  exec(command, { cwd: root, env, maxBuffer: Infinity }, (error, stdout, stderr) => {
+    process.stdout.write(`${error === null ? "passed" : "FAILED"}: ${name}\n${stdout}${stderr}`);
     if (error !== null) process.exitCode = 1;
   });

@@ -43,13 +43,14 @@ export class VirtualClock implements Clock {
 
   /** Ends the present turn: runs what was deferred, and lets promises settle. */
   async settle(): Promise<void> {
-    for (let quiet = 0; quiet < 5;) {
+    do {
       const turn = this.#deferred;
       this.#deferred = [];
       for (const callback of turn) callback();
-      quiet = turn.length === 0 ? quiet + 1 : 0;
       for (let hop = 0; hop < 20; hop += 1) await Promise.resolve();
-    }
+      // A tick that a microtask schedules runs when no microtask is left, and before any I/O.
+      if (this.#deferred.length === 0) await new Promise((resolve) => process.nextTick(resolve));
+    } while (this.#deferred.length > 0);
   }
 
   /** Lets `ms` pass, firing each timer at its own time. */
