@@ -7,8 +7,6 @@ import { realClock } from "./real-clock.ts";
  * is needed because a cluster under constant load is never idle.
  */
 const maxWaitTurns = 32;
-/** The clock runs at most this far past a timer that has not fired, far less than from a heartbeat to its timeout. */
-const maxLateMs = 20;
 
 interface Timer {
   readonly callback: () => void;
@@ -22,6 +20,7 @@ interface Timer {
  */
 export class ClusterClock implements Clock {
   readonly wall = realClock.wall;
+  readonly #maxLateMs: number;
   /** The timers in the order of their due times. */
   readonly #timers: Timer[] = [];
   /** The real timer for the first of them. */
@@ -31,9 +30,14 @@ export class ClusterClock implements Clock {
   #deferred = 0;
   #isFiring = false;
 
+  /** @param maxLateMs how far the time runs past a timer that has not fired. It must be well below each timeout. */
+  constructor(maxLateMs: number = 20) {
+    this.#maxLateMs = maxLateMs;
+  }
+
   readonly now = (): number => {
     const freeMs = realClock.now() - this.#stalledMs;
-    const limitMs = (this.#timers[0]?.dueMs ?? Infinity) + maxLateMs;
+    const limitMs = (this.#timers[0]?.dueMs ?? Infinity) + this.#maxLateMs;
     this.#stalledMs += Math.max(0, freeMs - limitMs);
     // Rounding must not turn the time back.
     this.#nowMs = Math.max(this.#nowMs, Math.min(freeMs, limitMs));

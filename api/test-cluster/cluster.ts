@@ -34,7 +34,7 @@ interface ClientLink {
 export class InProcessCluster {
   readonly clientOptions: ClientOptions;
   readonly #url = testClusterScheme + makeId("t", systemRandom);
-  readonly #clock = new ClusterClock();
+  readonly #clock: ClusterClock;
   readonly #settings: Settings;
   readonly #network: MemoryNetwork;
   readonly #nodes = new Map<NodeName, { readonly host: Host; process: NodeProcess }>();
@@ -49,6 +49,7 @@ export class InProcessCluster {
   #stopping: Promise<void> | undefined;
 
   constructor(members: readonly NodeName[], settings: Settings) {
+    this.#clock = new ClusterClock(Math.min(settings.tickMs, settings.quorumTimeoutMs) / 2);
     const network = new MemoryNetwork({ cluster: clusterName, defer: this.#clock.defer, canReach: this.#canReach });
     this.#settings = settings;
     this.#network = network;
