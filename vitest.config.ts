@@ -29,16 +29,18 @@ const endToEndSample = [
 
 /** `npm test` leaves these long files of the plain tier to `npm run test:rest`. Shorter ones cover each of their areas. */
 const longPlain = [
-  "test/actors/{drops,effects,failures,isolation}.test.ts",
-  "test/api/advance.test.ts",
-  "test/cli/{import-export,keyspaces,locks-command,names-like-shards,placement}.test.ts",
+  "test/actors/{drops,effects,failures,isolation,steps}.test.ts",
+  "test/api/{adapters-differential,advance}.test.ts",
+  "test/cli/{flags,import-export,keyspaces,locks-command,names-like-shards,placement}.test.ts",
   "test/gateway/{locks,write-back}.test.ts",
   "test/limits/{actors,gateway,keyspaces}.test.ts",
   "test/releases/migration.test.ts",
+  "test/scenarios/settle.test.ts",
   "test/services/client/{backup,keys,keyspace/calls}.test.ts",
   "test/services/cluster/identity/first-start.test.ts",
   "test/services/cluster/manager/{deletion,membership}.test.ts",
-  "test/services/features/expiry/expiry-clock.test.ts",
+  "test/services/consensus/{heartbeats/liveness,old-objects,reap-floor}.test.ts",
+  "test/services/features/{expiry/expiry-clock,lists/lists,watches/watches}.test.ts",
   "test/services/features/locks/{candidates,every-path,leader,timeouts}.test.ts",
   "test/services/ring/{healing,members}.test.ts",
   "test/services/storage/{damage,check/check,tree/tree}.test.ts",

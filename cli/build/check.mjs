@@ -1,6 +1,7 @@
 /**
  * `npm run check`: checks lint, types and format side by side, and prints the output of each check in one piece. With
- * `--built`, it leaves out the types that the build has just checked. npm puts the tools on the PATH.
+ * `--quick`, as before `npm test`, it leaves out the types, which the build has just checked, and the format, which is
+ * the slowest check. npm puts the tools on the PATH.
  */
 import { exec } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -11,12 +12,15 @@ const root = join(import.meta.dirname, "../..");
 const nodeFlags =
   "--min-semi-space-size=64 --max-semi-space-size=64 --single-threaded-gc --max-inlined-bytecode-size-cumulative=100";
 const env = { GOGC: "300", ...process.env };
-const checks = {
+const quick = {
   lint: JSON.parse(readFileSync(join(root, "package.json"), "utf8")).scripts.lint,
-  format: `node ${nodeFlags} node_modules/prettier/bin/prettier.cjs --check --cache --log-level warn .`,
   "types of the page": "tsc -p visualizer/page/tsconfig.json",
-  ...(process.argv.includes("--built") ? {} : { types: "tsc -p tsconfig.build.json --noEmit" }),
 };
+const others = {
+  format: `node ${nodeFlags} node_modules/prettier/bin/prettier.cjs --check --cache --log-level warn .`,
+  types: "tsc -p tsconfig.build.json --noEmit",
+};
+const checks = process.argv.includes("--quick") ? quick : { ...quick, ...others };
 
 for (const [name, command] of Object.entries(checks))
   exec(command, { cwd: root, env, maxBuffer: Infinity }, (error, stdout, stderr) => {
