@@ -122,6 +122,7 @@ async function showActors(page: Page, servers: string): Promise<void> {
     await show(page, "actors");
     await page.locator("[data-failing]").click();
     await page.locator(`[data-census="${orderCount}"]`).waitFor();
+    await page.locator('[data-layout="final"]').waitFor();
     await take(page, "actors");
   } finally {
     working.abort();
