@@ -269,6 +269,13 @@ describe("the story of a leader change", () => {
     expect(told(remembered)).toEqual(told(script.entries));
   });
 
+  it("keeps the reason of a step down when the records of that leader's term are gone", () => {
+    script.move("n1", "leading", "probe", { event: "stepDown", data: { reason: "its disk is full" } });
+    script.move("n2", "following", "prepare");
+    const election = script.move("n2", "prelead", "leading");
+    expect(explainElection(election, script.entries, find).lines[0]?.text).toContain("its disk is full");
+  });
+
   it("tells a step down by its reason", () => {
     script.move("n1", "prelead", "leading");
     script.move("n1", "leading", "probe", { event: "stepDown", data: { reason: "asked by an operator" } });

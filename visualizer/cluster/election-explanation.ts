@@ -62,7 +62,7 @@ export function explainElection(
   const old =
     followed !== "" && placeOf(way[0]?.record.before ?? []) === "following"
       ? followed
-      : (previous?.record.node ?? followed);
+      : (previous?.record.node ?? (followed || lastAbdicated(before, group)));
   const ends =
     old === ""
       ? []
@@ -93,6 +93,15 @@ export function explainElection(
     lines,
     durationMs: election.record.at - (way[0] ?? election).record.at,
   };
+}
+
+/** Returns the node that has left `leading` last. Such a move is kept longer than the heartbeats that name a leader. */
+function lastAbdicated(entries: readonly StreamEntry[], group: string): string {
+  const last = entries.findLast(
+    (entry): entry is LogEntry =>
+      entry.what === "record" && groupOf(entry.record.actor) === group && isAbdication(entry.record),
+  );
+  return last?.record.node ?? "";
 }
 
 /** Returns the leader that the candidate followed before its first move. */

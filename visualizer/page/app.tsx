@@ -328,7 +328,7 @@ function noticeText(): string | null {
   }
   if (hello.value.mode === "recording" || isProgram.value) return null;
   if (link.value !== "connected") {
-    return "The inspector has lost its connection to NATS and reconnects by itself. Until then nothing here moves. Check that nats-server runs.";
+    return "The inspector has lost its connection to NATS and reconnects by itself. Until then all nodes appear as gone, though they may still run. Check that nats-server runs.";
   }
   const live = [...nodes.value.values()].filter((node) => node.state === "live");
   if (live.length > 0 || !hasNoNodes.value) return null;
