@@ -82,7 +82,7 @@ export function nodeFeatures(
         const catchUp = (): boolean => features.expiries.catchUp();
         skips?.leaders.add(catchUp);
         return {
-          operations: operationHandler(features, context),
+          operations: operationHandler(features),
           writes: writeObserver(features),
           expiry: features.expiries,
           startupRefusal: () => features.recovery.refusal(),
@@ -182,13 +182,13 @@ function createFeatureSet(
   return { locks, expiries, lists, watches, commits, record, recovery };
 }
 
-function operationHandler({ locks, lists, watches, commits }: FeatureSet, leader: LeaderContext): OperationHandler {
+function operationHandler({ locks, lists, watches, commits }: FeatureSet): OperationHandler {
   return {
     serve(operation) {
       const { op } = operation.request;
       if (op === "list") lists.list(operation);
       else if (op === "watch") watches.watch(operation);
-      else if (op === "renew") leader.respondConfirmed(operation, locks.renew(operation));
+      else if (op === "renew") locks.renew(operation);
       else if (op === "commit" || op === "check") commits.serve(operation);
       else return false;
       return true;

@@ -74,6 +74,9 @@ export const revokedGraceMs = 10_000;
 /** The maximum encoded length of the value that a candidate publishes. */
 export const maxPublishedLength = 8192;
 
+/** The reason for which the renewal of a grant is refused. */
+export const lostGrant = "it has expired or was released, and others may hold it now";
+
 /** The error message for a user who names the claim of another. */
 export function foreignLock(user: string): string {
   return `the lock belongs to another user than ${user}`;
@@ -205,6 +208,8 @@ export interface SessionRenewal {
   readonly checksRights?: boolean;
   /** The name of the client's machine, which the inspector shows beside a holder. Older clients send none. */
   readonly host?: string;
+  /** The leader renews the session only while this claim holds its lock. Releases up to 0.3.0 ignore the condition. */
+  readonly holds?: Pick<Guarded, "lock" | "id">;
 }
 
 /** The response to a renewal. `granted` lists the waiting claims that have been granted. */
@@ -222,6 +227,8 @@ export interface Renewed {
    * with the old ensemble.
    */
   readonly ensembleId?: string;
+  /** The leader has checked `SessionRenewal.holds`. */
+  readonly isHeld?: true;
 }
 
 const encoder = new TextEncoder();
@@ -287,16 +294,23 @@ export function writeRenewal({ knownGrants, ...rest }: SessionRenewal): Uint8Arr
   return toJsonBytes({ ...rest, heard: knownGrants });
 }
 
+function namesClaim(found: unknown): found is Pick<Guarded, "lock" | "id"> {
+  const { lock, id } = (found ?? {}) as Partial<Record<string, unknown>>;
+  return typeof lock === "string" && isHoldable(lock) && isName(id);
+}
+
 export function readRenewal(bytes: Uint8Array | null): SessionRenewal | null {
   const found = (fromJsonBytes(bytes) ?? {}) as Partial<Record<string, unknown>>;
-  const { ttlMs, heard: knownGrants, checksRights, host } = found;
+  const { ttlMs, heard: knownGrants, checksRights, host, holds } = found;
   const isValid = ttlMs === 0 || isCount(ttlMs, minSessionMs, maxSessionMs);
+  if (holds !== undefined && !namesClaim(holds)) return null;
   return isValid && Array.isArray(knownGrants) && knownGrants.every(isName)
     ? {
         ttlMs: ttlMs as number,
         knownGrants,
         checksRights: checksRights === true,
         ...(typeof host === "string" && { host: host.slice(0, maxHostLength) }),
+        ...(holds !== undefined && { holds }),
       }
     : null;
 }

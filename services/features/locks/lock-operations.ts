@@ -13,18 +13,20 @@ import {
   type LockCommand,
   type LockKind,
   lockPermits,
+  lostGrant,
   nameOfLock,
   readLockCommand,
   readRenewal,
   receiptsStart,
   sessionAgesKey,
+  type SessionRenewal,
   toJsonBytes,
 } from "#machines/protocol/operations/lock";
 import { type ResponseCode, responseCodes } from "#machines/protocol/messages";
 import { valueTooLarge } from "#machines/protocol/consensus/object";
 import type { Settings } from "#machines/protocol/settings";
 import type { LocksReport } from "#machines/protocol/trace";
-import { type Result, lockLost, unavailable } from "../../consensus/leader/results.ts";
+import { type Result, lockLost, steppedDown, unavailable } from "../../consensus/leader/results.ts";
 import type { Decision, LeaderContext } from "../../consensus/feature-interfaces.ts";
 import { type CounterPorts, Counters, countIn } from "./counter.ts";
 import type { Operation, Precondition } from "../../consensus/leader/operation.ts";
@@ -35,7 +37,7 @@ import { SessionRights } from "./session-rights.ts";
 import { type ReadKeys, storedLockLoader } from "./stored-locks.ts";
 
 export interface LockOperationsPorts extends CounterPorts {
-  readonly leader: Pick<LeaderContext, "epoch" | "submit" | "repairKey">;
+  readonly leader: Pick<LeaderContext, "epoch" | "submit" | "repairKey" | "respondConfirmed">;
   readonly ensembleId: EnsembleId;
   settings(): Settings;
   /** The limit on the total size of the values in one reply. */
@@ -46,6 +48,7 @@ export interface LockOperationsPorts extends CounterPorts {
 }
 
 const malformed = refusal("INVALID_ARGUMENT", "the command about a lock is malformed");
+const expired = refusal("LOCK_LOST", lostGrant);
 
 export class LockOperations {
   readonly #ports: LockOperationsPorts;
@@ -56,6 +59,8 @@ export class LockOperations {
   readonly #rights: SessionRights;
   readonly #loadStored: () => void;
   readonly #counters: Counters;
+  /** The next leader trusts the ages of a handover, so no session may be renewed after it. */
+  #hasHandedOver = false;
 
   constructor(ports: LockOperationsPorts) {
     this.#ports = ports;
@@ -72,6 +77,7 @@ export class LockOperations {
   /** Stores the ages of the sessions for the next leader, unless the ensemble has never had one. */
   handOver(): void {
     const { leader, read } = this.#ports;
+    this.#hasHandedOver = true;
     if (this.#lazyLocks === null && read(sessionAgesKey).kind === "absent") return;
     const value = encodeAges(leader.epoch, this.#locks.sessionAges(), this.#maxBytes());
     leader.submit({ key: sessionAgesKey, op: "put", value }, () => undefined);
@@ -83,11 +89,37 @@ export class LockOperations {
     return this.#lazyLocks?.report();
   }
 
-  renew({ request, sendGrant = () => undefined, user = "", writable }: Operation): Result {
-    const { key, value } = request;
-    const renewal = readRenewal(value);
-    const session = nameOfLock(key);
-    if (renewal === null || kindOfLock(key) !== "session" || !isName(session)) return malformed;
+  /** Answers the renewal of a session. */
+  renew(operation: Operation): void {
+    const { request, user = "", writable } = operation;
+    const { leader } = this.#ports;
+    const respond = (result: Result): void => leader.respondConfirmed(operation, result);
+    const renewal = readRenewal(request.value);
+    if (renewal === null || kindOfLock(request.key) !== "session" || !isName(nameOfLock(request.key)))
+      return respond(malformed);
+    if (renewal.holds === undefined) return respond(this.#renewSession(operation, renewal));
+    const { lock, id } = renewal.holds;
+    if (!coversKey(writable?.() ?? allKeys, nameOfLock(lock)))
+      return respond(forbidden(user, request.ensemble, nameOfLock(lock)));
+    if (this.#locks.isHeldBy(lock, id) === true) return respond(this.#renewSession(operation, renewal));
+    // This read also stores an expiry, so that no later leader revives a lock that was reported as lost.
+    return leader.submit({ key: lock, op: "holders" }, ({ code, message }) => {
+      if (code !== "ok") return operation.respond(unavailable(`the lock could not be read: ${message}`));
+      return this.#hasHandedOver ? operation.respond(steppedDown) : respond(this.#renewSession(operation, renewal));
+    });
+  }
+
+  #renewSession(operation: Operation, renewal: SessionRenewal): Result {
+    const { request, sendGrant = () => undefined, user = "", writable } = operation;
+    const { ttlMs, holds } = renewal;
+    const session = nameOfLock(request.key);
+    // A void grant keeps others out while its session lives, and its client may have released it before the recovery.
+    // A plain renewal passes once, because clients of 0.3.0 learn of the recovery from the epoch of its response.
+    const isVoid = ttlMs > 0 && this.#locks.hasVoidGrant(session, user);
+    if (isVoid && (holds !== undefined || this.#locks.isRenewed(session, user)))
+      return refusal("LOCK_LOST", `ensemble ${request.ensemble} was recovered`);
+    const unheld = holds === undefined ? null : this.#checkHeld(holds.lock, holds.id, user, expired);
+    if (unheld !== null) return unheld;
     const prefixes = writable?.() ?? allKeys;
     const lacking = this.#rights.lacking(session, renewal, prefixes);
     if (lacking !== null) return forbidden(user, request.ensemble, lacking);
@@ -99,6 +131,7 @@ export class LockOperations {
       ...renewed,
       ...(prefixes !== allKeys && { writable: prefixes }),
       ...(ensembleId !== request.ensemble && { ensembleId }),
+      ...(holds !== undefined && { isHeld: true }),
     });
   }
 
@@ -178,15 +211,18 @@ export class LockOperations {
    * read first if this leader has not cached it.
    */
   fence(lock: string, id: string, user: string, then: (precondition: Precondition | Result) => void): void {
-    const precondition: Precondition = () => {
-      if (this.#locks.isForeign(lock, id, user)) return refusal("FORBIDDEN", foreignLock(user));
-      if (this.#locks.isHeldBy(lock, id) === true) return null;
-      return this.#locks.isDoubtful(lock) ? unavailable("a write of the lock is in doubt; ask again") : lockLost;
-    };
+    const precondition: Precondition = () => this.#checkHeld(lock, id, user, lockLost);
     if (this.#locks.isHeldBy(lock, id) !== undefined) return then(precondition);
     return this.#ports.leader.submit({ key: lock, op: "holders" }, ({ code, message }) =>
       then(code === "ok" ? precondition : unavailable(`the lock could not be read: ${message}`)),
     );
+  }
+
+  /** Returns null if the claim `id` of this user holds the lock, and otherwise the refusal. */
+  #checkHeld(lock: string, id: string, user: string, lost: Result): Result | null {
+    if (this.#locks.isForeign(lock, id, user)) return refusal("FORBIDDEN", foreignLock(user));
+    if (this.#locks.isHeldBy(lock, id) === true) return null;
+    return this.#locks.isDoubtful(lock) ? unavailable("a write of the lock is in doubt; ask again") : lost;
   }
 
   get #locks(): Locks {

@@ -163,6 +163,11 @@ export class Locks {
     return this.#sessions.isAlive(session, ttlMs);
   }
 
+  /** Whether this leader has renewed the session. */
+  isRenewed(session: string, user: string): boolean {
+    return this.#sessions.get(session, ownerOf(user)) !== undefined;
+  }
+
   sessionAges(): SessionAges {
     return this.#sessions.ages();
   }
@@ -192,6 +197,17 @@ export class Locks {
     return this.#records
       .get(key)
       ?.holders.some((holder) => holder.id === id && this.#isAlive(holder) && !this.#isVoid(holder));
+  }
+
+  /** Whether a cached record has a grant to this session from before a recovery. */
+  hasVoidGrant(session: string, user: string): boolean {
+    // An ensemble that was never recovered is spared the search.
+    if (!isRecoveredBetween(0, this.#ports.epoch)) return false;
+    const owner = ownerOf(user);
+    const isOwn = (holder: Holder): boolean => holder.session === session && (holder.by ?? owner) === owner;
+    return this.claimedBy(session).some((key) =>
+      this.#records.get(key)?.holders.some((holder) => isOwn(holder) && this.#isVoid(holder)),
+    );
   }
 
   /** Whether the cached record has this claim as a holder of another user. */

@@ -14,8 +14,10 @@ import {
   lockKey,
   type LockOutcome,
   lockPermits,
+  lostGrant,
   minSessionMs,
   type Renewed,
+  type SessionRenewal,
   toJsonBytes,
   type Token,
   writeRenewal,
@@ -53,7 +55,7 @@ const renewIntervalMs = minSessionMs / 3;
 /** How long a failed `acquire` waits for its withdrawal. It can be short, because the leader also expires the session. */
 const withdrawTimeoutMs = 1000;
 /** After these errors of a renewal, no later renewal can succeed. */
-const finalCodes: readonly string[] = ["FORBIDDEN", "NO_SUCH_ENSEMBLE", "SPLIT_CLUSTER"];
+const finalCodes: readonly string[] = ["LOCK_LOST", "FORBIDDEN", "NO_SUCH_ENSEMBLE", "SPLIT_CLUSTER"];
 
 export class DetachedLocks {
   readonly #ensemble: EnsembleName;
@@ -84,7 +86,8 @@ export class DetachedLocks {
     // leader, and a session that expired while this process was paused.
     const round = async (request: CallOptions): Promise<LockOutcome> => {
       [renewedMs, isGranted] = [this.#ports.clock.now(), false];
-      await this.#renewSession(session, ttlMs, request);
+      // The leader refuses this if the claim has an unheard grant from before a recovery. The command drops that grant.
+      await this.#renewSession(session, { ttlMs }, request).catch(returnLoss);
       isOpen = true;
       const timeoutMs = Math.max(1, Math.min(request.timeoutMs ?? Infinity, call.leftMs));
       return this.#command(name, { do: "acquire", ...fixed, ticket }, { ...request, timeoutMs });
@@ -117,23 +120,24 @@ export class DetachedLocks {
   }
 
   /**
-   * Renews the session, and confirms at the leader that the grant still holds.
+   * Renews the session, on the condition that the grant still holds.
    * @returns the validity as counted from any moment before this call.
    * @throws QuorateError LOCK_LOST
    */
   async renew(grant: DetachedGrant, options: CallOptions): Promise<number> {
+    const { name, session, id, ttlMs } = grant;
+    const holds = { lock: checkedLockKey("lock", name), id };
     const call = new LongCall(this.#ports, options);
     try {
-      // A renewal reopens an expired session. The first check keeps that from reviving a lock whose record still names
-      // the holder, and the second one covers an expiry between the first check and the renewal.
-      await this.#confirm(grant, call);
-      const { writable } = await call.request((request) => this.#renewSession(grant.session, grant.ttlMs, request));
-      if (writable !== undefined && !coversKey(writable, grant.name))
-        throw lost(grant, "the right to write it was taken away");
-      await this.#confirm(grant, call);
-      return counted(grant.ttlMs);
+      const renewed = await call.request((request) =>
+        this.#renewSession(session, { ttlMs, holds }, request).catch(returnLoss),
+      );
+      if (renewed instanceof QuorateError) throw renewed;
+      if (renewed.isHeld !== true) await this.#checkForOlderLeader(grant, renewed, call);
+      return counted(ttlMs);
     } catch (error) {
-      throw error instanceof QuorateError && finalCodes.includes(error.code) ? lost(grant, error.message) : error;
+      if (!(error instanceof QuorateError) || !finalCodes.includes(error.code)) throw error;
+      throw requestError("LOCK_LOST", `the lock ${formatArgument(name)} is lost: ${error.message}`);
     }
   }
 
@@ -143,7 +147,7 @@ export class DetachedLocks {
       const command = { do: "release", session, id } as const;
       await new LongCall(this.#ports, options).request((request) => this.#command(name, command, request));
     } finally {
-      this.#renewSession(session, 0, { timeoutMs: withdrawTimeoutMs }).catch(() => undefined);
+      this.#renewSession(session, { ttlMs: 0 }, { timeoutMs: withdrawTimeoutMs }).catch(() => undefined);
     }
   }
 
@@ -162,18 +166,25 @@ export class DetachedLocks {
     await wait.pause(Math.min(maxMs, withdrawTimeoutMs));
   }
 
-  async #confirm(grant: DetachedGrant, call: LongCall): Promise<void> {
+  /** A leader of a release up to 0.3.0 renews without the condition. @throws QuorateError LOCK_LOST, with the reason. */
+  async #checkForOlderLeader(grant: DetachedGrant, { writable }: Renewed, call: LongCall): Promise<void> {
+    if (writable !== undefined && !coversKey(writable, grant.name))
+      throw requestError("LOCK_LOST", "the right to write it was taken away");
     const command = commandOf(this.#ensemble, "holders", checkedLockKey("lock", grant.name));
     const { epoch, holders } = await call.request((request) => this.#send<LockHolders>(command, request));
     const [grantEpoch, seq] = grant.token;
-    // The leader lists a grant from before a recovery, because it still keeps others out. But it guards no write.
-    if (isRecoveredBetween(grantEpoch, epoch)) throw lost(grant, `ensemble ${this.#ensemble} was recovered`);
+    if (isRecoveredBetween(grantEpoch, epoch))
+      throw requestError("LOCK_LOST", `ensemble ${this.#ensemble} was recovered`);
     if (!holders.some(({ token, value }) => value === grant.mark && token[0] === grantEpoch && token[1] === seq))
-      throw lost(grant, "it has expired or was released, and others may hold it now");
+      throw requestError("LOCK_LOST", lostGrant);
   }
 
-  #renewSession(session: string, ttlMs: number, options: CallOptions): Promise<Renewed> {
-    const value = writeRenewal({ ttlMs, knownGrants: [], host: this.#ports.locks.host });
+  #renewSession(
+    session: string,
+    renewal: Pick<SessionRenewal, "ttlMs" | "holds">,
+    options: CallOptions,
+  ): Promise<Renewed> {
+    const value = writeRenewal({ ...renewal, knownGrants: [], host: this.#ports.locks.host });
     return this.#send(commandOf(this.#ensemble, "renew", lockKey("session", session), { value }), options);
   }
 
@@ -195,6 +206,8 @@ function counted(ms: number): number {
   return Math.floor(countedLeaseMs(ms, defaultSettings.clockDrift));
 }
 
-function lost({ name }: DetachedClaim, why: string): QuorateError {
-  return requestError("LOCK_LOST", `the lock ${formatArgument(name)} is lost: ${why}`);
+/** Makes LOCK_LOST a result, because `LongCall.request` would repeat it as a transient error. */
+function returnLoss(error: unknown): QuorateError {
+  if (error instanceof QuorateError && error.code === "LOCK_LOST") return error;
+  throw error;
 }

@@ -166,6 +166,8 @@ export class OpenSession implements Session {
     // was granted after the response was made.
     const claims = [...this.#claims.values()];
     const { epoch, renewed } = await this.#sendRenewal(this.ttlMs, knownGrants, call).catch((error: unknown) => {
+      // The leader refuses with this code if the session has a grant from before a recovery.
+      if (error instanceof QuorateError && error.code === "LOCK_LOST") this.#endWithRecovery();
       // A doubtful error ends the session at once too, because a rebuilt cluster does not know its locks, and grants them to others.
       if (error instanceof QuorateError && !isRetryable(error)) this.#revoke(error);
       throw error;
