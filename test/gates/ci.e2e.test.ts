@@ -1,6 +1,6 @@
-/** .ci/run fails on skipped tests. */
+/** .ci/run runs every check, and fails on skipped tests. */
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
@@ -24,6 +24,11 @@ function judge(statuses: readonly string[]): Promise<{ code: number; stderr: str
     });
   });
 }
+
+it("each npm script of .ci/run is a command of its own", () => {
+  const commands = readFileSync(join(root, ".ci/run"), "utf8").matchAll(/^(?:without_skips )?npm (?:run )?(\S+)/gm);
+  expect(Array.from(commands, ([, name]) => name).join(" ")).toBe("ci check docs:api test test:rest test:upgrade");
+});
 
 describe("no-skips", () => {
   it("passes when every test passed", async () => {
