@@ -11,7 +11,7 @@ import { decodeCommit } from "#machines/protocol/operations/commit";
 import { describeKey, isLockKey, kindOfLock, nameOfLock } from "#machines/protocol/operations/lock";
 import { userKeyOf } from "#machines/protocol/operations/stored-key";
 import type { Storage } from "#machines/protocol/ports";
-import { olderUnfinishedKey } from "../backup/restore-mark.ts";
+import { filledMark, olderUnfinishedKey } from "../backup/restore-mark.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import { shardIn } from "../rpc/tags.ts";
 
@@ -43,9 +43,7 @@ export class ShardKeys {
   #check({ id, ensemble }: PeerHost, shards: readonly EnsembleName[], key: string): string | null {
     const owner = shardIn(shards, isLockKey(key) ? nameOfLock(key) : userKeyOf(key));
     if (owner === ensemble) return null;
-    // A restore writes its marker and the receipts of counters into each shard.
-    if (key.startsWith(olderUnfinishedKey) || (isLockKey(key) && kindOfLock(key) === null) || this.#has(id, key))
-      return null;
+    if (isWrittenToEachShard(key) || this.#has(id, key)) return null;
     return `${describeKey(key)} belongs to the shard ${owner}: nothing was written. Use the keyspace instead of ${ensemble}`;
   }
 
@@ -68,4 +66,10 @@ export class ShardKeys {
     this.#shards.set(peer, shards);
     return shards;
   }
+}
+
+/** A restore writes its two marks and the receipts of counters into each shard. */
+function isWrittenToEachShard(key: string): boolean {
+  if (!isLockKey(key)) return key.startsWith(olderUnfinishedKey);
+  return kindOfLock(key) === null || nameOfLock(key) === filledMark;
 }

@@ -122,16 +122,24 @@ it("a lost shard is left out of a backup, emptied, and restored beside its clien
 });
 
 /** Saves a keyspace, loses a shard, and starts it again without data. */
-async function emptiedShard() {
+async function emptiedShard(index = 0) {
   const cluster = await KeyspaceCluster.of(3, 1);
-  const only = ["k__shard0of3"];
-  const name = (await cluster.fill(20)).find((key) => shardIn([true, false, false], key)) ?? "";
+  const shard = `k__shard${index}of3`;
+  const only = [shard];
+  const name = (await cluster.fill(20)).find((key) => shardIn([0, 1, 2], key) === index) ?? "";
   await cluster.result(cluster.store.semaphore(name, 1).resize(4));
   const restore = await save(cluster, { ensembles: ["k"] });
-  cluster.crash("n1");
-  await cluster.result(cluster.commands.recoverEmpty("k__shard0of3", "n2"));
+  cluster.crash(`n${index + 1}`);
+  await cluster.result(cluster.commands.recoverEmpty(shard, `n${((index + 1) % 3) + 1}`));
   return { cluster, name, restore: (plan: RestoreOptions) => restore({ only, ...plan }) };
 }
+
+it.each([1, 2])("shard %i is filled too, although the name of the restore's mark belongs to shard 0", async (index) => {
+  const { cluster, name, restore } = await emptiedShard(index);
+  await restore({ merge: true });
+  expect(await cluster.result(cluster.store.get(name))).toBeDefined();
+  await expect(restore({ merge: true })).rejects.toThrow("has already filled");
+});
 
 it.each([true, false])("a shard that was filled with merge: %s takes no further merge", async (merge) => {
   const { cluster, name, restore } = await emptiedShard();
