@@ -73,7 +73,7 @@ export const procedures = {
   wipes: ["wipe"],
   expiry: ["leaderStepsDown", "leaderStops", "leaderCrashes", "leaderIsCut", "leaderSleeps", "allCrash", "allStop"],
   placement: ["grow", "flap", "outage", "rootLeaderOutage", "outageInMove", "death", "diskFills"],
-  operator: ["join", "decommission", "backup", "restore", "recover"],
+  operator: ["join", "decommission", "backup", "restore", "recover", "lostShard"],
 } as const;
 export const procedureKinds: readonly FaultKind[] = Object.values(procedures).flat();
 export type FaultKind =
@@ -83,7 +83,7 @@ export type FaultKind =
   | "handovers";
 export const allFaultKinds: readonly FaultKind[] = [...faultKinds, ...applicationKinds, "handovers", ...procedureKinds];
 /** The faults under which every acknowledged write must survive. */
-export const losslessKinds = allFaultKinds.filter((kind) => kind !== "restore" && kind !== "recover");
+export const losslessKinds = allFaultKinds.filter((kind) => !["restore", "recover", "lostShard"].includes(kind));
 
 /** The time after which the cluster has formed and has a leader. */
 export const warmUpMs = 1500;

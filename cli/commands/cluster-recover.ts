@@ -5,7 +5,7 @@ import { messageOf } from "#common/realms";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { formatList } from "#machines/protocol/cluster/root-operations";
 import { nodeOf } from "#machines/protocol/identifiers";
-import { planEmptyRecoveries, planRecoveries, type Recovery } from "#services/client/recovery-plan";
+import { planAllRecoveries, planRecoveries, type Recovery } from "#services/client/recovery-plan";
 import { internalsOf } from "#services/cluster/client-internals";
 import { showText } from "#services/rpc/values/value-text";
 import type { QuorateClient } from "#services/types/public-types";
@@ -99,24 +99,17 @@ async function recoverAll(client: QuorateClient, options: ClusterFlags, terminal
   const status = await client.status(within(timeout));
   if (node !== undefined && !status.nodes.includes(node))
     throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster: ${status.nodes.join(", ")} are`);
-  const found = planRecoveries(status, node);
-  const kept = [...(found.withoutCopy.length === 0 ? [] : await internalsOf(client.admin).keptCopies(within(timeout)))];
-  const candidates = new Map(kept.filter(([one]) => status.nodes.includes(one) && one === (node ?? one)));
+  const lacksCopies = planRecoveries(status, node).withoutCopy.length > 0;
+  const kept = lacksCopies ? [...(await internalsOf(client.admin).keptCopies(within(timeout)))] : [];
+  const empties = options.empty === true;
+  const { recoveries, withoutCopy } = planAllRecoveries(status, new Map(kept), { only: node, empties });
+  const emptied = recoveries.flatMap(({ ensemble, isEmpty }) => (isEmpty === true ? ensemble : []));
   const lost = planRecoveries(status).withoutCopy;
-  // The root ensemble needs no copy, because every node has the cluster state.
-  const root = lost.includes(rootEnsemble) ? [...candidates.keys()].sort().slice(0, 1) : [];
-  const emptied = planEmptyRecoveries(
-    options.empty === true ? lost.filter((name) => name !== rootEnsemble) : [],
-    candidates,
-  );
-  const emptiedNames = emptied.map(({ ensemble }) => ensemble);
-  const recoveries = [...root.map((one) => ({ ensemble: rootEnsemble, node: one })), ...found.recoveries, ...emptied];
-  const withoutCopy = found.withoutCopy.filter((name) => !recoveries.some(({ ensemble }) => ensemble === name));
   if (recoveries.length + withoutCopy.length === 0)
     throw new QuorateError("INVALID_ARGUMENT", "no ensemble has lost its majority: there is nothing to recover");
   const warning =
     `this makes one node the only member of ${formatList(recoveries.map(({ ensemble }) => ensemble))}, with the data that it has. ` +
-    (emptied.length > 0 ? `All data of ${formatList(emptiedNames)} is given up. ` : "") +
+    (emptied.length > 0 ? `All data of ${formatList(emptied)} is given up. ` : "") +
     "Writes that only the other members held are lost, and deleted keys can return. Do it only when those are gone for good.";
   if (yes !== true && recoveries.length > 0) await warn(terminal, warning);
   const failures = await recoverEach(client, recoveries, options, new Progress(terminal, options));
@@ -138,7 +131,7 @@ async function recoverAll(client: QuorateClient, options: ClusterFlags, terminal
   }
   const rows = recoveries.map((one) => [one.ensemble, one.node]);
   const next = "Placed ensembles get their replicas back by themselves. quorate cluster health names the pinned ones.";
-  const restore = emptied.length > 0 ? `${restoreAdvice(emptiedNames)}\n` : "";
+  const restore = emptied.length > 0 ? `${restoreAdvice(emptied)}\n` : "";
   return { data: recoveries, words: `${table([["RECOVERED", "ON"], ...rows])}${next}\n${restore}` };
 }
 

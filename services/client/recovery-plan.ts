@@ -1,4 +1,5 @@
 /** Finds the ensembles that have lost their majority, and the copy from which each can be recovered. */
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { type EnsembleName, type NodeName, peerLabel } from "#machines/protocol/identifiers";
 import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 
@@ -34,10 +35,33 @@ export const lostMajority =
   "has no leader, because too few of its members answer: start them, or see quorate cluster recover if they are lost for good";
 
 /**
+ * Adds the ensembles of which no copy answers to a plan, and puts the root ensemble first. The root ensemble needs no
+ * copy, because every node has the cluster state. Any other one is added only if `empties` is true.
+ * @param kept the ensembles of which each answering node keeps a copy without running a peer.
+ */
+export function planAllRecoveries(
+  status: ClusterStatus,
+  kept: ReadonlyMap<NodeName, readonly EnsembleName[]>,
+  { only, empties }: { readonly only?: NodeName | undefined; readonly empties: boolean },
+): RecoveryPlan {
+  const found = planRecoveries(status, only);
+  const candidates = new Map([...kept].filter(([node]) => status.nodes.includes(node) && node === (only ?? node)));
+  const lost = planRecoveries(status).withoutCopy;
+  const root = lost.includes(rootEnsemble) ? [...candidates.keys()].sort().slice(0, 1) : [];
+  const recoveries = [
+    ...root.map((node) => ({ ensemble: rootEnsemble, node })),
+    ...found.recoveries,
+    ...planEmptyRecoveries(empties ? lost.filter((name) => name !== rootEnsemble) : [], candidates),
+  ].sort((a, b) => Number(b.ensemble === rootEnsemble) - Number(a.ensemble === rootEnsemble));
+  const withoutCopy = found.withoutCopy.filter((name) => !recoveries.some(({ ensemble }) => ensemble === name));
+  return { recoveries, withoutCopy };
+}
+
+/**
  * Spreads the ensembles that have no copy over the nodes. A node that keeps an older copy of one is not chosen for it.
  * @param kept the ensembles of which each candidate keeps a copy.
  */
-export function planEmptyRecoveries(
+function planEmptyRecoveries(
   ensembles: readonly EnsembleName[],
   kept: ReadonlyMap<NodeName, readonly EnsembleName[]>,
 ): Recovery[] {

@@ -11,7 +11,7 @@ import { Turns } from "./locks/turns.ts";
 
 /** A restore or a recovery, which takes acknowledged writes back by design. */
 export interface Loss {
-  /** Whether a new cluster has replaced the old one, so that clients must connect again. */
+  /** Whether data has come back from a backup. The operator stops the clients for that, and starts them again. */
   readonly isRebuilt: boolean;
   /** Each key whose newest write is gone, as `ENSEMBLE/KEY`. No checker excuses any other. */
   readonly keys: ReadonlySet<string>;

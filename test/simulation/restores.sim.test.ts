@@ -19,3 +19,12 @@ it("a removal that a left-out copy blocks ends after the remedy that its error n
   expect(violations).toEqual([]);
   expect(stats.faults).toMatchObject({ recover: 1, decommission: 2 });
 });
+
+it("a restore that leaves out entries of a lost shard is caught, in a seed that passes without that bug", async () => {
+  const run = () => runAlone("operator", { seed: 1, store: "keyspace", nemesis: ["lostShard"] });
+  const sound = await run();
+  expect(sound.violations).toEqual([]);
+  expect(sound.counts["lostKeys"]).toBeGreaterThan(0);
+  vi.spyOn(SortedSpool.prototype, "set").mockReturnValue();
+  expect((await run()).violations[0]).toMatchObject({ judge: "durability", what: expect.stringMatching(/is lost$/) });
+});

@@ -1,28 +1,38 @@
 /**
  * The workload `operator` follows the procedures of the manual: it adds and removes nodes, takes backups, restores a
- * lost cluster, and recovers ensembles that have lost their majority. It reads from the disks which writes that has
- * really lost, and tells the other workloads.
+ * lost cluster or a lost shard, and recovers ensembles that have lost their majority. It reads from the disks which
+ * writes that has really lost, and tells the other workloads.
  */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
-import { planRecoveries, type Recovery } from "#services/client/recovery-plan";
+import type { RestorePlan } from "#services/backup/restore";
+import { planAllRecoveries, type Recovery } from "#services/client/recovery-plan";
+import { internalsOf } from "#services/cluster/client-internals";
 import { ensembleName } from "../../cluster.ts";
-import { type Fault, procedures } from "../../faults.ts";
+import { type Fault, type FaultKind, procedures } from "../../faults.ts";
+import type { Setup } from "../../plan.ts";
 import type { SeededRandom } from "../../random.ts";
 import { spread } from "../draws.ts";
 import { EntryHistory } from "../entries.ts";
 import { placementSettings, plainFaults, replicas, Roster, spareNodes } from "../placement/roster.ts";
 import type { Stage } from "../stage.ts";
-import type { Workload, WorkloadKind } from "../workload.ts";
+import type { DrawnFault, Workload, WorkloadKind } from "../workload.ts";
 import { read, restore, save } from "./saved-cluster.ts";
 
 export const operator: WorkloadKind = {
   brings: procedures.operator,
   tolerates: [...plainFaults, ...procedures.placement],
   shape: () => ({ spareNodes, settings: placementSettings }),
-  plan: (random, kinds, setup) => spread(random, kinds, setup, random.between(2, 3)),
+  plan,
   create: (stage) => new Operator(stage),
 };
+
+/** A lost shard needs a spare node, so a run has it at most once in each half minute. */
+function plan(random: SeededRandom, kinds: readonly FaultKind[], setup: Setup): DrawnFault[] {
+  const others = kinds.filter((kind) => kind !== "lostShard");
+  const drawn = others.length === 0 ? [] : spread(random, others, setup, random.between(2, 3));
+  const losesShard = kinds.includes("lostShard") && (others.length === 0 || random.chance(0.4));
+  return losesShard ? [...drawn, ...spread(random, ["lostShard"], setup, 1)] : drawn;
+}
 
 /** The version of each key's newest write, by `ENSEMBLE/KEY`. */
 type Versions = ReadonlyMap<string, string>;
@@ -60,6 +70,7 @@ class Operator implements Workload {
   async perform({ kind }: Fault, random: SeededRandom): Promise<boolean> {
     if (kind === "join") return this.#roster.join();
     if (kind === "decommission") return this.#decommission(random);
+    if (kind === "lostShard") return this.#loseShard(random);
     if (kind === "backup") await this.#backUp();
     else if (kind === "restore") await this.#restore(random);
     else await this.#recover(random);
@@ -109,10 +120,17 @@ class Operator implements Workload {
     await waits.untilStatus(client(), "the new cluster forms", ({ health }) =>
       health?.healthy === true ? "" : JSON.stringify(health),
     );
+    await this.#restoreFile(file, {});
+    await this.#endLoss(true, lost);
+  }
+
+  async #restoreFile(file: string, options: RestorePlan): Promise<void> {
+    const { waits, client } = this.#roster;
     const checked = await read(file);
     let attempts = 0;
-    await waits.ask(client(), "the restore", () => restore(client(), checked, (attempts += 1) > 1));
-    await this.#endLoss(true, lost);
+    await waits.ask(client(), "the restore", () =>
+      restore(client(), checked, { ...options, continue: (attempts += 1) > 1 }),
+    );
   }
 
   /** Two members of an ensemble are lost, while the third is behind. The operator runs `recover --all`. */
@@ -131,20 +149,63 @@ class Operator implements Workload {
     cluster.start(survivor);
     await waits.until("the other faults end", () => stage.areNodesLeftAlone);
     await waits.pass(2000);
+    const { lost } = await this.#recoverAll(victims);
+    await this.#endLoss(false, lost);
+  }
+
+  /** All members of a shard are lost. The operator runs `recover --all --empty`, and then `restore --only --merge`. */
+  async #loseShard(random: SeededRandom): Promise<boolean> {
+    const [stage, roster] = [this.#stage, this.#roster];
+    const [{ cluster }, { waits }] = [stage, roster];
+    if (!roster.canLoseNode) return false;
+    await roster.growTo(replicas + random.between(1, 2));
+    if (this.#saved === undefined) await this.#backUp();
+    await waits.pass(random.between(0, 2500));
+    await waits.until("the other faults end", () => stage.areNodesLeftAlone);
+    await roster.untilWhole();
+    const [saved, victims] = [this.#saved, cluster.membersOf(cluster.home)];
+    if (saved === undefined || victims.length === 0) return false;
+    this.#saved = undefined;
+    this.#beginLoss(true);
+    for (const name of victims) cluster.retire(name);
+    await waits.until("the other faults end", () => stage.areNodesLeftAlone);
+    await waits.pass(2000);
+    const { lost, emptied } = await this.#recoverAll(victims, saved.versions);
+    await this.#restoreFile(saved.file, { only: emptied, merge: true });
+    await this.#endLoss(true, lost);
+    return true;
+  }
+
+  /**
+   * Recovers each ensemble that has lost its majority, and starts the lost nodes with empty disks.
+   * @param saved the writes of a backup. With them, an ensemble without a copy is emptied.
+   */
+  async #recoverAll(
+    victims: readonly NodeName[],
+    saved?: Versions,
+  ): Promise<{ readonly lost: ReadonlySet<string>; readonly emptied: readonly string[] }> {
+    const [{ cluster }, { waits, client }] = [this.#stage, this.#roster];
     let recoveries: readonly Recovery[] = [];
-    await waits.ask(client(), "the status", async () => ({ recoveries } = planRecoveries(await client().api.status())));
+    await waits.ask(client(), "the status", async (admin) => {
+      const status = await client().api.status();
+      const kept = saved === undefined ? new Map() : await internalsOf(admin).keptCopies();
+      ({ recoveries } = planAllRecoveries(status, kept, { empties: saved !== undefined }));
+    });
+    const emptied = recoveries.flatMap(({ ensemble, isEmpty }) => (isEmpty === true ? ensemble : []));
     const isKept = (ensemble: string, node: NodeName): boolean =>
-      (recoveries.find((one) => one.ensemble === ensemble)?.node ?? node) === node;
-    const lost = changed(cluster.ledger.versions(), cluster.ledger.versions(isKept));
-    const rank = ({ ensemble }: Recovery): number => (ensemble === rootEnsemble ? 0 : 1);
-    for (const { ensemble, node } of recoveries.toSorted((a, b) => rank(a) - rank(b)))
-      await waits.ask(client(), `the recovery of ${ensemble}`, (admin) => admin.recover(ensemble, node));
+      !emptied.includes(ensemble) && (recoveries.find((one) => one.ensemble === ensemble)?.node ?? node) === node;
+    const restored = [...(saved ?? [])].filter(([key]) => emptied.some((name) => key.startsWith(`${name}/`)));
+    const lost = changed(cluster.ledger.versions(), new Map([...cluster.ledger.versions(isKept), ...restored]));
+    for (const { ensemble, node, isEmpty } of recoveries)
+      await waits.ask(client(), `the recovery of ${ensemble}`, (admin) =>
+        isEmpty === true ? internalsOf(admin).recoverEmpty(ensemble, node) : admin.recover(ensemble, node),
+      );
     cluster.members = [...cluster.present, ...victims];
     for (const name of victims) {
       cluster.replaceDisk(name);
       cluster.admit(name);
     }
-    await this.#endLoss(false, lost);
+    return { lost, emptied };
   }
 
   #beginLoss(isRebuilt: boolean): void {

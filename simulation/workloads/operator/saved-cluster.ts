@@ -4,7 +4,7 @@ import { optionWording } from "#services/backup/call-options";
 import { type BackupLine, type CheckedBackup, openBackup } from "#services/backup/file-format";
 import type { Job } from "#services/backup/job";
 import type { Output } from "#services/backup/output-file";
-import { restoreFrom } from "#services/backup/restore";
+import { restoreFrom, type RestorePlan } from "#services/backup/restore";
 import { clusterName, type SimulatedClient } from "../../cluster.ts";
 
 function jobOf({ clock }: SimulatedClient): Job {
@@ -34,8 +34,8 @@ export async function read(file: string): Promise<CheckedBackup> {
   return { ...checked, sha256: "0".repeat(64), lines: () => each(lines) };
 }
 
-export function restore(client: SimulatedClient, file: CheckedBackup, isRepeated: boolean): Promise<unknown> {
-  return restoreFrom(client.api, file, { continue: isRepeated }, jobOf(client));
+export function restore(client: SimulatedClient, file: CheckedBackup, plan: RestorePlan): Promise<unknown> {
+  return restoreFrom(client.api, file, plan, jobOf(client));
 }
 
 async function* each<T>(items: readonly T[]): AsyncGenerator<T> {
