@@ -18,6 +18,6 @@ export function formatHeadline(runs: readonly PartResult[]): string | undefined 
   if (rows.length === 0) return undefined;
   const titles = used.flatMap((run) => Object.entries(run.titles)).filter(([name]) => durableSystems.includes(name));
   const note =
-    "Each system has three members, and values have 128 bytes. JetStream's gets are not linearizable. A dash means not measured.";
+    "Each system has three members. Values have 128 bytes, and requests cycle through 1,000 keys unless a row says otherwise.\nJetStream's gets are not linearizable. A dash means not measured.";
   return `${formatTable(rows, Object.fromEntries(titles))}\n\n${describeSetup(used)}\n${note}`;
 }
