@@ -135,7 +135,7 @@ class Operator implements Workload {
 
   /** Two members of an ensemble are lost, while the third is behind. The operator runs `recover --all`. */
   async #recover(random: SeededRandom): Promise<void> {
-    const [stage, { waits, client }] = [this.#stage, this.#roster];
+    const [stage, { waits }] = [this.#stage, this.#roster];
     const { cluster } = stage;
     // The manual has the operator start all remaining nodes first, so no other fault may keep one down.
     await waits.until("the other faults end", () => stage.areNodesLeftAlone);
