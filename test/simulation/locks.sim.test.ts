@@ -6,7 +6,10 @@ import "#services/features/locks/client/locks";
 import { expect, it } from "vitest";
 import type { Lock } from "#services/types/public-types";
 import type { SimulatedClient } from "#simulation/cluster";
+import { calmDisk } from "#simulation/disk";
+import { calmNetwork } from "#simulation/network";
 import { streamOf } from "#simulation/random";
+import { type Schedule, simulate } from "#simulation/run";
 import { sized } from "#test/support/short-run";
 import { Script } from "../planted/script.ts";
 import { Story } from "../scenarios/story.ts";
@@ -87,3 +90,36 @@ it(
     expect(all).toBeGreaterThan(20 * seeds);
   },
 );
+
+/** This is the schedule of seed 4910759, reduced to the fault that made it fail. What a seed draws can change. */
+it("a node that restarts with short timeouts deposes no leader, so a dead holder's lock ends", async () => {
+  const members = ["n1", "n2", "n3", "n4", "n5"];
+  const slow = { tickMs: 200, followerTimeoutMs: 800, leaseMs: 783, quorumTimeoutMs: 1500, electionJitterMs: 25 };
+  const fast = { tickMs: 40, followerTimeoutMs: 160, leaseMs: 120, quorumTimeoutMs: 120, electionJitterMs: 60 };
+  const schedule: Schedule = {
+    setup: {
+      ...{ nodes: 5, firstMembers: members, members, clients: 1, sharers: 3, keys: ["k0"], endMs: 6300 },
+      settings: { ...slow, restartMaxMs: 2000, requestTimeoutMs: 5000, directoryAgeMs: 800 },
+      nodeSettings: {},
+      network: calmNetwork,
+      disk: calmDisk,
+      variesStores: true,
+    },
+    faults: [
+      {
+        id: 2,
+        kind: "settings",
+        atMs: 2869,
+        forMs: 656,
+        nodes: ["n4"],
+        amount: 0,
+        settings: { ...fast, probeDelayMs: 40 },
+      },
+    ],
+    operations: [],
+  };
+  const { violations, stats } = await simulate({ seed: "4910759", fixed: true, schedule });
+  expect(violations).toEqual([]);
+  expect(stats.faults.settings).toBe(1);
+  expect(stats.epochs).toBeLessThan(5);
+});
