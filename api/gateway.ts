@@ -7,6 +7,15 @@ import { serveGateway } from "./wiring/gateway-wiring.ts";
 import { findTestCluster } from "./wiring/test-clusters.ts";
 import { checkClientOptions, refuse } from "./wiring/validate.ts";
 
+/** The options of `startGateway`. */
+export interface GatewayOptions extends ClientOptions {
+  /**
+   * The size limit of a reply whose request names none, in bytes from 1,024. Set it to the lowest `max_payload` of your
+   * leaf nodes. Default: QUORATE_MAX_REPLY_BYTES, or else the server's `max_payload`.
+   */
+  readonly maxReplyBytes?: number | undefined;
+}
+
 /** A running gateway. */
 export interface Gateway {
   /** Takes no more requests, answers those in progress, and closes the gateway's own connections. */
@@ -26,8 +35,8 @@ export interface Gateway {
  * const gateway = await startGateway({ cluster: "shop", servers: "nats://127.0.0.1:4222" });
  * await gateway.stop();
  */
-export async function startGateway(options: WithServers<ClientOptions>): Promise<Gateway> {
-  checkClientOptions(options, "startGateway");
+export async function startGateway(options: WithServers<GatewayOptions>): Promise<Gateway> {
+  checkClientOptions(options, "startGateway", ["maxReplyBytes"]);
   if (findTestCluster(options) !== undefined) refuse("a gateway needs a NATS server, and a test cluster has none");
   return serveGateway(options, logOf(options.log));
 }

@@ -11,7 +11,7 @@ import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { valueJson } from "#services/rpc/values/value-text";
 import { drawId } from "#services/runtime/draw-id";
-import { fromTagged, isPlainJson, toTagged } from "#services/transfer/tagged-json";
+import { fromTagged, isPlainJson, toTagged, type Warn } from "#services/transfer/tagged-json";
 import type { CallOptions, CommitOptions, WriteOptions } from "#services/types/public-types";
 import { claimOf, grantIn, lockText } from "./lock-text.ts";
 import { entryText, Page, type Reply, tooLarge } from "./replies.ts";
@@ -32,6 +32,8 @@ export interface CallContext {
   readonly waitedMs: number;
   /** Gives up the call's slot for a page (page-slots.ts) before the call ends. */
   readonly freeSlot: () => void;
+  /** Adds a warning to the reply. */
+  readonly warn: Warn;
   recordsOf(kind: string): Records;
 }
 
@@ -68,13 +70,26 @@ export const handlers: Readonly<Record<CallName, Handler>> = {
     return text;
   },
   put: async (request: Guarded & Write, context) =>
-    written(await context.store.data.put(request.key, valueIn(request), await writeOptions(request, context))),
+    written(
+      await context.store.data.put(request.key, valueIn(request, context.warn), await writeOptions(request, context)),
+    ),
   create: async (request: Guarded & Write, context) =>
-    written(await context.store.data.create(request.key, valueIn(request), await writeOptions(request, context))),
+    written(
+      await context.store.data.create(
+        request.key,
+        valueIn(request, context.warn),
+        await writeOptions(request, context),
+      ),
+    ),
   update: async (request: Guarded & Write & { readonly version: string }, context) => {
     const { key, version } = request;
     return written(
-      await context.store.data.update(key, version, valueIn(request), await writeOptions(request, context)),
+      await context.store.data.update(
+        key,
+        version,
+        valueIn(request, context.warn),
+        await writeOptions(request, context),
+      ),
     );
   },
   delete: remove,
@@ -108,7 +123,7 @@ export const handlers: Readonly<Record<CallName, Handler>> = {
     context,
   ) => {
     const { name, id, once } = request;
-    const event = request.type === "tagged" ? fromTagged(request.event) : request.event;
+    const event = request.type === "tagged" ? fromTagged(request.event, context.warn) : request.event;
     checkKindName(name);
     await post(context.recordsOf(name), checkedAddress(id), event, new Call(context.clock, timeoutOf(request)), {
       once,
@@ -166,7 +181,7 @@ async function list(request: Paged, { store, maxBytes }: CallContext): Promise<s
 const versionBytes = 24;
 
 async function commit(request: Guarded & JsonCommit, context: CallContext): Promise<string> {
-  const parts = commitParts(request);
+  const parts = commitParts(request, context.warn);
   const atomic = addParts(context.store.data.atomic(), parts);
   let replyBytes = versionBytes;
   for (const { key, isDelete } of parts.writes)

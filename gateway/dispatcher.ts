@@ -13,7 +13,7 @@ import { maxMessageBytes, maxWaitingCalls } from "./limits.ts";
 import { endOfOutage, endsClient, probeMs } from "./outage.ts";
 import { PageSlots } from "./page-slots.ts";
 import { readJson } from "./read-json.ts";
-import { busy, errorReply, type Reply, stopping, tooLarge } from "./replies.ts";
+import { busy, errorReply, type Reply, stopping, tooLarge, withWarnings } from "./replies.ts";
 import { type CallName, callNames, callSchemas, isCallName } from "./schema.ts";
 import { openStore } from "./store.ts";
 import { type User, Users } from "./users.ts";
@@ -25,6 +25,8 @@ export interface DispatcherPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
+  /** The size limit of a reply whose request has no `maxReplyBytes`. */
+  readonly maxReplyBytes?: number | undefined;
   /** Called when `isServing` has changed. */
   readonly onServing?: (isServing: boolean) => void;
 }
@@ -86,7 +88,8 @@ export class Dispatcher {
    */
   async answer(user: string, call: string, body: Uint8Array, maxPayload: number, waitedMs = 0): Promise<Reply> {
     const startMs = this.#ports.clock.now() - waitedMs;
-    let maxBytes = Math.min(maxPayload, maxMessageBytes);
+    const serverBytes = Math.min(maxPayload, maxMessageBytes);
+    let maxBytes = Math.min(serverBytes, this.#ports.maxReplyBytes ?? Infinity);
     this.#open += 1;
     try {
       if (user === nodesUser)
@@ -95,7 +98,7 @@ export class Dispatcher {
       if (body.length > maxMessageBytes) throw invalid(`a request has at most ${maxMessageBytes} bytes`);
       const request = readJson(body) as Request;
       validate(callSchemas[call].request, request);
-      maxBytes = Math.min(maxBytes, request.maxReplyBytes ?? Infinity);
+      maxBytes = Math.min(serverBytes, request.maxReplyBytes ?? maxBytes);
       const admitted = { user, call, request, maxBytes, startMs };
       const result = await this.#runAs(user, body.length, (state) =>
         (request.waitMs ?? 0) > 0
@@ -187,9 +190,12 @@ export class Dispatcher {
     const isPaged = call === "list" || call === "changes";
     const freeSlot = isPaged ? await this.#slots.take(user, request.ensemble, deadlineMs) : (): void => undefined;
     const waitedMs = clock.now() - startMs;
-    const context = { user, store, maxBytes, clock, random, stopping: signal, waitedMs, freeSlot, recordsOf };
+    const warnings = new Set<string>();
+    const warn = (text: string): void => void warnings.add(text);
+    const context = { user, store, maxBytes, clock, random, stopping: signal, waitedMs, freeSlot, warn, recordsOf };
     try {
-      return await handlers[call](remainderOf(request, waitedMs) as never, context);
+      const result = await handlers[call](remainderOf(request, waitedMs) as never, context);
+      return warnings.size > 0 && typeof result === "string" ? withWarnings(result, [...warnings], maxBytes) : result;
     } finally {
       freeSlot();
     }

@@ -10,6 +10,8 @@ export interface Reply {
   readonly body: string;
   /** The values of the two error headers of NATS services. */
   readonly error?: { readonly status: number; readonly text: string };
+  /** What the call has changed in a value. */
+  readonly warnings?: readonly string[];
   /** Frees what the reply grants. Call it only if the reply has certainly reached nobody. */
   readonly undelivered?: () => void;
 }
@@ -42,6 +44,12 @@ export function entryText(entry: Entry<unknown>, maxBytes: number, wrap = (json:
   const text = JSON.stringify(wrap(record));
   if (record.type !== "tagged" || Buffer.byteLength(text) <= maxBytes) return text;
   return JSON.stringify(wrap({ ...record, type: "tagged-text", value: taggedText(record.value) }));
+}
+
+/** Adds the field `warnings` to the reply of a write, if there is room. The write is applied, so this must not fail. */
+export function withWarnings(body: string, warnings: readonly string[], maxBytes: number): Reply {
+  const longer = JSON.stringify({ ...(JSON.parse(body) as object), warnings });
+  return { body: Buffer.byteLength(longer) <= maxBytes ? longer : body, warnings };
 }
 
 export function busy(limit: string): QuorateError {

@@ -47,7 +47,7 @@ export const commonFields = {
     minimum: 1,
     maximum: maxWaitMs,
   }),
-  maxReplyBytes: integer("The `max_payload` of your NATS server, if it is lower than that of the gateway's.", {
+  maxReplyBytes: integer("The `max_payload` of your NATS server. It replaces the gateway's own setting.", {
     minimum: minReplyBytes,
   }),
 };
@@ -73,7 +73,10 @@ const lock = text("The `lock` of `acquire`.");
 const validForMs = integer("How long the lock is yours, counted from the moment when you sent the request.");
 const actor = { name: text("The kind of actor: the `name` of `durable`, or the machine's id."), id: text("Its id.") };
 const waitMs = (description: string): Schema => integer(description, { minimum: 0, maximum: maxWaitMs, default: 0 });
-const written = open({ version: text("The entry's new version.") });
+const warned = {
+  warnings: arrayOf({ type: "string" }, "What was changed in a value, such as the microseconds of a date."),
+};
+const written = open({ version: text("The entry's new version.") }, warned);
 
 export const entrySchema = open(
   { key, value, version: text("It changes with each write. Compare it only for equality.") },
@@ -175,7 +178,7 @@ export const callSchemas = {
   commit: {
     summary: "Applies all writes if all checks hold, and else fails with `PRECONDITION_FAILED`.",
     request: request({}, { ...commitSchema.properties, guard }),
-    reply: open({ versions: { type: "object", description: "The new version of each key that was put." } }),
+    reply: open({ versions: { type: "object", description: "The new version of each key that was put." } }, warned),
   },
   changes: {
     summary: "Follows a prefix: first the present entries, then `synced`, then the changes.",
@@ -233,7 +236,7 @@ export const callSchemas = {
         type: { type: "string", enum: ["json", "tagged"], description: "How `event` is written. Default: `json`." },
       },
     ),
-    reply: open({}),
+    reply: open({}, warned),
   },
   "actor-get": {
     summary: "Reads a durable actor, or waits for its next snapshot.",

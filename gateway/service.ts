@@ -185,6 +185,8 @@ export class Service {
     const durationMs = clock.now() - startMs;
     if (this.#stopping !== undefined && call === "acquire" && result.error?.status === statuses.UNAVAILABLE)
       return void this.#passing.push(this.#passOn({ ...incoming, waitedMs: waitedMs + durationMs }, result));
+    // A released program does not look for warnings in a reply.
+    for (const warning of result.warnings ?? []) this.#warn(warning, { user, call }, user);
     const sent = this.#unsent.send(call, result, (reply) => this.#reply(inbox, reply));
     return this.#discovery.record(call, sent, durationMs);
   }
@@ -206,9 +208,9 @@ export class Service {
   #reply(inbox: string, { body, error, undelivered }: Reply): void {
     invariant(error === undefined || undelivered === undefined, "an error grants nothing");
     const bytes = Buffer.from(body);
-    if (bytes.length > pageBytes)
+    if (bytes.length > pageBytes && this.#ports.maxReplyBytes === undefined)
       this.#warn(
-        "a reply exceeds 1 MiB: a caller on a leaf node with a lower max_payload must set maxReplyBytes",
+        "a reply exceeds 1 MiB, which cuts the link to a leaf node with a lower max_payload: set QUORATE_MAX_REPLY_BYTES",
         {},
         "",
       );

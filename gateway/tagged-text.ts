@@ -3,7 +3,7 @@
  * request that has written them, and no parser of the reply can round them.
  */
 import { invalid } from "#services/rpc/arguments";
-import { fromTagged } from "#services/transfer/tagged-json";
+import { fromTagged, type Warn } from "#services/transfer/tagged-json";
 import { readJson } from "./read-json.ts";
 
 /** The pattern cannot match within a string, where quotes are escaped. The content of `$object` is no tag. */
@@ -17,8 +17,8 @@ export function taggedText(tagged: unknown): string {
 }
 
 /** @throws QuorateError INVALID_ARGUMENT */
-export function fromTaggedText(text: unknown): unknown {
+export function fromTaggedText(text: unknown, warn: Warn): unknown {
   if (typeof text !== "string" || !text.isWellFormed() || text === "")
     throw invalid("a value of the type tagged-text must be a string of JSON");
-  return fromTagged(readJson(Buffer.from(text), "the tagged-text")) ?? null;
+  return fromTagged(readJson(Buffer.from(text), "the tagged-text"), warn) ?? null;
 }

@@ -2,6 +2,7 @@
 import { durationMsOf } from "#common/input/units";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { valueOf } from "#services/transfer/records";
+import type { Warn } from "#services/transfer/tagged-json";
 import type { Atomic } from "#services/types/public-types";
 import { fromTaggedText } from "./tagged-text.ts";
 
@@ -30,8 +31,8 @@ export interface CommitParts {
   }[];
 }
 
-export function valueIn({ value, type = "json" }: Write): unknown {
-  return type === "tagged-text" ? fromTaggedText(value) : valueOf(value, type, false);
+export function valueIn({ value, type = "json" }: Write, warn: Warn): unknown {
+  return type === "tagged-text" ? fromTaggedText(value, warn) : valueOf(value, type, false, warn);
 }
 
 /** @param field names `ttlMs` in an error. */
@@ -43,13 +44,13 @@ export function expiryOf({ ttlMs: given }: Write, field = "ttlMs"): { readonly t
 }
 
 /** @throws QuorateError INVALID_ARGUMENT */
-export function commitParts({ checks = [], writes = [] }: JsonCommit): CommitParts {
+export function commitParts({ checks = [], writes = [] }: JsonCommit, warn: Warn): CommitParts {
   const decoded = writes.map((write, index) => {
     const { key, value, type, ttlMs, delete: isDelete = false } = write;
     if (isDelete ? [value, type, ttlMs].some((field) => field !== undefined) : value === undefined)
       throw invalid(`"writes[${index}]" needs either a "value", which may have a "ttlMs", or "delete": true`);
     if (isDelete) return { key, isDelete };
-    return { key, isDelete, value: valueIn(write), ...expiryOf(write, `writes[${index}].ttlMs`) };
+    return { key, isDelete, value: valueIn(write, warn), ...expiryOf(write, `writes[${index}].ttlMs`) };
   });
   return { checks, writes: decoded };
 }

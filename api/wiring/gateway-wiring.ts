@@ -1,5 +1,7 @@
 /** Gives a gateway its connection to NATS, and a client for each user. */
 import type { NatsConnection } from "@nats-io/transport-node";
+import { sizeBytesOf } from "#common/input/units";
+import { minReplyBytes } from "#gateway/limits";
 import { Service } from "#gateway/service";
 import type { Log } from "#machines/protocol/ports";
 import type { ClientOptions, QuorateClient } from "#services/types/public-types";
@@ -10,23 +12,37 @@ import { assembleClient } from "./assemble-client.ts";
 import { natsBus } from "./client-wiring.ts";
 import { type Environment, natsTarget } from "./nats-target.ts";
 import { systemClock, systemRandom } from "./system-ports.ts";
+import { formatOption, refuse } from "./validate.ts";
 
 /** @throws QuorateError CONFIG, UNAVAILABLE, FORBIDDEN. */
 export async function serveGateway(
-  options: ClientOptions,
+  { maxReplyBytes: given, ...options }: ClientOptions & { readonly maxReplyBytes?: number | undefined },
   log: Log,
   env?: Environment,
 ): Promise<Pick<Service, "stop" | "problems" | "metrics">> {
+  const maxReplyBytes = replyLimitOf(given, env);
   const makeBus = natsBus(options, env);
   const connect = (user: string): Promise<QuorateClient> =>
     assembleClient(
       { ...options, log: (level, message, fields) => log.write(level, message, { ...fields, user }) },
       (name, boot, busLog) => makeBus(name, boot, busLog, user),
     );
-  const ports = { connect, log, clock: systemClock, random: systemRandom };
+  const ports = { connect, log, maxReplyBytes, clock: systemClock, random: systemRandom };
   const service = new Service(options.cluster, await linkOf(options, env), ports);
   await service.start();
   return { stop: () => service.stop(), problems: () => service.problems(), metrics: () => service.metrics() };
+}
+
+/** The variable also reaches the gateways of `quorate node` and `quorate up`. @throws QuorateError CONFIG */
+function replyLimitOf(given: number | undefined, env: Environment = process.env): number | undefined {
+  const checked = (bytes: number | undefined, problem: string): number =>
+    bytes !== undefined && Number.isSafeInteger(bytes) && bytes >= minReplyBytes ? bytes : refuse(problem);
+  const takes = `takes a whole number of bytes from ${minReplyBytes}`;
+  if (given !== undefined) return checked(given, `maxReplyBytes ${takes}, not ${formatOption(given)}`);
+  const text = env["QUORATE_MAX_REPLY_BYTES"]?.trim() ?? "";
+  if (text === "") return undefined;
+  const bytes = /^\d+$/.test(text) ? Number(text) : sizeBytesOf(text);
+  return checked(bytes, `QUORATE_MAX_REPLY_BYTES ${takes}, or a size such as 1MiB, not ${formatOption(text)}`);
 }
 
 function linkOf(options: ClientOptions, env: Environment | undefined): Promise<Link> {

@@ -54,8 +54,8 @@ export function checkNodeOptions(options: NodeOptions): void {
 }
 
 /** @throws QuorateError CONFIG that names the option and what it takes. */
-export function checkClientOptions(options: ClientOptions, call = "connect"): void {
-  checkShape(call, options, clientKeys);
+export function checkClientOptions(options: ClientOptions, call = "connect", moreKeys: readonly string[] = []): void {
+  checkShape(call, options, [...clientKeys, ...moreKeys]);
   checkName("cluster", options.cluster);
   checkConnection(options, "client");
   checkLogger(options.log);

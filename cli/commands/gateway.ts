@@ -1,6 +1,7 @@
 /** `quorate gateway`: one gateway in this process, until it is told to stop. */
 import type { Command } from "commander";
-import { type Address, address, duration, name, oneOf } from "../input/parse.ts";
+import { minReplyBytes } from "#gateway/limits";
+import { type Address, address, duration, name, oneOf, size } from "../input/parse.ts";
 import { findTarget, type TargetOptions, withNatsFlags } from "../input/target.ts";
 import { type LogLevel, startLoggingGateway } from "../node/gateway.ts";
 import { serveHealth } from "../node/health.ts";
@@ -8,6 +9,12 @@ import { optimizeEarly } from "../node/optimize-early.ts";
 import { startWithNats } from "../node/start-with-nats.ts";
 import { whenStopRequested } from "../node/stop-request.ts";
 import { type Terminal, toJson } from "../terminal/output.ts";
+
+interface GatewayFlags extends TargetOptions {
+  readonly logLevel: LogLevel;
+  readonly metrics?: Address;
+  readonly maxReplyBytes?: number;
+}
 
 export function addGatewayCommand(program: Command, terminal: Terminal): void {
   const command = program
@@ -20,6 +27,11 @@ export function addGatewayCommand(program: Command, terminal: Terminal): void {
       "--timeout <duration>",
       "the timeout of requests without timeoutMs (else: the nodes' requestTimeoutMs)",
       duration(1, 86_400_000),
+    )
+    .option(
+      "--max-reply-bytes <size>",
+      "the lowest max_payload of your leaf nodes, like 1MiB (else: QUORATE_MAX_REPLY_BYTES, or that of the server)",
+      size(minReplyBytes, 2 ** 30),
     )
     .option(
       "--log-level <level>",
@@ -39,13 +51,13 @@ Give it the login of the nodes. Several gateways share the requests. docs/guides
 `,
   );
   command.action(async () => {
-    const options = command.opts<TargetOptions & { readonly logLevel: LogLevel; readonly metrics?: Address }>();
+    const options = command.opts<GatewayFlags>();
     const target = findTarget(options, terminal.env);
     const stopped = whenStopRequested();
     const health = options.metrics && (await serveHealth("the gateway", options.metrics, ["quorate_gateway_ready"]));
     try {
       const gateway = await startWithNats("the gateway", stopped, terminal, () =>
-        startLoggingGateway(target, options.logLevel, terminal.env),
+        startLoggingGateway({ ...target, maxReplyBytes: options.maxReplyBytes }, options.logLevel, terminal.env),
       );
       health?.started({
         status: async () => ({ problems: await gateway.problems() }),

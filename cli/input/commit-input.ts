@@ -7,6 +7,7 @@ import { commitSchema } from "#gateway/schema";
 import { validate } from "#gateway/validate";
 import { type CommitParts, commitParts, type JsonCommit } from "#gateway/writes";
 import { formatArgument } from "#services/rpc/arguments";
+import type { Warn } from "#services/transfer/tagged-json";
 import type { Terminal } from "../terminal/output.ts";
 import type { NatsFlags } from "./target.ts";
 import { nameOfInput, readWhole } from "./value-input.ts";
@@ -24,17 +25,24 @@ const usage = `kv commit reads its checks and writes as JSON from a pipe or a fi
 export function readCommitInput(path: string, flags: NatsFlags, terminal: Terminal): CommitParts {
   if (descriptorOf(path, 0) === 0 && terminal.stdin === "terminal")
     throw new UsageError(`standard input is a terminal: ${usage}`);
-  return parseCommitInput(readWhole(path, flags, terminal), nameOfInput(path));
+  const warnings = new Set<string>();
+  const parts = parseCommitInput(readWhole(path, flags, terminal), nameOfInput(path), (text) => warnings.add(text));
+  for (const text of warnings) terminal.err(`warning: ${text}\n`);
+  return parts;
 }
 
 /** @throws the errors of `readCommitInput`. */
-export function parseCommitInput(bytes: Uint8Array, name = "standard input"): CommitParts {
+export function parseCommitInput(
+  bytes: Uint8Array,
+  name = "standard input",
+  warn: Warn = () => undefined,
+): CommitParts {
   const text = asUsage(() => decodeText(name, bytes));
   if (text.trim() === "") throw new UsageError(`${name} is empty: ${usage}`);
   const commit = parse(name, text);
   return asUsage(() => {
     validate(commitSchema, commit, "", "the commit");
-    return commitParts(commit as JsonCommit);
+    return commitParts(commit as JsonCommit, warn);
   });
 }
 

@@ -1,11 +1,15 @@
 /** Starts the gateway of a command, with a log on standard error. Only the commands that run one load its code. */
-import type { Gateway } from "#api/gateway";
+import type { Gateway, GatewayOptions } from "#api/gateway";
 import type { Environment } from "#api/wiring/nats-target";
-import type { ClientOptions, NodeOptions } from "#services/types/public-types";
+import type { NodeOptions } from "#services/types/public-types";
 
 export type LogLevel = NonNullable<NodeOptions["logLevel"]>;
 
-export async function startLoggingGateway(options: ClientOptions, level: LogLevel, env: Environment): Promise<Gateway> {
+export async function startLoggingGateway(
+  options: GatewayOptions,
+  level: LogLevel,
+  env: Environment,
+): Promise<Gateway> {
   const [{ serveGateway }, { makeLog }] = await Promise.all([
     import("#api/wiring/gateway-wiring"),
     import("#api/wiring/log"),

@@ -63,10 +63,10 @@ async function* recordEntries(cursor: JsonCursor, options: SourceOptions): Async
   etcd.end();
 }
 
-async function* objectEntries(cursor: JsonCursor, { name, type }: SourceOptions): AsyncGenerator<SourceEntry> {
+async function* objectEntries(cursor: JsonCursor, { name, type, warn }: SourceOptions): AsyncGenerator<SourceEntry> {
   for await (const [key, place] of cursor.fields()) {
     const value = await cursor.value();
-    yield { place, key, value: at(name, place, () => valueOf(value, type ?? "json", false)) };
+    yield { place, key, value: at(name, place, () => valueOf(value, type ?? "json", false, warn)) };
   }
   if ((await cursor.peek()) !== "")
     throw malformed(

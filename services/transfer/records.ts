@@ -5,7 +5,7 @@ import type { Entry } from "../types/public-types.ts";
 import { formatArgument, invalid } from "../rpc/arguments.ts";
 import { jsonValueOf } from "./value-types.ts";
 import type { SourceEntry, SourceOptions } from "./source.ts";
-import { fromBase64, fromTagged, isPlainJson, isRecord, mapFields, toTagged } from "./tagged-json.ts";
+import { fromBase64, fromTagged, isPlainJson, isRecord, mapFields, toTagged, type Warn } from "./tagged-json.ts";
 
 export interface ExportRecord {
   readonly key: string;
@@ -79,7 +79,7 @@ export function entryOf(
     throw invalid("the key must be a string or an integer");
   const declared = layout.type === undefined ? undefined : fields[layout.type];
   const type = String((declared as string | undefined) || (options.type ?? (isText ? "text" : "json")));
-  const typed = (value: unknown): unknown => valueOf(value, type.trim().toLowerCase(), isText);
+  const typed = (value: unknown): unknown => valueOf(value, type.trim().toLowerCase(), isText, options.warn);
   if (layout.value === undefined) return { key: String(key), value: mapFields(others, typed) };
   const value = typed(fields[layout.value]);
   return {
@@ -90,13 +90,13 @@ export function entryOf(
 }
 
 /** @throws QuorateError INVALID_ARGUMENT */
-export function valueOf(value: unknown, type: string, isText: boolean): unknown {
+export function valueOf(value: unknown, type: string, isText: boolean, warn: Warn): unknown {
   if (type === "json" || type === "tagged") {
     // A spreadsheet saves true and false in capitals.
     const json = isText
       ? jsonValueOf((value as string).replace(/^(?:TRUE|FALSE)$/, (word) => word.toLowerCase()))
       : value;
-    return type === "json" ? json : (fromTagged(json) ?? null);
+    return type === "json" ? json : (fromTagged(json, warn) ?? null);
   }
   if (type !== "text" && type !== "bytes")
     throw invalid(`the type ${formatArgument(type)} is none of text, json, bytes and tagged: --type overrides it`);

@@ -46,20 +46,24 @@ export function toTagged(value: unknown): unknown {
   return tagOf(value) === undefined ? fields : { $object: fields };
 }
 
+/** Reports that a value could not be stored as it was written. */
+export type Warn = (text: string) => void;
+
 /** @throws QuorateError INVALID_ARGUMENT for an unknown or malformed tag. */
-export function fromTagged(json: unknown): unknown {
-  if (Array.isArray(json)) return json.map(fromTagged);
+export function fromTagged(json: unknown, warn: Warn): unknown {
+  const inner = (part: unknown): unknown => fromTagged(part, warn);
+  if (Array.isArray(json)) return json.map(inner);
   if (!isRecord(json)) return json;
   const tag = tagOf(json);
-  if (tag === undefined) return mapFields(json, fromTagged);
+  if (tag === undefined) return mapFields(json, inner);
   const content = json[tag];
   if (tag === "$undefined") return undefined;
   if (tag === "$date" && content === null) return new Date(Number.NaN);
-  if (tag === "$object" && isRecord(content)) return mapFields(content, fromTagged);
-  if (tag === "$set" && Array.isArray(content)) return new Set(content.map(fromTagged));
+  if (tag === "$object" && isRecord(content)) return mapFields(content, inner);
+  if (tag === "$set" && Array.isArray(content)) return new Set(content.map(inner));
   if (tag === "$map" && Array.isArray(content) && content.every((pair) => Array.isArray(pair) && pair.length === 2))
-    return new Map(content.map(fromTagged) as [unknown, unknown][]);
-  const value = typeof content === "string" ? fromText(tag, content) : undefined;
+    return new Map(content.map(inner) as [unknown, unknown][]);
+  const value = typeof content === "string" ? fromText(tag, content, warn) : undefined;
   if (value === undefined && tag === "$date" && typeof content === "string")
     throw invalid(
       `the tag "$date" is malformed: it takes a date such as "2026-01-31T12:00:00Z", not ${formatArgument(content)}`,
@@ -68,10 +72,10 @@ export function fromTagged(json: unknown): unknown {
   return value;
 }
 
-function fromText(tag: string, text: string): unknown {
+function fromText(tag: string, text: string, warn: Warn): unknown {
   if (tag === "$bigint") return /^-?\d+$/.test(text) ? BigInt(text) : undefined;
   if (tag === "$number") return text === "-0" || String(Number(text)) === text ? Number(text) : undefined;
-  if (tag === "$date") return dateOf(text);
+  if (tag === "$date") return dateOf(text, warn);
   const bytes = fromBase64(text);
   if (tag === "$bytes" || bytes === undefined) return bytes;
   const { buffer } = new Uint8Array(bytes);

@@ -154,3 +154,9 @@ it.each([
   const error = await (async () => parseCommitInput(Buffer.from(input)))().catch((thrown) => thrown);
   expect([exitCodeOf(error), error.message]).toEqual([2, expect.stringContaining(cause)]);
 });
+
+it("warns if a date loses its microseconds", async () => {
+  const value = { $date: "2026-03-01T00:00:00.123456" };
+  const { code, err } = await commit(JSON.stringify({ writes: [{ key: "date", type: "tagged", value }] }));
+  expect([code, err]).toEqual([0, expect.stringMatching(/^warning: .*below a millisecond.*\n$/)]);
+});

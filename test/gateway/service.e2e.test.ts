@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { type Gateway, startGateway } from "#api/gateway";
-import { type ClientOptions, connect, type QuorateClient, startNode } from "#api/quorate";
+import { type Gateway, type GatewayOptions, startGateway } from "#api/gateway";
+import { connect, type QuorateClient, startNode } from "#api/quorate";
 import { callNames } from "#gateway/schema";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 import { patience, settings } from "#test/support/test-cluster";
@@ -33,7 +33,7 @@ afterAll(async () => {
   for (const step of undo.toReversed()) await step();
 });
 
-async function start(options: Partial<ClientOptions> = { servers: nats.url }): Promise<Gateway> {
+async function start(options: Partial<GatewayOptions> = { servers: nats.url }): Promise<Gateway> {
   const gateway = await startGateway({ cluster: "demo", ...options });
   onTestFinished(() => gateway.stop());
   return gateway;
@@ -82,6 +82,27 @@ it("each reply fits the server's max_payload (G6)", async () => {
   expect((await caller.ask("get", { key: "size/1" })).error.message).toContain(`${maxPayloadBytes} bytes`);
   for (const at of [0, 1, 2]) await store.put(`size/${at}`, "x".repeat(30_000));
   expect((await caller.ask("list", { prefix: "size/" })).entries).toHaveLength(2);
+});
+
+it.each(["an option", "a variable"])("%s limits the replies to requests that name no limit", async (source) => {
+  vi.stubEnv("QUORATE_MAX_REPLY_BYTES", source === "a variable" ? "8KiB" : "1MiB");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await start({ servers: nats.url, ...(source === "an option" && { maxReplyBytes: 8192 }) });
+  for (const [key, length] of Object.entries({ "leaf/a": 5000, "leaf/b": 5000, "leaf/c": 9000 }))
+    await client.ensemble("demo").put(key, "x".repeat(length));
+  expect((await caller.ask("list", { prefix: "leaf/" })).entries).toHaveLength(1);
+  expect((await caller.ask("get", { key: "leaf/c" })).error.message).toContain("8192 bytes");
+  expect((await caller.ask("get", { key: "leaf/c", maxReplyBytes: 2 ** 20 })).entry.value).toHaveLength(9000);
+});
+
+it("a limit of replies that is no size, or too small, is refused at the start", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const maxReplyBytes of [1023, 2000.5, "1MiB", null] as number[])
+    await expect(start({ servers: nats.url, maxReplyBytes })).rejects.toThrow("maxReplyBytes takes");
+  for (const text of ["much", "1kB", "-1"]) {
+    vi.stubEnv("QUORATE_MAX_REPLY_BYTES", text);
+    await expect(start()).rejects.toThrow("QUORATE_MAX_REPLY_BYTES takes");
+  }
 });
 
 it("gateways share the requests, and discovery finds each with its statistics", async () => {

@@ -48,7 +48,7 @@ it("get, list and changes give an entry in one form, which update stores as the 
     expect((await ask("changes", { prefix: "k" })).events[0].entry).toEqual(entry);
     await ask("update", entry);
     expect((await store.get("k"))?.value).toStrictEqual(stored);
-    expect(fromTaggedText(taggedText(toTagged(stored)))).toStrictEqual(stored);
+    expect(fromTaggedText(taggedText(toTagged(stored)), expect.fail)).toStrictEqual(stored);
   });
   await fc.assert(property, { seed: 1, numRuns: sized(150, 3000) });
 });
@@ -102,10 +102,18 @@ it.each([
   "Sun, 01 Mar 2026 00:00:00 GMT",
   "Sat Feb 28 2026 19:00:00 GMT-0500 (Eastern Standard Time)",
   "March 1, 2026",
+  "Sat, 28 Feb 2026 19:00:00 EST",
+  "Sat, 28 Feb 2026 16:00:00 -0800 (PST)",
+  "Feb 28, 2026, 4:00 PM GMT-8",
+  "Mar 1, 2026 12:00 AM",
+  "Sun Mar  1 00:00:00 2026",
+  "Sat Feb 28 17:00:00 PDT 2026",
+  "01-Mar-2026 UTC",
+  " 2026-03-01T00:00:00,000Z ",
 ])("the date %s does not depend on the gateway's zone", async (text) => {
   vi.stubEnv("TZ", "Asia/Tokyo");
   onTestFinished(() => void vi.unstubAllEnvs());
-  await putDate(text);
+  expect(await putDate(text)).not.toHaveProperty("warnings");
   expect((await store.get("d"))?.value).toEqual(new Date("2026-03-01T00:00:00Z"));
 });
 
@@ -118,6 +126,25 @@ it.each([
   "2026-03-01T25:00Z",
   "03/01/2026",
   "item 1 2026",
+  "2026-03-01T12:00:00Z+01:00",
+  "1 March 2026 13:00 PM",
+  "1 March 2026 12:00 IST",
 ])("%s is no date", async (text) => {
   await expect(putDate(text)).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+});
+
+it("each kind of write warns once if a date loses its microseconds", async () => {
+  const value = { $set: [1, 2].map((day) => ({ $date: `2026-03-0${day}T00:00:00.123456+00:00` })) };
+  const write = { key: "micro", type: "tagged", value };
+  const { version, ...created } = await ask("create", write);
+  await durable(createMachine({ id: "clock" }), { store }).start("c");
+  const replies = [
+    created,
+    await ask("update", { ...write, version }),
+    await ask("put", { ...write, type: "tagged-text", value: JSON.stringify(value) }),
+    await ask("commit", { writes: [write] }),
+    await ask("actor-send", { name: "clock", id: "c", type: "tagged", event: { type: "AT", value } }),
+  ];
+  for (const { warnings } of replies) expect(warnings).toEqual([expect.stringContaining("below a millisecond")]);
+  expect((await ask("get", { key: "micro" })).entry.value.$set[0]).toEqual({ $date: "2026-03-01T00:00:00.123Z" });
 });

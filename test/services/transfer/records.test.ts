@@ -142,3 +142,13 @@ it("only a fault of the input gets its place", () => {
   for (const error of [new QuorateError("CORRUPT", "other"), new Error("other")])
     expect(failing(error)).toThrow(/^other$/);
 });
+
+it.each([
+  ["00.123456", 1],
+  ["00.123000001", 1],
+  ["00.123000", 0],
+])("a date with the seconds %s is imported with %i warnings", (seconds, count) => {
+  const { value, said } = read({ key: "k", type: "tagged", value: [{ $date: `2026-03-01T00:00:${seconds}` }] });
+  expect(value).toEqual([new Date("2026-03-01T00:00:00.123Z")]);
+  expect(said).toEqual(Array(count).fill(expect.stringContaining("below a millisecond")));
+});

@@ -32,13 +32,13 @@ it.each<[unknown, unknown]>([
 ])("%o is no plain JSON, and is tagged as %j", (value, tagged) => {
   expect(isPlainJson(value)).toBe(false);
   expect(toTagged(value)).toStrictEqual(tagged);
-  expect(fromTagged(tagged)).toStrictEqual(value);
+  expect(fromTagged(tagged, expect.fail)).toStrictEqual(value);
 });
 
 it.each([[null], [""], [false], [0], [-1.5], [2 ** 53 - 1], [1e21], [[]], [{}], [{ a: [1, { b: "c" }] }]])(
   "%j is plain JSON, and needs no tag",
   (value) => {
-    expect([isPlainJson(value), toTagged(value), fromTagged(value)]).toStrictEqual([true, value, value]);
+    expect([isPlainJson(value), toTagged(value), fromTagged(value, expect.fail)]).toStrictEqual([true, value, value]);
   },
 );
 
@@ -50,7 +50,7 @@ it.each<object>([
   ...[{ $bytes: "no!" }, { $ArrayBuffer: "no!" }, { $Uint8Array: "no!" }, { $Int16Array: "AQID" }],
 ])("%j is refused", (json) => {
   const message = `the tag "${Object.keys(json)[0]}" is unknown, or its content is malformed`;
-  expect(() => fromTagged([json])).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT", message }));
+  expect(() => fromTagged([json], expect.fail)).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT", message }));
 });
 
 it("base64 may lack its padding, but nothing in it is skipped", () => {
