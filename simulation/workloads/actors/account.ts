@@ -29,11 +29,17 @@ export interface AccountContext {
   readonly awaitsReview: boolean;
 }
 
+export const chargingStates = ["charging", "paying", "collecting"] as const;
+
 /** One deployed state of the application's code. */
 export interface Edition {
   readonly version: number;
   /** The logic that charges: one of two promises with different inputs, or a child machine. */
   readonly charge: "inCents" | "inEuros" | "checkout";
+  /** The name of the state that charges. */
+  readonly state: (typeof chargingStates)[number];
+  /** Whether that state invokes another promise first, which shifts the position and the id of the charge. */
+  readonly screens: boolean;
   /** Whether a timer reviews each new account, which cannot close before. */
   readonly reviews: boolean;
   /** Whether each account has two children for all its life. */
@@ -102,19 +108,34 @@ function logicsOf(world: World): object {
     inCents,
     inEuros,
     checkout,
+    screen: fromPromise(() => Promise.resolve()),
     archive: fromPromise<unknown, string>(({ input }) => world.archive(input)),
     profile: machineOf({ context: {}, on: { FORWARD: { actions: takeNote } } }),
     meter: machineOf({ initial: "on", states: { on: { after: { 4000: { target: "on", reenter: true } } } } }),
   };
 }
 
+function chargeInvoke(charge: Edition["charge"]): object {
+  return {
+    src: charge,
+    input: ({ context }: Step): Charge => ({
+      id: firstOf(context).id,
+      amount: firstOf(context).euros * (charge === "inCents" ? 100 : 1),
+    }),
+    onDone: settle("paid", { type: "receipt", params: ({ context }: Step) => firstOf(context).id }),
+    onError: [
+      { guard: ({ event }: Step) => event.error?.status === declinedStatus, ...settle("declined") },
+      settle("failed"),
+    ],
+  };
+}
+
 /** @param hasActions is false for a process that only sends events, and leaves the named actions to the workers. */
 export function accountMachine(
-  { charge, reviews, hasFamily }: Edition,
+  { charge, state, screens, reviews, hasFamily }: Edition,
   world: World,
   hasActions: boolean,
 ): AnyStateMachine {
-  const receipt = { type: "receipt", params: ({ context }: Step) => firstOf(context).id };
   const config = {
     id: "account",
     context: ({ input }: { input: string }): AccountContext => ({
@@ -145,7 +166,7 @@ export function accountMachine(
     initial: "open",
     states: {
       open: {
-        always: { guard: ({ context }: Step) => context.queue.length > 0, target: "charging" },
+        always: { guard: ({ context }: Step) => context.queue.length > 0, target: state },
         after: {
           [idleMs]: [
             { guard: ({ context }: Step) => context.awaitsReview, target: "open", reenter: true },
@@ -153,19 +174,8 @@ export function accountMachine(
           ],
         },
       },
-      charging: {
-        invoke: {
-          src: charge,
-          input: ({ context }: Step): Charge => ({
-            id: firstOf(context).id,
-            amount: firstOf(context).euros * (charge === "inCents" ? 100 : 1),
-          }),
-          onDone: settle("paid", receipt),
-          onError: [
-            { guard: ({ event }: Step) => event.error?.status === declinedStatus, ...settle("declined") },
-            settle("failed"),
-          ],
-        },
+      [state]: {
+        invoke: [...(screens ? [{ src: "screen", onError: {} }] : []), chargeInvoke(charge)],
         after: { [chargeTimeoutMs]: settle("timedOut") },
       },
       // This invoke has no `onError`, so a rejection ends the actor.

@@ -17,7 +17,7 @@ import { planApplicationFaults } from "../draws.ts";
 import { Fleet } from "../fleet.ts";
 import { codeOf, count, type Loss, pause, type Stage } from "../stage.ts";
 import type { Workload, WorkloadKind } from "../workload.ts";
-import { accountMachine, declinedStatus, type Edition } from "./account.ts";
+import { accountMachine, chargingStates, declinedStatus, type Edition } from "./account.ts";
 import { type Account, audit, type Evidence, unfinishedWork } from "./audit.ts";
 import { Customer, type Shop } from "./customer.ts";
 import { Outside } from "./outside.ts";
@@ -64,7 +64,14 @@ class Accounts implements Workload, Shop {
     const haveCallersActions = drawn.chance(0.75);
     this.stage = stage;
     this.outside = new Outside(stage, this.counts);
-    this.#edition = { version: 1, charge: drawn.pick(charges), reviews: false, hasFamily: drawn.chance(0.3) };
+    this.#edition = {
+      version: 1,
+      charge: drawn.pick(charges),
+      state: "charging",
+      screens: false,
+      reviews: false,
+      hasFamily: drawn.chance(0.3),
+    };
     const policy = { attempts: drawn.between(1, 3), timeoutMs: drawn.pick([1000, 5000]), retryIf: isPassing };
     this.#effects = drawn.chance(0.8) ? { "*": policy, receipt: { attempts: Infinity } } : {};
     this.#workers = new Fleet(stage, {
@@ -96,7 +103,13 @@ class Accounts implements Workload, Shop {
       const edit = random.chance(0.4)
         ? { reviews: true }
         : { charge: random.pick(charges), version: version + random.below(2) };
-      this.#edition = { ...this.#edition, ...edit };
+      const moves = this.stage.random(`actors/${id}/move`);
+      const move = moves.chance(0.3) && {
+        state: moves.pick(chargingStates),
+        screens: moves.chance(0.5),
+        version: version + 1,
+      };
+      this.#edition = { ...this.#edition, ...edit, ...move };
       for (const fleet of [this.#workers, this.#customers]) fleet.roll(forMs, random);
     } else if (kind === "callerClock") {
       const clock = this.#customers.running[0]?.clock;
@@ -159,6 +172,7 @@ class Accounts implements Workload, Shop {
 
   #open(client: SimulatedClient, random: SeededRandom, hasActions: boolean): DurableActors<AnyStateMachine> {
     const machine = accountMachine(this.#edition, this.outside.worldOf(client, random), hasActions);
+    const { state } = this.#edition;
     const error = (cause: unknown): void => {
       if (cause instanceof InvariantError) this.stage.found("crash", `${client.name}: ${cause.stack}`);
       count(this.counts, "errors reported");
@@ -166,7 +180,10 @@ class Accounts implements Workload, Shop {
     const options: DurableOptions = {
       store: client.ensemble as DurableOptions["store"],
       version: this.#edition.version,
-      migrate: (stored) => stored,
+      migrate: ({ value, context }) => ({
+        value: chargingStates.some((one) => one === value) ? state : value,
+        context,
+      }),
       effects: this.#effects,
     };
     const reporter = { error, warn: () => count(this.counts, "warnings"), log: () => undefined };
