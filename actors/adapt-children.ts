@@ -132,10 +132,18 @@ class Matching {
     const isInPlace = child.src === invoke.src;
     if (!isInlineSource(child.src) || !isInlineSource(invoke.src)) return isInPlace;
     if (isInPlace && this.#isOlder && child.isMachine && childMigration(code, child.src) !== undefined) return true;
-    if (child.fingerprint !== undefined) return child.fingerprint === fingerprintsOf(machine).get(invoke.src);
+    if (child.fingerprint !== undefined) {
+      if (child.fingerprint !== fingerprintsOf(machine).get(invoke.src)) return false;
+      // A constant input may differ between processes, so it tells promises apart only when the version is raised.
+      const job = this.#isOlder && typeof invoke.input !== "function" ? this.#jobOf(child) : undefined;
+      return job === undefined || job.outcome !== undefined || this.#hasSameInput(child, invoke);
+    }
     // Release 0.3 has stored no fingerprint, so only the position and the input are evidence.
     if (!this.#hasSameShape) return false;
-    if (!this.#isOlder || child.isMachine) return isInPlace;
+    return !this.#isOlder || child.isMachine ? isInPlace : this.#hasSameInput(child, invoke);
+  }
+
+  #hasSameInput(child: Child, invoke: Invoke): boolean {
     try {
       const encoded = (input: unknown): Uint8Array => encodeValue([input], Infinity);
       return Buffer.compare(encoded(this.#jobOf(child)?.input), encoded(pack(this.#inputOf(invoke)))) === 0;

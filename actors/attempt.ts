@@ -5,7 +5,7 @@ import { invariant, QuorateError } from "#common/errors";
 import { isBuiltInAction, isPromiseLogic, logicNamed, withParent } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import { within, workerTimeoutMs } from "./call.ts";
-import { childMigration } from "./code.ts";
+import { childMigration, originOf } from "./code.ts";
 import { type Drop, drop, droppedError, nameOf } from "./drops.ts";
 import { describeActor, hasCode, isTransient, mismatch, textOf } from "./errors.ts";
 import { type Address, childAddress, effectId, idOf } from "./keys.ts";
@@ -146,7 +146,7 @@ export class Attempt {
     if (record.jobs.some(({ seq }) => seq === this.#claimed.job.seq)) return false;
     const steps = await records.history(this.#address, record);
     const isComplete = (steps[0]?.step ?? Infinity) <= this.#claimed.record.steps + 1;
-    return isComplete && !steps.some(({ event }) => (event as Partial<Drop>).effect === this.#id);
+    return isComplete && !steps.some(({ event, isDrop }) => isDrop && (event as Drop).effect === this.#id);
   }
 
   async #record(dropped: Drop): Promise<void> {
@@ -239,7 +239,12 @@ export class Attempt {
 
   #refs(): Refs {
     const { address, record } = this.#claimed;
-    return new Refs(address, record, this.#send, () => this.#runtime.open(address, record).snapshot);
+    const snapshot = (): unknown => {
+      const step = this.#runtime.open(address, record);
+      step.sendLater = this.#send;
+      return step.snapshot;
+    };
+    return new Refs(address, record, this.#send, snapshot);
   }
 
   readonly #send = (to: Address, event: AnyEventObject): void => {
@@ -266,7 +271,7 @@ export class Attempt {
         if (wasSent(job)) return undefined;
         job.sent = [...(job.sent ?? []).filter(([one]) => one !== stream), [stream, number]];
         if (to === this.#address && record.status !== "active") drop(record, dropped("the actor has finished"));
-        else this.#enqueue(record, to, packed);
+        else this.#enqueue(record, to, event.type, packed);
         return { record };
       });
       let mayBeStored = false;
@@ -297,7 +302,7 @@ export class Attempt {
     );
   };
 
-  #enqueue(record: ActorRecord, to: Address, event: Packed): void {
+  #enqueue(record: ActorRecord, to: Address, type: string, event: Packed): void {
     const before = countJobs(record);
     const message = {
       kind: "message",
@@ -305,7 +310,8 @@ export class Attempt {
       message: { type: "event", event },
       ...(record.status !== "active" && { isAfterEnd: true as const }),
     } as const;
-    addJob(record, this.#runtime.now, to === this.#address ? { kind: "event", event } : message);
+    const body = to === this.#address ? ({ kind: "event", event } as const) : message;
+    addJob(record, this.#runtime.now, { ...body, ...originOf(this.#runtime.code, type) });
     checkJobs(this.#address, record, before);
   }
 

@@ -1,13 +1,14 @@
 /** Finds the stored actors that a changed machine could not continue. It changes nothing, and runs no effect. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
+import { isInlineSource } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import type { Code } from "./code.ts";
 import { hasCode, mismatch } from "./errors.ts";
-import { findTear, tornError } from "./families.ts";
+import { findTear, spreadChildren, tornError } from "./families.ts";
 import { idOf } from "./keys.ts";
 import type { Open } from "./last-messages.ts";
 import { familyOf, nodesOf } from "./logic.ts";
-import { unlessExpired } from "./record.ts";
+import { type ActorRecord, unlessExpired } from "./record.ts";
 import type { Records } from "./records.ts";
 import { Step } from "./step.ts";
 
@@ -28,7 +29,7 @@ const nowhere = {
 export async function* checkActors(
   records: Records,
   code: Pick<Code, "machine" | "migrate" | "migrateChildren"> & { readonly version: number | undefined },
-): AsyncGenerator<{ readonly id: string; readonly problem?: string }> {
+): AsyncGenerator<{ readonly id: string; readonly problem?: string; readonly doubts?: readonly string[] }> {
   const open: Open = (address, record) =>
     new Step(
       { ...code, version: code.version ?? record.version, keepMs: 0 },
@@ -53,12 +54,26 @@ export async function* checkActors(
         for (const job of record.jobs)
           if (job.kind === "action" && job.isOptional !== true && actions[job.name] === undefined)
             throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);
-        yield { id };
+        yield { id, doubts: doubtsOf(record, records.isKeyspace) };
       } catch (error) {
         if (!hasCode(error, "ACTOR_MISMATCH")) throw error;
         yield { id, problem: error.message };
       }
     }
+}
+
+/** Says what the records cannot prove about an actor that fits. Each text continues a number of actors. */
+function doubtsOf(record: ActorRecord, isKeyspace: boolean): string[] {
+  const doubts: string[] = [];
+  if (record.children.some(({ state, src, isMachine }) => state === "running" && !isMachine && isInlineSource(src)))
+    doubts.push(
+      "wait for an inline promise, which is known only by its text and its input: if a variable that it uses has a new meaning, let migrate stop it",
+    );
+  if (isKeyspace && spreadChildren(record).length > 0)
+    doubts.push(
+      "have children of release 0.3 in other shards: a backup that is taken while workers run can lack messages between them",
+    );
+  return doubts;
 }
 
 /** Describes each invoke, also of a child machine, whose error no state handles. Such an error ends its actor. */

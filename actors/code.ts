@@ -1,7 +1,8 @@
 /** Describes the running code of a kind of actor, and what the adaptation of a stored actor to it works with. */
 import type { AnyStateMachine } from "xstate";
 import type { Address } from "./keys.ts";
-import type { ActorRecord } from "./record.ts";
+import { isEventOf } from "./logic.ts";
+import type { ActorRecord, Job } from "./record.ts";
 import type { Refs } from "./refs.ts";
 import type { DurableOptions, Migrate } from "./types.ts";
 
@@ -31,4 +32,9 @@ export const migrateEvent = { type: "quorate.migrate" };
 
 export function childMigration({ migrateChildren = {} }: Code, src: string): Migrate | undefined {
   return Object.hasOwn(migrateChildren, src) ? migrateChildren[src] : undefined;
+}
+
+/** Returns what a job with this event stores, so that older code does not take the event for one to ignore. */
+export function originOf({ machine, version }: Code, eventType: string): Pick<Job, "knownIn"> {
+  return isEventOf(machine, eventType) ? { knownIn: version } : {};
 }

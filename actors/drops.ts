@@ -78,7 +78,7 @@ export function takeDrops(
       ...(value !== undefined && { value: salvage(value, Math.floor(maxValueBytes / kept.length)) }),
       ...(index === maxEntries - 1 && { more: drops.length - maxEntries }),
     };
-    return { life: record.life, step: (record.steps += 1), at, event, value: record.value };
+    return { life: record.life, step: (record.steps += 1), at, event, value: record.value, isDrop: true };
   });
   record.dropEntries = (record.dropEntries ?? 0) + entries.length;
   record.dropped = (record.dropped ?? 0) + drops.length;

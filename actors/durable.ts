@@ -4,7 +4,7 @@ import type { Clock, Random } from "#machines/protocol/ports";
 import { checkOptions, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import type { CallOptions } from "#services/types/public-types";
 import { Call, within } from "./call.ts";
-import { isFatal, isJobFailure, isTransient, NewerActorError } from "./errors.ts";
+import { hasCode, isFatal, isJobFailure, isTransient, NewerActorError } from "./errors.ts";
 import { waitFor, watchSnapshots } from "./follow.ts";
 import { type Address, idOf } from "./keys.ts";
 import { checkMachine, childLogicOf, familyOf, isMachine } from "./logic.ts";
@@ -210,7 +210,10 @@ async function* list(
 ): ReturnType<Actors["list"]> {
   const isSelected = (value: unknown): boolean =>
     state === undefined || statePaths(value as StateValue).includes(state);
+  let misfit: Error | undefined;
+  let others = 0;
   for await (const { address, record } of runtime.records.list(runtime.records.keys.roots, onNewer)) {
+    others += 1;
     if (unlessExpired(record, runtime.now) === undefined || (status !== undefined && record.status !== status))
       continue;
     // Only `migrate` can put an actor into another state than the stored one.
@@ -219,10 +222,14 @@ async function* list(
       const { snapshot } = runtime.open(address, record);
       if (isSelected(snapshot.value)) yield { id: idOf(address), snapshot };
     } catch (error) {
-      if (!(error instanceof NewerActorError)) throw error;
+      // Newer code can add a state without raising the version.
+      if (!hasCode(error, "ACTOR_MISMATCH") || record.version < runtime.code.version) throw error;
+      if (record.version === runtime.code.version) [misfit, others] = [error, others - 1];
       onNewer(error, address);
     }
   }
+  // If no actor fits, the machine is the wrong one, and an empty list would hide that.
+  if (misfit !== undefined && others === 0) throw misfit;
 }
 
 async function* history(runtime: Runtime, address: Address): ReturnType<Actors["history"]> {
@@ -234,8 +241,13 @@ async function* history(runtime: Runtime, address: Address): ReturnType<Actors["
     (to, event) => runtime.post(to, record.life, event),
     () => runtime.open(address, record).snapshot,
   );
-  for (const { at, event, value } of await familyHistory(records, address, record))
-    yield { at: new Date(at), event: unpack(event, refs.of, true) as { type: string }, value };
+  for (const { at, event, value, isDrop } of await familyHistory(records, address, record))
+    yield {
+      at: new Date(at),
+      event: unpack(event, refs.of, true) as { type: string },
+      value,
+      ...(isDrop && { isDrop }),
+    };
 }
 
 async function migrateAll(runtime: Runtime, signal: AbortSignal | undefined): ReturnType<Actors["migrateAll"]> {

@@ -30,6 +30,13 @@ export class NewerActorError extends QuorateError {
   }
 }
 
+/** A step has too many jobs only until earlier named actions have run, which wait for no step. */
+export class BacklogError extends QuorateError {
+  constructor(message: string) {
+    super("INVALID_ARGUMENT", message);
+  }
+}
+
 export function stepFailed(address: Address, state: string, eventType: string, cause: unknown): QuorateError {
   const where = state === "" ? "" : ` in the state ${formatArgument(state)}`;
   const message = `${describeActor(address)} has thrown${where} on ${formatArgument(eventType)}, so nothing was stored`;

@@ -33,7 +33,7 @@ function isSending({ jobs }: ActorRecord, to: Address, type: Message["type"]): b
   return jobs.some((job) => job.kind === "message" && job.to === to && job.message.type === type);
 }
 
-function spreadChildren({ children, status }: ActorRecord): Child[] {
+export function spreadChildren({ children, status }: ActorRecord): Child[] {
   return status === "active"
     ? children.filter((one) => one.isMachine && one.isColocated !== true && one.state === "running")
     : [];

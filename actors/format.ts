@@ -20,7 +20,9 @@ export function stepsWakeTime(record: ActorRecord, format = record.format): numb
 
 function needsFormat2(job: Job): boolean {
   if (job.kind === "timer") return job.isUnknown === true;
-  if (job.kind === "message") return job.isAfterEnd === true || isColocated(job.to);
+  if (job.kind === "message") return job.isAfterEnd === true || isColocated(job.to) || "error" in job.message;
+  // A worker of release 0.3 that lacks the action would let it block the later ones.
+  if (job.kind === "action" && job.isOptional === true) return true;
   // Release 0.3 would end the retries of a promise, and would pass the marker of an omitted value to the machine.
   return job.isPartial === true || (job.kind === "promise" && job.failed !== undefined);
 }

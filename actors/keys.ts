@@ -150,6 +150,10 @@ export class Keys {
     return `${this.failures}${tagged(address)}`;
   }
 
+  unserved(address: Address): string {
+    return `${this.failing(address)}/-`;
+  }
+
   alert(address: Address): string {
     return this.alerts + tagged(address);
   }

@@ -18,6 +18,8 @@ function sourceOf(part: unknown, depth = 0): string {
   if (typeof part === "function") {
     const builtIn = (part as { type?: unknown }).type;
     if (typeof builtIn === "string") return builtIn;
+    // All bound functions have the same text.
+    if (part.name.startsWith("bound ")) return part.name;
     return String(part).replaceAll(/\/\*.*?\*\/|(?<=\s)\/\/[^\n]*|[\s"'`;,()]/gs, "");
   }
   if (typeof part !== "object" || part === null) return String(part);
@@ -72,6 +74,19 @@ export function familyOf(root: AnyStateMachine): Set<AnyStateMachine> {
   const family = new Set([root]);
   for (const machine of family) for (const [, logic] of childLogicOf(machine)) if (isMachine(logic)) family.add(logic);
   return family;
+}
+
+const eventTypes = new WeakMap<AnyStateMachine, ReadonlySet<string>>();
+
+/** Whether the machine or one of its descendants has a transition that names this type. */
+export function isEventOf(root: AnyStateMachine, type: string): boolean {
+  const known =
+    eventTypes.get(root) ??
+    new Set(
+      [...familyOf(root)].flatMap((machine) => nodesOf(machine.root).flatMap((node) => [...node.transitions.keys()])),
+    );
+  eventTypes.set(root, known);
+  return known.has(type);
 }
 
 /** Returns the promises and machines that a machine can start, each with its `src`. */

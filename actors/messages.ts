@@ -4,6 +4,7 @@
  */
 import type { AnyEventObject } from "xstate";
 import { Call } from "./call.ts";
+import { type Code, originOf } from "./code.ts";
 import { type Drop, drop, dropJob, dropOf } from "./drops.ts";
 import { endActor } from "./endings.ts";
 import { hasCode, isJobFailure, textOf } from "./errors.ts";
@@ -24,6 +25,7 @@ const maxHeard = 32;
 
 /** The part of the runtime that deliveries use. */
 interface Stepper {
+  readonly code: Code;
   readonly records: Records;
   readonly now: number;
   open(address: Address, record: ActorRecord): Step;
@@ -134,7 +136,13 @@ export class Messages {
     if (message.type === "start") {
       if (record !== undefined) return undefined;
       const { id, src, fingerprints } = message;
-      const step = runtime.open(to, { ...newRecord(life, id, src), ...(fingerprints && { fingerprints }) });
+      const child = { ...newRecord(life, id, src), ...(fingerprints && { fingerprints }) };
+      if (message.error !== undefined) {
+        Object.assign(child, { version: runtime.code.version, keepMs: runtime.code.keepMs, steps: 1, at: due });
+        endActor(child, to, { status: "error", value: message.error }, due);
+        return { record: child };
+      }
+      const step = runtime.open(to, child);
       return step.begin(step.refs.unpack(message.input), due);
     }
     if (record?.life !== life || !(await this.#isNew(delivery, record))) return undefined;
@@ -162,7 +170,7 @@ export class Messages {
       drop(record, dropOf(record, from, job, "the actor has finished"));
       return { record };
     }
-    step.apply(step.refs.unpack(message.event) as AnyEventObject, due);
+    step.receive(job, message.event, due, from);
     if (wasRunning && child.state !== "running") child.hasCausedStop = true;
     return step;
   }
@@ -252,7 +260,8 @@ export class Messages {
   async post(to: Address, life: string, event: AnyEventObject): Promise<void> {
     const { records } = this.#runtime;
     const call = new Call(records.clock);
-    const tryPost = (): Promise<unknown> => post(records, to, event, call, { life });
+    const tryPost = (): Promise<unknown> =>
+      post(records, to, event, call, { life, ...originOf(this.#runtime.code, event.type) });
     try {
       await tryPost().catch(async (error: unknown) => {
         if (!hasCode(error, "NO_SUCH_ACTOR")) throw error;

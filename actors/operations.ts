@@ -3,11 +3,11 @@ import type { AnyEventObject } from "xstate";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { Atomic } from "#services/types/public-types";
 import { Call } from "./call.ts";
-import { dropJob } from "./drops.ts";
+import { drop, dropJob, dropOf, droppedError } from "./drops.ts";
 import { endActor } from "./endings.ts";
 import { actorFinished, hasCode, noSuchActor } from "./errors.ts";
 import { type Address, escapeName } from "./keys.ts";
-import { type ActorRecord, addJob, isTracked, numberOf, unlessExpired } from "./record.ts";
+import { type ActorRecord, addJob, isTracked, type Job, numberOf, unlessExpired } from "./record.ts";
 import type { Change, Records } from "./records.ts";
 import { checkJobs, countJobs } from "./step.ts";
 import { pack } from "./values.ts";
@@ -87,7 +87,7 @@ export async function post(
   address: Address,
   event: unknown,
   call: Call,
-  { once, life }: { readonly once?: string | undefined; readonly life?: string },
+  { once, life, ...origin }: { readonly once?: string | undefined; readonly life?: string } & Pick<Job, "knownIn">,
 ): Promise<boolean> {
   checkEvent(event);
   checkOnce(once);
@@ -99,11 +99,35 @@ export async function post(
     const record = existing(records, address, life === undefined || stored?.life === life ? stored : undefined);
     if (record.status !== "active") throw actorFinished(address, record);
     const before = countJobs(record);
-    addJob(record, records.clock.wall(), { kind: "event", event: pack(event) });
+    addJob(record, records.clock.wall(), { kind: "event", event: pack(event), ...origin });
     checkJobs(address, record, before);
     return { record, also: receipt?.writer(record) };
   });
   return isNew;
+}
+
+/** Whether a state waits for what the job brings about: the end of a promise or of a child. */
+export function isAwaited(job: Job): boolean {
+  return job.kind === "promise" || (job.kind === "message" && ["start", "end"].includes(job.message.type));
+}
+
+/** Drops a job. A state that waits for its outcome gets the drop as an error, or it would wait for ever. */
+function skip(record: ActorRecord, address: Address, job: Job, now: number): void {
+  const reason = "an operator has skipped it";
+  if (!isAwaited(job)) return dropJob(record, address, job, reason);
+  const dropped = dropOf(record, address, job, `${reason}; it had failed: ${job.failure?.message}`);
+  const error = pack(droppedError(address, { ...dropped, value: undefined }));
+  const outcome = { status: "error", value: error } as const;
+  drop(record, dropped);
+  delete job.failure;
+  delete job.running;
+  delete job.isHung;
+  // Another time replaces the wake key, which aborts a hung attempt.
+  if (job.kind === "promise") Object.assign(job, { input: undefined, outcome, due: now, endedAt: now });
+  else if (job.kind === "message")
+    Object.assign(job, {
+      message: job.message.type === "start" ? { ...job.message, input: undefined, error } : { type: "end", ...outcome },
+    });
 }
 
 /**
@@ -125,7 +149,7 @@ export async function resolveFailing(
     for (const job of record.jobs) {
       if (job.failure === undefined || (number !== undefined && numberOf(job) !== number)) continue;
       count += 1;
-      if (how === "skip") dropJob(record, address, job, "an operator has skipped it");
+      if (how === "skip") skip(record, address, job, now);
       else if (job.isHung === undefined) job.failure.retryAt = Math.min(job.failure.retryAt, now);
       else {
         // Another time replaces the wake key, which aborts the hung attempt.
@@ -168,8 +192,8 @@ export async function deleteActor(records: Records, address: Address, call: Call
     return { record };
   };
   const stopped = await records.update(address, call, stop).catch((error: unknown) => {
-    // A full disk takes only deletions, so the children then go without the stop.
-    isFull = hasCode(error, "NO_SPACE");
+    // A full disk takes only deletions, and a full record no stops, so the children then go without the stop.
+    isFull = hasCode(error, "NO_SPACE", "INVALID_ARGUMENT");
     if (!isFull) throw error;
     return root;
   });

@@ -1,7 +1,7 @@
 /** Reads stored actors for people, without their machine. The command line and the inspector show the results. */
 import type { Call } from "./call.ts";
-import { droppedType, nameOf } from "./drops.ts";
-import { type Address, addressIn, idOf, keyPrefix, unescapeName } from "./keys.ts";
+import { nameOf } from "./drops.ts";
+import { type Address, addressIn, idOf, keyPrefix, parentOf, unescapeName } from "./keys.ts";
 import { existing } from "./operations.ts";
 import {
   type ActorRecord,
@@ -14,7 +14,7 @@ import {
   stepCount,
   unlessExpired,
 } from "./record.ts";
-import type { ActorStore, Records } from "./records.ts";
+import type { ActorStore, Listed, Records } from "./records.ts";
 import { plain } from "./values.ts";
 
 /** Returns the names of the kinds that have a key in the store. It reads one key of each. */
@@ -111,13 +111,27 @@ export function failingAddresses(records: Records, limit?: number): Promise<Addr
   return addressesBelow(records, [records.keys.failures, records.keys.alerts], limit);
 }
 
+/** Reads the children among some actors. A failing child can outlast its root, because its named actions still run. */
+export async function childrenAmong(
+  records: Records,
+  addresses: readonly Address[],
+  call: () => Call,
+): Promise<Listed[]> {
+  const found: Listed[] = [];
+  for (const address of addresses.filter((one) => parentOf(one) !== undefined)) {
+    const record = await records.read(address, call());
+    if (record !== undefined) found.push({ address, record });
+  }
+  return found;
+}
+
 /** Returns the history of a root, with the drops of its descendants at their times. */
 export async function familyHistory(records: Records, address: Address, root: ActorRecord): Promise<HistoryRecord[]> {
   const entries = await records.history(address, root);
   for await (const child of records.descendants(address, root)) {
     if (child.record.dropped === undefined) continue;
-    for (const { at, event } of await records.history(child.address, child.record)) {
-      if ((event as { readonly type?: unknown }).type !== droppedType) continue;
+    for (const { at, event, isDrop } of await records.history(child.address, child.record)) {
+      if (isDrop === undefined) continue;
       const index = Math.max(
         0,
         entries.findLastIndex((entry) => entry.at <= at),
@@ -129,6 +143,7 @@ export async function familyHistory(records: Records, address: Address, root: Ac
         at,
         event: { ...(event as object), child: child.record.id },
         value,
+        isDrop,
       });
     }
   }
@@ -165,17 +180,19 @@ export interface StepSummary {
   readonly value: unknown;
   readonly state: string;
   readonly paths: readonly string[];
+  readonly isDrop?: true;
 }
 
 /** @throws QuorateError NO_SUCH_ACTOR */
 export async function historyOf(records: Records, address: Address, call: Call): Promise<StepSummary[]> {
   const record = existing(records, address, await records.read(address, call));
-  return (await familyHistory(records, address, record)).map(({ step, at, event, value }) => ({
+  return (await familyHistory(records, address, record)).map(({ step, at, event, value, isDrop }) => ({
     step,
     at: timeText(at),
     event: plain(event) as { readonly type: string },
     value,
     state: stateText(value),
     paths: statePaths(value),
+    ...(isDrop && { isDrop }),
   }));
 }

@@ -11,6 +11,8 @@ export const historyLength = 100;
 export const maxJobs = 800;
 /** A finished child outlasts every call that could still deliver its start again, which would revive it. */
 const minChildKeepMs = 120_000;
+/** An actor that has ended in an error stays in the metric and the lists for at least this long. */
+const minFailedKeepMs = 86_400_000;
 export const defaultBackoff = { delayMs: 250, maxDelayMs: 30_000 };
 /** The `seq` of an effect is this base, plus 32 random bits, plus 20 bits of the actor's counter. */
 const effectSeqBase = 2 ** 52;
@@ -38,6 +40,8 @@ export type Message =
       readonly fingerprints?: Fingerprints;
       readonly id: string;
       readonly input: Packed;
+      /** An operator has skipped the start, so the child ends in this error without running. */
+      readonly error?: Packed;
     }
   | { readonly type: "event"; readonly event: Packed }
   | { readonly type: "stop" }
@@ -90,6 +94,8 @@ export type Job = JobBody & {
   sent?: [string, number][];
   /** Its outcome, or the event of its action, lacks parts that could not be stored. */
   isPartial?: true;
+  /** The `version` of the code that has sent the event, if one of its machines has a transition for it. */
+  knownIn?: number;
   /** The span that has caused the job, as a W3C `traceparent`. */
   trace?: string;
   failure?: { readonly message: string; readonly count: number; retryAt: number };
@@ -168,6 +174,8 @@ export interface ActorRecord {
   heard: [Address, number][];
   jobs: Job[];
   expiresAt?: number;
+  /** The end of `keepMs`, if the actor is kept for longer because it has failed. `start` can replace it from then on. */
+  freeAt?: number;
   /** Why the actor counts as failing, apart from its jobs. */
   alert?: string;
   /** It equals `rev` unless release 0.3, which does not know this field, has written the record. */
@@ -186,6 +194,8 @@ export interface HistoryRecord {
   readonly at: number;
   readonly event: Packed;
   readonly value: StateValue;
+  /** The entry is a drop, and no step. A caller can send an event of the same type. */
+  readonly isDrop?: true;
 }
 
 export function newRecord(life: string, id: string, src: readonly string[]): ActorRecord {
@@ -194,7 +204,7 @@ export function newRecord(life: string, id: string, src: readonly string[]): Act
   return { format: 1, life, id, src, status: "active", value: {}, context: undefined, ...counts, ...lists };
 }
 
-export function addJob(record: ActorRecord, due: number, body: JobBody): number {
+export function addJob(record: ActorRecord, due: number, body: JobBody & Pick<Job, "knownIn">): number {
   record.seq += 1;
   record.jobs.push({ ...body, seq: record.seq, due: Math.min(Math.ceil(due), latestTime) });
   return record.seq;
@@ -252,9 +262,11 @@ export function markFailing(job: Job, message: string, retryAt: number): void {
 
 /** Starts `keepMs` if the actor has finished and has no job left (A10). */
 export function startExpiry(record: ActorRecord, now: number): void {
-  if (record.status === "active" || record.jobs.length > 0) return;
-  const keepMs = record.src.length === 0 ? record.keepMs : Math.max(record.keepMs, minChildKeepMs);
-  record.expiresAt ??= Math.min(Math.ceil(now + keepMs), latestTime);
+  if (record.status === "active" || record.jobs.length > 0 || record.expiresAt !== undefined) return;
+  const isRoot = record.src.length === 0;
+  const minKeepMs = isRoot ? (record.alert === undefined ? 0 : minFailedKeepMs) : minChildKeepMs;
+  if (isRoot && record.keepMs < minKeepMs) record.freeAt = Math.ceil(now + record.keepMs);
+  record.expiresAt = Math.min(Math.ceil(now + Math.max(record.keepMs, minKeepMs)), latestTime);
 }
 
 /** An expired actor counts as absent, even before a worker has deleted it. */

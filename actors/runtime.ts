@@ -7,7 +7,15 @@ import { formatArgument } from "#services/rpc/arguments";
 import { Call, workerTimeoutMs } from "./call.ts";
 import type { Code } from "./code.ts";
 import { type Drop, drop, dropJob, droppedError, nameOf } from "./drops.ts";
-import { actorFinished, describeActor, hasCode, isJobFailure, NewerActorError, textOf } from "./errors.ts";
+import {
+  actorFinished,
+  BacklogError,
+  describeActor,
+  hasCode,
+  isJobFailure,
+  NewerActorError,
+  textOf,
+} from "./errors.ts";
 import { type Address, idOf, unknownTimerSeq, type Wake } from "./keys.ts";
 import { stateOfAction } from "./logic.ts";
 import { Messages } from "./messages.ts";
@@ -42,6 +50,8 @@ const jobsPerTurn = 100;
 /** Beyond this number, the oldest event that was set aside is dropped, so that bad events cannot fill an actor. */
 const maxSetAside = 100;
 const maxDeclined = 100_000;
+/** Each try of the job renews the key, so the key ends soon after its cause. */
+const unservedTtlMs = 60_000;
 
 export class Runtime implements Surroundings {
   readonly code: Code;
@@ -92,7 +102,7 @@ export class Runtime implements Surroundings {
   async start(address: Address, input: unknown, call: Call): Promise<AnyMachineSnapshot> {
     let step!: Step;
     await this.records.update(address, call, (stored) => {
-      const record = unlessExpired(stored, this.now);
+      const record = (stored?.freeAt ?? Infinity) <= this.now ? undefined : unlessExpired(stored, this.now);
       step = this.open(address, record ?? newRecord(this.records.drawName(), idOf(address).toWellFormed(), []));
       return record === undefined ? step.begin(input, this.now) : undefined;
     });
@@ -158,9 +168,14 @@ export class Runtime implements Surroundings {
       return step.endChild(job.child, job.outcome, Math.min(job.endedAt ?? step.now, step.now));
     }
     invariant(job.kind !== "timer" || job.due <= step.now, "no timer fires before its deadline");
-    if (job.kind === "event" || job.to === undefined)
-      return step.apply(step.refs.unpack(job.event) as AnyEventObject, Math.min(job.due, step.now));
-    addJob(step.record, job.due, { kind: "message", to: job.to, message: { type: "event", event: job.event } });
+    if (job.kind === "event" || job.to === undefined) return step.receive(job, job.event, Math.min(job.due, step.now));
+    const { to, event, knownIn } = job;
+    addJob(step.record, job.due, {
+      kind: "message",
+      to,
+      message: { type: "event", event },
+      ...(knownIn !== undefined && { knownIn }),
+    });
     return step.save();
   }
 
@@ -194,7 +209,9 @@ export class Runtime implements Surroundings {
         ),
       );
     } catch (error) {
-      if (!isJobFailure(error)) throw error;
+      // An event that only lacks room is valid, so it keeps its place, and the caller cannot pass it.
+      const lacksRoom = error instanceof BacklogError && tried.kind === "event" && tried.isSetAside === undefined;
+      if (!isJobFailure(error) || (lacksRoom && isFirst)) throw error;
       return update(
         ofJob(life, job, (record, own) => {
           // If the earlier input is waiting for its next try, this job waits too, or the worker would spin.
@@ -202,7 +219,7 @@ export class Runtime implements Surroundings {
           const [blamed, asRead] = earlier === undefined ? [own, job] : [earlier, tried];
           // Of the processes that have tried the job at the same time, only one counts the failure.
           if (blamed.failure?.count !== asRead.failure?.count) return undefined;
-          if (blamed.kind === "event" && blamed.seq === tried.seq && hasOpened) blamed.isSetAside = true;
+          if (blamed.kind === "event" && blamed.seq === tried.seq && hasOpened && !lacksRoom) blamed.isSetAside = true;
           const aside = record.jobs.filter((one) => one.kind === "event" && one.isSetAside === true);
           for (const one of aside.slice(0, -maxSetAside))
             dropJob(record, address, one, `more than ${maxSetAside} events of the actor are failing`);
@@ -292,6 +309,12 @@ export class Runtime implements Surroundings {
   failure(address: Address, record: ActorRecord, job: Job, error: unknown, retryAt?: number): Change {
     markFailing(job, textOf(error), retryAt ?? this.now + pauseAfter((job.failure?.count ?? 0) + 1));
     return { record, committed: () => this.report(error, address) };
+  }
+
+  /** Shows an actor as failing although its record cannot say so, as when the record has no room for the failure. */
+  async showUnserved(address: Address): Promise<void> {
+    const { store, keys } = this.records;
+    await store.put(keys.unserved(address), null, { ttlMs: unservedTtlMs, timeoutMs: workerTimeoutMs });
   }
 
   /** Records a drop in a commit of its own. If the actor is gone, only `onError` gets it. */

@@ -22,12 +22,12 @@ import {
 import type { Random } from "#machines/protocol/ports";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { describeTimer, endUnknownTimers } from "./adapt-timers.ts";
-import type { Code } from "./code.ts";
-import { drop } from "./drops.ts";
+import { type Code, originOf } from "./code.ts";
+import { drop, dropOf } from "./drops.ts";
 import { endActor, stopChild } from "./endings.ts";
-import { describeActor, hasCode, notDurable, stepFailed, textOf } from "./errors.ts";
+import { BacklogError, describeActor, hasCode, mismatch, notDurable, stepFailed, textOf } from "./errors.ts";
 import { type Address, childAddress } from "./keys.ts";
-import { checkChild, fingerprintsOf, inputPrintOf, isMachine, positionIn } from "./logic.ts";
+import { checkChild, fingerprintsOf, inputPrintOf, isEventOf, isMachine, positionIn } from "./logic.ts";
 import {
   type ActionPayload,
   type ActorRecord,
@@ -45,7 +45,7 @@ import {
 } from "./record.ts";
 import { type Ref, Refs } from "./refs.ts";
 import { machineOf, restore } from "./restore.ts";
-import { addressOf, pack } from "./values.ts";
+import { addressOf, pack, packThrown } from "./values.ts";
 
 /** A step with more microsteps counts as endless. The count includes the events that the actor sends to itself. */
 export const maxMicrosteps = 10_000;
@@ -75,6 +75,8 @@ export class Step {
   history: HistoryRecord | undefined;
   snapshot!: AnyMachineSnapshot;
   hasTakenTransition = false;
+  /** Takes the events that are sent through the snapshot's references outside of the step. An effect has its own. */
+  sendLater = (to: Address, event: AnyEventObject): void => this.#around.post(to, this.record.life, event);
   /** The event of the step, with its stored form. */
   #cause: { readonly event: unknown; readonly packed: Packed } | undefined;
   readonly #code: Code;
@@ -105,7 +107,7 @@ export class Step {
     this.address = address;
     this.record = record;
     this.now = this.#causedAt = now;
-    this.#jobsBefore = countJobs(record);
+    this.#jobsBefore = countJobs(record, "event");
     this.#value = record.value;
     this.machine = machineOf(code, address, record);
     this.refs = new Refs(address, record, this.#send, () => this.snapshot);
@@ -132,6 +134,25 @@ export class Step {
   /** @throws QuorateError STEP_FAILED; INVALID_ARGUMENT if the step needs a live process, or exceeds a limit. */
   apply(event: AnyEventObject, causedAt: number): this {
     return this.#compute(event, causedAt, (scope) => this.machine.transition(this.snapshot, event, scope));
+  }
+
+  /**
+   * Applies the event of a job that the actor at `from` has stored.
+   * @throws QuorateError like `apply`; ACTOR_MISMATCH if the event may be one of newer code.
+   */
+  receive(job: Job, packed: Packed, causedAt: number, from = this.address): this {
+    const { record } = this;
+    const event = this.refs.unpack(packed) as AnyEventObject;
+    if ((job.knownIn ?? 0) >= this.#code.version && !isEventOf(this.#code.machine, event.type))
+      throw mismatch(this.address, record, `only the code of its sender has the event ${formatArgument(event.type)}`);
+    const { steps, at } = record;
+    this.apply(event, causedAt);
+    if (job.failure === undefined || job.kind === "timer" || this.hasTakenTransition) return this;
+    // The state that would have taken the event may have been left while the job was failing.
+    drop(record, dropOf(record, from, job, `no transition takes it now; it had failed: ${job.failure.message}`));
+    Object.assign(record, { steps, at });
+    this.history = undefined;
+    return this;
   }
 
   /**
@@ -164,12 +185,13 @@ export class Step {
     record.order = nodes.some(({ type }) => type === "parallel") ? nodes.map(({ id }) => id) : undefined;
     if (record.children.length > 0) this.#saveChildren(nodes);
     if (record.status === "active" && snapshot.status !== "active") {
-      const value = pack(snapshot.status === "error" ? snapshot.error : snapshot.output);
+      const value = snapshot.status === "error" ? packThrown(snapshot.error) : pack(snapshot.output);
       endActor(record, this.address, { status: snapshot.status, value }, this.#causedAt);
       // The error of a child is an event for its parent, which handles it or ends in it too.
       if (snapshot.status === "error" && record.src.length === 0) this.#raiseAlert(snapshot.error);
     }
-    checkJobs(this.address, record, this.#jobsBefore);
+    // Stored events do not count here, or a full inbox would keep its own events from being applied.
+    checkJobs(this.address, record, this.#jobsBefore, "event");
     return this;
   }
 
@@ -340,7 +362,7 @@ export class Step {
   };
 
   readonly #send = (to: Address, event: AnyEventObject): void => {
-    if (!this.#isComputing) return this.#around.post(to, this.record.life, event);
+    if (!this.#isComputing) return this.sendLater(to, event);
     if (to === this.address) return void this.#mailbox.push(event);
     const child = this.#childAt(to);
     if (child?.isMachine === false) return;
@@ -353,7 +375,8 @@ export class Step {
       });
     // An entry action can send to a child that its state starts afterwards.
     if (child !== undefined) this.#startChild(child);
-    addJob(this.record, this.#causedAt, { kind: "message", to, message: { type: "event", event: pack(event) } });
+    const message = { type: "event", event: pack(event) } as const;
+    addJob(this.record, this.#causedAt, { kind: "message", to, message, ...originOf(this.#code, event.type) });
   };
 
   readonly #schedule = (target: unknown, event: AnyEventObject, delayMs: number, id?: string): void => {
@@ -362,7 +385,7 @@ export class Step {
       kind: "timer",
       id,
       event: pack(event),
-      ...(to === this.address ? describeTimer(this.machine, event.type) : { to }),
+      ...(to === this.address ? describeTimer(this.machine, event.type) : { to, ...originOf(this.#code, event.type) }),
     } as const;
     addJob(this.record, this.now + (delayMs > 0 ? delayMs : 0), timer);
   };
@@ -389,18 +412,20 @@ export class Step {
 }
 
 /** The messages that end actors do not count, so that an actor at the limit can still finish. */
-export function countJobs({ jobs }: ActorRecord): number {
+export function countJobs({ jobs }: ActorRecord, except?: Job["kind"]): number {
   const isEnding = (job: Job): boolean => job.kind === "message" && ["stop", "end"].includes(job.message.type);
-  return jobs.filter((job) => !isEnding(job)).length;
+  return jobs.filter((job) => job.kind !== except && !isEnding(job)).length;
 }
 
 /** @throws QuorateError INVALID_ARGUMENT if a change has taken the actor's jobs past their limit (A10). */
-export function checkJobs(address: Address, record: ActorRecord, before: number): void {
-  if (record.jobs.length <= maxJobs || countJobs(record) <= Math.max(maxJobs, before)) return;
-  const added = countJobs(record) - before;
+export function checkJobs(address: Address, record: ActorRecord, before: number, except?: Job["kind"]): void {
+  if (record.jobs.length <= maxJobs || countJobs(record, except) <= Math.max(maxJobs, before)) return;
+  const added = countJobs(record, except) - before;
   const advice =
     added > before
       ? `this step alone starts ${added} children, timers, messages and effects, so start them in batches`
       : `it has ${before} already, which wait for their time, for a worker or for a failing job`;
-  throw invalid(`${describeActor(address)} would pass the limit of ${maxJobs} pending jobs: ${advice}`);
+  const message = `${describeActor(address)} would pass the limit of ${maxJobs} pending jobs: ${advice}`;
+  const actions = record.jobs.slice(0, -added).filter(({ kind }) => kind === "action").length;
+  throw countJobs(record, except) - actions <= maxJobs ? new BacklogError(message) : invalid(message);
 }

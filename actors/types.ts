@@ -65,7 +65,10 @@ export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
    * attempt, a promise takes `onError`, and an action waits for `quorate actors retry` or `skip`.
    */
   readonly effects?: Readonly<Record<string, EffectPolicy>> | undefined;
-  /** How long a finished actor and its history are kept after its last job, in milliseconds. Default: 7 days. */
+  /**
+   * How long a finished actor and its history are kept after its last job, in milliseconds. Default: 7 days. One that
+   * has ended in an error is kept for at least a day, unless `start` uses its id again after this time.
+   */
   readonly keepMs?: number | undefined;
   /**
    * Receives each error that no call can reject with, such as a failed attempt of a job. `actor` is the id of the actor
@@ -145,8 +148,9 @@ export interface DurableActors<M extends AnyStateMachine> {
     signal?: AbortSignal | undefined;
   }): Promise<{ migrated: number; failed: { id: string; error: Error }[] }>;
   /**
-   * Reads all actors but children, and yields the selected ones. `state` is a path such as `paid.packing`. An actor of a
-   * higher `version` is left out, and reported to `onError`.
+   * Reads all actors but children, and yields the selected ones. `state` is a path such as `paid.packing`. An actor that
+   * newer code may have stored is left out, and reported to `onError`.
+   * @throws QuorateError ACTOR_MISMATCH if `migrate` fails, or if no actor of this `version` fits the machine.
    */
   list(selector?: {
     state?: string | undefined;
@@ -154,10 +158,10 @@ export interface DurableActors<M extends AnyStateMachine> {
   }): AsyncIterable<{ id: string; snapshot: SnapshotFrom<M> }>;
   /**
    * Yields the last 100 steps, oldest first, each with its event and the state value that it has led to. What the
-   * actor or a child has dropped stands between them, as events of the type `quorate.dropped`.
+   * actor or a child has dropped stands between them, with `isDrop` and an event of the type `quorate.dropped`.
    * @throws QuorateError NO_SUCH_ACTOR
    */
-  history(id: string): AsyncIterable<{ at: Date; event: { type: string }; value: unknown }>;
+  history(id: string): AsyncIterable<{ at: Date; event: { type: string }; value: unknown; isDrop?: true }>;
   /** Deletes an actor with its jobs, its history and its children. It also succeeds if the actor does not exist. */
   delete(id: string, options?: CallOptions): Promise<void>;
   /**

@@ -75,6 +75,10 @@ function packObject(value: object, convert: Convert): unknown {
 function packError(error: Error, convert: Convert): Fields {
   const text = (part: unknown): string => String(part).toWellFormed();
   const packed: Fields = { [tag]: "error", name: text(error.name), message: text(error.message) };
+  return addStorable(packed, error, convert);
+}
+
+function addStorable(packed: Fields, error: object, convert: Convert): Fields {
   for (const name of ["code", "cause", ...Object.getOwnPropertyNames(error)]) {
     if (name in packed || name === "stack" || name === "toJSON") continue;
     try {
@@ -85,6 +89,16 @@ function packError(error: Error, convert: Convert): Fields {
     }
   }
   return packed;
+}
+
+/** Like `pack`, for the error that ends an actor. A thrown object that is no `Error` keeps its storable fields too. */
+export function packThrown(thrown: unknown): Packed {
+  const packed = pack(thrown);
+  const isWhole =
+    Object.prototype.toString.call(thrown) !== "[object Object]" ||
+    Object.hasOwn(packed as object, tag) ||
+    refusalOf(packed, maxErrorFieldBytes) === undefined;
+  return isWhole ? packed : addStorable({}, thrown as object, pack);
 }
 
 /** Returns why a value cannot be stored within `maxBytes`, or undefined if it can. */

@@ -228,6 +228,9 @@ export class Worker {
     if (isFatal(error)) this.#fatal ??= error;
     if (this.#fatal !== undefined) this.#tell("stop");
     else if (!isTransient(error)) this.#runtime.report(error, wake?.address ?? "");
+    // The job is tried again, and so is this write.
+    if (wake !== undefined && hasCode(error, "INVALID_ARGUMENT", "CORRUPT"))
+      this.#runtime.showUnserved(wake.address).catch(() => undefined);
   };
 
   #tell(type: "opened" | "failed" | "sessionLost" | "drained" | "stop"): void {

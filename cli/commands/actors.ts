@@ -7,22 +7,23 @@ import { Call } from "#actors/call";
 import { checkActors, unhandledInvokes } from "#actors/check";
 import { checkChildMigrations, type StoredChart } from "#actors/durable";
 import { noSuchActor } from "#actors/errors";
-import { idOf, latestTime } from "#actors/keys";
+import { type Address, escapeName, idOf, latestTime } from "#actors/keys";
 import { checkMachine, isMachine } from "#actors/logic";
 import { type JobFigures, measureJobs, metricsText } from "#actors/metrics";
-import { checkedAddress, checkKindName, deleteActor, existing, post, resolveFailing } from "#actors/operations";
+import { checkedAddress, checkKindName, deleteActor, isAwaited, post, resolveFailing } from "#actors/operations";
 import {
   type ActorDetails,
   actorsOf,
   addressesBelow,
+  childrenAmong,
   detailsOf,
   failingAddresses,
   historyOf,
   kindsIn,
   summaryOf,
 } from "#actors/overview";
-import { type Job, numberOf, statePaths } from "#actors/record";
-import { Records } from "#actors/records";
+import { type Job, numberOf, statePaths, unlessExpired } from "#actors/record";
+import { type Listed, Records } from "#actors/records";
 import type { Migrate } from "#actors/types";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { UsageError } from "#common/coded-error";
@@ -193,20 +194,33 @@ async function list(context: Context, kind?: string): Promise<void> {
   const { flags, terminal } = context;
   const records = recordsOf(context, kind);
   await requireKind(context, records, kind);
-  const failing = flags.failing === true ? new Set((await failingAddresses(records)).map(idOf)) : undefined;
+  const addresses = flags.failing === true ? await failingAddresses(records) : undefined;
+  const failing = addresses && new Set(addresses.map(idOf));
+  const failingRoots = new Set(addresses);
   const dropped =
     flags.dropped === true ? new Set((await addressesBelow(records, [records.keys.drops])).map(idOf)) : undefined;
   const leaveOut = ({ message }: Error): void => terminal.err(`not listed: ${showText(message)}\n`);
   const rows = [["ID", "STATUS", "STATE", "LAST STEP", "JOBS", "FAILING"]];
   let count = 0;
-  for await (const { id, record } of actorsOf(records, leaveOut)) {
+  async function* candidates(): ReturnType<typeof actorsOf> {
+    const unlisted = new Set(failing);
+    for await (const actor of actorsOf(records, leaveOut)) {
+      unlisted.delete(actor.id);
+      yield actor;
+    }
+    const left = addresses?.filter((address) => unlisted.has(idOf(address))) ?? [];
+    for (const { address, record } of await childrenAmong(records, left, () => callOf(context)))
+      if (unlisted.delete(idOf(address))) yield { id: idOf(address), record };
+  }
+  for await (const { id, record } of candidates()) {
     if (dropped?.has(id) === false) continue;
     if (failing?.has(id) === false || (flags.status ?? record.status) !== record.status) continue;
     if (flags.state !== undefined && !statePaths(record.value).includes(flags.state)) continue;
     const one = summaryOf(id, record);
     if (flags.json === true) print(context, one, "");
     else {
-      const failures = failing !== undefined && one.failing === 0 ? "in a child" : String(one.failing);
+      const isInChild = failing !== undefined && !failingRoots.has(escapeName(id));
+      const failures = isInChild ? "in a child" : String(Math.max(one.failing, failing === undefined ? 0 : 1));
       rows.push([showText(id), one.status, showText(one.state), one.at, String(one.jobs), failures]);
     }
     if ((count += 1) === flags.limit) break;
@@ -241,9 +255,15 @@ async function get(context: Context, kind?: string, id?: string): Promise<void> 
 async function history(context: Context, kind?: string, id?: string): Promise<void> {
   const steps = await historyOf(recordsOf(context, kind), checkedAddress(id), callOf(context));
   if (context.flags.json === true)
-    for (const { step, at, event, value } of steps) print(context, { step, at, event, value }, "");
+    for (const { step, at, event, value, isDrop } of steps)
+      print(context, { step, at, event, value, ...(isDrop && { isDrop }) }, "");
   else {
-    const rows = steps.map(({ step, at, state, event }) => [String(step), at, showText(state), showValue(event)]);
+    const rows = steps.map(({ step, at, state, event, isDrop }) => [
+      isDrop ? "drop" : String(step),
+      at,
+      showText(state),
+      showValue(event),
+    ]);
     context.terminal.out(table([["STEP", "AT", "STATE", "EVENT"], ...rows]));
   }
 }
@@ -260,20 +280,30 @@ async function send(context: Context, kind?: string, id?: string, text = ""): Pr
   );
 }
 
+/** @throws QuorateError NO_SUCH_ACTOR unless the actor exists, or a failing child has outlasted it. */
+async function failingFamily(context: Context, records: Records, address: Address): Promise<Listed[]> {
+  const root = unlessExpired(await records.read(address, callOf(context)), systemClock.wall());
+  const family: Listed[] = [];
+  if (root !== undefined) {
+    if (summaryOf("", root).failing > 0) family.push({ address, record: root });
+    for await (const child of records.descendants(address, root))
+      if (summaryOf("", child.record).failing > 0) family.push(child);
+  }
+  if (family.length > 0) return family;
+  const own = (await failingAddresses(records)).filter((one) => one.startsWith(`${address}/`));
+  if (root === undefined && own.length === 0) throw noSuchActor(address);
+  return childrenAmong(records, own, () => callOf(context));
+}
+
 function resolver(how: "retry" | "skip") {
   return async (context: Context, kind?: string, id?: string): Promise<void> => {
     const { flags, terminal } = context;
     const [records, address] = [recordsOf(context, kind), checkedAddress(id)];
-    const root = existing(records, address, await records.read(address, callOf(context)));
-    const family = summaryOf("", root).failing > 0 ? [{ address, record: root }] : [];
-    for await (const child of records.descendants(address, root))
-      if (summaryOf("", child.record).failing > 0) family.push(child);
-    const isChosenPromise = (job: Job): boolean =>
-      job.kind === "promise" && job.failure !== undefined && (flags.job ?? numberOf(job)) === numberOf(job);
-    if (how === "skip" && family.some(({ record }) => record.jobs.some(isChosenPromise)))
-      terminal.err(
-        "warning: if a promise is skipped, its state gets no result: send the actor an event that leaves it\n",
-      );
+    const family = await failingFamily(context, records, address);
+    const isChosenOutcome = (job: Job): boolean =>
+      isAwaited(job) && job.failure !== undefined && (flags.job ?? numberOf(job)) === numberOf(job);
+    if (how === "skip" && family.some(({ record }) => record.jobs.some(isChosenOutcome)))
+      terminal.err("warning: a state that waits for a skipped job takes onError, and without one its actor ends\n");
     if (how === "skip" && family.length > 0) await confirm(terminal, flags, "A skipped job never runs. Skip?");
     let jobs = 0;
     for (const one of family) jobs += await resolveFailing(records, one.address, how, callOf(context), flags.job);
@@ -325,12 +355,16 @@ async function check(context: Context, target = ""): Promise<void> {
   const records = recordsOf(context, kind);
   await requireKind(context, records, kind);
   let [checked, misfits] = [0, 0];
-  for await (const { id, problem } of checkActors(records, code)) {
+  const doubted = new Map<string, number>();
+  for await (const { id, problem, doubts = [] } of checkActors(records, code)) {
     checked += 1;
+    for (const doubt of doubts) doubted.set(doubt, (doubted.get(doubt) ?? 0) + 1);
     if (problem === undefined) continue;
     misfits += 1;
     print(context, { id, problem }, table([[problem]]));
   }
+  for (const [doubt, count] of doubted)
+    context.terminal.err(`warning: ${count} of ${checked} stored actors ${doubt}\n`);
   if (misfits > 0)
     throw new QuorateError("ACTOR_MISMATCH", `${misfits} of ${checked} stored actors could not continue`);
   if (context.flags.json !== true) context.terminal.out(`all ${checked} stored actors can continue\n`);

@@ -1,7 +1,9 @@
 /** Rule 2 of docs/guides/ACTORS.md: a job belongs to the code that made it. */
-import { expect, it } from "vitest";
-import { createMachine, fromPromise, raise, sendParent } from "xstate";
+import { describe, expect, it } from "vitest";
+import { type AnyActorRef, createMachine, fromPromise, raise, sendParent, sendTo } from "xstate";
+import { checkActors } from "#actors/check";
 import { currentEffect } from "#api/actors";
+import { QuorateError } from "#common/errors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
 import {
   all,
@@ -147,4 +149,86 @@ it("migrateAll gives a sleeping child its new context and timer", async () => {
   next.work();
   await outcomeOf(next);
   expect((await all(next.actors.history("a"))).at(-1)?.event).toEqual({ type: "CANCEL", cents: 300 });
+});
+
+it("list reports an actor in a state that newer code of the same version has added", async () => {
+  const { name } = await started(cluster(), machineOf({ initial: "added", states: { added: {} } }));
+  const old = await processOf(cluster(), hold(), { name });
+  await old.actors.start("b");
+  expect([await all(old.actors.list()), old.errors]).toMatchObject([[{ id: "b" }], [{ code: "ACTOR_MISMATCH" }]]);
+});
+
+it.each(["constant inputs", "bound functions"])(
+  "inline promises of one text are told apart by their %s",
+  async (by) => {
+    const calls: string[] = [];
+    const charge =
+      (unit: string) =>
+      async ({ input }: { input: unknown }) =>
+        calls.push(`${Number(input)} ${unit}`);
+    const api = {
+      cents: (args: { input: unknown }) => charge("cents")(args),
+      euros: (args: { input: unknown }) => charge("euros")(args),
+    };
+    const invoking = (unit: "cents" | "euros", amount: number) =>
+      by === "constant inputs"
+        ? machineOf({ invoke: { src: fromPromise(charge(unit)), input: amount } })
+        : machineOf({ invoke: { src: fromPromise(api[unit].bind(api)), input: () => amount } });
+    const { name } = await started(cluster(), invoking("cents", 3000));
+    const next = await processOf(cluster(), invoking("euros", 30), { name, version: 2 });
+    await untilIdle(next).then(next.work());
+    expect(calls).toEqual(["30 euros"]);
+  },
+);
+
+describe.each([
+  ["a message", sendTo("child", { type: "FREE" })],
+  ["a delayed message", sendTo("child", { type: "FREE" }, { delay: 1 })],
+  ["an effect", "tell"],
+])("the event of %s", (_, actions) => {
+  const tell = ({ self }: { self: AnyActorRef }): void => self.getSnapshot().children.child.send({ type: "FREE" });
+  const family = (on: object) =>
+    machineOf(
+      { invoke: { id: "child", src: "child" }, on: { GO: { actions } } },
+      { actors: { child: machineOf({ on }) }, actions: { tell } },
+    );
+  const newer = family({ FREE: { actions: sendParent({ type: "FREED" }) } });
+
+  async function meetOther(version: number) {
+    const sender = await started(cluster(), newer);
+    await untilIdle(sender).then(sender.work());
+    await sender.actors.send("a", { type: "GO" });
+    // Only the sender's code runs the effect, and its message stays behind.
+    sender.intercept = (send, keys) =>
+      keys.some((key) => key.includes("/child/")) ? Promise.reject(new QuorateError("UNAVAILABLE", "cut")) : send();
+    await until(async () => (await operatorOf(sender).read()).jobs.every(({ kind }) => kind !== "action")).then(
+      sender.work(),
+    );
+    sender.intercept = undefined;
+    return { sender, other: await processOf(cluster(), family({}), { name: sender.name, version }) };
+  }
+
+  it("waits for the code that has its type", async () => {
+    const { sender, other } = await meetOther(1);
+    await until(async () => other.errors.length > 0 || (await operatorOf(other).read()).jobs.length === 0).then(
+      other.work(),
+    );
+    await untilIdle(sender).then(sender.work());
+    expect((await all(sender.actors.history("a"))).at(-1)?.event.type).toBe("FREED");
+  });
+
+  it("is ignored by a higher version that lacks it", async () => {
+    const { other } = await meetOther(2);
+    await until(async () => (await operatorOf(other).read()).jobs.length === 0).then(other.work());
+    expect(other.errors).toEqual([]);
+  });
+});
+
+it("check says that it cannot see into a pending inline promise", async () => {
+  const { cents, invoking } = bank();
+  const machine = invoking({ src: cents });
+  const { records } = operatorOf(await started(cluster(), machine));
+  expect(await all(checkActors(records, { machine, version: 2, migrate: undefined }))).toEqual([
+    { id: "a", doubts: [expect.stringContaining("inline promise")] },
+  ]);
 });

@@ -1,7 +1,9 @@
 /** Rule 1 of docs/guides/ACTORS.md: nothing acknowledged vanishes. */
 import { expect, it, vi } from "vitest";
-import { type AnyActorRef, assign, fromPromise } from "xstate";
+import { type AnyActorRef, assign, forwardTo, fromPromise, sendParent } from "xstate";
+import { hasCode } from "#actors/errors";
 import { erase } from "#actors/operations";
+import { addJob, maxJobs } from "#actors/record";
 import { Runtime } from "#actors/runtime";
 import { currentEffect } from "#api/actors";
 import { useTestCluster } from "#test/support/test-cluster";
@@ -167,3 +169,70 @@ it.each(["self", "parent", "parent after the end"])(
     expect(notes).toMatchObject([1, 2, 3].map((n) => ({ event: { n } })));
   },
 );
+
+it("an event that an effect sends through its actor's snapshot arrives once too", async () => {
+  const tell = ({ self }: { self: AnyActorRef }): void => {
+    self.getSnapshot().children.echo.send({ type: "ASK" });
+    if (currentEffect()!.attempt === 1) throw new Error("again");
+  };
+  const echo = machineOf({ on: { ASK: { actions: sendParent({ type: "ANSWER" }) } } });
+  const config = { invoke: { id: "echo", src: "echo" }, entry: "tell" };
+  const one = await started(cluster(), machineOf(config, { actions: { tell }, actors: { echo } }));
+  await untilIdle(one).then(one.work());
+  expect((await all(one.actors.history("a"))).map(({ event }) => event.type)).toEqual(["xstate.init", "ANSWER"]);
+});
+
+it("an event with the type of a drop is a step, also in a child", async () => {
+  const event = { type: "quorate.dropped", name: "PAY" };
+  const config = { invoke: { id: "child", src: "child" }, on: { [event.type]: { actions: forwardTo("child") } } };
+  const one = await started(cluster(), machineOf({ ...config, entry: "nobody" }, { actors: { child: machineOf({}) } }));
+  await untilIdle(one).then(one.work());
+  await one.actors.send("a", event);
+  await untilIdle(one).then(one.work());
+  expect((await all(one.actors.history("a"))).slice(1).map((step) => [step.event, step.isDrop])).toEqual([
+    [expect.objectContaining({ name: "nobody" }), true],
+    [event, undefined],
+  ]);
+});
+
+it.each(["event", "message"])("a failing %s that its actor ignores after a timeout is recorded", async (kind) => {
+  const busy = { on: { PAY: { actions: throwing } }, after: { [day]: "late" } };
+  const receiver = machineOf({ context: {}, initial: "busy", states: { busy, late: {} } });
+  const parent = { invoke: { id: "receiver", src: "receiver" }, on: { PAY: { actions: forwardTo("receiver") } } };
+  const one = await started(cluster(), kind === "event" ? receiver : machineOf(parent, { actors: { receiver } }));
+  await operatorOf(one).post({ type: "PAY" });
+  await until(() => one.errors.length > 0).then(one.work());
+  await cluster().advance(2 * day);
+  await untilIdle(one).then(one.work());
+  expect(await dropsOf(one.actors)).toMatchObject([{ kind, name: "PAY", reason: expect.stringContaining("JSON") }]);
+});
+
+it("stored events keep their order while their actions fill the actor", async () => {
+  const [open, seen] = [deferred(), new Set<unknown>()];
+  const mail = ({ event }: { event: { n: number } }) => (seen.add(event.n), open.promise);
+  const actions = (count: number) => ({ actions: Array.from({ length: count }, () => "mail") });
+  const machine = machineOf({ on: { FILL: actions(795), BIG: actions(6), SMALL: actions(1) } }, { actions: { mail } });
+  const one = await started(cluster(), machine);
+  await one.actors.send("a", { type: "FILL", n: 0 });
+  const { post, read, records, call } = operatorOf(one);
+  for (const [n, type] of ["BIG", "SMALL"].entries()) await post({ type, n: n + 1 });
+  await expect(one.actors.send("a", { type: "SMALL", n: 3 })).rejects.toThrow("limit of 800");
+  one.work();
+  await until(() => one.errors.length > 0 && seen.size > 0);
+  expect((await read()).steps).toBe(2);
+  await records.update("a", call(), (record) => ({ record: { ...record!, jobs: record!.jobs.toSpliced(1, 790) } }));
+  open.resolve();
+  await untilIdle(one);
+  expect([...seen]).toEqual([0, 1, 2]);
+});
+
+it("the stored events of a full actor do not keep each other from being applied", async () => {
+  const one = await started(cluster(), machineOf({ on: { PAY: { actions: ["mail", "mail"] } } }));
+  const { records, call, read } = operatorOf(one);
+  await records.update("a", call(), (record) => {
+    for (let n = 0; n < maxJobs; n += 1) addJob(record!, 0, { kind: "event", event: { type: n === 0 ? "PAY" : "X" } });
+    return { record: record! };
+  });
+  await until(async () => (await read()).steps > 1).then(one.work());
+  expect(one.errors.filter((error) => hasCode(error, "INVALID_ARGUMENT"))).toEqual([]);
+});

@@ -2,12 +2,17 @@
 import { expect, it, onTestFinished } from "vitest";
 import { trace } from "@opentelemetry/api";
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
+import { assign } from "xstate";
 import { unhandledInvokes } from "#actors/check";
+import { resolveFailing } from "#actors/operations";
 import { failingAddresses } from "#actors/overview";
 import { currentEffect, metricsOf } from "#api/actors";
 import { useTestCluster } from "#test/support/test-cluster";
 import {
+  all,
+  day,
   deferred,
+  dropsOf,
   ensemble,
   gauge,
   machineOf,
@@ -101,4 +106,46 @@ it("metricsOf declares each metric once, with all kinds below it", async () => {
   expect((await metricsOf(kinds)).match(/^.*actors_failing.*$/gm)).toEqual(
     ["# HELP", "# TYPE", 'kind="x"', 'kind="y"'].map((part) => expect.stringContaining(part)),
   );
+});
+
+it("an actor that ends in an error is failing for a day despite keepMs, which only frees its id", async () => {
+  const one = await started(
+    cluster(),
+    paying(() => JSON.parse("{"), { onError: undefined }),
+    { keepMs: 0 },
+  );
+  await one.actors.start("b");
+  one.work();
+  await until(() => one.errors.length === 2);
+  await cluster().advance(day / 2);
+  expect(await gauge(one.actors, "failing")).toBe(2);
+  expect((await one.actors.start("b")).status).toBe("active");
+  await until(() => one.errors.length === 3);
+  await cluster().advance(day / 2);
+  expect([await one.actors.get("a"), await gauge(one.actors, "failing")]).toEqual([undefined, 1]);
+});
+
+const throwing = assign(() => JSON.parse("{") as object);
+const finishing = machineOf({ initial: "end", states: { end: { type: "final" } } });
+
+it.each([
+  ["promise under retry", paying(() => JSON.parse("{")), "promise"],
+  ["hung promise", paying(() => new Promise(() => undefined)), "promise"],
+  ["result", paying(() => 1, { onDone: { actions: throwing } }), "result"],
+  ["start of a child", paying(machineOf({ context: {}, entry: throwing })), "message"],
+  ["result of a child", paying(finishing, { onDone: { actions: throwing } }), "result"],
+])("the state that waits for a skipped %s takes onError", async (_, machine, kind) => {
+  const one = await started(cluster(), machine, { effects: { "*": { attempts: 2, delayMs: day } } });
+  const { records, call } = operatorOf(one);
+  one.work();
+  await until(async () => one.errors.length > 0 || (await cluster().advance(60_000)));
+  const [address = ""] = await failingAddresses(records);
+  await resolveFailing(records, address, "skip", call());
+  await untilIdle(one);
+  const last = (await all(one.actors.history("a"))).findLast(({ isDrop }) => !isDrop);
+  expect([last, await dropsOf(one.actors), await gauge(one.actors, "failing")]).toMatchObject([
+    { value: "failed", event: { error: { code: "INPUT_DROPPED", dropped: { kind } } } },
+    [{ kind }],
+    0,
+  ]);
 });

@@ -2,10 +2,11 @@
 import { expect, it, onTestFinished } from "vitest";
 import { type AnyActorRef, assign, forwardTo, fromPromise, sendParent, sendTo, spawnChild } from "xstate";
 import { checkActors } from "#actors/check";
+import { failingAddresses } from "#actors/overview";
 import { Runtime } from "#actors/runtime";
 import { durable } from "#api/actors";
 import { QuorateError } from "#common/errors";
-import { useTestCluster } from "#test/support/test-cluster";
+import { codeOf, useTestCluster } from "#test/support/test-cluster";
 import {
   all,
   day,
@@ -19,6 +20,7 @@ import {
   paying,
   processOf,
   started,
+  until,
   untilIdle,
 } from "./support.ts";
 
@@ -75,6 +77,37 @@ it("a family can be deleted while the store takes only deletions", async () => {
   expect(await one.keys()).toEqual([]);
 });
 
+/** Returns an actor with children whose record has no room for another step. */
+async function overgrown() {
+  const grow = assign(({ context, event }) => ({
+    text: `${context["text"]}${"x".repeat(Number(event["bytes"] ?? 2000))}`,
+  }));
+  const config = {
+    context: { text: "" },
+    invoke: Array.from({ length: 8 }, (_, n) => ({ id: `e${n}`, src: "echo" })),
+    on: { GROW: { actions: grow } },
+    after: { [day]: { actions: grow } },
+  };
+  const one = await started(cluster(), machineOf(config, { actors: { echo } }));
+  await untilIdle(one).then(one.work());
+  for (let bytes = 2 ** 18; bytes >= 1; bytes /= 2) await codeOf(one.actors.send("a", { type: "GROW", bytes }));
+  return one;
+}
+
+it("an actor whose record has no room for its failure is failing", async () => {
+  const one = await overgrown();
+  one.work();
+  await cluster().advance(day);
+  await until(async () => one.errors.length > 2 || (await gauge(one.actors, "failing")) > 0);
+  expect(await failingAddresses(operatorOf(one).records)).toEqual(["a"]);
+});
+
+it("an actor whose record has no room for the stops of its children can be deleted", async () => {
+  const one = await overgrown();
+  await one.actors.delete("a");
+  expect(await one.keys()).toEqual([]);
+});
+
 it("a step with too many children names the limit", async () => {
   const entry = Array.from({ length: 1000 }, (_, n) => spawnChild("echo", { id: `e${n}` }));
   await expect(started(cluster(), machineOf({ entry }, { actors: { echo } }))).rejects.toThrow(
@@ -122,7 +155,7 @@ it.each(["none", "parent", "child", "message"])("a spread family whose backup ha
     }),
   );
   expect(checked.some(({ problem }) => problem?.includes("torn"))).toBe(missed !== "none");
-  if (missed === "none") return;
+  if (missed === "none") return expect(checked[0]?.doubts).toEqual([expect.stringContaining("can lack messages")]);
   const told = deferred<unknown>();
   const restored = durable(asking, { store, name: one.name, onError: (error) => told.resolve(error) });
   void restored.work({ signal: new AbortController().signal });

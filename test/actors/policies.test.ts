@@ -82,6 +82,14 @@ it("an error keeps its storable fields on its way through a child", async () => 
   ]);
 });
 
+it("a thrown object that is no Error keeps its storable fields through a child too", async () => {
+  const thrown: unknown = { status: 402, retry: () => 1, body: "x".repeat(600_000) };
+  const one = await started(cluster(), paying(paying(() => Promise.reject(thrown as Error), { onError: undefined })));
+  one.work();
+  await until(async () => one.errors.length > 0 || (await one.actors.get("a"))?.value === "failed");
+  expect((await all(one.actors.history("a"))).at(-1)?.event).toHaveProperty("error", { status: 402 });
+});
+
 it("a promise is repeated under one id with growing pauses, and then takes onError", async () => {
   const ids: unknown[] = [];
   const effects = { "*": { delayMs: hour, maxDelayMs: 3 * hour }, charge: { attempts: 4 } };

@@ -121,8 +121,8 @@ export async function gauge(actors: { metrics(): Promise<string> }, name: string
 
 /** Returns the drops in the history of the actor "a". */
 export async function dropsOf(actors: Pick<DurableActors<AnyStateMachine>, "history">): Promise<Dropped[]> {
-  const events = (await all(actors.history("a"))).map(({ event }) => event);
-  return events.filter(({ type }) => type === "quorate.dropped") as unknown as Dropped[];
+  const drops = (await all(actors.history("a"))).filter(({ isDrop }) => isDrop);
+  return drops.map(({ event }) => event as unknown as Dropped);
 }
 
 /** Builds a machine whose parts vary between the cases of a test, so that XState cannot infer its types. */

@@ -76,7 +76,7 @@ it("lists, shows, sends to and deletes actors, whose ids and contexts stay text"
   expect(await one.keys()).toEqual([expect.stringMatching(/^once/)]);
 });
 
-it("skip warns that the state of a promise goes on waiting", async () => {
+it("skip warns that the state of a promise takes onError", async () => {
   const charge = fromPromise(() => Promise.reject(new Error("no bank")));
   const machine = setup({ actors: { charge } }).createMachine({ invoke: { src: "charge", onError: {} } });
   const one = await processOf(cluster(), machine, { effects: { charge: { attempts: 2, delayMs: day } } });
@@ -84,8 +84,27 @@ it("skip warns that the state of a promise goes on waiting", async () => {
   await until(() => one.errors.length > 0).then(one.work());
   expect(await actors("skip", one.name, "a", "--yes")).toMatchObject({
     code: 0,
-    err: expect.stringContaining("its state gets no result"),
+    err: expect.stringContaining("takes onError"),
   });
+});
+
+it("a failing child that has outlasted its root is listed, and can be skipped", async () => {
+  const child = setup({ actions: { mail: () => JSON.parse("{") } }).createMachine({
+    initial: "end",
+    states: { end: { type: "final", entry: "mail" } },
+  });
+  const machine = setup({ actors: { child } }).createMachine({
+    initial: "busy",
+    states: { busy: { invoke: { src: "child", onDone: "end" } }, end: { type: "final" } },
+  });
+  const one = await processOf(cluster(), machine, { keepMs: 0, effects: { mail: { attempts: 1 } } });
+  await one.actors.start("a");
+  await until(async () => one.errors.length > 0 && (await one.actors.get("a")) === undefined).then(one.work());
+  expect((await actors("list", one.name, "--failing")).out).toMatch(/^a .* in a child$/m);
+  expect([await json("skip", one.name, "a", "--yes"), await json("list", one.name, "--failing")]).toEqual([
+    [{ jobs: 1 }],
+    [],
+  ]);
 });
 
 it("A5: retry and skip resolve the failing job of a child", async () => {

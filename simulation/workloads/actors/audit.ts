@@ -50,7 +50,7 @@ export function* audit(account: Account, evidence: Evidence, orders: ReadonlyMap
   const { details, steps, isFailing } = evidence;
   const { name, inputs, outcomes } = details.context as AccountContext;
   if (name !== account.name) return;
-  const drops = JSON.stringify(steps.filter(({ event }) => event.type === "quorate.dropped"));
+  const drops = JSON.stringify(steps.filter(({ isDrop }) => isDrop));
   const isDropped = (id: string): boolean => drops.includes(JSON.stringify(id));
   if (details.status === "error" && !isFailing) yield `silence: ${name} has ended in an error without a report`;
   for (const { event, state, isInTime } of account.inputs) {
