@@ -9,7 +9,7 @@ import type { Chart } from "../chart.ts";
 import { builtinAt } from "../side-effects/calls.ts";
 import { type Reference, referencesOf } from "./closures.ts";
 import { identifiersIn, namesIn, partsOfGuard, syntaxOfMachine } from "./functions.ts";
-import { nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "./syntax.ts";
+import { childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "./syntax.ts";
 import { isBuiltInGuard } from "#common/xstate-internals";
 import { hasText } from "../values.ts";
 
@@ -19,6 +19,9 @@ const pureGlobals =
 const changingMethods = words("add delete clear set push pop shift unshift splice");
 /** The result of a schema's check depends only on its argument, and that of a logger is not used. */
 const pureMethods = words("parse safeParse isValidSync validateSync log debug info warn error trace");
+const systemModules = ["fs", "os", "child_process"];
+/** The functions of these modules compute their results from their arguments, whatever state their code keeps. */
+const pureModules = ["assert", "buffer", "crypto", "path", "querystring", "url", "util", "zlib"];
 const maxDepth = 6;
 
 /** Returns the names along what a node changes in place. */
@@ -29,24 +32,38 @@ function changedBy(node: Syntax): string[] {
   return changingMethods.has(names.pop() ?? "") ? names : [];
 }
 
-/** Lists the variables of a node that are constants, unless some code changes them in place. */
-function constantsOf(node: Syntax): string[] {
-  return node.type === "VariableDeclaration" && node.kind === "const"
-    ? node.declarations.flatMap(({ id }) => nameOf(id) ?? [])
-    : [];
+/** Lists the variables that a node declares with a value. They are constants, unless some code changes them. */
+function initializedBy(node: Syntax): string[] {
+  const name = node.type === "VariableDeclarator" && node.init ? nameOf(node.id) : undefined;
+  return name === undefined ? [] : [name];
 }
 
-function isOfSystem(run: unknown): boolean {
-  const has = (name: string): boolean =>
-    Object.values(Object.getOwnPropertyDescriptors(builtinAt(name) ?? {})).some(({ value }) => value === run);
-  return ["fs", "os", "child_process"].some(has);
+/** Lists the nodes of a function, without those of the functions inside it. */
+function ownNodesOf(node: Syntax): Syntax[] {
+  return childrenOf(node).flatMap((child) => ("params" in child ? [] : [child, ...ownNodesOf(child)]));
+}
+
+/** Lists the nodes with which a function changes its own local variables. A guard's variable of that name is another. */
+function localChangesOf(node: Syntax): Syntax[] {
+  const own = "params" in node ? ownNodesOf(node) : [];
+  const locals = new Set(own.flatMap(initializedBy));
+  return own.filter((one) => locals.has(changedBy(one)[0] ?? ""));
+}
+
+/** Whether one of these modules of Node.js exports a function. */
+function isExportOf(modules: readonly string[], run: unknown): boolean {
+  return modules.some((name) =>
+    Object.values(Object.getOwnPropertyDescriptors(builtinAt(name) ?? {})).some(({ value }) => value === run),
+  );
 }
 
 /** Returns a function that says whether a guard reads the outside. `files` are the nodes of the machine's source files. */
 export function outsideTest(machine: AnyStateMachine, files: readonly Syntax[]): (guard: unknown) => boolean {
-  const changes = [...syntaxOfMachine(machine), ...files].map(changedBy);
-  const variables = new Set(changes.map(([name]) => name));
-  const constants = new Set(files.flatMap(constantsOf));
+  const nodes = [...syntaxOfMachine(machine), ...files];
+  const changes = nodes.map(changedBy);
+  const local = new Set(nodes.flatMap(localChangesOf));
+  const variables = new Set(nodes.filter((node) => !local.has(node)).map((node) => changedBy(node)[0]));
+  const constants = new Set(files.flatMap(initializedBy));
   // Actions and actors do not run, so the fields that they change in the context or in their input count as outside.
   const fields = new Set(
     changes.flatMap((names) => names.filter((_, at) => /^(context|input)$/.test(names[at - 1] ?? ""))),
@@ -61,7 +78,8 @@ export function outsideTest(machine: AnyStateMachine, files: readonly Syntax[]):
     if (names.some((name) => name === "getSnapshot" || fields.has(name))) return true;
     const isAccessor = depth > 0 && (isMethod || tree.params.length === 0);
     const isOutside = ({ names: [root = "", ...rest], values, isGlobal }: Reference): boolean => {
-      if (isGlobal) return root === "this" ? isMethod || depth === 0 : !pureGlobals.test(root);
+      if (isGlobal && root === "this") return isMethod || depth === 0;
+      if (isGlobal) return !pureGlobals.test(root === "globalThis" ? (rest[0] ?? "") : root);
       // Stand-ins, the stubs of the browser and reactive stores are proxies.
       if (root.endsWith("import_meta__") || values.some(types.isProxy)) return true;
       const value = values.at(-1);
@@ -70,7 +88,9 @@ export function outsideTest(machine: AnyStateMachine, files: readonly Syntax[]):
       // The application supplies what is still missing, and what was guessed for a factory's arguments.
       if (value === undefined) return depth === 0 || isAccessor || rest.length > 0;
       if (typeof value === "function" && hasText(value)) return true;
-      if (parseFunction(value) !== null) return isOfSystem(value) || reads(value, rest.length > 0, seen, depth + 1);
+      if (typeof value === "function" && isExportOf(pureModules, value)) return false;
+      if (parseFunction(value) !== null)
+        return isExportOf(systemModules, value) || reads(value, rest.length > 0, seen, depth + 1);
       if (typeof value === "function" && value.name.startsWith("bound ")) return true;
       return isAccessor && !constants.has(root) && !/^[A-Z]/.test(root);
     };

@@ -1,4 +1,5 @@
 /** docs/reference/GENERATED_TESTS.md, "Stubbed guards": only a guard that reads the outside is stubbed, and the report shows the result apart. */
+import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { createMachine, not, stateIn } from "xstate";
 import { expect, it } from "vitest";
@@ -17,11 +18,18 @@ class Service {
   }
 }
 const service = new Service();
+// oxlint-disable-next-line prefer-const -- the test needs a variable that nothing changes
+let highest = 3;
+const getHighest = (): number => highest;
+const allowed = [1, 2];
+/** The search gets this as the text of the machine's file. */
+const source = "let highest = 3; const allowed = [1, 2]; function other() { const allowed = []; allowed.push(3); }";
 
 function reportFor(guard: unknown): string {
   const states = { a: { on: { go: { guard, target: "b" }, stay: {} } }, b: { on: { back: "a" } } };
   const { model, routes } = findModel(createMachine({ context: { n: 0 }, initial: "a", states } as never), {
     effort: 0.02,
+    source,
   });
   return toText(report(planTests(model, { routes })));
 }
@@ -31,6 +39,10 @@ it.each<[string, unknown]>([
   ["a pure method", ({ context }: Args) => rules.isNegative(context.n)],
   ["the class of a field", ({ context }: Args) => context.child instanceof Service],
   ["a field that is missing", ({ context }: never) => context["user"]["isAdmin"]],
+  ["a hash", ({ context }: Args) => createHash("sha1").update(`${context.n}`).digest("hex") === ""],
+  ["a variable that nothing changes", ({ context }: Args) => context.n > getHighest()],
+  ["a constant with the name of another function's variable", ({ context }: Args) => allowed.includes(context.n)],
+  ["Math through globalThis", ({ context }: Args) => globalThis.Math.abs(context.n) > 0],
   ["the state", not(stateIn("a"))],
 ])("does not stub a guard that reads %s", (_, guard) => {
   expect(reportFor(guard)).toMatch(/transitions .* 1 of 3\n/);
