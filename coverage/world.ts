@@ -356,7 +356,9 @@ function emptyRecord(): Pick<WorldDraft, "taken" | "outcomes" | "effects" | "vis
 }
 
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
+  if (thrown instanceof Error) return thrown.message;
+  // An object without a prototype has no text.
+  return typeof thrown === "object" && thrown !== null && !("toString" in thrown) ? "an object" : String(thrown);
 }
 
 export function outcomeEvent(child: string, outcome: Outcome): AnyEvent {

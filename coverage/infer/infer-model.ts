@@ -155,6 +155,7 @@ class Search {
     this.#take(null, { move: startMove, one: this.#executor.cases.usual(startMove.key) });
     do this.#search();
     while (this.#stubExternalGuards());
+    for (const id of this.#executor.invariants.keys()) this.#pursue(id);
     if (typeof this.#machine.root.output === "function")
       for (const { parent, action } of [...this.#failed.values()])
         this.#take(parent, { ...action, stubs: { ...action.stubs, [outputThrows]: true } }, false);
@@ -205,6 +206,24 @@ class Search {
     const before = this.#counts.get(name) ?? 0;
     this.#counts.set(name, before + 1);
     return before;
+  }
+
+  /**
+   * Gives an invariant that still holds a budget of its own, for its shortest tasks. The main search prefers new tasks,
+   * so a counter in one invariant can keep it from the comparisons of all others.
+   */
+  #pursue(id: string): void {
+    const done = new Set<Task>();
+    const isOwn = ({ owner }: Comparison): boolean => owner === id;
+    this.#deadline = this.#executor.steps + idleSteps.base * this.#effort;
+    while (this.#isOpen(id) && !this.#isOver()) {
+      const [task] = this.#tasks
+        .filter((one) => !done.has(one) && one.comparisons.some(isOwn))
+        .sort((a, b) => a.reached.depth - b.reached.depth);
+      if (task === undefined) return;
+      done.add(task);
+      this.#solve({ ...task, comparisons: task.comparisons.filter(isOwn) });
+    }
   }
 
   /** Approaches the guards that have had only one result, until one has the other. */
@@ -398,12 +417,16 @@ class Search {
       // A limit is solved once more after it has had both results, to find the values next to it.
       const isWanted = one.owner === "" ? isOneSided : this.#isOpen(one.owner) || typeof one.operands[1] === "number";
       // Operands of a new type get a new budget: a field that was still empty could not be solved.
-      const budget = `task ${this.#isVarying} ${key} ${one.operands.map((operand) => (operand === null ? "" : typeof operand)).join()}`;
+      // An invariant runs after every step, so the events that have no part in it must not spend the budget of the others.
+      const isInvariant = this.#executor.invariants.has(one.owner);
+      const budget = `task ${this.#isVarying} ${key} ${isInvariant ? action.move.key : ""} ${one.operands.map((operand) => (operand === null ? "" : typeof operand)).join()}`;
       if (!isWanted || (!isFresh && (this.#counts.get(budget) ?? 0) >= maxTasks * this.#effort)) return false;
       // An operand can be unreadable after its step, as a draft of immer is.
       const operands = attempt(() => keyOf(one.operands.map((operand) => project(operand, [""]))));
-      const isRepeated =
-        this.#count(`operands ${budget} ${operands} ${action.move.key} ${Math.min(reached.depth, 12)}`) > 0;
+      const place = isInvariant
+        ? `${key} ${configurationOf(reached.world)}`
+        : `${budget} ${action.move.key} ${Math.min(reached.depth, 12)}`;
+      const isRepeated = this.#count(`operands ${place} ${operands}`) > 0;
       if (!isRepeated) this.#count(budget);
       return isFresh || (!isRepeated && (one.owner !== "" || this.#isVarying));
     });

@@ -1,7 +1,7 @@
 /** Derives new values for a payload field from the operands of a comparison, so that the comparison gives another result. */
 import { dateAt, epochMs } from "../freeze.ts";
 import { copyPlain } from "../in-place.ts";
-import { isEqual, isLong, isWritable, tagOf } from "../values.ts";
+import { isEqual, isLong, isMap, isSet, isWritable, tagOf } from "../values.ts";
 import { attempt, isPlain } from "./recording-proxy.ts";
 import { structured, type PayloadSlot } from "./samples.ts";
 import type { Comparison } from "./tracer.ts";
@@ -27,6 +27,8 @@ export function replacements(
       const near = nearValues(own, other, operator);
       if (isEqual(value, own)) exact.push(...(kind === "list" ? [...near.filter(isList), [other], 0] : near));
       else derived.push(...transformed(value, own, near));
+      // An earlier step has put the value into a collection, in which this one looks up a constant.
+      if (operator === "call" && Object(other) !== other && holds(own, value)) derived.push(other);
       // A loop that compares element by element has the expected list as an operand of its lookups.
       if ((kind === "list" || kind === "any") && isList(other) && !isEqual(value, other)) derived.push(other);
     }
@@ -39,6 +41,11 @@ export function replacements(
 }
 
 const isList = (value: unknown): boolean => Array.isArray(value) || ArrayBuffer.isView(value);
+
+const holds = (collection: unknown, value: unknown): boolean =>
+  isMap(collection) || isSet(collection)
+    ? collection.has(value)
+    : Array.isArray(collection) && collection.includes(value);
 
 function opposites(value: unknown): unknown[] {
   if (typeof value === "boolean") return [!value];

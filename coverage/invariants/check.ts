@@ -1,18 +1,22 @@
 /** Searches the sequences of a model's inputs for one that breaks an invariant, and shrinks it. */
 import { definedFields } from "#common/options";
 import { frozenUses } from "../freeze.ts";
+import { nodesAround, type SourceFile } from "../infer/source-file.ts";
 import type { AnyModel } from "../model.ts";
 import { declaredFor } from "../plan/declared.ts";
 import { defaultLimits, Graph } from "../plan/explore.ts";
 import { type InvariantCheck, type KeptTest, type Violation, Walk } from "../plan/plan.ts";
 import { failureOf, type Invariant } from "./evaluate.ts";
 import { Frontier, type Visit } from "./frontier.ts";
+import { outsideReads, startsRace } from "./unseen.ts";
 
 export interface CheckOptions {
   /** The sequences of the search for payloads. With any, the model counts as inferred. */
   readonly routes?: readonly KeptTest[] | undefined;
   readonly onProgress?: ((progress: { readonly steps: number }) => void) | undefined;
   readonly isOver?: () => boolean;
+  /** The file that declares the machine. */
+  readonly file?: SourceFile;
 }
 
 /** The limits of an inferred model are meant for its coarse abstraction, and this search has none. */
@@ -46,7 +50,7 @@ class Checker {
   }
 
   run(): InvariantCheck {
-    const { routes = [] } = this.#options;
+    const { routes = [], file = { text: "" } } = this.#options;
     const { steps, states } = { ...defaultLimits, ...definedFields(this.#graph.model.limits) };
     const factor = this.#isInferred ? inferredFactor : 1;
     for (const { name } of this.#graph.starts) this.#follow({ start: name, labels: [] });
@@ -61,6 +65,8 @@ class Checker {
     if (failure !== undefined) gaps.add(`some steps throw, such as ${failure.input} (${failure.message})`);
     if (frozenUses() > this.#usesBefore) gaps.add("the machine reads the clock or random numbers");
     if (this.#frontier.hasHiddenState) gaps.add("the context holds functions or instances of classes");
+    const { model, chart } = this.#graph;
+    for (const gap of outsideReads(model, chart, nodesAround(file))) gaps.add(gap);
     return {
       violations: this.#violations,
       unbroken: [...this.#open.keys()],
@@ -108,7 +114,12 @@ class Checker {
         if ((isIgnored && declaredFor(chart, from.world, "").length === 0) || this.#isGuessed(input.label)) continue;
         taken += 1;
         const world = this.#graph.take(from.world, input)?.step.world;
-        if (world !== undefined) next.add(this.#arrive({ world, parent: from, label: input.label }));
+        if (world === undefined) continue;
+        if (input.kind !== "advance" && startsRace(from.world, world))
+          this.#gaps.add(
+            "an event starts a timer while another one runs, and their order can depend on when it is sent",
+          );
+        next.add(this.#arrive({ world, parent: from, label: input.label }));
       }
       from.next = [...next];
     }

@@ -2,6 +2,7 @@
 import { formatStubs } from "../chart.ts";
 import type { InvariantCheck, PlanStep } from "../plan/plan.ts";
 import { isLong, isWritable, literal, loosened } from "../values.ts";
+import { isOutsideRead } from "./unseen.ts";
 
 export interface InvariantReport extends Omit<InvariantCheck, "violations"> {
   readonly violations: readonly {
@@ -76,14 +77,15 @@ export function invariantLines(found: InvariantReport | undefined): string[] {
   if (found === undefined) return [];
   const { violations, unbroken, exhaustive, states, depth, gaps, isInferred } = found;
   const lines = violations.flatMap(violationLines);
-  if (unbroken.length === 0) return lines;
+  if (unbroken.length === 0) return [...lines, ...gaps.filter(isOutsideRead).map((gap) => `note: ${gap}`)];
+  const count = `${states} state${states === 1 ? "" : "s"}`;
   const payloads = isInferred ? "the inferred payloads" : "the model's payloads";
   return [
     ...lines,
     `no violation found of the invariant${unbroken.length === 1 ? "" : "s"} ${unbroken.map((name) => `"${name}"`).join(", ")}`,
     exhaustive
-      ? `  the search was exhaustive for ${payloads}, and for no others: ${states} states`
-      : `  the search was not exhaustive: ${states} states, breadth-first to a depth of ${depth} with ${payloads}`,
+      ? `  the search was exhaustive for ${payloads}, and for no others: ${count}`
+      : `  the search was not exhaustive: ${count}, breadth-first to a depth of ${depth} with ${payloads}`,
     ...gaps.map((gap) => `  ${gap}`),
   ];
 }

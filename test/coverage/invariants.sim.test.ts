@@ -3,6 +3,7 @@ import { type AnyStateMachine, assign, createMachine } from "xstate";
 import { expect, it } from "vitest";
 import { defineModel, type ModelOptions, planTests, report, toJUnit, toText } from "#coverage/coverage";
 import { playedTests } from "#coverage/emit/playback";
+import { findModelIn } from "#coverage/infer/infer-model";
 import { randomMachine, replay } from "./random-machines.ts";
 
 function check(machine: AnyStateMachine, options: ModelOptions<AnyStateMachine>) {
@@ -51,6 +52,49 @@ it.each([{}, { abstract: () => 0 }])("merges no contexts that an invariant tells
   expect(text).toContain('send { type: "up" } (60 times)');
 });
 
+it("solves a payload behind many events that the invariant does not read", () => {
+  const flags = Array.from(
+    { length: 12 },
+    (_, n) => [`flag${n}`, { actions: assign({ [`flag${n}`]: true }) }] as const,
+  );
+  const set = { actions: assign({ qty: ({ event }) => event["qty"] }) };
+  const machine = createMachine({ context: { qty: 1 }, on: { ...Object.fromEntries(flags), set } } as never);
+  const { model } = findModelIn(
+    { text: "" },
+    machine,
+    { effort: 0.05 },
+    { capped: ({ context }) => context.qty * 10 !== 123_450 },
+  );
+  expect(JSON.stringify(model.events)).toContain('"qty":12345');
+});
+
+it("finds the violations of several invariants, although counters in some keep the search busy", () => {
+  const cart = createMachine({
+    context: { user: { age: 30 }, items: [] as number[], byId: new Map(), total: 0, tries: 0 },
+    on: {
+      add: {
+        actions: assign(({ context: { items, byId, total }, event: { id, qty } }) => ({
+          items: [...items, qty],
+          byId: new Map([...byId, [id, qty]]),
+          total: total + qty,
+        })),
+      },
+      age: { actions: assign({ user: ({ event }) => ({ age: event["age"] }) }) },
+      retry: { actions: assign({ tries: ({ context }) => context["tries"] + 1 }) },
+    },
+  });
+  const { unbroken } = check(cart, {
+    invariants: {
+      alive: ({ context }) => context.user.age < 1500,
+      positive: ({ context }) => context.items.every((qty: number) => qty >= 0),
+      noAdmin: ({ context }) => context.byId.get("admin") === undefined,
+      few: ({ context }) => context.items.length < 7 || context.byId.size < 5,
+      patient: ({ context }) => context.tries <= 12,
+    },
+  });
+  expect(unbroken).toEqual([]);
+});
+
 it("takes a throw, and any result but true, for a failure, also at the start", () => {
   const invariants = { throws: ({ context }: never) => context["no"]["field"], waits: async () => true };
   expect(check(counter(1), { invariants } as never).violations).toMatchObject([
@@ -78,6 +122,38 @@ it("calls a search exhaustive only if it has seen every state", () => {
     exhaustive: false,
     gaps: [expect.stringContaining("random")],
   });
+});
+
+const isOn = (): boolean => process.env["NO_SUCH_VARIABLE"] === "1";
+const timed = (ms: number) => ({ after: { [ms]: "late" } });
+
+it.each<[string, object, (now: never) => boolean]>([
+  ["the guard", { on: { go: { guard: isOn } } }, () => true],
+  ["an assignment", { on: { go: { actions: assign({ on: () => isOn() }) } } }, () => true],
+  ['the invariant "holds"', {}, () => !isOn()],
+  [
+    "starts a timer while another one runs",
+    {
+      type: "parallel",
+      states: {
+        a: { initial: "early", states: { early: timed(100), late: {} } },
+        b: { initial: "idle", states: { idle: { on: { go: "early" } }, early: timed(50), late: {} } },
+      },
+    },
+    () => true,
+  ],
+])("does not call a search exhaustive that cannot vary all that a real run can: %s", (gap, config, holds) => {
+  expect(check(createMachine(config), { invariants: { holds }, events: {} } as never)).toMatchObject({
+    exhaustive: false,
+    gaps: [expect.stringContaining(gap)],
+  });
+});
+
+it("takes a thrown object without a prototype for a failure", () => {
+  const odd = (): boolean => {
+    throw Object.create(null);
+  };
+  expect(check(counter(1), { invariants: { odd } }).violations).toMatchObject([{ message: "threw: an object" }]);
 });
 
 it("reports a violation behind a stub only if the user has listed the guard", () => {
