@@ -36,13 +36,11 @@ import { withoutSkipped } from "./skipped.ts";
 import { findTargets, isFolder } from "./targets.ts";
 import { commandOf, readExisting, reproduciblePlan, writeTests } from "./test-file.ts";
 import { childOf } from "../children.ts";
-import { outsideTest } from "../infer/outside.ts";
 import { attempt } from "../infer/recording-proxy.ts";
-import { nodesAround } from "../infer/source-file.ts";
 import { checkInvariants } from "../invariants/check.ts";
 import { unknownOptions } from "../model.ts";
 import { planCoverage } from "../plan/plan.ts";
-import { unblocked, watchBlocked } from "../side-effects/block.ts";
+import { watchBlocked } from "../side-effects/block.ts";
 import { BlockedCalls } from "./blocked-calls.ts";
 import { untestedChildren, withChildren } from "./child-models.ts";
 import { isOfEarlierRelease } from "./earlier-file.ts";
@@ -187,7 +185,9 @@ async function planOf(job: Job, old: string | null): Promise<ReturnType<typeof s
   const reloaded = mayVary ? (await target.reload())?.model.machine : undefined;
   const again = reloaded && attempt(() => childOf(reloaded, ...(target.from.child ?? [])));
   const onProgress = ({ steps }: { readonly steps: number }): void => progress(() => `exploring: ${steps} steps`);
-  const checked = model.invariants && { invariants: checkInvariants(model, { routes, onProgress }) };
+  const checked = model.invariants && {
+    invariants: checkInvariants(model, { routes, onProgress, file: openSource(homeOf(target)) }),
+  };
   // The timers that the machine's files have started may be due by now, and try side effects.
   await setTimeout(1);
   return reproduciblePlan(job, old, (earlier) => {
@@ -205,26 +205,13 @@ async function planOf(job: Job, old: string | null): Promise<ReturnType<typeof s
   });
 }
 
-/** Names the invariants whose results a real run need not share, because no action and no actor runs here. */
-function doubtfulInvariants({ target }: Job): string[] {
-  const { machine, invariants } = target.model;
-  if (invariants === undefined) return [];
-  const isOutside = outsideTest(machine, nodesAround(openSource(homeOf(target))));
-  return Object.entries(invariants)
-    .filter(([, invariant]) => isOutside(invariant))
-    .map(
-      ([name]) =>
-        `the invariant "${name}" reads what an action, an actor or other code may change, and none of them runs here`,
-    );
-}
-
 async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
   const { target, options } = job;
   const old = readExisting(job);
   const steady = await planOf(job, old);
   const { model } = steady.plan;
   const run = await runPlan(steady.plan);
-  const { written, faults, skipped = [] } = await unblocked(() => writeTests(job, steady.plan, old));
+  const { written, faults, skipped = [] } = await writeTests(job, steady.plan, old);
   const { plan, notices } = withoutSkipped(steady.plan, skipped);
   const { transitions: places, states } = locateMachine(plan.graph.chart.machine, target.files, process.cwd());
   const found = report(plan, {
@@ -245,7 +232,6 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
       ...blocked.notices,
       ...(isComplete && found.failures.length === 0 ? [] : unsetVariables(target.path, target.files)),
       ...untestedChildren(plan),
-      ...doubtfulInvariants(job),
       ...found.notices,
       ...steady.notices,
       ...notices,
@@ -272,7 +258,8 @@ function* verdicts(found: Report, options: GenerateOptions, passed: boolean): Ge
   const { threshold = 0, minScore } = options;
   if (!passed)
     yield "the chart does not repeat itself: a guard, an action or a delay depends on something else than context and event";
-  for (const { invariant } of found.invariants?.violations ?? []) yield `the invariant "${invariant}" is violated`;
+  for (const { invariant } of found.invariants?.violations ?? [])
+    yield `the invariant "${printable(invariant)}" is violated`;
   yield* found.wrongClaims;
   const short = found.criteria.filter((one) => one.ratio < threshold && isBinding(one, options));
   if (short.length > 0)

@@ -1,4 +1,7 @@
-/** Writes, checks and runs the test file of one machine. */
+/**
+ * Writes, checks and runs the test file of one machine. Emitting and checking run the user's code, so only the single
+ * calls that write a file or start the runner lift the block of side effects.
+ */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { UsageError } from "#common/coded-error";
@@ -12,6 +15,7 @@ import { hasForeignTests, skippedIn } from "../emit/read-test-file.ts";
 import { hasOwnModel } from "./load.ts";
 import { hasSameTests, isEdited, withChecksum } from "./meaning.ts";
 import { writtenTests } from "../emit/emit.ts";
+import { unblocked } from "../side-effects/block.ts";
 
 /** How a test file gets its machine: by a plain import, through `importSource`, or through that in CommonJS. */
 type Form = "plain" | "loader" | "commonJs";
@@ -167,7 +171,7 @@ export async function writeTests(job: Job, plan: Plan, old: string | null): Prom
     hasSameTests(old, final) &&
     String(skippedIn(old)) === String(skippedIn(final));
   // The file keeps the layout that its owner's formatter has given it.
-  if (isCurrent && old !== final) writeFileSync(path, old);
+  if (isCurrent && old !== final) unblocked(() => writeFileSync(path, old));
   note(isCurrent ? `${path} is up to date` : `wrote ${outcome.path}`);
   return resultOf(outcome, skippedIn(final));
 }
@@ -196,12 +200,13 @@ async function check(job: Job, plan: Plan, path: string, old: string): Promise<W
 }
 
 function run({ target, options }: Job, path: string): Promise<Outcome> {
-  return runWritten(path, options.runner, dirname(target.path), options.timeout, options.allowSideEffects !== true);
+  const { runner, timeout, allowSideEffects } = options;
+  return unblocked(() => runWritten(path, runner, dirname(target.path), timeout, allowSideEffects !== true));
 }
 
 function save(path: string, tests: string): void {
   const text = withChecksum(tests);
-  if (readFileSync(path, "utf8") !== text) writeFileSync(path, text);
+  if (readFileSync(path, "utf8") !== text) unblocked(() => writeFileSync(path, text));
 }
 
 /** Returns the positions of the failed tests, without those of violated invariants, which must fail. */
@@ -213,20 +218,20 @@ function wronglyFailed({ failed = [] }: Outcome, plan: Plan): readonly number[] 
 
 /** Writes and runs the file. If it is new and the runner does not find it, it gets a path that the runner finds. */
 async function write(job: Job, plan: Plan, path: string, forms: readonly Form[]): Promise<Outcome> {
-  const remove = existsSync(path) ? undefined : reserve(path);
+  const remove = existsSync(path) ? undefined : unblocked(() => reserve(path));
   const outcome = await writeBestForm(job, plan, path, forms);
   if (outcome.isUnseen !== true || remove === undefined) return outcome;
   const { out } = job.options;
-  const [better] = await pathsThatRun(job.target, path, job.options);
+  const [better] = await unblocked(() => pathsThatRun(job.target, path, job.options));
   if (better === undefined) return outcome;
-  remove();
+  unblocked(remove);
   if (typeof out === "string" && dirname(better) !== resolve(out))
     return {
       ...outcome,
       message: `${outcome.message}, such as ${relative(".", dirname(better)) || "."}, or no folder`,
     };
   const moved = typeof out === "string" ? join(out, basename(better)) : relative(".", better);
-  reserve(moved);
+  unblocked(() => reserve(moved));
   return writeBestForm(job, plan, moved, forms);
 }
 

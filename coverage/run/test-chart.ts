@@ -252,7 +252,7 @@ export class TestChart {
     if (step.error !== null) throw new Error(`${label} threw: ${messageOf(step.error)}`);
     for (const one of step.mutated ?? [])
       if (this.#checks === undefined && (isMap(one) || isSet(one)))
-        for (const [name, value] of Object.entries(observed(this.#model, this.#world)))
+        for (const [name, value] of Object.entries(this.#observed(this.#world)))
           if (new Checkpoint(value).contents.has(one)) this.#optional.add(name);
     this.#world = step.world;
     // The effects of the initial step are asserted only by a test that calls `is` before its first step.
@@ -267,17 +267,21 @@ export class TestChart {
     return this.#checks === undefined ? effects : effects.filter((effect) => !isNoise(effect, this.#model.machine));
   }
 
+  #observed(world: World): ReturnType<typeof observed> {
+    return this.#run(() => observed(this.#model, world));
+  }
+
   /** Returns the observed context without the fields that `Checks.fields` lacks. */
   #contextOf(world: World): Readonly<Record<string, unknown>> {
     // The whole context can be embedded in an effect, even if the model observes only a part of it.
     if (this.#model.observe !== undefined) knownPart(world.snapshot.context, this.#shape, this.#added);
-    return knownPart(observed(this.#model, world), this.#shape, this.#added) as Readonly<Record<string, unknown>>;
+    return knownPart(this.#observed(world), this.#shape, this.#added) as Readonly<Record<string, unknown>>;
   }
 
   /** Removes the fields that `Checks.knownContext` lacks from a value. */
   #known<T>(value: T): T {
     if (this.#checks?.knownContext === undefined) return value;
-    const current = { ...(this.#world.snapshot.context as object), ...observed(this.#model, this.#world) };
+    const current = { ...(this.#world.snapshot.context as object), ...this.#observed(this.#world) };
     return without(value, addedFields(this.#checks.knownContext, this.#initialContext, current));
   }
 

@@ -71,6 +71,23 @@ it.each(["js", "ts"])("blocks what a .%s file does while it loads, and fails a r
   expectNoHarm();
 });
 
+it("blocks the steps with which --check compares the file of a release", async () => {
+  write("old.js", machine("old", "", "harm.files()"));
+  await generate("old.js");
+  const text = read("old.coverage.test.js").replace("Written", "@ts-nocheck: written");
+  write("old.coverage.test.js", text.replace(/, blockSideEffects: true/, ""));
+  expect(await generate("old.js", "--check")).toMatchObject({ code: 0 });
+  expectNoHarm();
+});
+
+it("blocks what a model's observe does, in the command and in the written test", async () => {
+  const model = `import { defineModel } from "quorate/coverage";
+    export const model = defineModel(seen, { observe: (context) => (harm.files(), context) });`;
+  write("seen.js", machine("seen", "", "") + model);
+  expect(await generate("seen.js")).toMatchObject({ code: 0 });
+  expectNoHarm();
+});
+
 it("blocks them in the process of quorate inspect FILE", async ({ onTestFinished }) => {
   const target = path("steps.js");
   const process = new MachineProcess(target);
