@@ -7,6 +7,7 @@ import { freezeChance } from "./frozen/chance.ts";
 import { freezeClocks } from "./frozen/clocks.ts";
 import { freezeLocale } from "./frozen/locale.ts";
 import { epochMs, type Frozen } from "./frozen/source.ts";
+import { beat } from "./heartbeat.ts";
 
 export { clockReads } from "./frozen/clocks.ts";
 export { epochMs } from "./frozen/source.ts";
@@ -21,6 +22,8 @@ let uses = 0;
 
 /** Returns how often steps have used a clock, a random generator or the fixed locale. */
 export const frozenUses = (): number => uses;
+
+export const isInStep = (): boolean => frozen !== null;
 
 export const hasFixedLocale = (): boolean => isLocaleFixed;
 
@@ -39,6 +42,7 @@ export const stored: { items: Readonly<Record<string, string | undefined>> } = {
 /** Runs `step` with the clock fixed at `nowMs` after `epochMs`. Steps with the same `seed` draw the same random numbers. */
 export function freeze<T>(nowMs: number, seed: number, step: () => T): T {
   install();
+  beat();
   const [before, items] = [frozen, stored.items];
   frozen = { nowMs: epochMs + nowMs, taken: 0, takenFromNode: 0, takenInBulk: 0, seed };
   try {

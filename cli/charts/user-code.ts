@@ -1,33 +1,48 @@
 /** Protects a command from the side effects of the source files that it loads. */
-import type { Terminal } from "../terminal/output.ts";
+import { closeSync } from "node:fs";
+import { QuorateError } from "#common/errors";
+import { exitCodes, printError, type Terminal } from "../terminal/output.ts";
+import { watchForStalls } from "#coverage/project/watchdog";
 import { blocked } from "#coverage/side-effects/block";
 
-/** The exit code of Node.js when a top-level `await` never settles. */
-const unsettledCode = 13;
+/** Whether the command has said why it ends the process. */
+let isReported = false;
 
 function ignore(): void {
   // Errors in the timers and promises of a user's file do not concern the command.
 }
 
 /**
- * Like `withUserCode`, but also blocks files, processes and the network, unless `flags` allow them.
+ * Like `withUserCode`, but also blocks files, processes and the network, unless `flags` allow them. The command fails
+ * if the user's code does not return.
  */
-export function withBlockedUserCode<T>(
+export async function withBlockedUserCode<T>(
   target: string,
-  flags: { readonly allowSideEffects?: true },
+  flags: { readonly allowSideEffects?: true; readonly json?: true },
   terminal: Terminal,
   work: () => Promise<T>,
 ): Promise<T> {
-  return withUserCode(target, terminal, flags.allowSideEffects === true ? work : () => blocked(work));
+  const unwatch = watchForStalls((reason) => {
+    printError(terminal, new QuorateError("CONFIG", `${target}: ${reason}`), flags.json === true);
+    isReported = true;
+    // Node.js would add that it waits for a debugger, by which it means the watchdog.
+    closeSync(2);
+    process.exit(exitCodes.failed);
+  });
+  try {
+    return await withUserCode(target, terminal, flags.allowSideEffects === true ? work : () => blocked(work));
+  } finally {
+    unwatch();
+  }
 }
 
 /**
- * Runs `work` with a silent console. If the user's code ends the process first, the command fails instead of exiting
- * with 0.
+ * Runs `work` with a silent console. If the user's code ends the process first, the command says so, and exits
+ * with 1.
  */
 export async function withUserCode<T>(target: string, terminal: Terminal, work: () => Promise<T>): Promise<T> {
-  const onExit = (code: number): void => {
-    if (code !== 0 && code !== unsettledCode) return;
+  const onExit = (): void => {
+    if (isReported) return;
     terminal.err(
       `error: ${target} has ended this process, or waits for something that never comes: ` +
         "export the machine from a file that only declares it\n",

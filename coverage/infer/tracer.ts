@@ -32,6 +32,8 @@ const maxInstrumented = 2000;
 const maxArms = 16;
 /** Ends a loop that no longer ends because one of its conditions is inverted. */
 const maxFlippedHooks = 50_000;
+/** After this many hooks of one run, an action calls the originals of its indirect helpers, whose branches do not count. */
+const maxDeepHooks = 2000;
 /** A sampling tracer stops checking a branch after it has decided this often, and seldom checks one that has failed this often. */
 const sample = { decided: 3, failed: 12 };
 
@@ -51,7 +53,8 @@ export class Tracer {
   /** The sites of the action that runs and of the helpers that it calls itself, or null while no action runs. */
   #sites: { readonly own: ReadonlySet<string>[]; readonly helpers: Set<ReadonlySet<string>> } | null = null;
   #branches = new Map<string, Branch>();
-  #flippedHooks = 0;
+  /** The number of comparisons, tests, calls and lookups in the current evaluation. */
+  #hookCount = 0;
   readonly #onGuard: ((id: string, run: GuardRun, pattern: string) => void) | undefined;
   #instrumented = 0;
   #owner = "";
@@ -124,6 +127,7 @@ export class Tracer {
     };
     const evaluate = (flipped: string | null): boolean | undefined => {
       this.#flipped = flipped;
+      this.#hookCount = 0;
       return attempt(() => freezeAgain(() => run({ call, note: (arm, result) => Boolean(this.#arm(arm, result)) })));
     };
     this.#owner = id;
@@ -149,7 +153,7 @@ export class Tracer {
     const checkpoint = new Checkpoint(args.context, args.event);
     const evaluate = (flipped: string | null): unknown => {
       this.#flipped = flipped;
-      this.#flippedHooks = 0;
+      this.#hookCount = 0;
       return attempt(() => freezeAgain(() => run((one) => this.#copy(one)?.run ?? one)));
     };
     this.#sites = { own, helpers: new Set() };
@@ -194,7 +198,8 @@ export class Tracer {
   }
 
   #record<T>(site: string, operator: string, operands: readonly unknown[], result: T): T {
-    if (this.#flipped !== null && this.#sites !== null && (this.#flippedHooks += 1) > maxFlippedHooks)
+    this.#hookCount += 1;
+    if (this.#flipped !== null && this.#hookCount > maxFlippedHooks)
       throw new Error("the inverted condition keeps a loop from ending");
     if (this.#onGuard !== undefined && this.#flipped === null && this.comparisons.length < maxComparisons)
       this.comparisons.push({ owner: this.#owner, site, operator, operands, result });
@@ -253,8 +258,7 @@ export class Tracer {
       const callee = (method === null ? receiver : isOptional ? table?.[method] : table[method]) as AnyFunction;
       if (isOptional && (callee === undefined || callee === null)) return undefined;
       if ((callee === Math.min || callee === Math.max) && args.length === 2) return this.#clamp(site, callee, args);
-      const copy = this.#depth < maxCallDepth && typeof callee === "function" ? this.#copy(callee) : null;
-      if (copy !== null && this.#sites?.own.some((sites) => sites.has(site))) this.#sites.helpers.add(copy.sites);
+      const copy = typeof callee === "function" ? this.#helperAt(site, callee) : null;
       this.#depth += Number(copy !== null);
       let result: unknown;
       try {
@@ -267,6 +271,15 @@ export class Tracer {
       }
     },
   };
+
+  /** Returns the instrumented copy of a function that `site` calls, or null if the original has to run. */
+  #helperAt(site: string, callee: AnyFunction): Instrumented | null {
+    const copy = this.#depth < maxCallDepth ? this.#copy(callee) : null;
+    if (copy === null || this.#sites === null) return copy;
+    const { own, helpers } = this.#sites;
+    if (own.some((sites) => sites.has(site))) helpers.add(copy.sites);
+    return this.#hookCount < maxDeepHooks || helpers.has(copy.sites) ? copy : null;
+  }
 
   /** `Math.min` and `Math.max` compare their arguments, and take one of two branches. */
   #clamp(site: string, choose: AnyFunction, [first, second]: readonly unknown[]): unknown {

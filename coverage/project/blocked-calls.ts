@@ -1,23 +1,14 @@
 /** Collects the blocked calls of a user's code, each with the line that made it. */
-import { dirname, isAbsolute, relative, sep } from "node:path";
-import { fileURLToPath } from "node:url";
 import type { OnBlocked } from "../side-effects/block.ts";
-import { withSourcePositions } from "./loader/positions.ts";
-
-const ownFolder = dirname(dirname(fileURLToPath(import.meta.url))) + sep;
+import { framesIn } from "./user-frames.ts";
 
 /** Returns `file:line` of the innermost frame in the user's own files, or an empty string. */
 function placeIn(stack: string): string {
   // The first frames are those of the block. Quorate's next frame has called the user's code.
-  const frames = withSourcePositions(stack).split("\n").slice(3);
-  for (const frame of frames) {
-    // An instrumented copy of a function has no file. Its original makes the same call.
-    if (frame.includes("eval at ")) break;
-    const [, name = "", line] = /^\s*at (?:async )?(?:.*? \()?(.*):(\d+):\d+\)?$/.exec(frame) ?? [];
-    const path = name.startsWith("file:") ? fileURLToPath(name) : name;
-    if (path.startsWith(ownFolder) && !/(modules|block|source|background)\.[jt]s$/.test(path)) break;
-    if (isAbsolute(path) && !path.includes("node_modules") && !path.startsWith(ownFolder))
-      return `${relative(".", path)}:${line}`;
+  for (const { path, isOwn, isCopy, place } of framesIn(stack).slice(2)) {
+    // The original of an instrumented copy makes the same call.
+    if (isCopy || (isOwn && !/(modules|block|source|background)\.[jt]s$/.test(path))) break;
+    if (place !== undefined) return place;
   }
   return "";
 }

@@ -1,12 +1,14 @@
 /** The commands end, and name the cause, if a user's file or its written tests never do. */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { rm, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { loadModel } from "#coverage/project/load";
+import { isFull } from "#test/support/short-run";
 import { makeProject } from "./project.ts";
 
 const main = join(import.meta.dirname, "../../dist/cli/main.js");
@@ -64,3 +66,45 @@ it.each(["mjs", "ts"])("gives up on a .%s file that never finishes loading", asy
     message: expect.stringContaining(`waits.${extension} has not finished loading after 30 s`),
   });
 });
+
+const withGuard = (guard: string): string => chart.replace('"ajar" }', `{ guard: ${guard}, target: "ajar" } }`);
+
+/** Runs Node.js after writing `source` to `own.mjs`. The time limit only keeps a failing test from hanging. */
+async function run(source: string, args = [main, "coverage", "own.mjs", "--effort", "0.05"]) {
+  await writeFile(join(dir, "own.mjs"), source);
+  const { status, stderr } = spawnSync(process.execPath, args, { cwd: dir, encoding: "utf8", timeout: 300_000 });
+  return { status, stderr };
+}
+
+it("ends a guard's loop that is endless only while the tracer inverts one of its conditions", async () => {
+  const guard = "() => { let [a, b] = [0, 0]; while (a > 0 || b > 0) [a, b] = [a - 1, b - 1]; return a === 0; }";
+  expect(await run(withGuard(guard))).toMatchObject({ status: 0 });
+});
+
+it.each([
+  ["while it loads", `${chart}\nconsole.error("KEY is not set"); process.exit(1);`],
+  ["in a step", withGuard("() => process.exit(3)")],
+])("says that a file has ended the process with an error code %s", async (_, source) => {
+  expect(await run(source)).toEqual({ status: 1, stderr: expect.stringContaining("has ended this process") });
+});
+
+const busyGuard = "() => { for (const end = Date.now() + 5; Date.now() < end; ); }";
+
+it.each([
+  ["a step", withGuard(busyGuard), /^a guard, .* after 1 s \(at own.mjs:2/],
+  ["a module", `${chart}\nfor (;;);`, /^its code has not returned after 2 s \(at own.mjs:3/],
+])("the watchdog interrupts %s that does not return", async (_, source, reason) => {
+  const url = (name: string): string => pathToFileURL(join(main, "../../coverage", name)).href;
+  const script = `import { watchForStalls } from "${url("project/watchdog.js")}";
+    import { defineModel, planTests } from "${url("coverage.js")}";
+    watchForStalls((reason) => (console.error(reason), process.exit(7)), { step: 1, other: 2 });
+    planTests(defineModel((await import("./own.mjs")).door));`;
+  const args = ["--input-type=module", "--eval", script];
+  expect(await run(source, args)).toEqual({ status: 7, stderr: expect.stringMatching(reason) });
+});
+
+if (isFull)
+  it("fails with one line if a step does not return", async () => {
+    const line = /^error: own.mjs: a guard, .* after 15 s \(at own.mjs:2\).* \(CONFIG\)\n$/;
+    expect(await run(withGuard(busyGuard))).toEqual({ status: 1, stderr: expect.stringMatching(line) });
+  });

@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import type { Compiled } from "./compile.ts";
+import { beat } from "../../heartbeat.ts";
 import { unblocked } from "../../side-effects/block.ts";
 
 export type CompilerCall =
@@ -66,6 +67,7 @@ export class Compiler {
     Atomics.store(signal, 0, 0);
     port.postMessage(call);
     Atomics.wait(signal, 0, 0, replyTimeoutMs);
+    beat();
     const reply = receiveMessageOnPort(port)?.message as CompilerReply | undefined;
     if (reply === undefined) {
       this.#thread = undefined;
