@@ -87,10 +87,14 @@ export function testPathOf(target: Target, all: readonly Target[], out: string |
   // A model takes over the tests of its machine, which do not import the model's file.
   const earlier = join(folder, `${earlierStem}.test.${extensionOf(target.path, runner)}`);
   if (hasOwnModel(target) && existsSync(earlier)) return earlier;
+  // Node.js 20 cannot run the TypeScript that was written for another runner.
+  const canRun = (path: string): boolean =>
+    runner !== "node:test" || !/tsx?$/.test(path) || /from ["']node:test/.test(readFileSync(path, "utf8"));
   const own = others.find(
     (path) =>
       [stem, earlierStem].includes(basename(path).replace(testEnding, "")) &&
-      importsFile(readFileSync(path, "utf8"), target.path, path),
+      importsFile(readFileSync(path, "utf8"), target.path, path) &&
+      canRun(path),
   );
   return own === undefined ? usual : out === true ? relative(".", own) : own;
 }

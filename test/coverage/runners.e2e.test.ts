@@ -57,13 +57,14 @@ it("finds the folder and the ending that the owner's configuration of vitest inc
   expect(await cover(cwd, "--out", "--check")).toContain("2 tests passed");
 });
 
-it("blames the owner's configuration if vitest does not start with it", async () => {
+it("blames the owner's configuration if vitest does not start with it, and gives advice that works", async () => {
   const files = {
     "package.json": '{ "scripts": { "test": "vitest run" } }',
     "vitest.config.mjs": 'export default { plugins: [{ name: "p", config() { throw new Error("no workers"); } }] };',
   };
   const cwd = await project("broken", files, ["vitest"]);
   await expect(cover(cwd, "--out")).rejects.toThrow(/vitest does not start .*no workers.* --runner node:test/);
+  expect(await cover(cwd, "--out", "--runner", "node:test")).toContain("door.coverage.test.mjs: 2 tests passed");
 });
 
 if (isFull)
