@@ -29,7 +29,7 @@ export function withoutLibraryFields(plan: Plan, files: readonly string[]): { pl
     const classes = isRecord(value) ? classesOf(value) : [];
     if (classes.some((name) => !own.has(name))) {
       const form = serializedFormOf(value);
-      if (form === undefined) hidden.add(classes[0] ?? "");
+      if (form === undefined) hidden.add(classes[0] || "an anonymous class");
       return form ?? anything;
     }
     const entries = Object.entries(value).map(([key, one]) => [key, hide(one), one] as const);
