@@ -52,6 +52,12 @@ it("needs no package of the store", async () => {
   ]);
 });
 
+it("accepts the acorn that a project's own tools have locked, which npm would otherwise raise", async () => {
+  const text = await readFile(join(dir, "node_modules/quorate-coverage/package.json"), "utf8");
+  // ESLint and Vite bring acorn into most projects.
+  expect(JSON.parse(text).dependencies).toMatchObject({ acorn: "^8.11.0" });
+});
+
 it("writes tests that pass, and says what it does not have", { timeout: 600_000 }, async () => {
   expect((await run("gate.mjs", "--out", "test")).stdout).toMatch(/gate\.coverage\.test\.mjs: \d+ tests passed/);
   expect(await readFile(join(dir, "test/gate.coverage.test.mjs"), "utf8")).toContain('from "quorate-coverage"');
