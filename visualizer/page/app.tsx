@@ -12,7 +12,8 @@ import { KeysPane } from "./store/keys-pane.tsx";
 import { LockList } from "./store/lock-list.tsx";
 import { LogPane } from "./history/log-pane.tsx";
 import { hello, isCutOff, isLive, hasNoNodes, link, nodes, phase } from "./state/model.ts";
-import { chart, cluster, hasOtherOwner, isProgram } from "./state/selection.ts";
+import { nodeNames } from "./state/members.ts";
+import { actors, chart, chosenActor, cluster, hasOtherOwner, isProgram } from "./state/selection.ts";
 import { colourOf } from "./widgets/palette.ts";
 import { PeerList } from "./cluster/peer-list.tsx";
 import { PlacementPanes } from "./cluster/placement-panes.tsx";
@@ -116,8 +117,8 @@ function Application() {
     <main class="panes view-application">
       {route.value.view === "sequence" ? <SequencePane /> : isThere ? <ChartPane /> : <NoActors />}
       <Side>
-        {isThere && <ActorList />}
-        {isThere && <SendPane />}
+        {actors.value.length > 0 && <ActorList />}
+        {isThere && <SendPane key={chosenActor.value?.actor} />}
         {isLive.value ? <ContextPane /> : <DetailPane />}
         <LogPane />
       </Side>
@@ -266,7 +267,8 @@ const maxNamedNodes = 5;
 
 function Nodes() {
   if (phase.value === "connecting" || isCutOff.value) return null;
-  const all = [...nodes.value.values()].sort((a, b) => a.node.localeCompare(b.node));
+  // A member that was down before the inspector started has never reported.
+  const all = nodeNames.value.map((node) => ({ node, state: nodes.value.get(node)?.state ?? "gone" }));
   const list = all.length > maxNamedNodes ? all.filter(({ state }) => state !== "live") : all;
   return (
     <ul class="nodes" aria-label="Nodes">

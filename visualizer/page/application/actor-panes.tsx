@@ -11,7 +11,7 @@ import { annotationOf } from "../../application/step-outcome.ts";
 import { command } from "../state/connection.ts";
 import { steady } from "../widgets/memo.ts";
 import { hello, isLive } from "../state/model.ts";
-import { go } from "../state/route.ts";
+import { go, route } from "../state/route.ts";
 import { actors, chart, chosenActor } from "../state/selection.ts";
 import { eventText } from "../widgets/text.ts";
 
@@ -79,6 +79,16 @@ function occasionOf(entry: LogEntry): string {
 }
 
 export function NoActors() {
+  const wanted = route.value.node;
+  if (wanted !== null && actors.value.length > 0)
+    return (
+      <section class="pane welcome" aria-label="No actors" data-absent={wanted}>
+        <h2 class="verdict">{`${wanted} does not run${isLive.value ? "" : " at this moment"}`}</h2>
+        <p>
+          It has ended, has not started, or its application is not connected. Choose an actor, or a step of the log.
+        </p>
+      </section>
+    );
   return (
     <section class="pane welcome" aria-label="No actors">
       <h2 class="verdict">No actor is connected</h2>
@@ -151,7 +161,7 @@ export function SendPane() {
   };
   return (
     <section class="pane send" aria-label="Send an event">
-      <h2>Send an event</h2>
+      <h2 class="cut">Send an event to {nameOf(chosen.value)}</h2>
       <input
         aria-label="Payload"
         placeholder='Payload, such as { "id": 1 }'

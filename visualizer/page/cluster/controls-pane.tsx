@@ -8,7 +8,7 @@ import { placeOf } from "../../history/active-state.ts";
 import { command } from "../state/connection.ts";
 import { hello, isCutOff, isLive, nodes, world } from "../state/model.ts";
 import { nodeNames } from "../state/members.ts";
-import { ensembles, group } from "../state/selection.ts";
+import { chosenEnsemble, ensembles } from "../state/selection.ts";
 import { colourOf } from "../widgets/palette.ts";
 import { go } from "../state/route.ts";
 import { Choice } from "../widgets/widgets.tsx";
@@ -64,11 +64,11 @@ export function ControlsPane() {
             <Choice
               label="Ensemble"
               names={ensembles.value}
-              chosen={group.value}
+              chosen={chosenEnsemble.value}
               choose={(name) => go({ group: name })}
             />
           )}
-          {(hasMany ? [group.value] : ensembles.value).map((ensemble) => {
+          {(hasMany ? [chosenEnsemble.value] : ensembles.value).map((ensemble) => {
             const leader = leaders.find(({ actor }) => actor.startsWith(`peer:${ensemble}/`));
             return (
               <button

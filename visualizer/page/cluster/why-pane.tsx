@@ -5,22 +5,20 @@ import { elections, type ElectionExplanation, explainElection } from "../../clus
 import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
 import { Outage } from "./outage.tsx";
 import { cursor, isLive, look, news, slowMaterial } from "../state/model.ts";
-import { ensembles, findTransition, group, leaders } from "../state/selection.ts";
+import { chosenEnsemble, ensembles, findTransition, leaders } from "../state/selection.ts";
 import { reads } from "../state/reads.ts";
-import { go, route } from "../state/route.ts";
+import { go } from "../state/route.ts";
 import { clockText, durationText, timeText } from "../widgets/text.ts";
 import { Choice } from "../widgets/widgets.tsx";
 
 /** The maximum number of elections that are explained in full. */
 const maxStories = 20;
 
-const owner = computed(() => route.value.group ?? group.value);
-
 /** Each explanation scans all entries, so heartbeats and messages do not recompute them. */
 const stories = computed(() => {
   reads(news.value);
   const entries = isLive.value ? slowMaterial.peek() : slowMaterial.value;
-  return elections(entries, owner.value)
+  return elections(entries, chosenEnsemble.value)
     .slice(0, maxStories)
     .map((election) => explainElection(election, entries, findTransition));
 });
@@ -32,16 +30,21 @@ export function WhyPane() {
     change: undefined,
   }));
   const remembered = leaderChanges.value
-    .filter(({ ensemble, epoch }) => ensemble === owner.value && !observed.some((one) => one.epoch === epoch))
+    .filter(({ ensemble, epoch }) => ensemble === chosenEnsemble.value && !observed.some((one) => one.epoch === epoch))
     .map((change) => ({ epoch: change.epoch, story: undefined, change }));
   const found = [...observed, ...remembered].sort((a, b) => b.epoch - a.epoch);
   return (
     <section class="pane why" aria-label="Why the leader changed">
       <div class="buttons">
         <h2>Why did the leader change?</h2>
-        <Choice label="Ensemble" names={ensembles.value} chosen={owner.value} choose={(name) => go({ group: name })} />
+        <Choice
+          label="Ensemble"
+          names={ensembles.value}
+          chosen={chosenEnsemble.value}
+          choose={(name) => go({ group: name })}
+        />
       </div>
-      {isLive.value && !leaders.value.has(owner.value) && <Outage ensemble={owner.value} />}
+      {isLive.value && !leaders.value.has(chosenEnsemble.value) && <Outage ensemble={chosenEnsemble.value} />}
       {found.length === 0 && <p class="empty">No node that answers remembers an election of this ensemble.</p>}
       {found.map(({ story, change }, index) =>
         story === undefined ? (

@@ -29,10 +29,11 @@ export const hasTokens = computed(() => !isProgram.value && !isDurable.value && 
 
 export const actors = computed(() => [...world.value.actors.values()]);
 
-/** For an application: the actor that the address names, or else the first one. */
-export const chosenActor = computed(
-  () => simulated.value ?? actors.value.find(({ actor }) => nameOf(actor) === route.value.node) ?? actors.value[0],
-);
+/** For an application: the actor that the address names, or the first if it names none. No other replaces one that has ended. */
+export const chosenActor = computed(() => {
+  const wanted = route.value.node;
+  return simulated.value ?? actors.value.find(({ actor }) => wanted === null || nameOf(actor) === wanted);
+});
 
 /** These charts run in clients, so the page has only the leader's view of them. */
 export const clientMachines = ["lock", "candidate", "session"];
@@ -58,13 +59,14 @@ function groupsOf(wanted: string | undefined): string[] {
 
 const everListed = new Set<string>();
 
-/** The chosen ensemble stays in this list even if no node knows it any more. */
-export const ensembles = steady(() => {
-  const names = new Set(members.value.keys());
-  for (const name of names) everListed.add(name);
+/** Adds the chosen name to the owners of a machine if it has ever been one, so that its end does not change the selection. */
+function withChosen(machine: string, names: readonly string[]): string[] {
+  for (const name of names) everListed.add(`${machine} ${name}`);
   const wanted = route.value.group;
-  return usersFirst([...(wanted !== null && everListed.has(wanted) ? names.add(wanted) : names)]);
-});
+  return [...new Set(wanted !== null && everListed.has(`${machine} ${wanted}`) ? [...names, wanted] : names)];
+}
+
+export const ensembles = steady(() => usersFirst(withChosen("peer", [...members.value.keys()])));
 
 /** A change of this value calls for a new survey. */
 const answering = steady(() => [groupsOf("peer"), listed.value.length]);
@@ -99,15 +101,22 @@ export const hasOtherOwner = computed(() => {
 });
 
 /** The owners of the chosen machine's actors: ensembles, peers or nodes. Actors without an owner have an empty name. */
-export const groups = steady(() =>
-  isOfClients.value || chart.value?.name === "peer" ? ensembles.value : groupsOf(chart.value?.name),
-);
-
-export const group = computed(() => {
-  const wanted = route.value.group;
-  if (wanted !== null && groups.value.includes(wanted)) return wanted;
-  return groups.value.find((name) => storeNameOf(name) === wanted) ?? groups.value[0] ?? wanted ?? "";
+export const groups = steady(() => {
+  const machine = chart.value?.name ?? "";
+  return isOfClients.value || machine === "peer" ? ensembles.value : withChosen(machine, groupsOf(machine)).sort();
 });
+
+/** Returns the name that the address has, or else the first shard of the keyspace that it has, or else the first name. */
+function chosenAmong(names: readonly string[]): string {
+  const wanted = route.value.group;
+  if (wanted !== null && names.includes(wanted)) return wanted;
+  return names.find((name) => storeNameOf(name) === wanted) ?? names[0] ?? wanted ?? "";
+}
+
+export const group = computed(() => chosenAmong(groups.value));
+
+/** Unlike `group`, this is an ensemble whichever machine is chosen. */
+export const chosenEnsemble = computed(() => chosenAmong(ensembles.value));
 
 /** The leader of each ensemble. The higher epoch wins, because a partitioned leader may not know of its successor. */
 export const leaders = computed(() => {
@@ -136,9 +145,13 @@ export function sizeOf(ensemble: string): EnsembleSize | undefined {
   return isComplete ? { keys, tombstones, bytes } : undefined;
 }
 
+/** The lock that the address names, or the first if it names none that the chart can show. No other replaces a released one. */
 export const chosenLock = computed(() => {
-  const fitting = locks.value.locks.filter(({ kind }) => kind === "election" || chart.value?.name !== "candidate");
-  return fitting.find(({ kind, name }) => `${kind} ${name}` === route.value.node) ?? fitting[0];
+  const fits = (kind: string): boolean => kind === "election" || chart.value?.name !== "candidate";
+  const [wanted, wantedKind] = /^(\w+) .*/s.exec(route.value.node ?? "") ?? [];
+  return locks.value.locks.find(({ kind, name }) =>
+    wantedKind !== undefined && fits(wantedKind) ? `${kind} ${name}` === wanted : fits(kind),
+  );
 });
 
 /** The claims for the chosen lock, its candidates, or their sessions. */
