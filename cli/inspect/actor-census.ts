@@ -42,6 +42,7 @@ class Count {
   nextAt: number | undefined;
   askedAt = systemClock.now();
   isAbandoned = false;
+  isOutdated = false;
 
   constructor(records: Records) {
     this.ended = this.#run(records)
@@ -50,6 +51,14 @@ class Count {
         const now = systemClock.now();
         this.nextAt = this.isAbandoned ? now : now + Math.max(minRestMs, restFactor * (now - this.beganAt));
       });
+  }
+
+  get isComplete(): boolean {
+    return this.nextAt !== undefined && !this.isAbandoned && this.error === undefined;
+  }
+
+  get hasRested(): boolean {
+    return this.nextAt !== undefined && (this.isOutdated || systemClock.now() >= this.nextAt);
   }
 
   async #run(records: Records): Promise<void> {
@@ -111,14 +120,19 @@ export class Census {
     };
   }
 
+  /** Lets the next pass begin without a rest, because an operator waits to see a change. */
+  hurry(): void {
+    if (this.#current !== undefined) this.#current.isOutdated = true;
+  }
+
   async #latest(records: Records): Promise<Count> {
-    if (this.#current === undefined || systemClock.now() >= (this.#current.nextAt ?? Infinity))
-      this.#current = new Count(records);
+    if (this.#current?.isComplete === true) this.#complete = this.#current;
+    if (this.#current === undefined || this.#current.hasRested) this.#current = new Count(records);
     const current = this.#current;
     current.askedAt = systemClock.now();
     await within(systemClock, firstWaitMs, undefined, current.ended);
     if (current.error !== undefined) throw current.error;
-    if (current.nextAt !== undefined && !current.isAbandoned) this.#complete = current;
+    if (current.isComplete) this.#complete = current;
     return this.#complete ?? current;
   }
 }

@@ -26,6 +26,7 @@ import { failingActors } from "./failing-actors.ts";
 const maxCensuses = 8;
 
 const asJson = (value: unknown): Json => JSON.parse(valueJson(value)) as Json;
+const censusName = ({ ensemble }: CommandArgs, { keys }: Records): string => `${ensemble as string}/${keys.prefix}`;
 
 /** `close` ends the thread that lays charts out. */
 export function actorCommands(client: QuorateClient): { commands: Record<string, CommandPort>; close(): void } {
@@ -50,7 +51,9 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
     change: (records: Records, address: string, call: Call, args: CommandArgs) => Promise<unknown>,
   ): CommandPort => ({
     ...reading(["kind", "id", ...args], async (given, call) => {
-      await change(await recordsOf(given), checkedAddress(given["id"]), call, given);
+      const records = await recordsOf(given);
+      await change(records, checkedAddress(given["id"]), call, given);
+      censuses.get(censusName(given, records))?.hurry();
       return {};
     }),
     changes: true,
@@ -74,7 +77,7 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
     }),
     "actors.count": reading(["kind", "filter", "state", "text", "page"], async (args, call): Promise<ActorCensus> => {
       const [records, query] = [await recordsOf(args), queryOf(args)];
-      const name = `${args["ensemble"] as string}/${records.keys.prefix}`;
+      const name = censusName(args, records);
       const census = censuses.get(name) ?? new Census();
       censuses.delete(name);
       censuses.set(name, census);

@@ -11,6 +11,8 @@ import type { QuorateClient } from "#services/types/public-types";
 import type { FailingActors } from "#visualizer/cluster/actor-views";
 
 const maxActors = 12;
+/** One actor has a key for each failing job of its family, so far more keys are read than actors are named. */
+const maxKeys = 1000;
 const timeoutMs = 3000;
 const storesAtOnce = 16;
 
@@ -34,7 +36,7 @@ async function failingIn(client: QuorateClient, ensemble: string): Promise<Faili
   const store = await storeNamed(client, ensemble, { timeoutMs });
   const kinds = await kindsIn(store, new Call(systemClock, { timeoutMs }));
   const found = kinds.map(async (kind) => {
-    const addresses = await failingAddresses(new Records(store, kind, systemClock, systemRandom), maxActors + 1);
+    const addresses = await failingAddresses(new Records(store, kind, systemClock, systemRandom), maxKeys);
     return Array.from(new Set(addresses.map(idOf)), (id) => ({ ensemble, kind, id }));
   });
   return (await Promise.all(found)).flat();

@@ -2,6 +2,7 @@
 import { shorten } from "../../chart/text.ts";
 import type { FailingActors } from "../../cluster/actor-views.ts";
 import { go } from "../state/route.ts";
+import { store } from "../state/selection.ts";
 import { useReply } from "../widgets/reply.tsx";
 
 interface Props {
@@ -26,7 +27,7 @@ export function FailingList({ pauseMs, namesUnread }: Props) {
           title={`in ${ensemble}`}
           onClick={() => go({ view: "actors", group: ensemble, machine: kind, node: id })}
         >
-          {`${kind} ${shorten(id, 40)}`}
+          {`${kind} ${shorten(id, 40)}${ensemble === store.value ? "" : ` in ${ensemble}`}`}
         </button>
       ))}
       {isCut && <span>and more</span>}
