@@ -9,6 +9,7 @@ import { chartDefinition } from "#visualizer/chart/definition";
 import type { ChartView } from "#visualizer/chart/drawing";
 import { chartMermaid } from "#visualizer/chart/mermaid";
 import { type ChartPart, partsOf, wholeView } from "#visualizer/chart/parts";
+import { eventName } from "#visualizer/chart/wording";
 
 const dialog = chartDefinition(
   createMachine({
@@ -76,9 +77,25 @@ describe("a drawing", () => {
       "a->c": expect.stringMatching(/^GO \[2: .{71}…\]$/),
       "a->d": "GO [3: else]",
     });
+    expect(textsOf({ ...wholeView, hasTokens: true }, chart)["a->d"]).toBe("GO [3: else]");
     expect(partsOf(chart, wholeView).edges[1]?.title).toContain(long);
     expect(chartMermaid(chart)).toMatch(/a --> d : GO \[3.+ else\]/);
     expect(textsOf(wholeView)["busy->editing"]).toContain("upload failed");
+  });
+
+  it("writes a long delay in its largest whole unit, and keeps the milliseconds in the tooltip", () => {
+    const after = { 259_200_000: "b", 86_400_000: "c", 90_000: "d", 90_001: "e", 2000: "f" };
+    const states = { a: { after }, b: {}, c: {}, d: {}, e: {}, f: {} };
+    const chart = chartDefinition(createMachine({ id: "m", initial: "a", states }));
+    expect(textsOf(wholeView, chart)).toMatchObject({
+      "a->b": "after 3 days",
+      "a->c": "after 24 h",
+      "a->d": "after 90 s",
+      "a->e": "after 90001 ms",
+      "a->f": "after 2000 ms",
+    });
+    expect(partsOf(chart, wholeView).edges.map(({ title }) => title)).toContain("after 259200000 ms: a → b");
+    expect(eventName(chart, "xstate.after.259200000.m.a")).toBe("after 3 days");
   });
 
   it.each(["svg", "mermaid"] as const)("names the actor of each outcome, also in tooltips, as %s", async (format) => {

@@ -1,6 +1,6 @@
 /** What a click does in `quorate inspect FILE`. Source: docs/guides/INSPECTOR.md, "Try a file". */
 import { expect, it } from "vitest";
-import { assign, createMachine } from "xstate";
+import { assign, createMachine, spawnChild } from "xstate";
 import { plainText } from "#visualizer/application/plain-text";
 import { type SavedSimulation, Simulation } from "#visualizer/workbench/simulation";
 import { viewOf } from "#visualizer/workbench/view";
@@ -36,6 +36,12 @@ it("a click reaches eventless transitions and later timers", () => {
   simulation.takeTransition(["choice||0"]);
   simulation.takeTransition(["a|xstate.after.50.(machine).a|0"]);
   expect(labels(simulation)).toEqual(["start if never", "after 10 ms", "after 40 ms"]);
+});
+
+it("names a child that was spawned without an id, and a long wait, as the chart does", () => {
+  const machine = createMachine({ entry: spawnChild("audit"), after: { 1_800_000: { actions: "remind" } } });
+  const simulation = new Simulation(defineModel(machine.provide({ actors: { audit: createMachine({}) } })), null);
+  expect(new Set(viewOf(simulation).inputs.map(({ name }) => name))).toEqual(new Set(["audit", "30 min"]));
 });
 
 it("a step that throws, or has an invalid payload, is refused and changes nothing", () => {

@@ -100,6 +100,18 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     expect(await page.locator("[data-last-transition] code").innerText()).toBe("parcel failed");
   });
 
+  it("opens each child of a state that invokes several", async () => {
+    await openFile(`const child = (id) => createMachine({ id, initial: id + "Idle", states: { [id + "Idle"]: {} } });
+      export const shop = setup({ actors: { parcel: child("parcel"), bill: child("bill") } }).createMachine({
+        id: "shop", initial: "shipping", states: { shipping: { invoke: [{ src: "parcel" }, { src: "bill" }] } },
+      });`);
+    const children = page.locator('[data-child-of="shipping"]');
+    await children.first().waitFor();
+    expect(await children.allTextContents()).toEqual(["parcel ›", "bill ›"]);
+    await children.last().click();
+    await active("billIdle");
+  });
+
   it("plays the path that violates an invariant", async () => {
     await openFile(`import { defineModel } from "quorate/coverage";
       const count = assign({ pushes: ({ context }) => context.pushes + 1 });

@@ -101,7 +101,11 @@ function reduced(
   given: readonly WordedTransition[],
   { hasLabels, hasEventNames, hasTokens }: ChartView,
 ): readonly ChartTransition[] {
-  const transitions = given.map((one) => ({ ...one, guard: one.shownGuard ?? one.guard }));
+  const transitions = given.map((one) => ({
+    ...one,
+    label: one.shownLabel ?? one.label,
+    guard: one.shownGuard ?? one.guard,
+  }));
   if (hasLabels) return hasTokens ? transitions.map((one) => ({ ...one, actions: [] })) : transitions;
   if (hasEventNames !== true) return [];
   // Without its guard, a transition would seem to block its event always.

@@ -10,7 +10,7 @@ import type { ChartView, Drawing } from "./drawing.ts";
 import { overviewOf, wholeView } from "./parts.ts";
 
 /** To be raised with every change of measures or options: drawings that were kept are made anew then. */
-const layoutVersion = 9;
+const layoutVersion = 10;
 
 const hashes = new WeakMap<ChartDefinition, string>();
 

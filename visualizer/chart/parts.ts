@@ -55,9 +55,7 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     const outer = boxOf.get(parent) ?? "";
     boxOf.set(path, collapsed.has(outer) ? outer : path);
   }
-  const ways = (view.hasTokens ? definition.transitions : worded(definition)).flatMap((transition) =>
-    waysOf(transition, boxOf),
-  );
+  const ways = worded(definition).flatMap((transition) => waysOf(transition, boxOf));
   const staying = grouped(
     ways.filter(({ from, to, transition }) => isWithin(from, to) && transition.source === from),
     ({ from }) => from,

@@ -5,9 +5,19 @@ import { shorten } from "./text.ts";
 /** About three lines of a label. */
 const maxGuardLength = 72;
 
+/** Each unit has its size in milliseconds, and the smallest number of it that is written. */
+const delayUnits = [
+  ["days", 86_400_000, 2],
+  ["h", 3_600_000, 1],
+  ["min", 60_000, 1],
+  ["s", 1000, 10],
+] as const;
+
 export interface WordedTransition extends ChartTransition {
   /** What a label shows of the guard. A tooltip shows the guard itself. */
   readonly shownGuard?: string;
+  /** What a label shows of the event. A tooltip shows a delay in milliseconds, as the source has it. */
+  readonly shownLabel?: string;
 }
 
 /** Numbers the alternatives of an event in the order in which XState tries them, cuts long guards, and names actors. */
@@ -23,8 +33,26 @@ export function worded(definition: ChartDefinition, maxLength = maxGuardLength):
     // The order of one guard and its `else` needs no numbers.
     const isRanked = one.guard !== "" && (guarded.get(keyOf(one)) ?? 0) > 1;
     const guard = `${isRanked ? `${rank}: ` : ""}${shorten(one.guard, maxLength)}`;
-    return { ...one, label: labelOf(definition, one), shownGuard: guard };
+    const label = labelOf(definition, one);
+    // `draw --check` compares released pictures by their tooltips, but the root's targetless transitions by their labels.
+    const isDelayed = one.eventType.startsWith("xstate.after.") && (one.source !== "" || one.targets.length > 0);
+    return {
+      ...one,
+      label,
+      shownGuard: guard,
+      ...(isDelayed && !one.ignored && { shownLabel: withLargestUnit(label) }),
+    };
   });
+}
+
+function withLargestUnit(label: string): string {
+  return label.replace(/(?<=^after )(\d+) ms$/, (_, ms: string) => delayText(Number(ms)));
+}
+
+/** Returns `3 days` for 259200000, and the like. It never rounds. */
+export function delayText(ms: number): string {
+  const unit = delayUnits.find(([, size, least]) => ms >= least * size && ms % size === 0);
+  return unit === undefined ? `${ms} ms` : `${ms / unit[1]} ${unit[0]}`;
 }
 
 /** Returns the label of a transition, with the name of the actor if its event is an actor's outcome. */
@@ -43,7 +71,7 @@ export function eventName(definition: ChartDefinition | undefined, type: string)
   if (type === "xstate.init") return "started";
   const transition = definition?.transitions.find(({ eventType }) => eventType === type);
   const [, outcome, id = ""] = /^xstate\.(done|error)\.actor\.(.*)$/s.exec(type) ?? [];
-  if (outcome === undefined) return transition?.label ?? unhandledName(type);
+  if (outcome === undefined) return withLargestUnit(transition?.label ?? unhandledName(type));
   // Without an id of its own, XState calls an actor by its number and the id of its state.
   const [, position, stateId] = /^(\d+)\.(.*)$/s.exec(id) ?? [];
   const state = definition?.states.find(

@@ -8,6 +8,7 @@ import { describeEffect } from "#coverage/run/test-chart";
 import { literal } from "#coverage/values";
 import { nextDueMs, type Step, type World } from "#coverage/world";
 import { shorten } from "../chart/text.ts";
+import { delayText } from "../chart/wording.ts";
 import type { InputOption, SimulationView, WorkbenchStep } from "./page-protocol.ts";
 import { type AppliedMove, type Moves, type OfferedMove } from "./moves.ts";
 import type { Simulation } from "./simulation.ts";
@@ -98,9 +99,13 @@ function isJsonShaped(value: unknown): boolean {
 
 /** XState numbers a child that is spawned without an id, as `x:22`. The name of its logic says more. */
 function actorNameOf({ chart }: Moves, world: World | undefined, id: string): string {
-  const children = Object.values(world?.snapshot.children ?? {}) as readonly (AnyActorRef | undefined)[];
-  const src = /^x:\d+$/.test(id) ? children.find((child) => child?.id === id)?.src : undefined;
+  const children = Object.entries(world?.snapshot.children ?? {}) as readonly [string, AnyActorRef | undefined][];
+  // XState keeps a child of `spawnChild` without an id under the key "undefined".
+  const unnamedId = "undefined";
+  const [, child] = children.find(([key, one]) => (id === unnamedId ? key : one?.id) === id) ?? [];
+  const src = id === unnamedId || /^x:\d+$/.test(id) ? child?.src : undefined;
   const name = typeof src === "string" ? src : isMachine(src) ? src.id : undefined;
+  if (id === unnamedId) return name ?? "the spawned actor";
   return chart.actors.get(id) ?? (name === undefined ? id : `${name} (${id})`);
 }
 
@@ -117,7 +122,7 @@ function describeInput(
       ...none,
     };
   if (input.kind === "advance")
-    return { kind: "timer", name: `${input.ms ?? (nextDueMs(world) ?? 0) - world.nowMs} ms`, ...none };
+    return { kind: "timer", name: delayText(input.ms ?? (nextDueMs(world) ?? 0) - world.nowMs), ...none };
   if (input.kind === "settle") {
     const kind = "done" in input.outcome ? "resolve" : "error" in input.outcome ? "reject" : "snapshot";
     const value: unknown = Object.values(input.outcome)[0];
@@ -156,7 +161,9 @@ function stepOf(moves: Moves, { move, step }: AppliedMove, before: World | undef
   const base =
     custom === undefined ? label : custom.kind === "send" ? custom.target : `${custom.target}=${custom.kind}`;
   const name =
-    waitedMs > 0 ? `after ${waitedMs} ms` : base.replace(/^.*(?==[^=]*$)/s, (id) => actorNameOf(moves, before, id));
+    waitedMs > 0
+      ? `after ${delayText(waitedMs)}`
+      : base.replace(/^.*(?==[^=]*$)/s, (id) => actorNameOf(moves, before, id));
   const overrides = Object.entries(guards).map(
     ([key, value]) => `${value ? "if" : "unless"} ${moves.chart.byId.has(key) ? guardText(moves, key) : key}`,
   );

@@ -19,12 +19,13 @@ export function timeText(time: number): string {
   return `${pad(at.getHours(), 2)}:${pad(at.getMinutes(), 2)}:${pad(at.getSeconds(), 2)}.${pad(at.getMilliseconds(), 3)}`;
 }
 
-/** Formats a duration as `340 ms`, `2.5 s`, `12 min` or `3.0 h`. */
+/** Formats a duration as `340 ms`, `2.5 s`, `12 min`, `3.0 h` or `4.5 days`. */
 export function durationText(duration: number): string {
   const ms = Math.max(0, duration);
   if (ms < 1000) return `${Math.round(ms)} ms`;
   if (ms < 120_000) return `${(ms / 1000).toFixed(ms < 10_000 ? 1 : 0)} s`;
-  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`;
+  if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`;
+  return ms < 172_800_000 ? `${(ms / 3_600_000).toFixed(1)} h` : `${(ms / 86_400_000).toFixed(1)} days`;
 }
 
 /** Formats a time as `14:45:45`, preceded by the date unless that is today. */
