@@ -7,6 +7,7 @@ import type { ClusterStatus } from "#services/types/public-types";
 import { placementCommand } from "#visualizer/cluster/placement-view";
 import { startInspector } from "#visualizer/server/server";
 import { launchChromium, type TestBrowser } from "#test/support/chromium";
+import { eventually } from "#test/support/cluster";
 import { startInspectedCluster } from "./memory-cluster.ts";
 import { clock, random, ScriptedBus, TracingNode } from "./support.ts";
 import { showView } from "./views.ts";
@@ -83,6 +84,38 @@ it("groups the nodes by zone, and shows each move with its progress", async () =
     "users from n2 <b>new</b>",
   ]);
   expect(await page.getByRole("progressbar", { name: "Copy of orders" }).getAttribute("value")).toBe("0.426");
+});
+
+it("shows the whole name of each node", async () => {
+  const nodes = ["db-eu-west-1a-01", "db-eu-west-1a-02"];
+  const status: ClusterStatus = {
+    ...{ cluster: "shop", enabled: true, nodes, heldBack: [], leaderChanges: [], ensembles: {} },
+    versions: Object.fromEntries(nodes.map((node) => [node, null])),
+  };
+  const run = async () => JSON.parse(JSON.stringify(placementViewOf(status)));
+  const inspector = await startInspector({
+    ...{ bus: new ScriptedBus(), clock, random, port: 0, machines: catalogue, cluster: "shop" },
+    commands: { [placementCommand]: { changes: false, args: [], run } },
+    log: { write: () => {} },
+  });
+  onTestFinished(() => inspector.close());
+  await page.goto(inspector.url);
+  await showView(page, "nodes");
+  await page.locator("[data-placed-node]").first().waitFor();
+  const cut = `[...document.querySelectorAll(".zone .badge")].filter((one) => one.scrollWidth > one.clientWidth).length`;
+  expect(await page.evaluate(cut)).toBe(0);
+});
+
+it("keeps the minimap off the leader", async () => {
+  const { inspector } = await startInspectedCluster();
+  await page.setViewportSize({ width: 1240, height: 760 });
+  onTestFinished(() => page.setViewportSize({ width: 1440, height: 900 }));
+  await page.goto(inspector.url);
+  const [map, leader] = [page.locator(".minimap.left"), page.locator('[data-token][data-at="leading"]')];
+  await eventually("the minimap does not cover the leader", async () => {
+    const [a, b] = [(await map.boundingBox())!, (await leader.boundingBox())!];
+    return a.x + a.width <= b.x || b.x + b.width <= a.x || b.y + b.height <= a.y;
+  });
 });
 
 it("fits 12 nodes and 200 ensembles into the table, with a lost ensemble first", async () => {

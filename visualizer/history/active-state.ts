@@ -59,9 +59,11 @@ export function groupOfRecord(record: TraceRecord): string {
   return record.machine === messageMachine && typeof ensemble === "string" ? ensemble : groupOf(record.actor);
 }
 
+const byNumbers = new Intl.Collator("en", { numeric: true });
+
 /** Sorts ensembles by name, with the root ensemble last. */
 export function usersFirst(ensembles: readonly string[]): string[] {
-  return ensembles.toSorted().sort((a, b) => Number(a === "root") - Number(b === "root"));
+  return ensembles.toSorted(byNumbers.compare).sort((a, b) => Number(a === "root") - Number(b === "root"));
 }
 
 const leading = "leading";

@@ -1,16 +1,29 @@
 /** A small picture of the whole chart that marks the visible part. Pressing or dragging in it moves the camera there. */
+import { useRef } from "preact/hooks";
 import type { Drawing } from "../../chart/drawing.ts";
 import { isWithin } from "../../chart/parts.ts";
-import { frame, offset, panBy, scale } from "./camera.ts";
+import { frame, isFollowing, offset, panBy, scale } from "./camera.ts";
 import { memo } from "../widgets/memo.ts";
 import { places } from "../state/selection.ts";
 
 const maxSize = { width: 160, height: 120 };
+/** The distance from the edges of the frame, as in chart.css. */
+const inset = 8;
 
 export function Minimap({ drawing }: { readonly drawing: Drawing }) {
   const [{ width, height }, zoom, { x, y }] = [frame.value, scale.value, offset.value];
+  const isLeft = useRef(false);
   if (drawing.width * zoom <= width + 2 && drawing.height * zoom <= height + 2) return null;
   const factor = Math.min(Math.min(maxSize.width, width / 4) / drawing.width, maxSize.height / drawing.height);
+  const coversFrom = (left: number): boolean =>
+    activeIn(drawing).some(
+      (box) =>
+        (box.y + box.height) * zoom + y > height - inset - drawing.height * factor &&
+        (box.x + box.width) * zoom + x > left &&
+        box.x * zoom + x < left + drawing.width * factor,
+    );
+  // The map gives way to an active state, but stays in its corner while a person moves the camera.
+  if (isFollowing.value) isLeft.current = coversFrom(width - inset - drawing.width * factor) && !coversFrom(inset);
   const centre = (event: PointerEvent): void => {
     event.stopPropagation();
     if (event.buttons !== 1) return;
@@ -22,7 +35,7 @@ export function Minimap({ drawing }: { readonly drawing: Drawing }) {
   };
   return (
     <svg
-      class="minimap"
+      class={isLeft.current ? "minimap left" : "minimap"}
       width={drawing.width * factor}
       height={drawing.height * factor}
       viewBox={`0 0 ${drawing.width} ${drawing.height}`}
@@ -47,10 +60,11 @@ const Outlines = memo(({ drawing }: { readonly drawing: Drawing }) => (
   <path class="minimap-states" d={outline(drawing.boxes)} />
 ));
 
-const ActiveStates = memo(({ drawing }: { readonly drawing: Drawing }) => {
+function activeIn({ boxes }: Drawing): Drawing["boxes"] {
   const leaves = places.value.flatMap(({ at }) => at);
-  const active = drawing.boxes.filter(
-    ({ path, children }) => children !== "shown" && leaves.some((leaf) => isWithin(leaf, path)),
-  );
-  return <path class="minimap-active" d={outline(active)} />;
-});
+  return boxes.filter(({ path, children }) => children !== "shown" && leaves.some((leaf) => isWithin(leaf, path)));
+}
+
+const ActiveStates = memo(({ drawing }: { readonly drawing: Drawing }) => (
+  <path class="minimap-active" d={outline(activeIn(drawing))} />
+));

@@ -41,7 +41,13 @@ export function PlacementPanes() {
         <h2>Nodes {view && <span class="count">{nodes.length}</span>}</h2>
         {view === undefined && <p class={polled.kind === "failed" ? "problem" : "empty"}>{whyEmpty(polled)}</p>}
         <FindingList findings={about("cluster")} />
-        <div class="zones" tabIndex={0} role="region" aria-label="Table of nodes, scrolls sideways">
+        <div
+          class="zones"
+          style={{ "--letters": Math.max(4, ...nodes.map(({ node }) => node.length)) }}
+          tabIndex={0}
+          role="region"
+          aria-label="Table of nodes, scrolls sideways"
+        >
           {view?.zones.map((zone) => (
             <NodeTable key={zone.zone} {...zone} findings={about("node")} silent={view.silent} />
           ))}
@@ -56,6 +62,7 @@ export function PlacementPanes() {
             </p>
           )}
           <FindingList findings={about("moves").filter(({ kind }) => kind !== "moves-paused")} />
+          {polled.kind === "failed" && <p class="empty">Not known.</p>}
           {view?.moves.length === 0 && <p class="empty">No replica is moving.</p>}
           <ul class="moves">
             {view?.moves.map((move) => (
