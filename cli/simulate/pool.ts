@@ -27,7 +27,7 @@ export async function runSeeds(seeds: readonly Seed[], options: PoolOptions): Pr
 /** Runs allocate much short-lived garbage. A larger young generation cuts the cost of collection by a third. */
 const resourceLimits = { maxYoungGenerationSizeMb: 96 };
 
-type FromWorker = { readonly run: SeedRun } | { readonly error: string };
+type FromWorker = { readonly run: SeedRun } | { readonly seed: Seed; readonly error: string };
 
 async function runOnThreads(seeds: readonly Seed[], { flags, jobs, ended, signal }: PoolOptions): Promise<void> {
   const waiting = seeds[Symbol.iterator]();
@@ -47,7 +47,7 @@ async function runOnThreads(seeds: readonly Seed[], { flags, jobs, ended, signal
         else worker.postMessage(done === true ? null : value);
       };
       worker.on("message", (message: FromWorker) => {
-        if ("error" in message) return reject(new InvariantError(`a simulated run threw: ${message.error}`));
+        if ("error" in message) return reject(new InvariantError(`the run of seed ${message.seed} threw: ${message.error}`));
         if (!isOver && !ended(message.run)) end();
         return next();
       });

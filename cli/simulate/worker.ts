@@ -9,6 +9,6 @@ parentPort?.on("message", (seed: Seed | null) => {
   runSeed(seed, flags).then(
     (run) => parentPort?.postMessage({ run }),
     (error: unknown) =>
-      parentPort?.postMessage({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
+      parentPort?.postMessage({ seed, error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
   );
 });

@@ -139,8 +139,8 @@ class Operator implements Workload {
     const { cluster } = stage;
     // The manual has the operator start all remaining nodes first, so no other fault may keep one down.
     await waits.until("the other faults end", () => stage.areNodesLeftAlone);
-    await this.#roster.untilWhole();
-    const [survivor = "", ...victims] = random.shuffle(cluster.membersOf(cluster.home));
+    const [survivor, ...victims] = random.shuffle(await this.#homeMembers());
+    if (survivor === undefined) return;
     cluster.setConnected(survivor, false);
     await waits.pass(random.pick([0, 300, 2000]));
     this.#beginLoss(false);
@@ -162,8 +162,7 @@ class Operator implements Workload {
     if (this.#saved === undefined) await this.#backUp();
     await waits.pass(random.between(0, 2500));
     await waits.until("the other faults end", () => stage.areNodesLeftAlone);
-    await roster.untilWhole();
-    const [saved, victims] = [this.#saved, cluster.membersOf(cluster.home)];
+    const [saved, victims] = [this.#saved, await this.#homeMembers()];
     if (saved === undefined || victims.length === 0) return false;
     this.#saved = undefined;
     this.#beginLoss(true);
@@ -174,6 +173,15 @@ class Operator implements Workload {
     await this.#restoreFile(saved.file, { only: emptied, merge: true });
     await this.#endLoss(true, lost);
     return true;
+  }
+
+  /** Returns the members of the home ensemble once the cluster is whole, or none if the run is stuck. */
+  async #homeMembers(): Promise<readonly NodeName[]> {
+    const { cluster } = this.#stage;
+    await this.#roster.untilWhole();
+    // A handover may have begun since the status.
+    await this.#roster.waits.until("a leader serves", () => cluster.leader() !== undefined);
+    return cluster.isStuck ? [] : cluster.membersOf(cluster.home);
   }
 
   /**
