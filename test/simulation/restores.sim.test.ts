@@ -28,3 +28,9 @@ it("a restore that leaves out entries of a lost shard is caught, in a seed that 
   vi.spyOn(SortedSpool.prototype, "set").mockReturnValue();
   expect((await run()).violations[0]).toMatchObject({ judge: "durability", what: expect.stringMatching(/is lost$/) });
 });
+
+it("a shard that is lost right after a move comes back from the former member's copy", async () => {
+  const { violations, stats } = await simulate(optionsOf(584, { minutes: [0.05], nodes: [3] }));
+  expect(violations).toEqual([]);
+  expect(stats.faults).toMatchObject({ lostShard: 1 });
+});

@@ -170,7 +170,7 @@ class Operator implements Workload {
     await waits.until("the other faults end", () => stage.areNodesLeftAlone);
     await waits.pass(2000);
     const { lost, emptied } = await this.#recoverAll(victims, saved.versions);
-    await this.#restoreFile(saved.file, { only: emptied, merge: true });
+    if (emptied.length > 0) await this.#restoreFile(saved.file, { only: emptied, merge: true });
     await this.#endLoss(true, lost);
     return true;
   }
@@ -196,8 +196,13 @@ class Operator implements Workload {
     let recoveries: readonly Recovery[] = [];
     await waits.ask(client(), "the status", async (admin) => {
       const status = await client().api.status();
-      const kept = saved === undefined ? new Map() : await internalsOf(admin).keptCopies();
-      ({ recoveries } = planAllRecoveries(status, kept, { empties: saved !== undefined }));
+      const kept = saved === undefined ? new Map<NodeName, string[]>() : await internalsOf(admin).keptCopies();
+      const planned = planAllRecoveries(status, kept, { empties: saved !== undefined });
+      // If every survivor keeps a former copy of an ensemble, the command advises to recover it from one of those.
+      const fromFormer = planned.withoutCopy.flatMap((ensemble) =>
+        [...kept].flatMap(([node, names]) => (names.includes(ensemble) ? { ensemble, node } : [])).slice(0, 1),
+      );
+      recoveries = [...planned.recoveries, ...fromFormer];
     });
     const emptied = recoveries.flatMap(({ ensemble, isEmpty }) => (isEmpty === true ? ensemble : []));
     const isKept = (ensemble: string, node: NodeName): boolean =>
