@@ -85,17 +85,17 @@ function stateOf(value: unknown, hasTransitions: boolean, depth: number): Config
   const states = mapValues(config["states"], (child) => stateOf(child, hasTransitions, depth + 1));
   const { initial, type } = config;
   const hasChildren = Object.keys(states).length > 0;
+  const first = textOf(isObject(initial) ? initial["target"] : initial) ?? Object.keys(states)[0] ?? "";
   const state = {
     id: textOf(config["id"]),
     type: ["parallel", "final", "history"].find((known) => known === type),
-    initial: hasChildren
-      ? (textOf(isObject(initial) ? initial["target"] : initial) ?? Object.keys(states)[0])
-      : undefined,
+    initial: hasChildren ? first : undefined,
     description: textOf(config["description"]),
     tags: listOf(config["tags"]).filter(textOf),
     entry: actionsOf(config["entry"]),
     exit: actionsOf(config["exit"]),
-    states,
+    // The client sorts the keys, and the layout follows their order.
+    states: Object.hasOwn(states, first) ? { [first]: states[first], ...states } : states,
   };
   if (!hasTransitions) return state;
   const invoke = listOf(config["invoke"])
