@@ -1,6 +1,6 @@
 /** Reads one actor for the page, with the user's data apart from the rest. */
 import type { Call } from "#actors/call";
-import { droppedType, nameOf } from "#actors/drops";
+import { nameOf } from "#actors/drops";
 import { type Address, idOf, latestTime } from "#actors/keys";
 import { existing } from "#actors/operations";
 import { familyHistory, summaryOf } from "#actors/overview";
@@ -83,15 +83,15 @@ function jobView(job: Job, record: ActorRecord, keep: Keep): JobView {
   };
 }
 
-function stepView({ step, at, event, value }: HistoryRecord, keep: Keep): StepView {
+function stepView({ step, at, event, value, isDrop }: HistoryRecord, keep: Keep): StepView {
   const { type, ...payload } = plain(event) as Record<string, unknown>;
   return {
     step,
     atMs: at,
-    event: String(type === droppedType ? payload["name"] : type),
+    event: String(isDrop ? payload["name"] : type),
     state: stateText(value),
     paths: statePaths(value),
     ...(Object.keys(payload).length > 0 && { payload: keep(payload) }),
-    ...(type === droppedType && { dropReason: keep(payload["reason"]) }),
+    ...(isDrop && { dropReason: keep(payload["reason"]) }),
   };
 }

@@ -149,7 +149,7 @@ function Job({ job, member, operator, textOf }: MemberProps & { readonly job: Jo
               verb="skip"
               label="Skip"
               args={args}
-              loss={`A skipped job never runs${kind === "promise" ? ", and its state gets no result" : ""}.`}
+              loss={`A skipped job never runs${kind === "promise" ? ", and its state gets an error" : ""}.`}
             />
           </div>
         </>
