@@ -18,7 +18,11 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
   withNatsFlags(command)
     .option("--cluster <name>", "the cluster (else: that of --config, QUORATE_CLUSTER or quorate up, else demo)", name)
     .option("--data <dir>", 'the directory of a cluster that "quorate up" runs (else: .quorate)')
-    .option("--port <port>", "where the page is served; 0 takes a free port", wholeNumber(0, 65_535), 7070)
+    .option(
+      "--port <port>",
+      "the page's port; 0 takes a free one (default: 7070 if it is free)",
+      wholeNumber(0, 65_535),
+    )
     .option("--host <address>", "the interface to listen on", "127.0.0.1")
     .addOption(
       new Option("--recording <file>", "play a recording that the page saved or that simulate --out wrote").conflicts([

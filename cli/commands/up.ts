@@ -22,7 +22,7 @@ export function addUpCommand(program: Command, terminal: Terminal, up: Up): void
     .option("--nodes <count>", "how many nodes (default: 3, or as many as the data holds)", wholeNumber(1, 16))
     .option("--cluster <name>", "the cluster's name (default: demo, or that of the data)", name)
     .option("--data <dir>", "where everything is kept", upDirectory)
-    .option("--port <port>", "the inspector's port", wholeNumber(0, 65_535), 7070)
+    .option("--port <port>", "the inspector's port (default: 7070 if it is free)", wholeNumber(0, 65_535))
     .addOption(new Option("--nats <urls>", "use these NATS servers (also: NATS_URL)").conflicts("embedded"))
     .option("--config <file>", "a JSON file with servers and credentials (else QUORATE_CONFIG)")
     .option("--embedded", "no NATS: all nodes in this process, out of reach for other commands")

@@ -154,7 +154,7 @@ export interface OpenOptions {
   readonly cluster: string;
   readonly makeBus: MakeBus;
   readonly host?: string;
-  readonly port: number;
+  readonly port: number | undefined;
   readonly controls: boolean;
   readonly showValues: boolean;
   readonly counts?: CountsFile;

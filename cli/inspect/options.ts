@@ -10,7 +10,7 @@ export interface InspectOptions extends NatsFlags {
   readonly allowSideEffects?: true;
   readonly cluster?: string;
   readonly data?: string;
-  readonly port: number;
+  readonly port?: number;
   readonly host: string;
   readonly recording?: string;
   readonly app?: true;

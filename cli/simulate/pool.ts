@@ -47,7 +47,8 @@ async function runOnThreads(seeds: readonly Seed[], { flags, jobs, ended, signal
         else worker.postMessage(done === true ? null : value);
       };
       worker.on("message", (message: FromWorker) => {
-        if ("error" in message) return reject(new InvariantError(`the run of seed ${message.seed} threw: ${message.error}`));
+        if ("error" in message)
+          return reject(new InvariantError(`the run of seed ${message.seed} threw: ${message.error}`));
         if (!isOver && !ended(message.run)) end();
         return next();
       });

@@ -7,7 +7,7 @@ export interface UpOptions extends NatsFlags {
   readonly nodes?: number;
   readonly cluster?: string;
   readonly data: string;
-  readonly port: number;
+  readonly port?: number;
   readonly embedded?: true;
   readonly fresh?: true;
   readonly yes?: true;

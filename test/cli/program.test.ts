@@ -380,7 +380,7 @@ describe("node", () => {
 describe("up", () => {
   it("has its defaults", async () => {
     expect(await run(["up"])).toEqual({ code: 0, out: "", err: "" });
-    expect(ups).toEqual([{ data: ".quorate", port: 7070, inspector: true, logLevel: "info" }]);
+    expect(ups).toEqual([{ data: ".quorate", inspector: true, logLevel: "info" }]);
   });
 
   it("takes its options", async () => {

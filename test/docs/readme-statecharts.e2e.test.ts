@@ -19,14 +19,14 @@ beforeAll(async () => {
 afterAll(() => page.close());
 
 it("the commands draw the machine, and write the test of the first screen", async () => {
-  await page.run(blockWith("quorate draw").replaceAll("npx ", "").replace("inspect", "inspect --port 0"));
+  await page.run(blockWith("quorate draw").replaceAll("npx ", ""));
   expect(page.read("door.svg")).toContain("unlock");
   expect(unindented(page.read("test/door.coverage.test.mjs"))).toContain(unindented(blockWith("startChart")));
 });
 
 it.skipIf(findChromium() === undefined)("an application connects through Stately's client", async () => {
   page.save("stately.mjs", blockWith("createWebSocketInspector"));
-  await page.run("quorate inspect --app --port 0");
+  await page.run("quorate inspect --app");
   const [url = "", server] = page.outputOf("--app").match(/\w+:\/\/\S+/g) ?? [];
   await page.run(`env INSPECTOR='${server}' node stately.mjs`);
   const browser = await launchChromium();

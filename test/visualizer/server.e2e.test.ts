@@ -210,6 +210,13 @@ describe("security", () => {
     expect(await pages[0]?.closed).toBe(1009);
   });
 
+  it("takes a free port if the default one is taken", async () => {
+    const options = { bus, clock, random, machines: {}, cluster: "demo", log: { write: () => {} } };
+    const both = [await startInspector(options), await startInspector(options)];
+    await Promise.all(both.map((one) => one.close()));
+    expect(both[0]?.port).not.toBe(both[1]?.port);
+  });
+
   it("says what to do when the port is taken", async () => {
     const options = { bus, clock, random, machines: {}, cluster: "demo", log: { write: () => {} } };
     await expect(startInspector({ ...options, port: inspector.port })).rejects.toMatchObject({

@@ -46,8 +46,8 @@ export interface InspectorOptions {
   readonly random: Random;
   /** Interface to listen on; default 127.0.0.1. */
   readonly host?: string;
-  /** Default 7070; 0 takes a free one. */
-  readonly port?: number;
+  /** 0 takes a free one. The default is 7070, or a free one if that is in use. */
+  readonly port?: number | undefined;
   /** Machines to draw, by the name that trace records call them. */
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
   readonly cluster: string;
@@ -97,7 +97,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   const files = await readPageFiles(options.pageDirectory);
   const server = createServer();
   server.maxConnections = maxConnections;
-  const port = await listen(server, host, options.port ?? 7070);
+  const port = await (options.port === undefined ? listenOnDefault(server, host) : listen(server, host, options.port));
   server.on("error", (error) =>
     options.log.write("warn", "the inspector could not take a connection", { error: String(error) }),
   );
@@ -219,6 +219,13 @@ function stopListening(server: Server): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => resolve());
     server.closeAllConnections();
+  });
+}
+
+function listenOnDefault(server: Server, host: string): Promise<number> {
+  return listen(server, host, 7070).catch((error: QuorateError) => {
+    if ((error.cause as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    return listen(server, host, 0);
   });
 }
 
