@@ -5,5 +5,5 @@ import { readStatelyChart } from "#visualizer/application/stately-machine";
 it("the initial state comes first, so that the chart is laid out from there", () => {
   const states = { locked: { on: { unlock: "shut" } }, shut: { on: { lock: "locked" } } };
   const { definition } = readStatelyChart(JSON.stringify({ id: "door", initial: "shut", states }));
-  expect(definition.states.map(({ key }) => key)).toEqual(["shut", "locked"]);
+  expect(definition.children).toEqual(["shut", "locked"]);
 });
