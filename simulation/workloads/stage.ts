@@ -1,5 +1,6 @@
 /** What the workloads of one run share: the cluster, the phase of the run, and the losses that an operator has caused. */
 import { QuorateError } from "#common/errors";
+import type { NodeName } from "#machines/protocol/identifiers";
 import type { Violation } from "../checkers/verdict.ts";
 import type { Cluster, SimulatedClient } from "../cluster.ts";
 import { type Fault, type FaultKind, isCoreKind } from "../faults.ts";
@@ -59,6 +60,8 @@ export class Stage {
   /** The groups of processes that the faults of applications can hit. */
   readonly fleets: { inflict(fault: Fault): void }[] = [];
   readonly lossListeners: LossListener[] = [];
+  /** The node whose removal the operator is waiting for. */
+  leaving: NodeName | undefined;
   /** The number of restores and recoveries that have begun. */
   losses = 0;
   /** Whether one of them is in progress. */

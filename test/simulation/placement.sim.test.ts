@@ -1,10 +1,12 @@
 /** docs/operations/PLACEMENT.md in the simulator: seeds without a violation, and planted bugs that its checker must find. */
 import { afterEach, expect, it, vi } from "vitest";
+import { optionsOf } from "#api/simulation-seed";
 import type * as Members from "#machines/peer/members";
 import type * as Surveyed from "#services/cluster/placement/surveyed-layout";
 import type * as Watch from "#services/cluster/placement/node-watch";
 import { type Fault, warmUpMs } from "#simulation/faults";
 import type { Setup } from "#simulation/plan";
+import { simulate } from "#simulation/run";
 import { nodeNamesOf } from "#simulation/workloads/draws";
 import { roomyBytes } from "#simulation/workloads/placement/roster";
 import { sized } from "#test/support/short-run";
@@ -70,6 +72,12 @@ it("twenty nodes die and are replaced in turn, and the cluster ends whole withou
   }));
   const { violations, counts } = await runAlone("placement", { seed: 1, schedule: { setup, faults, operations: [] } });
   expect([violations, counts["death"]]).toEqual([[], 20]);
+});
+
+it("the removal of a node that is down ends although its replacement is down too, and the cluster ends whole", async () => {
+  const { violations, stats } = await simulate(optionsOf(930, { minutes: [0.05], nodes: [3] }));
+  expect(violations).toEqual([]);
+  expect(stats.faults).toMatchObject({ decommission: 2 });
 });
 
 it.each(["M1", "M2", "M3"])("a bug that breaks %s is caught, in a seed that passes without it", async (rule) => {

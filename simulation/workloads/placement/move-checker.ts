@@ -92,8 +92,16 @@ export class MoveChecker {
     if (stage === "proposed" || proposal.isJoint) return;
     proposal.isJoint = true;
     this.#options.count("moves");
-    if (next.length < Math.min(old.length, replicas)) this.#violate(`M1: ${move}, and loses a copy`);
+    const copies = old.filter((node) => !this.#isGivenUp(node)).length;
+    if (next.length < Math.min(copies, replicas)) this.#violate(`M1: ${move}, and loses a copy`);
     for (const node of removed.length > 0 ? added : []) this.#checkCopy(move, ensemble, node, proposal.keys);
+  }
+
+  /** Whether the operator is removing a node that is away. Its copy serves nobody, so it may go without a replacement. */
+  #isGivenUp(node: NodeName): boolean {
+    const { cluster, stage } = this.#options;
+    const sinceMs = cluster.nowMs - surveyAgeMs;
+    return node === stage.leaving && this.#outages.some((one) => one.node === node && one.untilMs > sinceMs);
   }
 
   #checkStart(move: string, added: readonly NodeName[], views: readonly (readonly NodeName[])[]): void {

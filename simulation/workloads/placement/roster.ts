@@ -87,7 +87,9 @@ export class Roster {
         this.#followAdvice(String(error));
         throw error;
       });
+    this.#stage.leaving = node;
     await this.waits.ask(this.client(), `the removal of ${node}`, remove, "NOT_IN_CLUSTER");
+    this.#stage.leaving = undefined;
     this.#stage.cluster.retire(node);
   }
 
