@@ -21,6 +21,7 @@ import {
 } from "#machines/protocol/consensus/fact";
 import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import type { Message } from "#machines/protocol/messages";
+import { commitRecordKey, decodeCommitRecord } from "#machines/protocol/operations/commit";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { stageOf } from "#machines/protocol/consensus/views";
 import { isPlaceholder } from "#services/consensus/placeholder";
@@ -146,17 +147,27 @@ export class Ledger {
   }
 
   /**
-   * Returns the version of each key's newest object, by `ENSEMBLE/KEY`.
+   * Returns the version of each key's newest write, by `ENSEMBLE/KEY`. A commit is acknowledged once its record is
+   * durable, so the writes in that record count too.
    * @param isCounted selects the disks that are read for an ensemble. By default all are.
    */
   versions(isCounted: (ensemble: EnsembleName, node: NodeName) => boolean = () => true): Map<string, string> {
-    const versions = new Map<string, string>();
-    for (const [name, { newestOnDisk }] of this.#keys) {
-      const objects = [...newestOnDisk].flatMap(([node, object]) => (isCounted(ensembleOf(name), node) ? object : []));
-      const [newest] = objects.sort((a, b) => compareBallots(b.ballot, a.ballot));
-      if (newest !== undefined) versions.set(name, newest.version);
-    }
-    return versions;
+    const newest = new Map<string, Pick<StoredObject, "ballot" | "version">>();
+    const note = (name: string, ballot: Ballot, version: string): void => {
+      const known = newest.get(name);
+      if (known === undefined || compareBallots(ballot, known.ballot) > 0) newest.set(name, { ballot, version });
+    };
+    for (const [name, { newestOnDisk, firstBallot }] of this.#keys)
+      for (const [node, { key, value, ballot, version }] of newestOnDisk) {
+        if (!isCounted(ensembleOf(name), node)) continue;
+        note(name, ballot, version);
+        if (key !== commitRecordKey) continue;
+        // A later leader writes the record again, which does not make its writes newer.
+        const committed = firstBallot.get(version)?.ballot ?? ballot;
+        for (const write of decodeCommitRecord(value) ?? [])
+          note(`${ensembleOf(name)}/${write.key}`, committed, write.version);
+      }
+    return new Map(Array.from(newest, ([name, { version }]) => [name, version]));
   }
 
   /** Returns the bytes of the values of an ensemble on a node's disk. */

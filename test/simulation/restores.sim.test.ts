@@ -34,3 +34,9 @@ it("a shard that is lost right after a move comes back from the former member's 
   expect(violations).toEqual([]);
   expect(stats.faults).toMatchObject({ lostShard: 1 });
 });
+
+it("a commit whose record was only on the lost nodes counts as lost", async () => {
+  const { violations, stats } = await simulate(optionsOf(989, { minutes: [0.05], nodes: [3] }));
+  expect(violations).toEqual([]);
+  expect(stats.faults).toMatchObject({ recover: 1 });
+});
