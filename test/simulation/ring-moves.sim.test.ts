@@ -1,5 +1,6 @@
 /** docs/guides/RING.md in the simulator: no key is lost or returns, and the replicas converge. Each planted bug shows that a checker would notice. */
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { optionsOf } from "#api/simulation-seed";
 import { Handoff } from "#services/ring/handoff/handoff";
 import { Handoffs } from "#services/ring/handoff/handoffs";
 import { NodeCalls } from "#services/ring/handoff/node-calls";
@@ -8,6 +9,7 @@ import { Replica } from "#services/ring/replica/replica";
 import { SumTree } from "#services/ring/replica/sum-tree";
 import { RequestSupervisor } from "#services/ring/requests";
 import { type FaultKind, procedures } from "#simulation/faults";
+import { simulate } from "#simulation/run";
 import { sized } from "#test/support/short-run";
 import { runAlone } from "./alone.ts";
 
@@ -120,4 +122,10 @@ describe("the ring's checkers", () => {
     }
     expect(caught).toBeDefined();
   });
+});
+
+it("a lost disk is repaired once a network that kept deposing the leaders is calm", async () => {
+  const { violations, stats } = await simulate(optionsOf(1078, { minutes: [0.05], nodes: [3] }));
+  expect(violations).toEqual([]);
+  expect(stats.faults).toMatchObject({ lostDisk: 2 });
 });
