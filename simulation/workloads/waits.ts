@@ -2,8 +2,14 @@
 import type { AdminClient, ClusterStatus } from "#services/types/public-types";
 import type { Violation } from "../checkers/verdict.ts";
 import type { Cluster, SimulatedClient } from "../cluster.ts";
+import { calmNetwork, type LinkConditions } from "../network.ts";
 
 const patienceMs = 90_000;
+/**
+ * A lossy network can depose leaders for as long as it lasts, and progress is owed only after the faults end. So the
+ * network is calm for the last part of a wait.
+ */
+const calmMs = 30_000;
 
 export class Waits {
   readonly #cluster: Cluster;
@@ -23,13 +29,18 @@ export class Waits {
 
   async until(what: string | (() => string), isDone: () => boolean): Promise<void> {
     const cluster = this.#cluster;
+    const [{ network }, calm] = [cluster, { ...calmNetwork }];
+    let weather: LinkConditions | undefined;
     for (const untilMs = cluster.nowMs + patienceMs; !cluster.isStuck && !isDone();) {
+      if (weather === undefined && cluster.nowMs > untilMs - calmMs)
+        [weather, network.conditions] = [network.conditions, calm];
       await this.pass(cluster.nowMs < untilMs - patienceMs + 200 ? 10 : 100);
       if (cluster.nowMs < untilMs) continue;
       const text = `waited in vain until ${typeof what === "string" ? what : what()}. ${this.#describe()}`;
       cluster.violate({ judge: this.#judge, what: text, atMs: cluster.nowMs });
       cluster.isStuck = true;
     }
+    if (weather !== undefined && network.conditions === calm) network.conditions = weather;
   }
 
   /** Polls the cluster's status until `flawOf` returns "". */

@@ -124,8 +124,8 @@ describe("the ring's checkers", () => {
   });
 });
 
-it("a lost disk is repaired once a network that kept deposing the leaders is calm", async () => {
-  const { violations, stats } = await simulate(optionsOf(1078, { minutes: [0.05], nodes: [3] }));
+it.each([1078, 1180])("seed %i ends once the network that kept deposing the leaders is calm", async (seed) => {
+  const { violations, stats } = await simulate(optionsOf(seed, { minutes: [0.05], nodes: [3] }));
   expect(violations).toEqual([]);
-  expect(stats.faults).toMatchObject({ lostDisk: 2 });
+  expect(stats.simulatedMs).toBeGreaterThan(60_000);
 });

@@ -6,7 +6,6 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { RingStatus } from "#machines/protocol/ring/ring-status";
 import type { Cluster, SimulatedClient } from "../../cluster.ts";
 import { type Fault, type FaultKind, procedures } from "../../faults.ts";
-import { calmNetwork } from "../../network.ts";
 import type { SeededRandom } from "../../random.ts";
 import { drawWeather, spread } from "../draws.ts";
 import { count, type Stage } from "../stage.ts";
@@ -20,8 +19,6 @@ const tombstoneMs = 2500;
 const longAbsenceMs = 4 * tombstoneMs;
 /** The limit for late frames. A node with a lost disk stays down for longer, as it does in reality. */
 const lateMs = 300;
-/** The longest time for which the network stays lossy while the operator waits for a repair. */
-const maxWeatherMs = 60_000;
 /** With this many keys in 8 partitions, handoffs descend the hash tree, and need several batches. */
 const manyKeys = 700;
 const firstMembers = ["n1", "n2", "n3"];
@@ -125,7 +122,7 @@ class Handoff implements Workload {
     const [cluster, random] = [this.#cluster, this.#random];
     const losesData = event === "lostDisk" || event === "lostRing" || event === "ringRemoveDead";
     // The ensembles, too, survive only one loss at a time.
-    if (losesData) await this.#untilRepaired();
+    if (losesData) await this.#waits.until("earlier losses are repaired", () => this.#isWhole());
     else await this.#waits.until("crashed nodes start", () => this.#crashed.size === 0);
     const node = random.pick(this.#members);
     const absenceMs = random.chance(0.25) ? longAbsenceMs : random.between(100, 2000);
@@ -254,17 +251,6 @@ class Handoff implements Workload {
 
   #haveJoined(): boolean {
     return this.#members.every((name) => this.#cluster.node(name)?.status().membership.state === "enabled");
-  }
-
-  /** A lossy network can depose leaders for as long as it lasts. The bound on the wait holds once that fault has ended. */
-  async #untilRepaired(): Promise<void> {
-    const { network, nowMs } = this.#cluster;
-    const weather = network.conditions;
-    await this.#waits.until("earlier losses are repaired", () => {
-      if (this.#cluster.nowMs > nowMs + maxWeatherMs) network.conditions = calmNetwork;
-      return this.#isWhole();
-    });
-    if (network.conditions === calmNetwork) network.conditions = weather;
   }
 
   #isWhole(): boolean {
