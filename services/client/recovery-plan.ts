@@ -35,8 +35,8 @@ export const lostMajority =
   "has no leader, because too few of its members answer: start them, or see quorate cluster recover if they are lost for good";
 
 /**
- * Adds the ensembles of which no copy answers to a plan, and puts the root ensemble first. The root ensemble needs no
- * copy, because every node has the cluster state. Any other one is added only if `empties` is true.
+ * Adds the ensembles of which no copy answers to a plan. The root ensemble needs no copy, because every node has the
+ * cluster state. Any other one is added only if `empties` is true.
  * @param kept the ensembles of which each answering node keeps a copy without running a peer.
  */
 export function planAllRecoveries(
@@ -52,7 +52,7 @@ export function planAllRecoveries(
     ...root.map((node) => ({ ensemble: rootEnsemble, node })),
     ...found.recoveries,
     ...planEmptyRecoveries(empties ? lost.filter((name) => name !== rootEnsemble) : [], candidates),
-  ].sort((a, b) => Number(b.ensemble === rootEnsemble) - Number(a.ensemble === rootEnsemble));
+  ];
   const withoutCopy = found.withoutCopy.filter((name) => !recoveries.some(({ ensemble }) => ensemble === name));
   return { recoveries, withoutCopy };
 }

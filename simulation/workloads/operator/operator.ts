@@ -3,6 +3,7 @@
  * lost cluster or a lost shard, and recovers ensembles that have lost their majority. It reads from the disks which
  * writes that has really lost, and tells the other workloads.
  */
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { RestorePlan } from "#services/backup/restore";
 import { planAllRecoveries, type Recovery } from "#services/client/recovery-plan";
@@ -209,7 +210,8 @@ class Operator implements Workload {
       !emptied.includes(ensemble) && (recoveries.find((one) => one.ensemble === ensemble)?.node ?? node) === node;
     const restored = [...(saved ?? [])].filter(([key]) => emptied.some((name) => key.startsWith(`${name}/`)));
     const lost = changed(cluster.ledger.versions(), new Map([...cluster.ledger.versions(isKept), ...restored]));
-    for (const { ensemble, node, isEmpty } of recoveries)
+    const rank = ({ ensemble }: Recovery): number => (ensemble === rootEnsemble ? 0 : 1);
+    for (const { ensemble, node, isEmpty } of recoveries.toSorted((a, b) => rank(a) - rank(b)))
       await waits.ask(client(), `the recovery of ${ensemble}`, (admin) =>
         isEmpty === true ? internalsOf(admin).recoverEmpty(ensemble, node) : admin.recover(ensemble, node),
       );
