@@ -3,11 +3,13 @@
  * with r + w > n, no concurrent writes and at most one replica of a key down, reads see the last acknowledged write.
  */
 import { describe, expect, it, vi } from "vitest";
+import { optionsOf } from "#api/simulation-seed";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import type { Setup } from "#simulation/plan";
 import { planRun } from "#simulation/workload-plan";
 import { judgeReads, type RingWrite } from "#simulation/workloads/ring/judge";
 import { sized } from "#test/support/short-run";
+import { simulate } from "#simulation/run";
 import { runAlone } from "./alone.ts";
 
 /** Returns the judge of the first violation in the seeds from `first` to 200. */
@@ -94,4 +96,10 @@ describe("the judge", () => {
     expect(faults(["d"], 6, 9)).toBe(0);
     expect(faults(["x"], 0.5, 0.9)).toBe(0);
   });
+});
+
+it("a write with an unknown outcome may take effect after a later one, as when its coordinator was paused", async () => {
+  const { violations, stats } = await simulate(optionsOf(1614, { minutes: [0.05], nodes: [3] }));
+  expect(violations).toEqual([]);
+  expect(stats.workloads.ring?.["unknown"]).toBeGreaterThan(0);
 });

@@ -1,6 +1,7 @@
 /**
  * Checks the ring's guarantee for reads. It assumes r + w > n, no concurrent writes of a key, and at most one replica
  * down at a time. The replies to a read must then include the last acknowledged write, or a write that began after it.
+ * An earlier write with an unknown outcome may take effect later too, unless a read has already returned it.
  */
 
 /** A write of one key. A deletion writes `absent`. */
@@ -36,7 +37,11 @@ export function judgeReads(writes: readonly RingWrite[], reads: readonly RingRea
     const missed = mine[last];
     if (missed === undefined) continue;
     const seen = mine.slice(last).filter(({ invokedAt }) => invokedAt <= read.returnedAt);
-    if (!seen.some(({ value }) => read.values.includes(value))) faults.push({ read, missed });
+    const isRead = ({ value }: RingWrite): boolean => read.values.includes(value);
+    const isLate = ({ value, isAcknowledged }: RingWrite): boolean =>
+      !isAcknowledged &&
+      !reads.some((one) => one.key === read.key && one.returnedAt <= missed.invokedAt && one.values.includes(value));
+    if (!seen.some(isRead) && !mine.slice(0, last).filter(isRead).some(isLate)) faults.push({ read, missed });
   }
   return faults;
 }
