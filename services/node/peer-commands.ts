@@ -148,7 +148,7 @@ export class PeerCommands {
 
   /** Resolves when the peer serves as the only member. @throws QuorateError as `PeerSet.recover`, and UNKNOWN_OUTCOME */
   async recover(ensemble: EnsembleName, timeoutMs: number, mayBeEmpty: boolean): Promise<void> {
-    if (this.#peers.running.has(ensemble) && !mayBeEmpty) this.#peers.recover(ensemble);
+    if (this.#peers.hasRecord(ensemble) && !mayBeEmpty) this.#peers.recover(ensemble);
     else if (this.#peers.get(ensemble)?.gate.serving !== true) this.#adopt(ensemble, mayBeEmpty);
     if (await this.#waits.untilTimeout(() => this.#peers.get(ensemble)?.gate.serving === true, timeoutMs)) return;
     const peer = this.#peers.get(ensemble);

@@ -180,6 +180,12 @@ export class PeerSet {
     this.#options.changed();
   }
 
+  /** Whether a peer runs and has a stored record. One that was started for a move has none until its leader reaches it. */
+  hasRecord(ensemble: EnsembleName): boolean {
+    const running = this.#running.get(ensemble);
+    return running !== undefined && this.#options.storage.record(peerLabel(running.id, running.peer)) !== undefined;
+  }
+
   /**
    * Makes this node's peer the only member of its ensemble. An operator does this when a quorum is lost for good. The peer verifies its data before
    * it serves.

@@ -40,3 +40,9 @@ it("a commit whose record was only on the lost nodes counts as lost", async () =
   expect(violations).toEqual([]);
   expect(stats.faults).toMatchObject({ recover: 1 });
 });
+
+it("root is recovered on a survivor whose peer was started for a move, and has stored nothing", async () => {
+  const { violations, stats } = await simulate(optionsOf(1910, { minutes: [0.05], nodes: [3] }));
+  expect(violations).toEqual([]);
+  expect(stats.faults).toMatchObject({ lostShard: 1 });
+});
