@@ -397,7 +397,7 @@ export class Nemesis {
       case "rotPages":
         return this.#release(`down ${name}`, () => {
           cluster.crash(name);
-          for (const ensemble of disk.ensembles) for (let n = 1; n <= amount; n += 1) disk.rotPage(ensemble);
+          for (let n = 1; n <= amount; n += 1) disk.rotPage();
           cluster.start(name);
         });
       case "restart":

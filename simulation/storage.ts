@@ -4,8 +4,7 @@
  */
 import { sameBallot } from "#machines/protocol/consensus/ballot";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { DamageReport, OpenReport, StorageWatcher, WriteBatch } from "#machines/protocol/ports";
-import type { TreeDamage } from "#machines/protocol/consensus/tree";
+import type { OpenReport, StorageWatcher, WriteBatch } from "#machines/protocol/ports";
 import type { AttachedDisk } from "#services/storage/disk/memory-disk";
 import { DiskSpace, type VolumeSize } from "#services/storage/space/disk-space";
 import { spaceTickMs } from "#services/storage/space/space-keeper";
@@ -82,7 +81,7 @@ export class SimulatedStorage extends Store {
     disk.reload();
     for (const { ensemble, object } of disk.unsure.splice(0).flatMap(({ objects }) => objects)) {
       const found = this.leaf(ensemble, object.key);
-      if (found.kind === "damaged" || (found.kind === "found" && sameBallot(found.entry.ballot, object.ballot)))
+      if (found.kind === "found" && sameBallot(found.entry.ballot, object.ballot))
         disk.options.observer.object(disk.options.node, ensemble, object);
     }
     return report;
@@ -97,11 +96,7 @@ export class SimulatedStorage extends Store {
     for (const { ensemble, object } of batch.objects) options.observer.object(options.node, ensemble, object);
   }
 
-  override verifyUpper(ensemble: EnsembleName): Promise<readonly TreeDamage[]> {
-    return this.#after(100).then(() => super.verifyUpper(ensemble));
-  }
-
-  override verify(ensemble: EnsembleName): Promise<DamageReport> {
+  override verify(ensemble: EnsembleName): Promise<string[]> {
     return this.#after(200).then(() => super.verify(ensemble));
   }
 

@@ -74,7 +74,7 @@ function show(report: StoreReport): string {
   const head = table([
     ["directory", report.directory],
     ["node", node === null ? "unknown: its promises cannot be read" : `${node} of cluster ${String(cluster)}`],
-    ["last stop", report.closedCleanly ? "clean" : "not clean: the next start reads all segments"],
+    ["last stop", report.closedCleanly ? "clean" : "not clean: the next start replays the end of the log"],
     ["promises", `save ${counts.generation}`],
     ...peers.map(({ label, promised, trusted }) => [
       "peer",

@@ -6,8 +6,9 @@ import type { Ballot } from "./consensus/ballot.ts";
 import type { NodeName, EnsembleName } from "./identifiers.ts";
 import type { LeafEntry, StoredObject } from "./consensus/object.ts";
 import type { PeerRecord } from "./consensus/fact.ts";
-import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "./consensus/tree.ts";
+import type { InnerPage, SegmentPage } from "./consensus/tree.ts";
 import type { EnsembleSize } from "./consensus/size.ts";
+import type { KeySum } from "./operations/key-sum.ts";
 import type { Message } from "./messages.ts";
 
 // ---------------------------------------------------------------------------------------------------------------- time
@@ -132,8 +133,8 @@ export interface Bus {
 export type WritesByKey = ReadonlyMap<EnsembleName, ReadonlyMap<string, StoredObject | null>>;
 
 /**
- * The writes of one turn of a node. They are atomic, and are durable before `persist` resolves. They take effect in
- * this order: `dropped`, `removed`, `objects`.
+ * The writes of one turn of a node. They are atomic, and are durable before `persist` resolves. `removed` takes
+ * effect before `objects`.
  */
 export interface WriteBatch {
   /** Peer records by label (`demo/n1`). Each replaces the peer's whole previous record. */
@@ -144,8 +145,6 @@ export interface WriteBatch {
   readonly objects: readonly { readonly ensemble: EnsembleName; readonly object: StoredObject }[];
   /** Objects to remove with their tree entries, because they are damaged or are reaped tombstones. */
   readonly removed: readonly { readonly ensemble: EnsembleName; readonly key: string }[];
-  /** Damaged tree segments to clear, with all their objects. This is the only way to clear a segment's damage. */
-  readonly dropped?: readonly { readonly ensemble: EnsembleName; readonly segment: number }[];
   /** An immutable index of `objects` and `removed` (as null), which serves reads until the batch is durable. */
   readonly byKey?: WritesByKey;
   /** Replaces the manager's state. It is opaque to the store, and is protected like the peer records. */
@@ -161,53 +160,41 @@ export interface OpenReport {
 
 export type ReadResult =
   | { readonly kind: "found"; readonly object: StoredObject }
-  /** The tree proves that the key does not exist. */
+  /** The store's index, which is complete, has no such key. */
   | { readonly kind: "absent" }
-  /**
-   * `object`: the object is missing, fails its check, or does not match its tree entry. `tree`: the path to the key's
-   * entry is damaged, so nothing is known about the key, and a write to it would be lost.
-   */
-  | { readonly kind: "damaged"; readonly part: "object" | "tree"; readonly what: string };
+  /** The object is missing, fails its check, or does not match its tree entry. */
+  | { readonly kind: "damaged"; readonly what: string };
 
 /** The result of looking a key up in the tree, without reading its object. */
-export type LeafResult =
-  { readonly kind: "found"; readonly entry: LeafEntry } | Exclude<ReadResult, { readonly kind: "found" }>;
+export type LeafResult = { readonly kind: "found"; readonly entry: LeafEntry } | { readonly kind: "absent" };
 
 /** The keys in the half-open range `[start, end)`. */
-export interface KeyScan {
+export interface KeyRange {
   readonly start: string;
   readonly end: string;
+}
+
+export interface KeyScan extends KeyRange {
   readonly reverse: boolean;
+  /** The scan ends after this many keys with a value, or once their values exceed `maxBytes`. It may end earlier. */
+  readonly limit: number;
+  readonly maxBytes: number;
+  /** Tombstones of this epoch or a later one are left out. */
+  readonly settledEpoch: number;
 }
 
 export interface ScannedKey {
   readonly key: string;
-  /** Zero if the record is damaged. */
-  readonly ballot: Ballot;
   readonly isDeleted: boolean;
-  /** Absent if the object was not read, for example because its value is large. */
-  readonly object?: StoredObject;
+  /** Undefined if the object was not read, for example because it is large or damaged. */
+  readonly object: StoredObject | undefined;
 }
 
-/** Reads the bytes that were passed to `Storage.spill`. Returns null if they have been evicted. */
-export type SpillHandle = () => Uint8Array | null;
-
-export interface DamageReport {
-  /** The keys in intact segments whose object is missing or damaged. Their tree entries identify the lost objects. */
-  readonly keys: readonly string[];
-  /**
-   * Whether rebuilding the damaged segments from their objects gives exactly the tree that was written, so that no
-   * entry was lost.
-   */
-  readonly isWhole: boolean;
-  readonly segments: readonly {
-    readonly segment: number;
-    /**
-     * The objects of this segment that verify without the tree. They are written back after the segment is dropped, so
-     * they survive even if other peers have lost them.
-     */
-    readonly objects: readonly StoredObject[];
-  }[];
+export interface ScanResult {
+  /** The keys in the direction of the scan. */
+  readonly keys: readonly ScannedKey[];
+  /** The last key that the scan has passed, or null if it has reached the end of its range. */
+  readonly last: string | null;
 }
 
 /** Receives what an open store finds in the background. */
@@ -229,37 +216,34 @@ export interface Storage {
   /** The labels of all peer records. */
   labels(): readonly string[];
   manager(): Uint8Array | undefined;
-  /**
-   * Reads an object, and verifies the tree's hashes from the top down, and the object's checksum, ballot and content
-   * hash.
-   */
+  /** Reads an object, and verifies its checksum, and its ballot and content hash against its tree entry. */
   read(ensemble: EnsembleName, key: string): ReadResult;
   /** Like `read`, but returns only the tree entry, and does not read the object. */
   leaf(ensemble: EnsembleName, key: string): LeafResult;
-  /**
-   * Visits the stored records of a range in key order, until `visit` returns false. The tree is not consulted, so a
-   * record can be stale or missing. If a store lacks this method, each page of a list reads the whole tree.
-   */
-  scan?(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void>;
-  /** Temporarily keeps a copy of the bytes outside the process's memory. Returns null if that is not possible. */
-  spill?(bytes: Uint8Array): SpillHandle | null;
-  /** Whether the store has found damaged objects under an intact tree. `verify` identifies them. */
+  /** Returns at most `limit` tree entries after the key `after`, ordered by segment and then by key. */
+  entries(ensemble: EnsembleName, after: string | null, limit: number): LeafEntry[];
+  /** Reads the first keys of a range in key order, as they are at the time of the call. */
+  scan(ensemble: EnsembleName, keys: KeyScan): Promise<ScanResult>;
+  /** Returns the checksum of the keys with a value in each range. It sees each key at some time during the call. */
+  sums(ensemble: EnsembleName, ranges: readonly KeyRange[]): Promise<KeySum[]>;
+  /** Returns upper bounds for the ballots of the objects: the highest one, and the highest one of an earlier epoch. */
+  newestBallots(ensemble: EnsembleName): readonly Ballot[];
+  /** Whether the store has found damaged objects. `verify` identifies them. */
   hasDamage?(ensemble: EnsembleName): boolean;
-  /** The size of the ensemble's objects, or undefined while they are being counted. */
+  /** The size of the ensemble's objects, or undefined while the store is closed. */
   size?(ensemble: EnsembleName): EnsembleSize | undefined;
-  /** The hash of the whole tree. It is all zeros if the tree is empty. */
-  topHash(ensemble: EnsembleName): Uint8Array;
+  /** The memory that the indexes of all ensembles take, and that of the largest one. */
+  indexBytes?(): { readonly total: number; readonly largest: number };
+  /** Whether the ensemble has no object, not even a tombstone. */
+  isEmpty(ensemble: EnsembleName): boolean;
   /** Reads inner pages (tree.ts). They reflect every batch that was passed to `persist`. */
-  pages(ensemble: EnsembleName, level: number, indices: readonly number[]): TreeRead<InnerPage>;
+  pages(ensemble: EnsembleName, level: number, indices: readonly number[]): InnerPage[];
   /** Reads segments with their entries. */
-  segments(ensemble: EnsembleName, indices: readonly number[]): TreeRead<SegmentPage>;
-  /** Verifies a bounded number of the tree's inner pages that are not in memory yet, and returns the damaged ones. */
-  verifyUpper(ensemble: EnsembleName): Promise<readonly TreeDamage[]>;
-  /**
-   * Rebuilds damaged inner pages in memory from the segments, then verifies every segment, and every object against its
-   * entry. The caller must not write to the ensemble meanwhile.
-   */
-  verify(ensemble: EnsembleName): Promise<DamageReport>;
+  segments(ensemble: EnsembleName, indices: readonly number[]): SegmentPage[];
+  /** Hashes the inner pages above changed segments in small steps. Otherwise the next call of `pages` does all of that at once. */
+  hashPages(ensemble: EnsembleName): Promise<void>;
+  /** Reads every object. @returns the keys whose objects are missing or damaged. Their tree entries identify the lost objects. */
+  verify(ensemble: EnsembleName): Promise<string[]>;
   /**
    * Frees the disk space and the memory that an ensemble without objects still takes. It does nothing if the ensemble has an object.
    * @param hasRemoved the caller has just removed its last objects.

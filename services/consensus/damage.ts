@@ -1,9 +1,6 @@
-/**
- * Tracks the known corruption in one peer's data. Damaged segments of the hash tree are rebuilt from the local objects, and damaged objects are
- * fetched from other members.
- */
+/** Tracks the known corruption in one peer's data. Damaged objects are fetched from other members. */
 import type { PeerEvent } from "#machines/peer/types";
-import type { Clock, DamageReport, Log, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, Log, TimerHandle } from "#machines/protocol/ports";
 import { internalGet } from "./leader/operation.ts";
 import type { KvLeader } from "./leader/leader.ts";
 import type { Metrics } from "../runtime/metrics.ts";
@@ -14,7 +11,7 @@ export interface PeerDamagePorts {
   readonly clock: Clock;
   readonly objects: PeerObjects;
   readonly log: Log;
-  readonly metrics: Pick<Metrics, "damages" | "repairs">;
+  readonly metrics: Pick<Metrics, "damages">;
   /** Returns the leader's data plane while this peer serves clients, and otherwise null. */
   leader(): KvLeader | null;
   /** Whether the ensemble has another member, which may hold a sound copy. */
@@ -51,22 +48,15 @@ export class PeerDamage {
     return this.keys.size > 0 && this.#ports.hasOtherMembers();
   }
 
-  /** Applies the report of a full verification: rebuilds the damaged tree segments from their objects, and records the keys of damaged objects. */
-  restore({ keys, segments, isWhole }: DamageReport): void {
-    const { objects: stored, log, metrics, label: peer } = this.#ports;
-    for (const { segment, objects } of segments) stored.replaceSegment(segment, objects);
-    log.write(isWhole && keys.length === 0 ? "info" : "warn", "checked the data of a peer", {
-      peer,
-      restoredSegments: segments.length,
-      damagedObjects: keys.length,
-      isWhole,
-    });
-    metrics.damages += keys.length + segments.length;
-    metrics.repairs += segments.length;
+  /** Records the keys of the damaged objects that a full verification has found. */
+  verified(keys: readonly string[]): void {
+    const { log, metrics, label: peer } = this.#ports;
+    log.write(keys.length === 0 ? "info" : "warn", "checked the data of a peer", { peer, damagedObjects: keys.length });
+    metrics.damages += keys.length;
     for (const key of keys) this.keys.add(key);
   }
 
-  /** Reports damage in the tree. The peer verifies all its data before it takes part again. */
+  /** Reports damage whose extent is unknown. The peer verifies all its data before it takes part again. */
   foundInTree(reason: string): void {
     this.#count(reason);
     this.#ports.send({ type: "treeCorrupted", reason });

@@ -12,12 +12,12 @@ import type { TreeAnswer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
 import { isReplaced, missingReason } from "#machines/exchange/steps";
 import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
-import { type SegmentPage, treeHeight, type TreeRead } from "#machines/protocol/consensus/tree";
+import { type SegmentPage, treeHeight } from "#machines/protocol/consensus/tree";
 import type { ExchangeParams } from "#machines/peer/types";
 import { bitOf } from "#machines/protocol/consensus/quorum";
 import type { Actor, SnapshotFrom } from "xstate";
 import { hosted, makeChart } from "../runtime/actors.ts";
-import { damageText, hasHash } from "./follower.ts";
+import { hasHash } from "./follower.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import { sameHash } from "../storage/objects/content-hash.ts";
 import { segmentOf } from "../storage/tree/shape.ts";
@@ -212,37 +212,23 @@ export class ExchangeRunner {
     this.#resendTimer = null;
   }
 
-  /** Verifies the inner pages of the local tree before they are compared. Source: riak_ensemble `verify_upper`. */
+  /** Brings the inner pages of the local tree up to date before they are compared. Source: riak_ensemble `verify_upper`. */
   #verifyUpper(isRunning: () => boolean): void {
-    this.#ports.objects.verifyUpper().then(
-      ([damage]) => {
-        if (damage === undefined) this.#sendEvent(isRunning, { type: "upperVerified" });
-        else this.#sendEvent(isRunning, { type: "corrupted", reason: damageText(damage) });
-      },
+    this.#ports.objects.hashPages().then(
+      () => this.#sendEvent(isRunning, { type: "upperVerified" }),
       (error: unknown) => this.#sendEvent(isRunning, { type: "corrupted", reason: String(error) }),
     );
   }
 
   #readPages({ level, indices }: Question, isRunning: () => boolean): void {
     const { objects } = this.#ports;
-    const onRead = (read: TreeRead<unknown>, answer: () => TreeAnswer): void => {
-      if (read.kind === "pages") this.#sendEvent(isRunning, { type: "pagesRead", answer: answer() });
-      else this.#sendEvent(isRunning, { type: "corrupted", reason: damageText(read.damage) });
-    };
+    const onRead = (answer: TreeAnswer): void => this.#sendEvent(isRunning, { type: "pagesRead", answer });
     const fail = (error: unknown): void => this.#sendEvent(isRunning, { type: "corrupted", reason: String(error) });
-    if (level === treeHeight)
-      objects.segments(indices).then(
-        (read) =>
-          onRead(read, () => ({
-            kind: "segments",
-            pages: read.kind === "pages" ? read.pages.map(this.#withoutDamaged) : [],
-          })),
-        fail,
-      );
+    if (level < treeHeight) objects.pages(level, indices).then((pages) => onRead({ kind: "inner", pages }), fail);
     else
       objects
-        .pages(level, indices)
-        .then((read) => onRead(read, () => ({ kind: "inner", pages: read.kind === "pages" ? read.pages : [] })), fail);
+        .segments(indices)
+        .then((pages) => onRead({ kind: "segments", pages: pages.map(this.#withoutDamaged) }), fail);
   }
 
   /** Hides damaged objects from a local segment, so that the comparison finds them missing and fetches them. */
@@ -284,7 +270,7 @@ export class ExchangeRunner {
   #isWanted({ key, ballot }: StoredObject): boolean {
     const leaf = this.#ports.objects.leaf(key);
     const context = this.#running?.actor.getSnapshot().context;
-    if (leaf.kind !== "found") return leaf.kind === "absent";
+    if (leaf.kind === "absent") return true;
     return context !== undefined && isReplaced(context, leaf.entry.ballot, ballot);
   }
 
@@ -310,8 +296,6 @@ export class ExchangeRunner {
       if (!hasHash(object) && !isPlaceholder(object))
         return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} fails its hash` });
       const local = this.#ports.objects.read(object.key);
-      if (local.kind === "damaged" && local.part === "tree")
-        return this.#ports.damaged(`object ${JSON.stringify(object.key)}: ${local.what}`);
       const isHidden = this.#running?.damagedKeys.has(object.key) === true;
       const isDamaged = isHidden && local.kind === "damaged";
       if (isDamaged && this.#isOutdated(object))

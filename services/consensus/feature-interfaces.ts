@@ -54,8 +54,6 @@ export interface LeaderContext {
   respondConfirmed(operation: Operation, result: Result): void;
   /** Reads a key in the background. The read repairs a damaged copy, and resolves a write whose outcome is unknown. */
   repairKey(key: string): void;
-  /** Reports damage in the hash tree. The peer steps down and repairs it. */
-  treeDamaged(reason: string): void;
 }
 
 /**
@@ -197,7 +195,7 @@ const ignore = (): void => undefined;
 
 /** The core alone: a linearizable store with get, put, compare-and-swap and modify, which refuses the operations of features. */
 export const noFeatures: PeerFeatures = {
-  objectObserver: { changed: ignore, reset: ignore },
+  objectObserver: { changed: ignore, started: ignore },
   lead: () => ({
     operations: {
       serve: () => false,

@@ -4,7 +4,7 @@ import { invariant } from "#common/errors";
 import type { CheckEpoch, Fetch, Put, Reap, ReapCheck, ReplyBody, TreeRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
-import { treeHeight, treeWidth, type SegmentPage, type TreeDamage } from "#machines/protocol/consensus/tree";
+import { treeHeight, treeWidth, type SegmentPage } from "#machines/protocol/consensus/tree";
 import type { ReadResult } from "#machines/protocol/ports";
 import { hasContentHash, sameHash } from "../storage/objects/content-hash.ts";
 import type { PeerObjects } from "./objects.ts";
@@ -43,7 +43,6 @@ export function replicate(ports: FollowerPorts, message: Put): void {
   if (object.ballot.epoch !== epoch || !hasHash(object))
     return ports.reply(from, req, { kind: "nack", reason: "foreign" });
   const present = ports.objects.leaf(object.key);
-  if (present.kind === "damaged") return refuseDamaged(ports, message, present);
   if (present.kind === "absent" && ports.objects.reapFloor.covers(object.ballot)) return refuseReaped(ports, message);
   const order = present.kind === "absent" ? 1 : compareBallots(object.ballot, present.entry.ballot);
   if (order < 0) return ports.reply(from, req, { kind: "nack", reason: "state" });
@@ -60,27 +59,20 @@ export function replicate(ports: FollowerPorts, message: Put): void {
   );
   if (order > 0 && ports.room?.admitsPut(object, present) === false)
     return ports.reply(from, req, { kind: "nack", reason: "storage" });
-  const isStored = order === 0 || ports.objects.write(object, present);
-  invariant(isStored, "R7, P15: a follower acknowledges only an object that it stores");
+  if (order > 0) ports.objects.write(object, present);
   return ports.reply(from, req, { kind: "stored", seq: object.ballot.seq });
 }
 
 function refuseDamaged(ports: FollowerPorts, { from, req, object }: Put, damaged: Damaged): void {
   ports.reply(from, req, { kind: "nack", reason: "storage" });
-  reportDamage(ports, object.key, damaged);
+  ports.damagedKey(object.key, damaged.what);
 }
 
 /** Refuses a write that may be older than a reaped tombstone. A damaged floor refuses more writes than it must, so its repair is started. */
 function refuseReaped(ports: FollowerPorts, { from, req }: Put): void {
   ports.reply(from, req, { kind: "nack", reason: "state" });
   const damage = ports.objects.reapFloor.damage();
-  if (damage !== null) reportDamage(ports, reapFloorKey, damage);
-}
-
-/** Starts the repair of one object or, if the damage is in the tree, of the whole tree. */
-function reportDamage(ports: FollowerPorts, key: string, { part, what }: Damaged): void {
-  if (part === "tree") ports.damaged(what);
-  else ports.damagedKey(key, what);
+  if (damage !== null) ports.damagedKey(reapFloorKey, damage.what);
 }
 
 export function checkEpoch(ports: FollowerPorts, message: CheckEpoch): void {
@@ -108,8 +100,7 @@ export function showTree(ports: FollowerPorts, message: TreeRequest): void {
   if (level < treeHeight) {
     ports.objects.pages(level, wanted).then(
       (read) => {
-        if (read.kind === "damaged") return refuse(damageText(read.damage));
-        const pages = fitting(read.pages, (page) => page.length + pageOverhead, ports.maxReplyBytes());
+        const pages = fitting(read, (page) => page.length + pageOverhead, ports.maxReplyBytes());
         return respond({ kind: "pages", pages });
       },
       (error: unknown) => refuse(`pages: ${String(error)}`),
@@ -118,17 +109,12 @@ export function showTree(ports: FollowerPorts, message: TreeRequest): void {
   }
   ports.objects.segments(wanted).then(
     (read) => {
-      if (read.kind === "damaged") return refuse(damageText(read.damage));
-      const pages = fitting(read.pages, segmentBytes, ports.maxReplyBytes());
+      const pages = fitting(read, segmentBytes, ports.maxReplyBytes());
       return respond({ kind: "segments", pages });
     },
     (error: unknown) => refuse(`segments: ${String(error)}`),
   );
   return undefined;
-}
-
-export function damageText({ level, index, what }: TreeDamage): string {
-  return `${level === treeHeight ? `segment ${index}` : `page ${index} of level ${level}`}: ${what}`;
 }
 
 /** A reply holds at most this many pages, however many were requested. */
@@ -196,5 +182,5 @@ export function answerFetch(ports: FollowerPorts, message: Fetch): void {
   }
   ports.reply(from, req, { kind: "objects", trusted: gate.trusted, objects, missing });
   // Start the repair of each damaged key. Otherwise every exchange with this peer would keep failing on that key (PROTOCOL P9).
-  for (const { key, damage } of damaged) reportDamage(ports, key, damage);
+  for (const { key, damage } of damaged) ports.damagedKey(key, damage.what);
 }

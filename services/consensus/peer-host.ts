@@ -29,7 +29,7 @@ import {
 } from "#machines/protocol/consensus/fact";
 import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, PeerMessage, PeerStatus, Reply, ReplyBody } from "#machines/protocol/messages";
-import type { Clock, DamageReport, Log, Storage } from "#machines/protocol/ports";
+import type { Clock, Log, Storage } from "#machines/protocol/ports";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import { castAll } from "#machines/protocol/consensus/quorum-messaging";
 import { drainTimeoutMs, type Settings } from "#machines/protocol/settings";
@@ -526,8 +526,8 @@ export class PeerHost {
     const found = storage.record(peerLabel(this.id, this.self));
     // A new peer has acknowledged no write, so it cannot have lost one and starts as trusted. But objects without a peer record mean that the record
     // was lost, and the peer starts as untrusted.
-    const isEmpty = storage.topHash(this.id).every((byte) => byte === 0);
-    this.#features.objectObserver.reset(isEmpty);
+    const isEmpty = storage.isEmpty(this.id);
+    this.#features.objectObserver.started();
     const promised = members.includes(this.self) ? { ...noPromise, epoch: firstEpoch } : noPromise;
     const record = found ?? { promised, fact: initialFact(members), trusted: isEmpty, restartWaitMs: 0 };
     this.#saved = record;
@@ -622,7 +622,6 @@ export class PeerHost {
         guard: (run) => this.#guard(run),
       },
       reports: {
-        treeDamaged: (reason) => this.#damage.foundInTree(reason),
         objectDamaged: (key, what) => this.#damage.foundByRead(key, what),
         repaired: () => void (metrics.repairs += 1),
         reaped: (count) => log.write("debug", "reaped tombstones", { peer: this.label, count }),
@@ -746,20 +745,19 @@ export class PeerHost {
     this.#exchange.cancel();
   }
 
-  /** Verifies all data, and rebuilds damaged segments from their objects. Damaged objects are fetched from the leader later. */
+  /** Verifies all data. Damaged objects are fetched from the leader later. */
   #repair(job: number): void {
     this.#objects.verify().then(
-      (report) => this.#guard(() => this.#restore(job, report)),
+      (keys) => this.#guard(() => this.#verified(job, keys)),
       (error: unknown) => this.#crash(error),
     );
   }
 
-  #restore(job: number, report: DamageReport): void {
+  #verified(job: number, damagedKeys: readonly string[]): void {
     if (this.#gate.state !== "repair" || this.context.job !== job) return;
-    this.#damage.restore(report);
-    const isWhole = report.isWhole || this.#isRecovering;
+    this.#damage.verified(damagedKeys);
     this.#isRecovering = false;
-    this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole }));
+    this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole: true }));
   }
 
   #crash(error: unknown): void {

@@ -1,7 +1,6 @@
 /** Connects locks, expiry, lists, watches and transactions to the consensus core, and to each other. See services/consensus/feature-interfaces.ts. */
 import { expiryClockFeature } from "#machines/protocol/cluster/features";
 import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Clock } from "#machines/protocol/ports";
 import type {
   LeaderContext,
   LeaderFeatures,
@@ -12,8 +11,7 @@ import type {
 } from "../consensus/feature-interfaces.ts";
 import { decideTouch, Expiries } from "../features/expiry/expiries.ts";
 import type { TimeSkips } from "../features/expiry/time-skips.ts";
-import { backgroundWork, KeyIndex } from "../features/lists/key-index.ts";
-import { keySourceOf } from "../features/lists/key-source.ts";
+import { KeyIndex } from "../features/lists/key-index.ts";
 import { Lists } from "../features/lists/lists.ts";
 import { PageCache } from "../features/lists/page-cache.ts";
 import { LockOperations } from "../features/locks/lock-operations.ts";
@@ -42,26 +40,16 @@ interface FeatureSet {
   readonly recovery: Recovery;
 }
 
-/** The key indexes are not built for this long after a start, unless a client waits for one. They would take the CPU from the elections. */
-const startQuietMs = 3000;
-
-/** @returns the factory for the features of each peer. All peers of a node share one page cache, and one pacer for background work. */
+/** @returns the factory for the features of each peer. All peers of a node share one page cache. */
 export function nodeFeatures(
-  clock: Clock,
   tracer: Pick<Tracer, "report">,
   skips?: TimeSkips,
 ): (peer: PeerEnvironment) => PeerFeatures {
   const pages = new PageCache();
-  const background = backgroundWork(clock);
-  const quietUntilMs = clock.now() + startQuietMs;
   const skippedMs = (): number => skips?.skippedMs() ?? 0;
   return (peer) => {
     const recent = new RecentWrites(() => hasWatchedKey(peer.objects));
-    const index = new KeyIndex({
-      ...keySourceOf(peer.objects, peer.clock),
-      background,
-      found: (ballot) => recent.see(ballot),
-    });
+    const index = new KeyIndex(peer.objects, peer.clock);
     let locks: LockOperations | null = null;
     const stopReporting = tracer.report(`locks:${peer.label}`, "locks", () => locks?.report());
     return {
@@ -69,11 +57,10 @@ export function nodeFeatures(
         changed(key, before, after) {
           if (before.kind === "found") recent.replace(before.entry, after);
           if (after !== null) recent.add(after);
-          index.change(key, before, after);
+          index.change(key, after);
         },
-        reset(isEmpty) {
-          if (!isEmpty) background.holdUntil(quietUntilMs);
-          index.rebuild(isEmpty);
+        started() {
+          for (const ballot of peer.objects.newestBallots()) recent.see(ballot);
         },
       },
       lead(context, previousEpoch): LeaderFeatures {
@@ -102,10 +89,7 @@ export function nodeFeatures(
           },
         };
       },
-      close() {
-        index.close();
-        stopReporting();
-      },
+      close: stopReporting,
     };
   };
 }
@@ -160,7 +144,6 @@ function createFeatureSet(
     previousEpoch,
     maxReplyBytes,
     visibleValue,
-    whenIndexed: (operation, then) => lists.whenIndexed(operation, then),
   });
   const record = new CommitRecord({
     clock,

@@ -5,7 +5,6 @@
  * after a crash, the same stored knowledge leads to the same decision.
  */
 import { type EnsembleId, ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
-import { QuorateError } from "#common/errors";
 import type { Fact } from "#machines/protocol/consensus/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
@@ -21,7 +20,6 @@ import type { Clock, Log, Storage, TimerHandle } from "#machines/protocol/ports"
 import type { NodeRecord } from "../cluster/identity/node-record.ts";
 import type { IdleCopies } from "../cluster/placement/placement-calls.ts";
 import type { Outbox } from "../runtime/outbox.ts";
-import { listEntries } from "../storage/tree/listing.ts";
 
 export interface ObsoleteCopyPorts {
   readonly clock: Clock;
@@ -112,7 +110,7 @@ export class ObsoleteCopies {
   }
 
   #hasData(id: EnsembleId): boolean {
-    return this.#ports.storage.topHash(id).some((byte) => byte !== 0);
+    return !this.#ports.storage.isEmpty(id);
   }
 
   #mayBeLeftOut(label: string): boolean {
@@ -210,8 +208,7 @@ export class ObsoleteCopies {
       const count = await this.#ifObsolete(label, () => this.#removeKeys(label));
       if (count === undefined) return;
       if (count === 0) break;
-      if (count === "damaged") await this.#dropDamaged(label);
-      else keys += count;
+      keys += count;
       await this.#pause(pauseMs);
     }
     await this.#ifObsolete(label, () => storage.release?.(id, keys > 0));
@@ -241,35 +238,16 @@ export class ObsoleteCopies {
   }
 
   /** @returns the number of keys whose removal is now in the outbox. */
-  #removeKeys(label: string): number | "damaged" {
+  #removeKeys(label: string): number {
     const { storage, outbox } = this.#ports;
     const { id } = parseLabel(label);
-    const tree = {
-      readPages: (level: number, indices: readonly number[]) => storage.pages(id, level, indices),
-      readSegments: (indices: readonly number[]) => storage.segments(id, indices),
-    };
     if (!this.#hasData(id)) return 0;
     // The store writes a batch's records before its objects, so a peer that lacks a key is never trusted (PROTOCOL R21).
     const record = storage.record(label);
     if (record?.trusted === true) outbox.saveRecord(label, { ...record, trusted: false, copiedEpoch: 0 });
-    try {
-      const entries = listEntries(tree, null, keysPerStep);
-      for (const { key } of entries) outbox.removeObject(id, key);
-      return entries.length;
-    } catch (error) {
-      if (error instanceof QuorateError && error.code === "CORRUPT") return "damaged";
-      throw error;
-    }
-  }
-
-  /** The keys of a damaged segment cannot be listed, so the segment is dropped as a whole. The verification also rebuilds damaged inner pages. */
-  async #dropDamaged(label: string): Promise<void> {
-    const { storage, outbox } = this.#ports;
-    const { id } = parseLabel(label);
-    const report = await this.#ifObsolete(label, () => storage.verify(id));
-    await this.#ifObsolete(label, () => {
-      for (const { segment } of report?.segments ?? []) outbox.dropSegment(id, segment);
-    });
+    const entries = storage.entries(id, null, keysPerStep);
+    for (const { key } of entries) outbox.removeObject(id, key);
+    return entries.length;
   }
 
   /** Never resolves after `close`, which ends the work. */

@@ -128,7 +128,7 @@ export class PeerCommands {
     if (state === undefined || info === undefined || member === undefined) throw noData;
     const [id, peer] = [ensembleIdOf(info), peerOf(member)];
     // A root ensemble without data begins with the cluster state of this node.
-    if (!mayBeEmpty && ensemble !== rootEnsemble && storage.topHash(id).every((byte) => byte === 0)) throw noData;
+    if (!mayBeEmpty && ensemble !== rootEnsemble && storage.isEmpty(id)) throw noData;
     const stored = storage.record(peerLabel(id, peer)) ?? {
       promised: noPromise,
       fact: initialFact([]),

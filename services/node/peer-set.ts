@@ -86,7 +86,7 @@ export class PeerSet {
   constructor(options: PeerSetOptions) {
     this.#elections = new ElectionQueue(options.clock, options.random);
     this.#budget = new ByteBudget(options.clock, () => inFlightLimit(options.fullNodes.space));
-    this.#createFeatures = nodeFeatures(options.clock, options.tracer, options.timeSkips);
+    this.#createFeatures = nodeFeatures(options.tracer, options.timeSkips);
     this.#options = options;
   }
 

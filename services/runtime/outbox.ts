@@ -38,8 +38,6 @@ interface OutboxTurn {
   readonly records: Map<string, PeerRecord>;
   readonly deletedRecords: string[];
   readonly objects: ObjectWrites;
-  /** Tree segments to clear. They are cleared before any key of the batch is written. */
-  readonly dropped: Map<EnsembleName, Set<number>>;
   manager: Uint8Array | undefined;
   readonly peers: Map<NodeName, PeerMessage[]>;
   readonly replies: Map<string, Message[]>;
@@ -52,7 +50,6 @@ function emptyTurn(): OutboxTurn {
     records: new Map(),
     deletedRecords: [],
     objects: new Map(),
-    dropped: new Map(),
     manager: undefined,
     peers: new Map(),
     replies: new Map(),
@@ -72,8 +69,8 @@ function isEmpty(turn: OutboxTurn): boolean {
 }
 
 function hasWrites(turn: OutboxTurn): boolean {
-  const { objects, records, deletedRecords, dropped, manager } = turn;
-  return objects.size + records.size + deletedRecords.length + dropped.size > 0 || manager !== undefined;
+  const { objects, records, deletedRecords, manager } = turn;
+  return objects.size + records.size + deletedRecords.length > 0 || manager !== undefined;
 }
 
 /**
@@ -95,9 +92,6 @@ function toBatch(turn: OutboxTurn): WriteBatch {
     objects,
     removed,
     byKey: turn.objects,
-    dropped: [...turn.dropped].flatMap(([ensemble, segments]) =>
-      [...segments].map((segment) => ({ ensemble, segment })),
-    ),
     ...(deletedRecords.length === 0 ? {} : { deletedRecords }),
     ...(manager === undefined ? {} : { manager }),
   };
@@ -156,16 +150,6 @@ export class Outbox {
     return this.#turn.objects.get(ensemble)?.get(key);
   }
 
-  /** Whether the batch that is being collected clears any tree segment of the ensemble. */
-  drops(ensemble: EnsembleName): boolean {
-    return this.#turn.dropped.has(ensemble);
-  }
-
-  /** Whether the batch that is being collected clears this segment. If so, `storage.read` still returns the segment's old content. */
-  isDropped(ensemble: EnsembleName, segment: number): boolean {
-    return this.#turn.dropped.get(ensemble)?.has(segment) === true;
-  }
-
   saveRecord(label: string, record: PeerRecord): void {
     this.#turn.records.set(label, record);
     this.#schedule();
@@ -187,14 +171,6 @@ export class Outbox {
 
   removeObject(ensemble: EnsembleName, key: string): void {
     this.#write(ensemble, key, null);
-  }
-
-  /** Clears a damaged tree segment. Objects that the same turn writes to the segment are kept. */
-  dropSegment(ensemble: EnsembleName, segment: number): void {
-    const segments = this.#turn.dropped.get(ensemble);
-    if (segments === undefined) this.#turn.dropped.set(ensemble, new Set([segment]));
-    else segments.add(segment);
-    this.#schedule();
   }
 
   /** Sends the message after all writes collected so far are durable. */

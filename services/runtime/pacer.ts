@@ -37,14 +37,6 @@ export class Pacer<T> {
     if (this.#timer === null) this.#work();
   }
 
-  /** Runs no task before this time of the clock. */
-  holdUntil(untilMs: number): void {
-    const now = this.#clock.now();
-    if (now >= untilMs) return;
-    this.#filledAtMs = now;
-    this.#tokens = (now - untilMs) * this.#pace.perMs;
-  }
-
   delete(task: T): void {
     if (this.#waiting.delete(task) && this.#waiting.size === 0) this.clear();
   }

@@ -1,145 +1,146 @@
 /**
- * Builds a store's contents from its last checkpoint and the log's tail, and finds out what is lost. It writes nothing, so the offline tools use it too.
+ * Builds a store's contents, and finds out what is lost. It writes nothing, so the offline tools use it too.
  *
- * After a clean stop, the trees resume from their top hashes, and each page is verified at its first use. Otherwise the inner pages are rebuilt from
- * all segments, the tail is replayed, and each tree must have the sum that the checkpoint or the newest frame gives for it.
+ * It loads the stored index, replays the log's tail, and compares the sum of each tree with the one in the checkpoint or
+ * the newest frame. If a part of the stored index is beyond repair, it rebuilds the indexes concerned from the whole log.
  */
-import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { type Checkpoint, readCheckpoint } from "./checkpoint.ts";
-import { sameHash } from "./objects/content-hash.ts";
-import { Contents, forgetUsage } from "./contents.ts";
-import { rangeOf } from "./database/database.ts";
+import type { Clock } from "#machines/protocol/ports";
+import { Contents } from "./contents.ts";
 import type { OpenedDatabase } from "./disk/disk.ts";
-import type { Files } from "./disk/files.ts";
-import { readFormat3 } from "./format-3/convert.ts";
 import type { Mark } from "./log/high-water.ts";
-import type { Log } from "./log/log.ts";
-import { readTail, type Tail } from "./log/tail.ts";
-import { placeName } from "./objects/object-codec.ts";
-import type { TreeBuilder } from "./tree/builder.ts";
+import { logStart, readTail, type Tail, type TailSource } from "./log/tail.ts";
+import { sameHash } from "./objects/content-hash.ts";
+import { type Checkpoint, chunksOf, readCheckpoint } from "./snapshot/checkpoint.ts";
+import { unpackChunk } from "./snapshot/chunks.ts";
+import { readStripe } from "./snapshot/stripes.ts";
 import { zeroHash } from "./tree/hashes.ts";
-import { decodeRecord, segmentKind, segmentPlace } from "./tree/records.ts";
-import { findOutdatedSegments, restoreSegments } from "./verify.ts";
 
-export interface Source extends OpenedDatabase {
-  readonly files: Files;
-  readonly log: Log;
+export interface Source extends OpenedDatabase, TailSource {
   readonly mark: Mark | undefined;
-  readonly isFormat3: boolean;
-  /** The last store closed normally. */
-  readonly wasClosed: boolean;
   readonly cacheBytes: number;
+  readonly clock?: Clock | undefined;
 }
 
-export interface Recovered {
-  readonly contents: Contents;
-  readonly checkpoint: Checkpoint | undefined;
+/** What a start has found out about the objects of a store, in any format. */
+export interface Losses {
   readonly tail: Tail;
-  /** The trees were resumed without a read of their segments, and the log's newest file can be continued. */
-  readonly isResumed: boolean;
   /** Why the objects of all ensembles may be incomplete. `problems` has the reasons for single ones. */
   readonly problem: string | undefined;
-  readonly problems: Map<EnsembleName, string>;
-  /** The trees that had damaged segments, and have their expected sums after a rebuild from the objects. */
-  readonly restored: Map<EnsembleName, string>;
-  /** The ensembles that have an object in a frame with a damaged body. */
-  readonly damaged: Set<EnsembleName>;
+  readonly problems: ReadonlyMap<EnsembleName, string>;
+  /** Descriptions of damage that has cost nothing. */
+  readonly restored: readonly string[];
+  /** The ensembles that have a damaged object. */
+  readonly damaged: ReadonlySet<EnsembleName>;
 }
 
-const fromHex = (text: string): Buffer => Buffer.from(text, "hex");
-
-/** @param mayResume false reads all segments, even after a clean stop. */
-export async function recover(source: Source, mayResume = true): Promise<Recovered> {
-  const { db, log, mark, wasClosed, lost } = source;
-  const own = source.isFormat3 ? undefined : readCheckpoint(db);
-  const { checkpoint, tail } = source.isFormat3
-    ? await readFormat3(source)
-    : { checkpoint: own, tail: await readTail(source, own, mark, wasClosed) };
-  const contents = new Contents(db, log.readValue, source.cacheBytes);
-  const saved = checkpoint?.trees ?? [];
-  const isResumed =
-    mayResume &&
-    wasClosed &&
-    (lost ?? tail.problem) === undefined &&
-    tail.isEmpty &&
-    saved.every(({ topHash, isInDoubt }) => topHash !== undefined && isInDoubt === undefined);
-  const found = { contents, checkpoint, tail, isResumed, problem: tail.problem };
-  const recovered: Recovered = { ...found, problems: new Map(), restored: new Map(), damaged: new Set() };
-  for (const { ensemble, sum, topHash = "", usage, isInDoubt } of saved) {
-    const data = contents.of(ensemble, isResumed ? { topHash: fromHex(topHash), sum: fromHex(sum) } : undefined);
-    if (usage === undefined) forgetUsage(data);
-    else data.usage.merge(usage);
-    if (isInDoubt) recovered.problems.set(ensemble, "the tree was rebuilt before the stop, and may lack entries");
-  }
-  if (isResumed) return recovered;
-  const unreadable = await rebuild(recovered);
-  const problem = tail.problem ?? unreadable;
-  if ((lost ?? problem) !== undefined) contents.ensembles.forEach(forgetUsage);
-  return { ...recovered, problem };
+export interface Recovered extends Losses {
+  readonly contents: Contents;
+  readonly checkpoint: Checkpoint | undefined;
+  /** False if an index did not come from the checkpoint's chunks and the tail alone, so that a new snapshot is needed. */
+  readonly isLoaded: boolean;
 }
 
-/** @returns why the segments cannot be read, if they cannot. */
-async function rebuild({
-  contents,
-  checkpoint,
-  tail,
-  problems,
-  restored,
-  damaged,
-}: Recovered): Promise<string | undefined> {
-  const builders = new Map<EnsembleName, TreeBuilder>();
-  const unreadable = await readSegments(contents, builders);
-  const damages = new Map<EnsembleName, string>();
-  for (const [ensemble, builder] of builders) {
-    const found = contents.of(ensemble).tree.endRehash(builder);
-    if (found[0] === undefined) continue;
-    damages.set(ensemble, `${placeName(found[0].level, found[0].index)}: ${found[0].what}`);
-    await restoreSegments(contents, ensemble, new Set(found.map(({ index }) => index)));
-  }
+export const noCheckpoint = "the object store has no checkpoint";
+/** The hashing of all segments yields to the event loop after this many pages of rows. */
+const pagesPerPause = 8;
+
+/** @param isThorough hashes all segments, instead of taking their hashes from the snapshot. */
+export async function recover(source: Source, isThorough = source.lost !== undefined): Promise<Recovered> {
+  const { db, log, cacheBytes, clock } = source;
+  const contents = new Contents(db, log.read, cacheBytes, clock);
+  const checkpoint = readCheckpoint(db);
+  const { restored, lost } = await load(contents, checkpoint);
   const sums = new Map<EnsembleName, Uint8Array>(
-    checkpoint?.trees.map(({ ensemble, sum }) => [ensemble, fromHex(sum)]),
+    checkpoint?.trees.map(({ ensemble, sum }) => [ensemble, Buffer.from(sum, "hex")]),
   );
-  // The counts hold only if the replay starts from the trees that were counted.
-  for (const [ensemble, data] of contents.ensembles)
-    if (!sameHash(data.tree.sum, sums.get(ensemble) ?? zeroHash)) forgetUsage(data);
-  for (const frame of tail.frames) {
+  const damaged = new Set<EnsembleName>();
+  const tail = await readTail(source, checkpoint ?? logStart, (frame) => {
     contents.apply(frame);
     for (const [ensemble, sum] of frame.sums) {
-      sums.set(ensemble, sum);
-      if (frame.isBodyIntact) continue;
-      damaged.add(ensemble);
-      forgetUsage(contents.of(ensemble));
+      // The copy keeps no log file in memory.
+      sums.set(ensemble, Uint8Array.from(sum));
+      if (!frame.isBodyIntact) damaged.add(ensemble);
     }
-  }
-  for (const [ensemble, data] of contents.ensembles) {
-    const expected = sums.get(ensemble) ?? zeroHash;
-    const damage = damages.get(ensemble);
-    const isExpected = sameHash(data.tree.sum, expected);
-    if (isExpected && damage === undefined) continue;
-    forgetUsage(data);
-    const isWhole =
-      isExpected ||
-      (await restoreSegments(contents, ensemble, await findOutdatedSegments(contents, ensemble), expected));
-    const what = damage ?? "segments of the tree are missing from the object store, or are older than what was written";
-    (isWhole ? restored : problems).set(ensemble, what);
-  }
-  return unreadable;
+  });
+  const findWrong = (): EnsembleName[] =>
+    [...new Set([...sums.keys(), ...contents.ensembles.keys()])].filter(
+      (ensemble) => !sameHash(contents.of(ensemble).sum, sums.get(ensemble) ?? zeroHash),
+    );
+  const isWrong = tail.problem === undefined && findWrong().length > 0;
+  const isDoubted = checkpoint !== undefined && (lost !== undefined || isThorough || isWrong);
+  const isChanged = isDoubted && (await rehash(contents));
+  const wrong = new Set(findWrong());
+  const isRebuilt = checkpoint !== undefined && (lost !== undefined || (tail.problem === undefined && wrong.size > 0));
+  if (isRebuilt) await rebuild(source, contents, wrong);
+  const cause = lost ?? "the stored index does not have the sum of its tree";
+  const problems = new Map(findWrong().map((ensemble) => [ensemble, incomplete(cause)]));
+  if (isRebuilt && problems.size === 0) restored.push(`${cause}; the log has restored the index`);
+  else if (isChanged && problems.size === 0) restored.push("the stored index has a wrong hash of a segment");
+  for (const [ensemble, index] of contents.ensembles)
+    if (index.rows.count === 0 && !index.hasChanges) contents.ensembles.delete(ensemble);
+  const problem = checkpoint === undefined ? incomplete(noCheckpoint) : tail.problem;
+  const isLoaded = checkpoint !== undefined && !isRebuilt && !isChanged;
+  return { contents, checkpoint, tail, isLoaded, problem, problems, restored, damaged };
 }
 
-async function readSegments(contents: Contents, builders: Map<EnsembleName, TreeBuilder>): Promise<string | undefined> {
-  try {
-    for await (const list of contents.db.scan(rangeOf(Buffer.from([segmentKind]))))
-      for (const [key, record] of list) {
-        const place = segmentPlace(key);
-        if (place === undefined) continue;
-        const builder = builders.get(place.ensemble) ?? contents.of(place.ensemble).tree.beginRehash();
-        builders.set(place.ensemble, builder);
-        builder.add(place.index, decodeRecord(key, record));
-      }
-    return undefined;
-  } catch (error) {
-    if (error instanceof QuorateError && error.code === "CORRUPT") return error.message;
-    throw error;
+/** A compaction drops the removal of a key, and may leave an older value of it in another file. */
+const incomplete = (cause: string): string =>
+  `${cause}; the index was rebuilt from the log, and may lack keys or have deleted ones`;
+
+/** Loads all chunks that can be read. `lost` describes the first one that cannot. */
+async function load(
+  contents: Contents,
+  checkpoint: Checkpoint | undefined,
+): Promise<{ readonly restored: string[]; readonly lost: string | undefined }> {
+  const restored: string[] = [];
+  let lost: string | undefined;
+  for (const { ensemble, rows } of checkpoint?.trees ?? []) contents.of(ensemble).table.reserve(rows);
+  for (const { kind, number, name } of checkpoint === undefined ? [] : chunksOf(checkpoint)) {
+    const stripe = readStripe(contents.db, name);
+    const what = `${kind} chunk ${number} of the stored index is damaged`;
+    if (stripe === undefined) lost ??= what;
+    else
+      unpackChunk(stripe.content, (ensemble) => {
+        const index = contents.of(ensemble);
+        return kind === "base" ? (view, at) => index.load(view, at) : (view, at) => index.loadChange(view, at);
+      });
+    if (stripe?.isRestored === true) restored.push(`${what}; its parity has restored it`);
+    await contents.db.pause();
   }
+  for (const index of contents.ensembles.values()) index.loaded();
+  return { restored, lost };
+}
+
+/** Hashes all segments. @returns whether that has changed a sum. */
+async function rehash({ ensembles, db }: Contents): Promise<boolean> {
+  let [isChanged, pages] = [false, 0];
+  for (const index of ensembles.values()) {
+    const { sum } = index;
+    for (let page = 0; page < index.rows.pages; page++) {
+      index.rehashPage(page);
+      if (++pages % pagesPerPause === 0) await db.pause();
+    }
+    isChanged ||= !sameHash(sum, index.sum);
+  }
+  return isChanged;
+}
+
+/**
+ * Replays the whole log into empty indexes for the `wrong` ensembles. The others have the right entries, and take only
+ * the newest place of each, because a lost chunk may have recorded the moves of a compaction.
+ */
+async function rebuild(source: Source, contents: Contents, wrong: ReadonlySet<EnsembleName>): Promise<void> {
+  for (const ensemble of wrong) {
+    contents.of(ensemble).discard();
+    contents.ensembles.delete(ensemble);
+  }
+  await readTail(source, logStart, (frame) =>
+    contents.apply(frame, (ensemble, object) => {
+      if (wrong.has(ensemble) || object === undefined) return wrong.has(ensemble);
+      const index = contents.of(ensemble);
+      const row = index.find(object.key);
+      return row !== 0 && index.names(row, object);
+    }),
+  );
 }

@@ -3,14 +3,19 @@ import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { OpenReport } from "#machines/protocol/ports";
 import type { Contents } from "./contents.ts";
+import { clearRanges } from "./database/database.ts";
 import type { Disk, OpenedDatabase } from "./disk/disk.ts";
-import { removeFormat3Records } from "./format-3/convert.ts";
-import { checkGeneration, HighWater, readMark } from "./log/high-water.ts";
-import { Log } from "./log/log.ts";
+import { checkRoomForMigration, completeMigration, copyOldStore } from "./format-5/migrate.ts";
+import { hasOldObjects } from "./format-5/old-store.ts";
+import type { ChainPosition } from "./log/frame.ts";
+import { checkGeneration, HighWater, type Mark, readMark } from "./log/high-water.ts";
+import { Log, logFolder } from "./log/log.ts";
 import { MetadataFile, metadataFileNames } from "./metadata/metadata-file.ts";
 import { PeerRecords } from "./metadata/peer-records.ts";
 import { formatOf, formats } from "./metadata/record-codec.ts";
-import { recover, type Recovered, type Source } from "./recovery.ts";
+import { type Losses, recover, type Recovered } from "./recovery.ts";
+import { StoredIndex } from "./snapshot/stored-index.ts";
+import { allStripes } from "./snapshot/stripes.ts";
 import type { StorageOptions, Tuning } from "./storage-options.ts";
 import { Writer, type WriterPorts } from "./writer.ts";
 
@@ -23,8 +28,10 @@ export interface Started {
   readonly metadataFile: MetadataFile;
   readonly highWater: HighWater;
   readonly contents: Contents;
+  readonly log: Log;
+  readonly stored: StoredIndex;
   readonly writer: Writer;
-  /** The ensembles that may have damaged objects under an intact tree. */
+  /** The ensembles that may have damaged objects. */
   readonly damaged: Set<EnsembleName>;
   readonly checkFiles: OpenedDatabase["check"];
 }
@@ -38,48 +45,63 @@ export interface Startup extends StorageOptions, Pick<WriterPorts, "failed" | "c
 
 /** The caller holds the disk's lock. @throws QuorateError CORRUPT, CONFIG, LOCKED, or the disk's error. */
 export async function start(startup: Startup): Promise<Started> {
-  const { disk, tuning, onEvent, onClose } = startup;
+  const { disk, tuning, onEvent, onClose, clock } = startup;
   const { dir, files } = disk;
   await files.makeDirectory(dir);
-  const migrated = (await disk.migrate?.()) ?? new Map<string, string>();
+  const distrusted = new Map(await disk.migrate?.());
   const [peers, metadataFile] = [new PeerRecords(startup.cluster, startup.node), new MetadataFile(files, dir)];
   onClose(() => metadataFile.close());
-  const { blob, generation, damaged } = await metadataFile.load();
-  for (const what of damaged) onEvent?.({ type: "copyDamaged", what });
+  const { blob, generation, damaged: copies } = await metadataFile.load();
+  for (const what of copies) onEvent?.({ type: "copyDamaged", what });
   const mark = await readMark(files, `${dir}/high-water`);
   if (blob !== undefined) peers.decode(blob);
   else if (mark !== undefined) throw lostPromisesError(dir);
   checkGeneration(dir, generation, mark);
+  const format = blob === undefined ? formats.current : formatOf(blob);
+  if (format !== formats.current) await checkRoomForMigration(startup, format);
   // The file goes before the database is opened. If damage that was not checked for then crashes the process, the next start checks everything.
   const wasClosed = (await files.list(dir)).includes(closedName);
   await files.remove(`${dir}/${closedName}`);
   const opened = await disk.openDatabase(blob !== undefined, wasClosed);
-  onClose(() => opened.db.close());
-  const log = await new Log(files, dir, Math.floor(tuning.checkpointBytes / 128)).list();
+  const { db, lost } = opened;
+  onClose(() => db.close());
+  if (lost !== undefined) onEvent?.({ type: "salvaged", what: `${lost}; its other records were saved` });
+  const damaged = new Set<EnsembleName>();
+  /** @returns whether a peer has lost its trust. */
+  const react = (losses: Losses): boolean => {
+    const found = peers.distrust((ensemble) => losses.problem ?? losses.problems.get(ensemble), losses.tail.last.turn);
+    for (const [label, what] of found) distrusted.set(label, what);
+    for (const ensemble of losses.damaged) damaged.add(ensemble);
+    reportLosses(startup, losses, found);
+    return found.size > 0;
+  };
+  if (format !== formats.current) {
+    const firstTurn = (last: ChainPosition): number => highestTurn(last, mark, peers);
+    react(await copyOldStore(startup, { ...opened, files, mark, wasClosed, format }, firstTurn));
+    // This save switches to the copy, together with the trust that it lacks.
+    await metadataFile.save(peers.encode());
+  }
+  if (blob !== undefined) await completeMigration(startup, db);
+  const log = await new Log(files, `${dir}/${logFolder}`, Math.floor(tuning.checkpointBytes / 128)).list();
   onClose(() => log.close());
-  const isFormat3 = blob !== undefined && formatOf(blob) !== formats.current;
-  const source: Source = { ...opened, ...tuning, files, log, mark, isFormat3, wasClosed };
-  const recovered = await recover(source);
-  const { contents, tail } = recovered;
-  if (blob === undefined && (tail.last.turn > 0 || contents.ensembles.size > 0 || opened.lost !== undefined))
+  const recovered = await recover({ ...opened, files, log, mark, wasClosed, cacheBytes: tuning.cacheBytes, clock });
+  const { contents, checkpoint, tail } = recovered;
+  if (blob === undefined && (tail.last.turn > 0 || lost !== undefined || (await hasOldObjects(db))))
     throw lostPromisesError(dir);
-  const problem = blob === undefined ? undefined : recovered.problem;
-  const distrusted = peers.distrust((ensemble) => problem ?? recovered.problems.get(ensemble), tail.last.turn);
-  reportFindings(startup, source, recovered, distrusted);
+  // Revoked trust must be durable before a checkpoint hides the loss. But the first metadata must follow the first
+  // checkpoint, because a start takes its absence for a loss.
+  if (blob !== undefined && react(recovered)) await metadataFile.save(peers.encode());
   // After a loss, a new chain begins above every turn that was ever written.
-  const highest = Math.max(tail.last.turn, mark?.turn ?? 0, peers.highestTurn());
-  const position = problem === undefined ? tail.last : { turn: highest + 1, chain: 0 };
-  const writer = new Writer({ ...startup, contents, log }, position, await keptFiles(source, recovered));
-  // Revoked trust must be durable before a checkpoint hides the loss. But the first metadata of this format must follow the first checkpoint,
-  // because a start takes its absence for a loss. A directory of format 3 keeps its evidence until then.
-  const isFirst = blob === undefined || isFormat3;
-  if (!isFirst && distrusted.size > 0) await metadataFile.save(peers.encode());
-  if (recovered.isResumed) await log.resume();
-  else await checkpointAfterRecovery(source, recovered, writer, dir);
-  if (isFirst) await metadataFile.save(peers.encode());
-  if (isFormat3) onEvent?.({ type: "migration", what: `${dir} has format ${formats.current}` });
-  if (!recovered.isResumed && blob !== undefined) await removeFormat3Records(opened.db);
-  if (opened.lost !== undefined) await opened.acknowledge?.();
+  const isWhole = blob === undefined || recovered.problem === undefined;
+  const position = isWhole ? tail.last : { turn: highestTurn(tail.last, mark, peers) + 1, chain: 0 };
+  const stored = new StoredIndex(contents, tuning, checkpoint, recovered.isLoaded);
+  const writer = new Writer({ ...startup, contents, log, stored }, position);
+  if (checkpoint !== undefined && wasClosed && isWhole && tail.isEmpty && recovered.isLoaded)
+    await log.resume(checkpoint.offset);
+  else await checkpointAfterRecovery(disk, log, recovered, writer);
+  if (recovered.restored.length > 0 && recovered.isLoaded) stored.renew();
+  if (blob === undefined) await metadataFile.save(peers.encode());
+  if (lost !== undefined) await opened.acknowledge?.();
   const highWater = await HighWater.open(
     files,
     `${dir}/high-water`,
@@ -89,41 +111,36 @@ export async function start(startup: Startup): Promise<Started> {
   onClose(() => highWater.close());
   await files.syncDirectory(dir);
   return {
-    ...{ peers, metadataFile, highWater, contents, writer, checkFiles: opened.check },
-    report: { fresh: blob === undefined, distrusted: new Map([...migrated, ...distrusted]) },
-    damaged: opened.lost === undefined ? recovered.damaged : new Set(contents.ensembles.keys()),
+    ...{ peers, metadataFile, highWater, contents, log, stored, writer, checkFiles: opened.check },
+    report: { fresh: blob === undefined, distrusted },
+    damaged: lost === undefined ? damaged : new Set(contents.ensembles.keys()),
   };
 }
 
+function highestTurn(last: ChainPosition, mark: Mark | undefined, peers: PeerRecords): number {
+  return Math.max(last.turn, mark?.turn ?? 0, peers.highestTurn());
+}
+
 /** Begins a new log file, so that no frame is ever appended after a torn one. */
-async function checkpointAfterRecovery(source: Source, found: Recovered, writer: Writer, dir: string): Promise<void> {
-  const { files, log } = source;
-  await files.makeDirectory(`${dir}/log`);
+async function checkpointAfterRecovery(
+  { files, dir }: Disk,
+  log: Log,
+  found: Recovered,
+  writer: Writer,
+): Promise<void> {
+  const { contents, checkpoint, tail, isLoaded } = found;
+  await files.makeDirectory(`${dir}/${logFolder}`);
   await files.syncDirectory(dir);
-  const newest = found.tail.frames.at(-1);
-  if (newest !== undefined) await log.rewrite(newest, newest.bytes);
-  // A record may refer to a file that is lost. Its number must not be used again.
-  log.end = { file: Math.max(log.end.file, found.checkpoint?.file ?? 0), offset: 0 };
-  await writer.checkpoint();
+  if (tail.newest !== undefined) await log.rewrite(tail.newest, tail.newest.bytes);
+  if (checkpoint === undefined) await clearRanges(contents.db, [allStripes]);
+  // A row may refer to a file that is lost. Its number must not be used again.
+  await writer.inLogOrder(log.roll(writer.position, checkpoint?.file));
+  await (isLoaded ? writer.checkpoint() : writer.completeSnapshot());
 }
 
-/** The files that may hold live large values. After a loss, that is every file, until the objects are counted. */
-async function keptFiles(
-  { files, log }: Source,
-  { checkpoint, problem, isResumed }: Recovered,
-): Promise<Writer["kept"]> {
-  const kept = new Map(problem === undefined ? checkpoint?.kept : undefined);
-  const first = problem === undefined && checkpoint?.kept !== undefined ? checkpoint.file : 0;
-  for (const file of isResumed ? [] : log.numbers)
-    if (file >= first) kept.set(file, await files.size(log.pathOf(file)));
-  return kept;
-}
-
-function reportFindings({ onEvent }: Startup, source: Source, found: Recovered, distrusted: Map<string, string>): void {
-  if (source.lost !== undefined) onEvent?.({ type: "salvaged", what: `${source.lost}; its other records were saved` });
-  for (const [name, what] of found.restored) onEvent?.({ type: "segmentRestored", what: `${name}: ${what}` });
-  for (const name of found.damaged)
-    onEvent?.({ type: "valueDamaged", what: `an object of ${name} is damaged in the log` });
+function reportLosses({ onEvent }: Startup, { restored, damaged }: Losses, distrusted: Map<string, string>): void {
+  for (const what of restored) onEvent?.({ type: "indexRestored", what });
+  for (const name of damaged) onEvent?.({ type: "valueDamaged", what: `an object of ${name} is damaged in the log` });
   for (const [label, what] of distrusted) onEvent?.({ type: "distrusted", what: `${label}: ${what}` });
 }
 

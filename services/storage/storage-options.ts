@@ -6,18 +6,18 @@ import type { DiskSpace } from "./space/disk-space.ts";
 export interface StorageEvent {
   /**
    * - `copyDamaged`: a copy of the metadata did not verify, and was repaired.
-   * - `segmentRestored`: a damaged tree segment was rebuilt from its objects.
+   * - `indexRestored`: a part of the stored index was damaged, and nothing is lost.
    * - `distrusted`: a peer's objects may be incomplete.
    * - `markFailed`: the high-water mark could not be written, so a later loss may go undetected.
-   * - `notClean`: the final checkpoint could not be written, so the next open scans all segments.
+   * - `notClean`: the final checkpoint could not be written, so the next open replays the log.
    * - `valueDamaged`: a value of an ensemble is missing or damaged.
-   * - `compactionFailed`: objects could not be counted, or space in the log could not be freed.
+   * - `compactionFailed`: space in the log or the database could not be freed.
    * - `salvaged`: LevelDB had damaged blocks, and was rebuilt from its valid records.
    * - `migration`: the start, progress or end of a migration from an earlier format.
    */
   readonly type:
     | "copyDamaged"
-    | "segmentRestored"
+    | "indexRestored"
     | "distrusted"
     | "markFailed"
     | "notClean"
@@ -30,9 +30,9 @@ export interface StorageEvent {
 
 /** The sizes that shape a store's work. Tests and the simulator use small ones. */
 export interface Tuning {
-  /** A checkpoint begins when this much was written since the last one. Bytes other than large values count eightfold. */
+  /** A checkpoint begins when this much was written since the last one. Bytes other than large values count eightfold. A log file has about this size. */
   readonly checkpointBytes: number;
-  /** A value of at least this length stays in the log, and the database holds only its place. */
+  /** A value of at least this length is written after the records of its frame, and its record holds only its place. */
   readonly largeValueBytes: number;
   /** The size of the object cache. */
   readonly cacheBytes: number;

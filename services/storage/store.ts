@@ -5,8 +5,8 @@
  * 1. It is applied to the contents in memory, so reads see it at once.
  * 2. Its peer records are written to the metadata file.
  * 3. Its objects are appended to the log as one frame, with one sync.
- * 4. The high-water mark is written, and `persist` resolves. A later checkpoint (writer.ts) moves the objects into the
- *    database.
+ * 4. The high-water mark is written, and `persist` resolves. A later checkpoint (writer.ts) stores their rows of the
+ *    index in the database.
  *
  * A crash between steps 2 and 3 leaves newer promises and facts without the turn's objects. These objects were never acknowledged, so losing them is
  * safe, unless the same batch marked a peer as trusted because of them. The next start revokes that trust
@@ -15,51 +15,48 @@
 import { invariant, QuorateError } from "#common/errors";
 import type { PeerRecord } from "#machines/protocol/consensus/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Ballot } from "#machines/protocol/consensus/ballot";
+import type { LeafEntry } from "#machines/protocol/consensus/object";
+import type { KeySum } from "#machines/protocol/operations/key-sum";
 import type {
-  DamageReport,
+  KeyRange,
   KeyScan,
   LeafResult,
   OpenReport,
   ReadResult,
-  ScannedKey,
-  SpillHandle,
+  ScanResult,
   Storage,
   StorageWatcher,
   WriteBatch,
 } from "#machines/protocol/ports";
 import type { EnsembleSize } from "#machines/protocol/consensus/size";
-import type { InnerPage, SegmentPage, TreeDamage, TreeRead } from "#machines/protocol/consensus/tree";
-import { forgetUsage } from "./contents.ts";
+import type { InnerPage, SegmentPage } from "#machines/protocol/consensus/tree";
 import type { Disk } from "./disk/disk.ts";
+import type { EnsembleIndex } from "./index/ensemble-index.ts";
+import { scanKeys, sumKeys } from "./key-scans.ts";
 import { orConfig } from "./lock/directory-lock.ts";
-import { damagedTree, scannedKey } from "./objects/object-codec.ts";
+import { walkLog } from "./log-walk.ts";
 import { Overlay } from "./objects/overlay.ts";
 import { PeerRecords } from "./metadata/peer-records.ts";
 import { orUndo, runAll } from "../runtime/run-all.ts";
+import { findDamagedChunks } from "./snapshot/checkpoint.ts";
 import { diskBytesOf } from "./space/disk-space.ts";
 import { tuningFor } from "./space/sizes.ts";
 import { closedName, start, type Started } from "./startup.ts";
 import type { StorageOptions } from "./storage-options.ts";
-import { segmentOf } from "./tree/shape.ts";
-import type { Tree } from "./tree/tree.ts";
+import { refreshShares } from "./tree/inner-pages.ts";
 import { Upkeep } from "./upkeep.ts";
-import { checkEnsemble } from "./verify.ts";
 
 /** The scrub begins this long after a start, so that it does not delay the first election. */
 const scrubDelayMs = 1000;
-/** `verifyUpper` loads at most this many pages, so that its time does not grow with the data. The others are verified at their first use. */
-const pagesAtOnce = 512;
-/** Each scan looks at all keys that are not in the database yet. If there are more than this, it starts a checkpoint. */
-const maxScannedRecent = 1024;
+/** `hashPages` yields to the event loop after about this many pages, which take a few milliseconds. */
+const pagesPerPause = 1024;
+const absent: LeafResult = { kind: "absent" };
 
 interface Opened extends Started {
   readonly overlay: Overlay;
   readonly upkeep: Upkeep;
   readonly watcher: StorageWatcher | undefined;
-  /** The keys of the records in each ensemble's damaged segments. A batch that drops a segment removes them. */
-  readonly orphans: Map<EnsembleName, readonly string[]>;
-  /** The number of running calls of `verify`. */
-  verifying: number;
   /** False if nothing was persisted since `reclaim` freed all that it could. */
   mayHaveGarbage: boolean;
   filesChecked: Promise<void> | undefined;
@@ -97,11 +94,12 @@ export class Store implements Storage {
       () => runAll(closers),
     );
     const upkeep = new Upkeep({
-      ...{ ...started, tuning },
+      ...{ ...started, tuning, space: this.#options.space },
+      damaged: (ensemble) => this.#reportDamage(opened as Opened, ensemble),
       persist: (objects) => this.#persist(opened as Opened, { records: new Map(), objects, removed: [] }),
       failed: (error) => this.#options.onEvent?.({ type: "compactionFailed", what: String(error) }),
     });
-    const state = { overlay: new Overlay(), orphans: new Map(), verifying: 0, filesChecked: undefined };
+    const state = { overlay: new Overlay(), filesChecked: undefined };
     this.#opened = opened = { ...started, ...state, upkeep, watcher, mayHaveGarbage: true };
     [this.#peers, this.#closers] = [started.peers, closers];
     upkeep.schedule();
@@ -129,23 +127,25 @@ export class Store implements Storage {
   }
 
   leaf(ensemble: EnsembleName, key: string): LeafResult {
-    const lookup = this.#tree(ensemble).get(key);
-    return lookup.kind === "damaged" ? damagedTree(lookup) : lookup;
+    const entry = this.#index(ensemble).get(key);
+    return entry === undefined ? absent : { kind: "found", entry };
   }
 
-  async scan(ensemble: EnsembleName, keys: KeyScan, visit: (found: ScannedKey) => boolean): Promise<void> {
-    const { contents, writer } = this.#requireOpen();
-    if (contents.records.recentKeys > maxScannedRecent) void writer.checkpoint();
-    for await (const list of contents.records.scan(ensemble, keys))
-      if (!list.every((scanned) => visit(scannedKey(...scanned)))) return;
+  entries(ensemble: EnsembleName, after: string | null, limit: number): LeafEntry[] {
+    return this.#index(ensemble).entries(after, limit);
   }
 
-  spill(bytes: Uint8Array): SpillHandle | null {
-    const { space } = this.#options;
-    if (this.#opened === undefined || space?.isTight === true) return null;
-    const handle = this.#disk.spill(bytes);
-    space?.wrote(bytes.length);
-    return handle;
+  async scan(ensemble: EnsembleName, keys: KeyScan): Promise<ScanResult> {
+    return scanKeys(this.#requireOpen().contents, ensemble, keys);
+  }
+
+  async sums(ensemble: EnsembleName, ranges: readonly KeyRange[]): Promise<KeySum[]> {
+    const opened = this.#requireOpen();
+    return sumKeys(() => this.#requireStill(opened).contents, ensemble, ranges);
+  }
+
+  newestBallots(ensemble: EnsembleName): readonly Ballot[] {
+    return this.#index(ensemble).newestBallots;
   }
 
   hasDamage(ensemble: EnsembleName): boolean {
@@ -153,64 +153,71 @@ export class Store implements Storage {
   }
 
   size(ensemble: EnsembleName): EnsembleSize | undefined {
-    const data = this.#opened?.contents.of(ensemble);
-    if (data?.isCounted === false) this.#opened?.upkeep.schedule();
-    return data?.isCounted === true ? data.usage.size : undefined;
+    return this.#opened?.contents.of(ensemble).usage.size;
   }
 
+  indexBytes(): { readonly total: number; readonly largest: number } {
+    const sizes = [...(this.#opened?.contents.ensembles.values() ?? [])].map(({ memoryBytes }) => memoryBytes);
+    return { total: sizes.reduce((a, b) => a + b, 0), largest: sizes.reduce((a, b) => Math.max(a, b), 0) };
+  }
+
+  isEmpty(ensemble: EnsembleName): boolean {
+    return this.#index(ensemble).rows.count === 0;
+  }
+
+  /** The hash of the whole tree. It is all zeros if the tree is empty. */
   topHash(ensemble: EnsembleName): Uint8Array {
-    return this.#tree(ensemble).topHash();
+    return this.#index(ensemble).pages.topHash();
   }
 
-  pages(ensemble: EnsembleName, level: number, indices: readonly number[]): TreeRead<InnerPage> {
-    return this.#tree(ensemble).readPages(level, indices);
+  pages(ensemble: EnsembleName, level: number, indices: readonly number[]): InnerPage[] {
+    const { pages } = this.#index(ensemble);
+    return indices.map((index) => pages.read(level, index));
   }
 
-  segments(ensemble: EnsembleName, indices: readonly number[]): TreeRead<SegmentPage> {
-    return this.#tree(ensemble).readSegments(indices);
+  segments(ensemble: EnsembleName, indices: readonly number[]): SegmentPage[] {
+    const index = this.#index(ensemble);
+    return indices.map((segment) => index.segment(segment));
   }
 
-  async verifyUpper(ensemble: EnsembleName): Promise<readonly TreeDamage[]> {
-    return this.#tree(ensemble).verifyUpper(pagesAtOnce);
-  }
-
-  async verify(ensemble: EnsembleName): Promise<DamageReport> {
-    const opened = this.#requireOpen();
-    const { contents, overlay } = opened;
-    const read = (key: string): ReadResult => {
-      if (this.#opened !== opened) throw closedError();
-      contents.evict(ensemble, key);
-      return overlay.get(ensemble, key) === undefined ? contents.readStored(ensemble, key) : this.read(ensemble, key);
-    };
-    opened.verifying += 1;
-    try {
-      await this.#checkFiles(opened);
-      const { report, unreferenced, orphans } = await checkEnsemble(contents, ensemble, read);
-      const data = contents.of(ensemble);
-      // A key may have been written since the scan passed it.
-      for (const key of unreferenced)
-        if (data.tree.get(key).kind === "absent") contents.records.set(ensemble, key, null);
-      if (unreferenced.length > 0) forgetUsage(data);
-      opened.orphans.set(ensemble, orphans);
-      return report;
-    } finally {
-      opened.verifying -= 1;
+  async hashPages(ensemble: EnsembleName): Promise<void> {
+    const [{ pages }, { db }] = [this.#index(ensemble), this.#requireOpen().contents];
+    for (let share = 0, stale = pages.stalePages; share < refreshShares && stale > pagesPerPause; share++) {
+      pages.refresh(share);
+      if (stale - pages.stalePages < pagesPerPause) continue;
+      await db.pause();
+      stale = pages.stalePages;
     }
   }
 
-  /** Verifies what a start leaves out: the database's files and the large values. Damage is reported to the watcher. */
-  async scrub(): Promise<void> {
+  async verify(ensemble: EnsembleName): Promise<string[]> {
     const opened = this.#requireOpen();
     await this.#checkFiles(opened);
-    for (const ensemble of await opened.upkeep.verifyValues()) {
-      opened.damaged.add(ensemble);
-      const what = `a large value of ${ensemble} is damaged`;
-      this.#options.onEvent?.({ type: "valueDamaged", what });
-      opened.watcher?.damaged(ensemble, what);
-    }
+    return (await this.#findDamaged(opened, [opened.contents.of(ensemble)])).get(ensemble) ?? [];
   }
 
-  /** Resolves when the database holds every batch so far. */
+  /** Verifies what a start leaves out: the database's files, the parity of the stored index, and all objects. */
+  async scrub(): Promise<void> {
+    const opened = this.#requireOpen();
+    const { contents, stored, upkeep } = opened;
+    await this.#checkFiles(opened);
+    this.#requireStill(opened);
+    const { firstChunks } = stored;
+    const isReplaced = (): boolean => this.#opened !== opened || stored.firstChunks !== firstChunks;
+    const [chunk] = await findDamagedChunks(contents.db, isReplaced);
+    if (chunk !== undefined && !isReplaced()) {
+      this.#options.onEvent?.({
+        type: "indexRestored",
+        what: `${chunk} of the stored index is damaged; it is written again`,
+      });
+      stored.renew();
+      upkeep.schedule();
+    }
+    for (const ensemble of (await this.#findDamaged(opened, [...contents.ensembles.values()])).keys())
+      this.#reportDamage(opened, ensemble);
+  }
+
+  /** Resolves when the stored index has every batch so far. */
   async checkpoint(): Promise<void> {
     await this.#requireOpen().writer.checkpoint();
   }
@@ -222,7 +229,6 @@ export class Store implements Storage {
   async reclaim(): Promise<void> {
     const [opened, { space }] = [this.#opened, this.#options];
     if (opened === undefined || space === undefined) return;
-    this.#disk.dropSpilled?.();
     if (!opened.mayHaveGarbage) return;
     opened.mayHaveGarbage = false;
     try {
@@ -237,7 +243,10 @@ export class Store implements Storage {
     await this.#persist(opened, batch);
     if (batch.objects.length + batch.removed.length === 0) return;
     opened.mayHaveGarbage = true;
-    this.#options.space?.wrote(bytesOf(batch));
+    const bytes = bytesOf(batch);
+    this.#options.space?.wrote(bytes);
+    const compacted = opened.upkeep.pressure(bytes);
+    if (compacted !== undefined) await compacted;
   }
 
   async close(): Promise<void> {
@@ -258,11 +267,8 @@ export class Store implements Storage {
    */
   async #persist(opened: Opened, batch: WriteBatch): Promise<void> {
     const { writer, peers, metadataFile, highWater, overlay } = opened;
-    const { objects, dropped = [] } = batch;
-    const removed = dropped.length === 0 ? batch.removed : [...orphansOf(opened, dropped), ...batch.removed];
-    if (batch.records.size > 0) endDoubts(opened);
-    const hasTurn = objects.length + removed.length + dropped.length > 0;
-    const append = hasTurn ? writer.append({ dropped, removed, objects }) : undefined;
+    const hasTurn = batch.objects.length + batch.removed.length > 0;
+    const append = hasTurn ? writer.append(batch) : undefined;
     const { turn, chain } = writer.position;
     const blob = peers.applyBatch(batch, hasTurn ? turn : 0) ? peers.encode() : undefined;
     const entered = overlay.add(batch);
@@ -274,6 +280,29 @@ export class Store implements Storage {
     overlay.markDurable(entered);
     const checkpoint = writer.checkpointIfDue();
     if (checkpoint !== undefined) await checkpoint;
+  }
+
+  /** Reads all objects of these indexes. @returns the keys of the damaged ones, by ensemble. */
+  async #findDamaged(opened: Opened, indexes: readonly EnsembleIndex[]): Promise<Map<EnsembleName, string[]>> {
+    const damaged = new Map<EnsembleName, string[]>();
+    const check = (): void => void this.#requireStill(opened);
+    for await (const step of walkLog(opened.contents, { indexes, checksContent: true, check }))
+      for (const { index, entry, read } of step) {
+        if (read.kind !== "damaged") continue;
+        // The key may have been written or moved during the walk, so a second read decides.
+        opened.contents.evict(index.ensemble, entry.key);
+        if (this.read(index.ensemble, entry.key).kind !== "damaged") continue;
+        if (!damaged.has(index.ensemble)) damaged.set(index.ensemble, []);
+        damaged.get(index.ensemble)?.push(entry.key);
+      }
+    return damaged;
+  }
+
+  #reportDamage({ damaged, watcher }: Opened, ensemble: EnsembleName): void {
+    const what = `an object of ${ensemble} is damaged`;
+    damaged.add(ensemble);
+    this.#options.onEvent?.({ type: "valueDamaged", what });
+    watcher?.damaged(ensemble, what);
   }
 
   /** Damaged files fail the store. It is not closed cleanly then, so the next open salvages them. */
@@ -299,8 +328,14 @@ export class Store implements Storage {
     }
   }
 
-  #tree(ensemble: EnsembleName): Tree {
-    return this.#requireOpen().contents.of(ensemble).tree;
+  #index(ensemble: EnsembleName): EnsembleIndex {
+    return this.#requireOpen().contents.of(ensemble);
+  }
+
+  /** Throws if the store was closed since `opened`, even if it is open again. */
+  #requireStill(opened: Opened): Opened {
+    if (this.#opened !== opened) throw closedError();
+    return opened;
   }
 
   #requireOpen(): Opened {
@@ -316,17 +351,4 @@ function bytesOf({ objects, removed }: WriteBatch): number {
   for (const { object } of objects) bytes += diskBytesOf(object.key, object.value);
   for (const { key } of removed) bytes += diskBytesOf(key, null);
   return bytes;
-}
-
-function orphansOf({ orphans }: Opened, dropped: NonNullable<WriteBatch["dropped"]>): WriteBatch["removed"] {
-  const places = new Set(dropped.map(({ ensemble, segment }) => `${ensemble}/${segment}`));
-  return [...orphans].flatMap(([ensemble, keys]) =>
-    keys.filter((key) => places.has(`${ensemble}/${segmentOf(key)}`)).map((key) => ({ ensemble, key })),
-  );
-}
-
-/** A rebuilt tree is no longer in doubt once its peer has given up its trust. The peer regains it only by copying its leader. */
-function endDoubts({ contents, peers, verifying }: Opened): void {
-  for (const [ensemble, data] of contents.ensembles)
-    if (data.isInDoubt && verifying === 0 && !peers.isTrusted(ensemble)) data.isInDoubt = false;
 }

@@ -5,17 +5,12 @@ import { initialFact } from "#machines/protocol/consensus/fact";
 import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
 import type { ReadResult, Storage, WriteBatch } from "#machines/protocol/ports";
 import { contentHash } from "#services/storage/objects/content-hash";
-import { listEntries } from "#services/storage/tree/listing";
 
 /** All entries of an ensemble, in the order of their keys' UTF-8 bytes. */
 export function leavesOf(store: Storage, ensemble: string): LeafEntry[] {
-  const tree = {
-    readPages: (level: number, indices: readonly number[]) => store.pages(ensemble, level, indices),
-    readSegments: (indices: readonly number[]) => store.segments(ensemble, indices),
-  };
   const listed: LeafEntry[] = [];
   for (let after: string | null = null; ; after = listed.at(-1)?.key ?? null) {
-    const page = listEntries(tree, after, 3);
+    const page = store.entries(ensemble, after, 3);
     listed.push(...page);
     if (page.length < 3) break;
   }
@@ -46,7 +41,6 @@ export interface BatchParts {
   records?: Record<string, PeerRecord>;
   objects?: [ensemble: string, object: StoredObject][];
   removed?: [ensemble: string, key: string][];
-  dropped?: [ensemble: string, segment: number][];
   manager?: Uint8Array;
 }
 
@@ -55,7 +49,6 @@ export function makeBatch(parts: BatchParts): WriteBatch {
     records: new Map(Object.entries(parts.records ?? {})),
     objects: (parts.objects ?? []).map(([ensemble, object]) => ({ ensemble, object })),
     removed: (parts.removed ?? []).map(([ensemble, key]) => ({ ensemble, key })),
-    dropped: (parts.dropped ?? []).map(([ensemble, segment]) => ({ ensemble, segment })),
     ...(parts.manager === undefined ? {} : { manager: parts.manager }),
   };
 }

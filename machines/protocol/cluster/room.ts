@@ -26,8 +26,8 @@ const levels: Readonly<Record<RoomLevel, readonly [reserves: number, share: numb
   ample: [7 / 4, 0.06],
 };
 
-/** The estimated size of a key's frame entry, record and tree entry, without the key itself. */
-export const recordOverheadBytes = 160;
+/** The estimated size of a key's frame entry, record and rows of the stored index, without the key itself. */
+export const recordOverheadBytes = 256;
 
 /** Returns the free bytes above a level, which are negative below it. A disk of unknown size has room for everything. */
 export function bytesAbove(disk: DiskRoom | undefined, level: RoomLevel): number {

@@ -23,18 +23,6 @@ export interface SegmentPage {
   readonly entries: readonly LeafEntry[];
 }
 
-/** The position at which a path failed verification. `level` is `treeHeight` for a segment. */
-export interface TreeDamage {
-  readonly level: number;
-  readonly index: number;
-  /** A human-readable description. */
-  readonly what: string;
-}
-
-/** Either all requested pages, verified and in request order, or the first damaged one. */
-export type TreeRead<T> =
-  { readonly kind: "pages"; readonly pages: readonly T[] } | { readonly kind: "damaged"; readonly damage: TreeDamage };
-
 /** The bit mask of an inner page's non-empty children. Child 0 is the lowest bit. */
 export function maskOf(page: InnerPage): number {
   return page.length === 0 ? 0 : ((page[0] as number) << 8) | (page[1] as number);

@@ -61,9 +61,9 @@ export const maxListed = 1000;
  */
 export const maxKeysPerTurn = 200;
 
-/** Whether `text` is a valid bound of a selection: a key, or the successor of a key of maximum length. */
+/** Whether `text` is a valid bound of a selection: a key, or the successor of a key of maximum length. It must have a UTF-8 form, by which keys are sorted. */
 export function isBound(text: unknown): boolean {
-  return typeof text === "string" && text.length <= maxStoredKeyBytes + 1;
+  return typeof text === "string" && text.length <= maxStoredKeyBytes + 1 && text.isWellFormed();
 }
 
 export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
@@ -74,8 +74,7 @@ export function readListRequest(bytes: Uint8Array | null): ListRequest | null {
   if (typeof locks !== "boolean" || (locks && values)) return null;
   if (!Number.isInteger(limit) || (limit as number) < 1 || (limit as number) > maxListed) return null;
   if (!Array.isArray(spans) || spans.length > maxListed || !spans.every(isSpan)) return null;
-  // Spans must be sorted and disjoint, so that one request makes the leader read each range of its key index at most
-  // once.
+  // Spans must be sorted and disjoint, so that one request makes the leader read each key at most once.
   const bounds = spans.flatMap(([from, last]) => [from, last]);
   const isInOrder = bounds.every((bound, at) => compareKeys(bounds[at - 1] ?? "", bound) <= 0);
   return isInOrder ? (found as unknown as ListRequest) : null;
@@ -120,36 +119,6 @@ export function encodePage(page: ListPage, isJoined = false): Uint8Array {
     if (value === null) continue;
     bytes.set(value, at);
     at += value.length;
-  }
-  return bytes;
-}
-
-const comma = Uint8Array.of(0x2c);
-const closingBracket = 0x5d;
-
-/**
- * Concatenates encoded pages into one, without decoding them.
- * @param pages each must have a joined header, an empty `next` and at least one entry: `["",[LENGTHS],false,"TEXT"]`.
- */
-export function joinPages(pages: readonly Uint8Array[], next: string): Uint8Array {
-  const [lengths, texts, values]: [Uint8Array[], Uint8Array[], Uint8Array[]] = [[], [], []];
-  for (const page of pages) {
-    const valuesAt = 4 + new DataView(page.buffer, page.byteOffset).getUint32(0);
-    const lengthsEnd = page.indexOf(closingBracket, 4);
-    if (lengths.length > 0) lengths.push(comma);
-    lengths.push(page.subarray(4 + '["",['.length, lengthsEnd));
-    texts.push(page.subarray(lengthsEnd + '],false,"'.length, valuesAt - '"]'.length));
-    values.push(page.subarray(valuesAt));
-  }
-  const text = (part: string): Uint8Array => new TextEncoder().encode(part);
-  const head = [text(`[${JSON.stringify(next)},[`), ...lengths, text('],false,"'), ...texts, text('"]')];
-  const sizeOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, { length }) => sum + length, 0);
-  const bytes = new Uint8Array(4 + sizeOf(head) + sizeOf(values));
-  new DataView(bytes.buffer).setUint32(0, sizeOf(head));
-  let at = 4;
-  for (const part of [...head, ...values]) {
-    bytes.set(part, at);
-    at += part.length;
   }
   return bytes;
 }

@@ -85,8 +85,6 @@ export interface LeaderTurn {
 
 /** Damage and maintenance that a leader reports to its peer. */
 export interface LeaderReports {
-  /** Reports that the hash tree is too damaged to look up a key. This peer then steps down and repairs the tree. */
-  treeDamaged(reason: string): void;
   /** The leader's copy of a key is damaged, and the leader is about to fetch it from other members. */
   objectDamaged(key: string, what: string): void;
   /** The leader has fetched a sound copy of a damaged object. */

@@ -49,14 +49,13 @@ import {
   refused,
   type Result,
   steppedDown,
-  treeDamaged,
   unavailable,
   versionOf,
 } from "./results.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
 
-/** The outcome of replicating one object. `damaged` means that the local tree is damaged, and nothing was written or sent. */
-type ReplicationResult = "quorum" | "unknown" | "damaged";
+/** The outcome of replicating one object. */
+type ReplicationResult = "quorum" | "unknown";
 
 /** The settled state of a key, or the reason why it could not be settled. */
 type Settled =
@@ -153,7 +152,7 @@ export class KvLeader {
   }
 
   #featureContext(): LeaderContext {
-    const { epoch, chart, reports } = this.#ports;
+    const { epoch, chart } = this.#ports;
     return {
       epoch,
       replication: {
@@ -178,7 +177,6 @@ export class KvLeader {
       admit: (bytes) => this.#ports.admit?.(this.#views, "grows", bytes) ?? null,
       respondConfirmed: (operation, result) => this.#confirmLeadership(result, (final) => operation.respond(final)),
       repairKey: (key) => this.repairKey(key),
-      treeDamaged: reports.treeDamaged,
     };
   }
 
@@ -487,7 +485,6 @@ export class KvLeader {
     const object = this.#newObject(request.key, expiry.stamp(value), decision?.version);
     expiry.written(request.key, object.value);
     return this.#replicate(object, deadline, "write", (end) => {
-      if (end === "damaged") return finish(treeDamaged);
       if (end === "unknown") return finish(inDoubt);
       expiry.written(request.key, object.value);
       return finish(isSettle ? readResult(object) : { code: "ok", value: null, version: object.version, message: "" });
@@ -546,10 +543,6 @@ export class KvLeader {
     const { deadline } = operation;
     const read = this.#ports.objects.read(key);
     if (read.kind === "absent") return then({ kind: "absent" });
-    if (read.kind === "damaged" && read.part === "tree") {
-      then({ kind: "failed", result: treeDamaged });
-      return this.#ports.reports.treeDamaged(read.what);
-    }
     if (read.kind === "damaged") {
       this.#ports.reports.objectDamaged(key, read.what);
       return this.#fetchAndSettle(key, deadline, then);
@@ -630,10 +623,7 @@ export class KvLeader {
     invariant(this.#queues.isBusy(key), "R2: a write runs in the queue of its key");
     invariant(ballot.epoch === epoch && ballot.seq <= this.#seq, "R5, R17: a leader sends only its own ballots");
     const present = isStored ? null : objects.leaf(key);
-    if (present !== null && !objects.write(object, present)) {
-      then("damaged");
-      return this.#ports.reports.treeDamaged(`the segment of key ${JSON.stringify(key)}`);
-    }
+    if (present !== null) objects.write(object, present);
     this.#unsettled.set(key, ballot.seq);
     writes.began(object, present?.kind === "absent" && purpose !== "held");
     const bytes = objectOverheadBytes + (object.value?.length ?? 0);

@@ -24,7 +24,6 @@ export function noSpace(message: string): Result {
   return { ...unavailable(message), noSpace: true };
 }
 
-export const treeDamaged = unavailable("the leader's tree is damaged there and another peer takes over; ask again");
 export const steppedDown = unavailable("the leader stepped down before the request began; ask again");
 /** The result of a quorum check on a leader that has stopped. It is a redirect, because UNAVAILABLE would mean "there is no quorum". */
 export const notLeaderAnyMore: Result = { ...steppedDown, code: "redirect" };

@@ -9,10 +9,6 @@ export class KeySlice {
   /** The slice covers the keys from `start` to the exclusive `end`. */
   start: string;
   end: string;
-  /** The key index was discarded after the slice was opened, so the slice may have missed changes. */
-  isStale = false;
-  /** Some of the keys that are in the tree, but whose record the store has lost. */
-  lost: readonly string[] = [];
   /** The latest write of each key since the slice was opened; null for a removal. */
   readonly #written = new Map<string, ScannedKey | null>();
   #read: readonly ScannedKey[] = [];
@@ -30,22 +26,18 @@ export class KeySlice {
     if (isBetween(key, this.start, this.end)) this.#written.set(key, now);
   }
 
-  /** Sets the result of the disk read. @param read the keys on disk at some time after the slice was opened. */
+  /** Sets the result of the disk read. @param read the stored keys in key order, at some time after the slice was opened. */
   fill(read: readonly ScannedKey[]): this {
     this.#read = read;
     return this;
   }
 
-  /** Returns the keys from disk, merged with later writes. They are sorted if there were writes, and otherwise keep the order of the read. */
+  /** Returns the keys from disk, merged with later writes, in key order. */
   keys(): readonly ScannedKey[] {
-    if (this.#written.size === 0) return this.#read;
+    const written = [...this.#written].filter(([key]) => isBetween(key, this.start, this.end));
+    if (written.length === 0) return this.#read;
     const kept = this.#read.filter(({ key }) => !this.#written.has(key));
-    for (const now of this.#written.values())
-      if (now !== null && isBetween(now.key, this.start, this.end)) kept.push(now);
-    return kept.sort(byKey);
+    for (const [, now] of written) if (now !== null) kept.push(now);
+    return kept.sort((a, b) => compareKeys(a.key, b.key));
   }
-}
-
-export function byKey(a: ScannedKey, b: ScannedKey): number {
-  return compareKeys(a.key, b.key);
 }

@@ -8,9 +8,7 @@ import { isExpiring } from "#machines/protocol/operations/expiry";
 import { afterAllKeys, compareKeys, isBetween, keyAfter } from "#machines/protocol/operations/key-order";
 import {
   encodePage,
-  joinPages,
   maxKeysPerTurn,
-  openPage,
   readListRequest,
   type ListRequest,
   type SpanSum,
@@ -19,17 +17,16 @@ import { countersStart, isData, isHoldable, receiptsStart, toJsonBytes } from "#
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Clock, ScannedKey } from "#machines/protocol/ports";
 import { afterInternalKeys, firstPlainKey } from "#machines/protocol/operations/stored-key";
-import { type Result, steppedDown, treeDamaged, unavailable } from "../../consensus/leader/results.ts";
+import { type Result, steppedDown, unavailable } from "../../consensus/leader/results.ts";
 import { type FailedKey, holdAll, type Operation } from "../../consensus/leader/operation.ts";
 import type { PeerObjects } from "../../consensus/objects.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
-import { entryBytes, FirstPage, mayEndAfter, onePageEntries, type PagePart, type SizedEntry } from "./first-page.ts";
-import type { KeyIndex } from "./key-index.ts";
+import { entryBytes, FirstPage, mayEndAfter, type PagePart, type SizedEntry } from "./first-page.ts";
+import type { KeyIndex, SliceRequest } from "./key-index.ts";
 import type { KeySlice } from "./key-slice.ts";
 import type { PageCache } from "./page-cache.ts";
 import { pageDigest } from "./page-digest.ts";
-import type { SliceRequest } from "./range-scan.ts";
 
 /** A decoded request for a page. `start` and `end` already account for its prefix and its cursor. */
 interface PageRequest extends ListRequest {
@@ -117,7 +114,7 @@ export class Lists {
     if (asked === null) return operation.respond(malformed);
     const [start, end] = boundsOf(operation.request.key, asked);
     const { reverse, limit, values, unless, joined, spans, locks } = asked;
-    if (spans !== undefined) return this.whenIndexed(operation, () => this.#compare(operation, spans, start, end));
+    if (spans !== undefined) return this.#compare(operation, spans, start, end);
     this.#created ??= new InFlight();
     const first = unless === undefined && (asked.after === "" || asked.first === true);
     const name = JSON.stringify([
@@ -139,14 +136,6 @@ export class Lists {
     if (this.#waiting.push(wanted) === 1) this.#nextPage();
   }
 
-  /** Calls `then` when the key index has been built. If the build fails or the epoch has ended, the operation gets an error response instead. */
-  whenIndexed(operation: Operation, then: () => void): void {
-    this.#ports.index.whenReady(
-      () => (this.#isClosed ? operation.respond(steppedDown) : then()),
-      (error) => this.#fail(operation, error),
-    );
-  }
-
   /**
    * Compares a watch's checksums of key intervals (spans) with the index, and responds with the spans that may differ. No key is settled, because an
    * equal checksum means only that the watch has nothing to fetch. If a span lies outside the selection, all spans count as different, because access
@@ -154,9 +143,13 @@ export class Lists {
    */
   #compare(operation: Operation, spans: readonly SpanSum[], start: string, end: string): void {
     const isInside = ([after, last]: SpanSum): boolean => isBetween(after, start, end) && isBetween(last, start, end);
-    const matches = spans.every(isInside) ? this.#ports.index.matches(spans) : [];
-    const entries = spans.flatMap(([, key], at) => (matches[at] === true ? [] : { key, version: "", value: null }));
-    this.#send(operation, encodePage({ entries, next: "", isSame: true }, true));
+    const respond = (matches: readonly boolean[]): void => {
+      if (this.#isClosed) return operation.respond(steppedDown);
+      const entries = spans.flatMap(([, key], at) => (matches[at] === true ? [] : { key, version: "", value: null }));
+      return this.#send(operation, encodePage({ entries, next: "", isSame: true }, true));
+    };
+    if (spans.every(isInside)) this.#ports.index.matches(spans, respond, (error) => this.#fail(operation, error));
+    else respond([]);
   }
 
   /** Serves the first request of the queue. Pages are read one at a time. */
@@ -170,8 +163,7 @@ export class Lists {
       if (this.#waiting.length > 0) clock.defer(() => this.#nextPage());
     };
     const refusal = this.#rejectReason(wanted);
-    const ready =
-      refusal === null && wanted.earlier === undefined ? (this.#fromCache(wanted) ?? this.#fromBlocks(wanted)) : null;
+    const ready = refusal === null && wanted.earlier === undefined ? this.#fromCache(wanted) : null;
     if (refusal !== null) operation.respond(refusal);
     if (ready !== null) this.#send(operation, ready);
     if (refusal !== null || ready !== null) return goOn();
@@ -179,8 +171,6 @@ export class Lists {
       this.#sliceFor(wanted, wanted.values ? maxPageBytes : maxReadBytes),
       (slice) => {
         goOn();
-        // Lost records are repaired at once, because until then each scan of their range has to read the whole tree.
-        for (const key of slice.lost) this.#ports.leader.repairKey(key);
         this.#collect(wanted, slice, maxTries, () => index.release(slice));
       },
       (error) => {
@@ -194,13 +184,6 @@ export class Lists {
     const { index, pages } = this.#ports;
     const page = pages.get(name);
     return page === undefined || index.mayHaveChanged(page.start, page.end, page.revision) ? null : page.bytes;
-  }
-
-  #fromBlocks(wanted: PageRequest): Uint8Array | null {
-    if (!wanted.values || wanted.joined !== true || wanted.unless !== undefined) return null;
-    const found = this.#ports.index.readBlocks(this.#sliceFor(wanted, this.#maxPageBytes()));
-    const bytes = found && joinPages(found.blocks, found.end === wanted.end ? "" : found.end.slice(0, -1));
-    return wanted.first === true && (openPage(bytes)?.count ?? 0) <= onePageEntries ? null : bytes;
   }
 
   #maxPageBytes(): number {
@@ -218,14 +201,15 @@ export class Lists {
     const { epoch, replication } = this.#ports.leader;
     return {
       ...{ start, end, reverse, limit, maxBytes },
-      unsettled: () => [...replication.unsettled.keys()],
-      settledEpoch: () => (replication.isCopied() ? 0 : epoch),
+      unsettled: [...replication.unsettled.keys()],
+      settledEpoch: replication.isCopied() ? 0 : epoch,
     };
   }
 
   #fail(operation: Operation, error: unknown): void {
-    operation.respond(this.#isClosed ? steppedDown : treeDamaged);
-    if (!this.#isClosed) this.#ports.leader.treeDamaged(`the keys cannot be listed: ${String(error)}`);
+    operation.respond(
+      this.#isClosed ? steppedDown : unavailable(`the keys cannot be read: ${String(error)}; ask again`),
+    );
   }
 
   #collect(wanted: PageRequest, slice: KeySlice, triesLeft: number, release: () => void): void {
@@ -236,7 +220,7 @@ export class Lists {
       else if (isComplete(wanted, result)) this.#respond(wanted, result);
       else this.#continue(this.#addPart(wanted, result));
     };
-    const refusal = this.#rejectReason(wanted) ?? (triesLeft === 0 || slice.isStale ? alwaysWritten : null);
+    const refusal = this.#rejectReason(wanted) ?? (triesLeft === 0 ? alwaysWritten : null);
     if (refusal !== null) return end(refusal);
     const first = this.#readPage(wanted, slice, new Map());
     if (first.isWhole) return end(first);
@@ -252,7 +236,7 @@ export class Lists {
     return holdAll(this.#ports.leader.hold, first.keys, deadline, (held) => {
       if ("failed" in held) return end(pageFailure(held));
       const page = this.#readPage(wanted, slice, held);
-      if (!slice.isStale && (page.isWhole || page.next !== "")) return end(page);
+      if (page.isWhole || page.next !== "") return end(page);
       return this.#collect(wanted, slice, triesLeft - 1, release);
     });
   }
@@ -430,13 +414,12 @@ function isOfKind({ locks }: PageRequest, key: string): boolean {
 
 /** Returns the slice's keys that the request selects, in the order of the list. */
 function selected(slice: KeySlice, wanted: PageRequest): ScannedKey[] {
-  const { start, end, reverse } = wanted;
-  const isInside = compareKeys(start, slice.start) <= 0 && compareKeys(slice.end, end) <= 0;
-  const keys = slice.keys().filter(({ key }) => isOfKind(wanted, key) && (isInside || isBetween(key, start, end)));
+  const { reverse } = wanted;
+  const keys = slice.keys().filter(({ key }) => isOfKind(wanted, key));
   return reverse ? keys.reverse() : keys;
 }
 
-/** Returns the cursor after a page that includes its whole slice. Slices end at range boundaries, so the next page starts with a whole range. */
+/** Returns the cursor after a page that includes its whole slice. */
 function behind(slice: KeySlice, { start, end, reverse, locks }: PageRequest): string {
   if (reverse ? compareKeys(slice.start, start) <= 0 : slice.end === afterAllKeys || compareKeys(slice.end, end) >= 0)
     return "";

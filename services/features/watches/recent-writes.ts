@@ -75,7 +75,7 @@ export class RecentWrites {
       this.#newestBefore = ballot;
   }
 
-  /** Returns all writes of earlier epochs after this ballot, or null if one is missing. The key index must be complete before the call. */
+  /** Returns all writes of earlier epochs after this ballot, or null if one is missing. */
   after({ epoch, seq }: Ballot, ownEpoch: number): Write[] | null {
     const newestOld = this.#newest.epoch < ownEpoch ? this.#newest : this.#newestBefore;
     if (newestOld.epoch > epoch) return null;

@@ -29,8 +29,6 @@ const expired = Uint8Array.of(1);
 
 export interface WatchPorts extends InheritedPorts {
   readonly clock: Clock;
-  /** Calls `then` when the key index has been built from all keys of the tree. */
-  whenIndexed(operation: Operation, then: () => void): void;
 }
 
 interface Watcher extends Receiver {
@@ -150,10 +148,8 @@ export class Watches {
     };
     if (inherit === undefined)
       return respond(since === undefined ? null : this.#history?.after(since, show, this.#ports.maxReplyBytes()));
-    return this.#ports.whenIndexed(operation, () =>
-      inheritedChanges(this.#ports, inherit, show, operation.deadline, (found) =>
-        found !== null && "failed" in found ? operation.respond(found.failed) : respond(found),
-      ),
+    return inheritedChanges(this.#ports, inherit, show, operation.deadline, (found) =>
+      found !== null && "failed" in found ? operation.respond(found.failed) : respond(found),
     );
   }
 

@@ -26,18 +26,13 @@ import { convertManager } from "../format-2/convert.ts";
 import { findObjects } from "../leveldb/open.ts";
 import { nodeFiles } from "../disk/node-files.ts";
 import { checkTables } from "../leveldb/salvage.ts";
-import { Contents } from "../contents.ts";
-import { decodeVerified } from "../objects/object-codec.ts";
-import type { ScannedRecord } from "../objects/object-records.ts";
 import { formats, type Metadata } from "../metadata/record-codec.ts";
-import { readCheckpoint } from "../checkpoint.ts";
-import { readTail } from "../log/tail.ts";
-import type { Source } from "../recovery.ts";
 import type { Finding } from "./findings.ts";
 import { checkPromises } from "./promises.ts";
 import { openReadCopy, openTempDirectory } from "./read-copy.ts";
-import { sourceOf } from "./source.ts";
 import { type CheckOptions, checkStore, isStore } from "./store-check.ts";
+import { openObjects, type StoredObjects } from "./stored-objects.ts";
+import { orUndo, runAll } from "../../runtime/run-all.ts";
 
 export type DumpItem =
   | {
@@ -76,14 +71,14 @@ export async function readDirectory(dir: string): Promise<Directory> {
     let isDamaged = false;
     for await (const { damages } of checkTables(nodeFiles, objects)) isDamaged ||= damages.length > 0;
     const copy = await openReadCopy(nodeFiles, objects, temp.dir, isDamaged);
-    const source = await sourceOf(nodeFiles, dir, copy.db, promises);
+    const stored = await orUndo(
+      () => openObjects(nodeFiles, dir, copy.db, promises),
+      () => copy.db.close(),
+    );
     return {
       cluster: metadata.cluster,
-      read: () => readAll(metadata, source, promises.format === formats.previous),
-      close: async () => {
-        await copy.db.close();
-        await temp.close();
-      },
+      read: () => readAll(metadata, stored, promises.format === formats.previous),
+      close: () => runAll([() => stored.close(), () => copy.db.close(), () => temp.close()]),
     };
   } catch (error) {
     await temp.close();
@@ -104,28 +99,11 @@ export async function findLosses(dir: string, options?: CheckOptions): Promise<r
   return findings.filter(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
 }
 
-/** Returns the records of the database with those of the log's tail. The trees are left out, because a dump does not need them. */
-async function withTail(source: Source): Promise<Contents> {
-  const { db, log, mark, isFormat3, wasClosed } = source;
-  const contents = new Contents(db, log.readValue, 0);
-  const frames = isFormat3 ? [] : (await readTail(source, readCheckpoint(db), mark, wasClosed)).frames;
-  for (const { removed, objects, records } of frames) {
-    for (const { ensemble, key } of removed) contents.records.set(ensemble, key, null);
-    objects.forEach(({ ensemble, object }, at) => contents.records.set(ensemble, object.key, records[at] as Buffer));
-  }
-  return contents;
-}
-
-async function* flatten(lists: AsyncIterable<ScannedRecord[]>): AsyncGenerator<ScannedRecord> {
-  for await (const list of lists) yield* list;
-}
-
 async function* readAll(
   { peers, manager, node }: Metadata,
-  source: Source,
+  objects: StoredObjects,
   isPreviousFormat: boolean,
 ): AsyncGenerator<DumpItem> {
-  const contents = await withTail(source);
   const known = storedKnowledge(isPreviousFormat ? convertManager(manager) : manager);
   const { state } = known;
   const nodes = new Set((state === null ? [] : membersIn(state)).map(({ name }) => name));
@@ -151,7 +129,7 @@ async function* readAll(
       ...(want?.isPlaced === true && { replicas: want.replicas }),
     };
     if (!record.trusted) yield { lacks: `the dump may lack keys of ${ensemble}, because ${node} had no complete copy` };
-    yield* readEnsemble(id, contents, isPreviousFormat);
+    yield* readEnsemble(id, objects, isPreviousFormat);
   }
   absent.delete(rootEnsemble);
   for (const ensemble of absent)
@@ -171,13 +149,12 @@ async function* readAll(
  */
 async function* readEnsemble(
   ensemble: string,
-  contents: Contents,
+  objects: StoredObjects,
   isPreviousFormat: boolean,
 ): AsyncGenerator<DumpItem> {
   const recorded = new Map<string, RecordedWrite>();
   let reading = 0;
-  for await (const [stored, objectKey, record] of flatten(contents.records.scan(ensemble))) {
-    const found = decodeVerified(stored, objectKey, record, contents.readValue);
+  for await (const [stored, found] of objects.of(ensemble)) {
     if (!found.ok) {
       yield { damaged: `${ensemble}: key ${JSON.stringify(stored)}`, what: found.what };
       // Drop the commit record's write of this key, because the damaged object may be newer than that write.

@@ -1,7 +1,7 @@
 /**
  * The offline check of one node's store. It covers everything that a start checks, plus what a start defers to the
- * first read: all four copies of the metadata, tables, logs, the log against the checkpoint and the high-water mark, every page
- * and segment of every tree, and every object against its tree entry. It changes nothing in the directory.
+ * first read: all four copies of the metadata, tables, logs, the log against the checkpoint and the high-water mark, every chunk
+ * of the stored index, the hash of every segment, and every object against its entry. It changes nothing in the directory.
  */
 import type { Files } from "../disk/files.ts";
 import { checkFormat2Trees } from "../format-2/check.ts";
@@ -11,13 +11,13 @@ import { checkLogs, checkTables, readLiveTables } from "../leveldb/salvage.ts";
 import { metadataFileNames } from "../metadata/metadata-file.ts";
 import { checkChain } from "../format-3/commit-chain.ts";
 import { formats } from "../metadata/record-codec.ts";
-import { recover } from "../recovery.ts";
+import { orUndo } from "../../runtime/run-all.ts";
 import type { Database } from "../database/database.ts";
 import { type Finding, parts, type StoreReport } from "./findings.ts";
 import { checkPromises, type CheckedPromises } from "./promises.ts";
 import { openReadCopy, openTempDirectory, type TempDirectory } from "./read-copy.ts";
-import { sourceOf } from "./source.ts";
-import { type CheckedTrees, checkTrees } from "./trees.ts";
+import { oldStoreOf, sourceOf } from "./source.ts";
+import { type CheckedTrees, checkOldTrees, checkTrees } from "./trees.ts";
 
 export interface CheckOptions {
   readonly files?: Files;
@@ -119,21 +119,20 @@ async function checkContents(
     reportChain(check, promises, chain.turn, chain.problem);
     return { ...(await checkFormat2Trees(db, chain, report, progress)), turn: chain.turn, logFiles: 0, logBytes: 0 };
   }
-  const source = await sourceOf(files, dir, db, promises);
-  const scanned = await recover(source, false);
-  const { last, problem, frames } = scanned.tail;
-  reportChain(check, promises, last.turn, problem);
-  for (const { file, turn } of frames.filter(({ isBodyIntact }) => !isBodyIntact))
-    report({
-      part: "log",
-      severity: "damage",
-      where: source.log.pathOf(file),
-      what: `turn ${turn} fails its checksum`,
-    });
-  let logBytes = 0;
-  for (const file of source.log.numbers) logBytes += await files.size(source.log.pathOf(file));
-  const trees = await checkTrees(source, scanned, report, progress);
-  return { ...trees, turn: last.turn, logFiles: source.log.numbers.length, logBytes };
+  const isOld = promises.format !== formats.current;
+  const source = await (isOld ? oldStoreOf : sourceOf)(files, dir, db, promises);
+  const { log } = source;
+  const checked = "sums" in source ? checkOldTrees(source, report) : checkTrees(source, report, progress);
+  const { tail, problem, ...trees } = await orUndo(
+    () => checked,
+    () => log.close(),
+  );
+  await log.close();
+  reportChain(check, promises, tail.last.turn, problem);
+  for (const { file, turn } of tail.damaged)
+    report({ part: "log", severity: "damage", where: log.pathOf(file), what: `turn ${turn} fails its checksum` });
+  const logBytes = [...log.sizes.values()].reduce((sum, bytes) => sum + bytes, log.end.offset);
+  return { ...trees, turn: tail.last.turn, logFiles: log.numbers.length, logBytes };
 }
 
 function reportChain(check: Check, promises: CheckedPromises, last: number, problem: string | undefined): void {

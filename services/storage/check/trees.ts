@@ -1,73 +1,102 @@
-/** Checks the trees and objects of a store against each other, and against the sums in its checkpoint and its log. */
+/** Checks the indexes and objects of a store against each other, and against the sums in its checkpoint and its log. */
+import { treeHeight, treeWidth } from "#machines/protocol/consensus/tree";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { ReadResult } from "#machines/protocol/ports";
-import { segmentCount, treeHeight } from "#machines/protocol/consensus/tree";
-import type { Contents } from "../contents.ts";
+import { Contents } from "../contents.ts";
 import { hasCleanMarker } from "../format-3/clean-marker.ts";
-import { placeName } from "../objects/object-codec.ts";
-import { recover, type Recovered, type Source } from "../recovery.ts";
-import { segmentOf } from "../tree/shape.ts";
-import { checkEnsemble } from "../verify.ts";
+import { copyObjects } from "../format-5/copy.ts";
+import type { OldStore } from "../format-5/old-store.ts";
+import { walkLog } from "../log-walk.ts";
+import { NewFrame } from "../log/frame.ts";
+import { logStart, type Tail } from "../log/tail.ts";
+import { type Losses, recover, type Source } from "../recovery.ts";
+import { findDamagedChunks } from "../snapshot/checkpoint.ts";
 import type { Finding } from "./findings.ts";
 
-interface Counts {
-  pages: number;
-  segments: number;
-  objects: number;
-  tombstones: number;
-}
-
-export interface CheckedTrees extends Readonly<Counts> {
+export interface CheckedTrees {
   readonly closedCleanly: boolean;
   readonly ensembles: number;
+  readonly pages: number;
+  readonly segments: number;
+  readonly objects: number;
+  readonly tombstones: number;
 }
 
-/** @param scanned the store as recovered from all its segments. */
+export interface CheckedContents extends CheckedTrees, Pick<Losses, "tail" | "problem"> {}
+
+type Report = (finding: Finding) => void;
+
+export const damagedObject = (ensemble: EnsembleName, key: string, what: string): Finding => ({
+  part: "object",
+  severity: "damage",
+  where: `${ensemble}: key ${JSON.stringify(key)}`,
+  what,
+});
+
 export async function checkTrees(
   source: Source,
-  scanned: Recovered,
-  report: (finding: Finding) => void,
+  report: Report,
   progress: (share: number) => void,
-): Promise<CheckedTrees> {
-  const damage = (where: string, what: string): void => report({ part: "tree", severity: "damage", where, what });
-  const { tail, problem } = scanned;
-  if (problem !== undefined && problem !== tail.problem) damage("all segments", problem);
-  // After a loss of turns the sums are unreliable, and every tree would be reported.
-  if (problem === undefined) for (const [name, what] of [...scanned.problems, ...scanned.restored]) damage(name, what);
-  // After a clean stop, the next start uses the stored inner pages, so those are checked.
-  const { contents, isResumed } = source.wasClosed && tail.isEmpty ? await recover(source) : scanned;
-  const counts: Counts = { pages: 0, segments: 0, objects: 0, tombstones: 0 };
-  const names = [...scanned.contents.ensembles.keys()];
-  for (const [index, ensemble] of names.entries()) {
-    for (const { level, index: place, what } of contents.of(ensemble).tree.walk(true)) {
-      counts[level === treeHeight ? "segments" : "pages"] += 1;
-      if (what !== undefined) damage(`${ensemble}: ${placeName(level, place)}`, what);
-      if ((counts.segments + counts.pages) % 256 === 0) await contents.db.pause();
-    }
-    await checkObjectsOf(contents, ensemble, counts, report, (share) => progress((index + share) / names.length));
+): Promise<CheckedContents> {
+  const recovered = await recover(source, true);
+  const { contents, checkpoint, tail, problem } = recovered;
+  const chunks = checkpoint === undefined ? [] : await findDamagedChunks(source.db);
+  for (const where of chunks) report({ part: "tree", severity: "damage", where, what: "a record does not verify" });
+  if (chunks.length === 0)
+    for (const what of recovered.restored) report({ part: "tree", severity: "damage", where: "index", what });
+  reportProblems(recovered, report);
+  const counts = countOf(contents);
+  let checked = 0;
+  const walk = { indexes: [...contents.ensembles.values()], checksContent: true, check: () => undefined };
+  for await (const step of walkLog(contents, walk)) {
+    for (const { index, entry, read } of step)
+      if (read.kind === "damaged") report(damagedObject(index.ensemble, entry.key, read.what));
+    progress((checked += step.length) / counts.objects);
   }
-  const closedCleanly = source.isFormat3 ? problem === undefined && hasCleanMarker(source.db, tail.last) : isResumed;
-  return { closedCleanly, ensembles: names.length, ...counts };
+  return { ...counts, tail, problem, closedCleanly: isClean(source, tail) && checkpoint !== undefined };
 }
 
-async function checkObjectsOf(
-  contents: Contents,
-  ensemble: EnsembleName,
-  counts: Counts,
-  report: (finding: Finding) => void,
-  progress: (share: number) => void,
-): Promise<void> {
-  const add = (severity: Finding["severity"], key: string, what: string): void =>
-    report({ part: "object", severity, where: `${ensemble}: key ${JSON.stringify(key)}`, what });
-  const read = (key: string): ReadResult => {
-    // Keys are visited in segment order, so the segment index measures progress.
-    if (++counts.objects % 256 === 0) progress(segmentOf(key) / segmentCount);
-    const found = contents.readStored(ensemble, key);
-    if (found.kind === "damaged") add("damage", key, found.what);
-    else if (found.kind === "found" && found.object.value === null) counts.tombstones += 1;
-    return found;
-  };
-  for (const key of (await checkEnsemble(contents, ensemble, read)).unreferenced)
-    add("note", key, "an object that the tree does not name, left over by damage; the next repair removes it");
-  progress(1);
+/** Checks a store of the formats 3 to 5, by building the index that its migration would write. */
+export async function checkOldTrees(
+  old: OldStore & Pick<Source, "wasClosed">,
+  report: Report,
+): Promise<CheckedContents> {
+  const contents = new Contents(old.db, () => undefined, 0);
+  const copied = await copyObjects(old, {
+    contents,
+    write: async (batch) => contents.apply(new NewFrame(batch, logStart, 1)),
+  });
+  const { tail, problem } = copied;
+  reportProblems(copied, report);
+  for (const [ensemble, keys] of copied.damagedKeys)
+    for (const [key, what] of keys) report(damagedObject(ensemble, key, what));
+  const closedCleanly = isClean(old, tail) || (problem === undefined && hasCleanMarker(old.db, tail.last));
+  return { ...countOf(contents), tail, problem, closedCleanly };
+}
+
+function isClean({ wasClosed }: Pick<Source, "wasClosed">, { isEmpty, problem }: Tail): boolean {
+  return wasClosed && isEmpty && problem === undefined;
+}
+
+function reportProblems({ problem, problems }: Losses, report: Report): void {
+  // After a loss of turns the sums are unreliable, and every tree would be reported.
+  if (problem !== undefined) return;
+  for (const [where, what] of problems) report({ part: "tree", severity: "damage", where, what });
+}
+
+function countOf({ ensembles }: Contents): Omit<CheckedTrees, "closedCleanly"> {
+  const counts = { ensembles: 0, pages: 0, segments: 0, objects: 0, tombstones: 0 };
+  for (const { rows, table, usage } of ensembles.values()) {
+    counts.ensembles += Math.sign(rows.count);
+    counts.objects += rows.count;
+    counts.tombstones += usage.size.tombstones;
+    let previous = -Infinity;
+    for (const row of table.from(0)) {
+      const segment = table.segmentOf(row);
+      if (segment !== previous) counts.segments += 1;
+      for (let level = 1, span = treeWidth; level <= treeHeight; level++, span *= treeWidth)
+        if (Math.floor(segment / span) !== Math.floor(previous / span)) counts.pages += 1;
+      previous = segment;
+    }
+  }
+  return counts;
 }

@@ -14,6 +14,12 @@ const unreadable = Buffer.alloc(0);
 const recordsPerRead = 500;
 const lastKey = Buffer.from([0xff]);
 
+/** Returns a key that is less than `key`, and not less than any stored key before it. */
+function keyBefore(key: Buffer): Buffer {
+  const at = key.findLastIndex((byte) => byte !== 0);
+  return Buffer.concat([key.subarray(0, at), Buffer.of((key[at] as number) - 1), Buffer.alloc(key.length - at, 0xff)]);
+}
+
 export class LevelDatabase implements Database {
   readonly #level: AnyLevel & Compactable;
   readonly #location: string | undefined;
@@ -43,10 +49,9 @@ export class LevelDatabase implements Database {
     }
   }
 
-  async *scan<K extends Buffer | string>(range: Range<K>): AsyncGenerator<[K, Buffer][]> {
-    const keyEncoding = typeof range.gte === "string" ? "utf8" : "buffer";
-    const options = { ...range, ...binary, keyEncoding, highWaterMarkBytes: 65_536, fillCache: false };
-    const iterator = this.#level.iterator<K, Buffer>(options);
+  async *scan(range: Range, values = true): AsyncGenerator<[Buffer, Buffer][]> {
+    const options = { ...range, ...binary, values, highWaterMarkBytes: 65_536, fillCache: false };
+    const iterator = this.#level.iterator<Buffer, Buffer>(options);
     // The database's thread reads the next list while the caller works on the current one.
     let next = iterator.nextv(recordsPerRead);
     try {
@@ -73,9 +78,7 @@ export class LevelDatabase implements Database {
     const batch = this.#level.batch();
     const options = this.#options;
     return {
-      // A database in memory keeps the buffer that it is given. A copy does not pin the log frame that the record is a
-      // view of.
-      put: (key, record) => void batch.put(key, this.#location === undefined ? Buffer.from(record) : record, options),
+      put: (key, record) => void batch.put(key, record, options),
       del: (key) => void batch.del(key, options),
       // Each batch is synced. In LevelDB 1.20, a synced write does not cover unsynced batches in an earlier log file.
       write: async () => {
@@ -90,7 +93,7 @@ export class LevelDatabase implements Database {
     // LevelDB rewrites a table of the deepest level only to merge another one into it. Two deletions that span the
     // range provide that table.
     const batch = this.batch();
-    for (const key of [Buffer.concat([gte, lastKey]), gte.subarray(0, -1)]) batch.del(key);
+    for (const key of [gte, keyBefore(lt)]) batch.del(key);
     await batch.write();
     await this.#level.compactRange?.(gte, lt, binary);
   }

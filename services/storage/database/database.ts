@@ -1,13 +1,12 @@
 /**
- * The ordered key/value database that checkpoints fill. level-database.ts implements it with `abstract-level`, and
+ * The ordered key/value database that checkpoints fill. abstract-level-adapter.ts implements it with `abstract-level`, and
  * memory-disk.ts with a Map.
  */
 
-/** The keys from `gte`, inclusive, to `lt`, exclusive. Strings stand for their UTF-8 bytes. */
-export interface Range<K extends Buffer | string = Buffer> {
-  readonly gte: K;
-  readonly lt: K;
-  readonly reverse?: boolean;
+/** The keys from `gte`, inclusive, to `lt`, exclusive. */
+export interface Range {
+  readonly gte: Buffer;
+  readonly lt: Buffer;
 }
 
 export interface DatabaseBatch {
@@ -30,13 +29,13 @@ export interface Database {
   /** A record that cannot be read is returned as an empty one, which no decoder accepts. */
   get(key: Buffer): Buffer | undefined;
   /**
-   * Yields the records of a range in lists, from a snapshot that the first `next()` takes. The keys have the type of
-   * the bounds.
+   * Yields the records of a range in lists, from a snapshot that the first `next()` takes.
+   * @param values false allows the database to leave out the records, and to yield only their keys.
    * @throws QuorateError CORRUPT if the range cannot be read to its end.
    */
-  scan<K extends Buffer | string>(range: Range<K>): AsyncIterable<readonly (readonly [key: K, record: Buffer])[]>;
+  scan(range: Range, values?: boolean): AsyncIterable<readonly (readonly [key: Buffer, record: Buffer])[]>;
   batch(): DatabaseBatch;
-  /** Frees the space of the deleted records in a range, if the database can. */
+  /** Frees the space of a range whose records are all deleted, if the database can. */
   compact(range: Range): Promise<void>;
   /**
    * Frees the space of all replaced and deleted records, if the database can.
@@ -65,15 +64,25 @@ export async function* eachRecord(db: Database, range: Range): AsyncGenerator<re
   for await (const list of db.scan(range)) yield* list;
 }
 
-/** Deletes the records of a range, in batches of bounded size. @returns whether there were any. */
-export async function clearRange(db: Database, range: Range, isWanted: () => boolean = () => true): Promise<boolean> {
-  let hasRecords = false;
-  for await (const list of db.scan(range)) {
-    if (!isWanted()) break;
-    hasRecords = true;
+const deletionsPerBatch = 8192;
+
+/** Deletes the records of these ranges, in batches of bounded size. */
+export async function clearRanges(db: Database, ranges: readonly Range[]): Promise<void> {
+  const keys: Buffer[] = [];
+  const flush = (): Promise<void> => {
     const batch = db.batch();
-    for (const [key] of list) batch.del(key);
-    await batch.write();
-  }
-  return hasRecords;
+    for (const key of keys.splice(0)) batch.del(key);
+    return batch.write();
+  };
+  for (const range of ranges)
+    for await (const list of db.scan(range, false)) {
+      for (const [key] of list) keys.push(key);
+      if (keys.length >= deletionsPerBatch) await flush();
+    }
+  if (keys.length > 0) await flush();
+}
+
+export async function hasRecords(db: Database, range: Range): Promise<boolean> {
+  for await (const list of db.scan(range, false)) if (list.length > 0) return true;
+  return false;
 }

@@ -6,8 +6,7 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rmdir } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { QuorateError } from "#common/errors";
-import { checkpointKey } from "../checkpoint.ts";
-import type { Database } from "./database.ts";
+import { type Database, hasRecords } from "./database.ts";
 import { type AnyLevel, LevelDatabase } from "./abstract-level-adapter.ts";
 import { withoutHeldSnapshots } from "../leveldb/open.ts";
 import { orConfig } from "../lock/directory-lock.ts";
@@ -18,6 +17,8 @@ export type OwnBackend = (location: string) => object;
 
 /** The folder of a user's backend in the data directory. */
 export const backendFolder = "backend";
+
+const allKeys = { gte: Buffer.of(0), lt: Buffer.of(0xff) };
 
 const refusal = (why: string, cause?: unknown): QuorateError =>
   new QuorateError("CONFIG", `the backend ${why}`, cause === undefined ? {} : { cause });
@@ -62,7 +63,7 @@ export async function openBackend(backend: OwnBackend, dir: string, isKnown: boo
   if (isClassicLevel(level)) withoutHeldSnapshots(level);
   const db = new LevelDatabase(level, location);
   const check = async (): Promise<Database> => {
-    if (!isKnown || !hasFiles || db.get(checkpointKey) !== undefined) return db;
+    if (!isKnown || !hasFiles || (await hasRecords(db, allKeys))) return db;
     throw refusal(
       `finds no data in ${location}: another backend wrote it, or it is damaged. Start the node with the first backend. ` +
         "Or remove that folder, and the node copies the data from the other replicas",

@@ -2,7 +2,6 @@
  * The port through which a store reaches its files and its database. node-disk.ts implements it with a directory, and
  * memory-disk.ts in memory.
  */
-import type { SpillHandle } from "#machines/protocol/ports";
 import type { Database } from "../database/database.ts";
 import type { Files } from "./files.ts";
 
@@ -34,8 +33,4 @@ export interface Disk {
    * @param wasClosed the last store closed normally, so the verification of the files may be left to `check`.
    */
   openDatabase(isKnown: boolean, wasClosed: boolean): Promise<OpenedDatabase>;
-  /** Implements `Storage.spill`. */
-  spill(bytes: Uint8Array): SpillHandle | null;
-  /** Frees the disk space of all spilled bytes. */
-  dropSpilled?(): void;
 }

@@ -13,6 +13,12 @@ export interface OpenFile {
   close(): Promise<void>;
 }
 
+export interface ReadableFile {
+  /** Synchronously reads a part of the file. Returns undefined if the file is too short, or on an I/O error. */
+  readAt(position: number, length: number): Buffer | undefined;
+  close(): void;
+}
+
 /** A reusable buffer for `Files.read`, which replaces `bytes` with a larger array when needed. */
 export interface ReadBuffer {
   bytes: Uint8Array;
@@ -29,10 +35,8 @@ export interface Files {
    * into it.
    */
   read(path: string, buffer?: ReadBuffer): Promise<Uint8Array | undefined>;
-  /**
-   * Synchronously reads a part of a file. Returns undefined if the file is missing or too short, or on an I/O error.
-   */
-  readAt(path: string, position: number, length: number): Buffer | undefined;
+  /** Synchronously opens a file for reads. Returns undefined if the file is missing, or on an I/O error. */
+  openReadable(path: string): ReadableFile | undefined;
   /** The length of a file, or 0 if it does not exist. */
   size(path: string): Promise<number>;
   /** Opens a file for reading and writing, and creates it if it does not exist. */

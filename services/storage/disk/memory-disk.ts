@@ -36,7 +36,6 @@ export interface AttachedDisk extends Disk {
   cutOff(): void;
 }
 
-const bytesOf = (key: Buffer | string): string => Buffer.from(key).toString("latin1");
 const done = Promise.resolve();
 
 export class MemoryDisk {
@@ -77,7 +76,6 @@ export class MemoryDisk {
         release();
       },
       openDatabase: async () => ({ db: db ?? this.#databaseFor(check) }),
-      spill: (bytes) => () => bytes,
     };
     return disk;
   }
@@ -114,6 +112,12 @@ export class MemoryDisk {
       if (file === undefined) this.files.delete(path);
       else this.files.set(path, file);
     };
+    const rename = (from: string, to: string): void => {
+      for (const path of this.files.has(from) ? [from] : below(from)) {
+        link(to + path.slice(from.length), this.files.get(path));
+        link(path, undefined);
+      }
+    };
     const open = (path: string): Awaited<ReturnType<Files["open"]>> => {
       if (!this.files.has(path)) link(path, new MemoryFile());
       const file = this.files.get(path) as MemoryFile;
@@ -129,12 +133,15 @@ export class MemoryDisk {
       list: (path) => run(() => [...new Set(below(path).map((one) => one.slice(path.length + 1).split("/")[0] ?? ""))]),
       read: (path) => run(() => this.files.get(path)?.content),
       size: (path) => run(() => this.files.get(path)?.content.length ?? 0),
-      readAt: (path, position, length) => {
-        const bytes = this.files.get(path)?.content.subarray(position, position + length);
-        return bytes?.length === length ? Buffer.from(bytes) : undefined;
-      },
+      openReadable: (path) => ({
+        readAt: (position, length) => {
+          const bytes = this.files.get(path)?.content.subarray(position, position + length);
+          return bytes?.length === length ? Buffer.from(bytes) : undefined;
+        },
+        close: () => undefined,
+      }),
       open: (path) => run(() => open(path)),
-      rename: (from, to) => run(() => (link(to, this.files.get(from)), link(from, undefined))),
+      rename: (from, to) => run(() => rename(from, to)),
       remove: (path) => run(() => [path, ...below(path)].forEach((one) => link(one, undefined))),
       syncDirectory: (path) => run(() => this.linked(path, true)),
     };
@@ -145,20 +152,17 @@ export class MemoryDisk {
     const accessed = (): void => this.accessed();
     return {
       get: (key) => records.get(key.toString("latin1")),
-      async *scan<K extends Buffer | string>({ gte, lt, reverse }: Range<K>) {
-        const [first, end] = [bytesOf(gte), bytesOf(lt)];
+      async *scan({ gte, lt }: Range) {
+        const [first, end] = [gte.toString("latin1"), lt.toString("latin1")];
         const keys = [...records.keys()].filter((key) => key >= first && key < end).sort();
-        const list = (reverse === true ? keys.reverse() : keys).map((key): [K, Buffer] => {
-          const bytes = Buffer.from(key, "latin1");
-          return [(typeof gte === "string" ? bytes.toString() : bytes) as K, records.get(key) as Buffer];
-        });
+        const list = keys.map((key): [Buffer, Buffer] => [Buffer.from(key, "latin1"), records.get(key) as Buffer]);
         accessed();
         if (list.length > 0) yield list;
       },
       batch: () => {
         const writes: [string, Buffer | null][] = [];
         return {
-          // The copy has its own memory, so that it pins neither a log frame nor a slab of Node.js's buffer pool.
+          // The copy has its own memory, so that it pins no slab of Node.js's buffer pool.
           put: (key, record) => void writes.push([key.toString("latin1"), Buffer.from(new Uint8Array(record).buffer)]),
           del: (key) => void writes.push([key.toString("latin1"), null]),
           write: async () => (check(), await this.writeRecords(writes), check()),

@@ -3,7 +3,7 @@
  * directory's content.
  */
 import { QuorateError } from "#common/errors";
-import type { SpillHandle, Storage } from "#machines/protocol/ports";
+import type { Storage } from "#machines/protocol/ports";
 import { backendFolder, openBackend, type OwnBackend } from "../database/user-backend.ts";
 import type { Disk, OpenedDatabase } from "./disk.ts";
 import type { Files } from "./files.ts";
@@ -13,9 +13,7 @@ import { LevelDatabase } from "../database/abstract-level-adapter.ts";
 import { clearDamageMarker, openDb } from "../leveldb/open.ts";
 import { describeTableDamage, readLiveTables } from "../leveldb/salvage.ts";
 import { type DirectoryLock, readOwner } from "../lock/directory-lock.ts";
-import { runAll } from "../../runtime/run-all.ts";
-import { ScratchFile } from "./scratch-file.ts";
-import { objectLevelSizesFor } from "../space/sizes.ts";
+import { levelSizesFor } from "../space/sizes.ts";
 import type { StorageOptions } from "../storage-options.ts";
 
 /** LevelDB's tables are verified before each open if they are within these limits, which takes a few dozen milliseconds. */
@@ -44,17 +42,14 @@ export class NodeDisk implements Disk {
   readonly dir: string;
   readonly files: Files;
   readonly #options: NodeDiskOptions;
-  readonly #scratch: ScratchFile;
 
   constructor(options: NodeDiskOptions) {
     ({ dir: this.dir, files: this.files } = options);
     this.#options = options;
-    this.#scratch = new ScratchFile(`${options.dir}/scratch`);
   }
 
-  async lock(): Promise<() => Promise<void>> {
-    const release = await this.#options.lock.hold();
-    return () => runAll([async () => this.#scratch.close(), release]);
+  lock(): Promise<() => Promise<void>> {
+    return this.#options.lock.hold();
   }
 
   /** Also refuses the directory of another backend, whose data would otherwise count as lost. */
@@ -75,28 +70,12 @@ export class NodeDisk implements Disk {
     const path = `${dir}/objects`;
     const isDeferred = wasClosed && (await hasManyTables(files, path));
     const owner = (): Promise<string> => readOwner(dir);
-    const { db, ...damage } = await openDb(
-      files,
-      path,
-      isKnown,
-      owner,
-      isChainKey,
-      !isDeferred,
-      objectLevelSizesFor(space),
-    );
+    const { db, ...damage } = await openDb(files, path, isKnown, owner, isChainKey, !isDeferred, levelSizesFor(space));
     return {
       ...damage,
       db: new LevelDatabase(db, path),
       acknowledge: () => clearDamageMarker(files, path),
       check: isDeferred ? (isCancelled) => describeTableDamage(files, path, isCancelled) : undefined,
     };
-  }
-
-  spill(bytes: Uint8Array): SpillHandle | null {
-    return this.#scratch.spill(bytes);
-  }
-
-  dropSpilled(): void {
-    this.#scratch.close();
   }
 }

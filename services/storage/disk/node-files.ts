@@ -32,6 +32,16 @@ async function unlessMissing<T>(found: Promise<T>, fallback: T): Promise<T> {
   }
 }
 
+/** Returns undefined if the operation fails because stored bytes are missing or unreadable. */
+function unlessLost<T>(operation: () => T): T | undefined {
+  try {
+    return operation();
+  } catch (error) {
+    if (["ENOENT", "EIO"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
+    throw error;
+  }
+}
+
 class NodeFile implements OpenFile {
   readonly #descriptor: number;
 
@@ -159,18 +169,16 @@ export const nodeFiles: Files = {
   read: (path, buffer) =>
     unlessMissing<Uint8Array | undefined>(buffer === undefined ? readFile(path) : readInto(buffer, path), undefined),
 
-  readAt(path, position, length) {
-    let descriptor: number | undefined;
-    try {
-      descriptor = openSync(path, "r");
-      const bytes = Buffer.allocUnsafe(length);
-      return readSync(descriptor, bytes, 0, length, position) === length ? bytes : undefined;
-    } catch (error) {
-      if (["ENOENT", "EIO"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
-      throw error;
-    } finally {
-      if (descriptor !== undefined) closeSync(descriptor);
-    }
+  openReadable(path) {
+    const descriptor = unlessLost(() => openSync(path, "r"));
+    if (descriptor === undefined) return undefined;
+    return {
+      readAt: (position, length) => {
+        const bytes = Buffer.allocUnsafe(length);
+        return unlessLost(() => readSync(descriptor, bytes, 0, length, position)) === length ? bytes : undefined;
+      },
+      close: () => closeSync(descriptor),
+    };
   },
 
   size: async (path) => (await unlessMissing<{ readonly size: number }>(stat(path), { size: 0 })).size,

@@ -2,9 +2,8 @@
  * Checks the trees and objects of a format 2 store, for `quorate verify`. Inner pages are skipped, because the
  * migration does not use them.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Finding } from "../check/findings.ts";
-import type { CheckedTrees } from "../check/trees.ts";
+import { type CheckedTrees, damagedObject } from "../check/trees.ts";
 import type { Database } from "../database/database.ts";
 import { hasCleanMarker } from "../format-3/clean-marker.ts";
 import type { ChainReport } from "../format-3/commit-chain.ts";
@@ -19,7 +18,6 @@ export async function checkFormat2Trees(
   const surveys = await surveyTrees(db, chainReport, []);
   const total = [...surveys.values()].reduce((sum, { entries }) => sum + entries, 0);
   const counts = { pages: 0, segments: 0, objects: 0, tombstones: 0 };
-  const keyIn = (ensemble: EnsembleName, key: string): string => `${ensemble}: key ${JSON.stringify(key)}`;
   for (const [ensemble, survey] of surveys) {
     counts.segments += survey.segments;
     for await (const item of readTree(db, ensemble, survey, chainReport)) {
@@ -27,8 +25,7 @@ export async function checkFormat2Trees(
         note({ part: "tree", severity: "damage", where: ensemble, what: item.what });
         continue;
       }
-      if (item.kind === "damagedObject")
-        note({ part: "object", severity: "damage", where: keyIn(ensemble, item.entry.key), what: item.what });
+      if (item.kind === "damagedObject") note(damagedObject(ensemble, item.entry.key, item.what));
       else if (item.object.value === null) counts.tombstones += 1;
       if (++counts.objects % 256 === 0) progress(Math.min(1, counts.objects / total));
     }

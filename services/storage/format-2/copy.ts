@@ -82,7 +82,7 @@ async function copyObjects(
   for (const [ensemble, survey] of surveys) {
     for await (const item of readTree(db, ensemble, survey, chainReport)) {
       if (item.kind === "damagedTree") {
-        if (item.isRestored) report({ type: "segmentRestored", what: `${ensemble}: ${item.what}` });
+        if (item.isRestored) report({ type: "indexRestored", what: `${ensemble}: ${item.what}` });
         else problems.set(ensemble, item.what);
         continue;
       }

@@ -24,6 +24,7 @@ import { decodeOwnMetadata } from "../metadata/peer-records.ts";
 import { formatOf, formats, type Metadata, swappingBlob } from "../metadata/record-codec.ts";
 import { runAll } from "../../runtime/run-all.ts";
 import { inspectMetadataFile, MetadataFile, metadataFileNames } from "../metadata/metadata-file.ts";
+import { checkRoom, NoRoomError } from "../space/migration-room.ts";
 import type { StorageEvent, StorageOptions } from "../storage-options.ts";
 import { checkChain, isChainKey } from "../format-3/commit-chain.ts";
 import { type Copied, copyStore, type PreviousStore } from "./copy.ts";
@@ -103,10 +104,12 @@ async function prepare(
   // Take LevelDB's lock, the only lock that a format 2 node respects. If such a node ran during the migration, its writes would be lost.
   const unlock = await lockLevel(dir);
   try {
-    onEvent?.({ type: "migration", what: `migrating ${dir} from format 2 to format ${formats.current}` });
     let copied: Copied;
+    await files.remove(staging);
+    // The new store writes its index twice while it grows, and the archive gets a copy of the ring.
+    await checkRoom({ ...migration, format: formats.previous }, { objects: 3, ring: 1 });
+    onEvent?.({ type: "migration", what: `migrating ${dir} from format 2 to format ${formats.current}` });
     try {
-      await files.remove(staging);
       copied = await buildNew(migration, staging, metadata, mark);
       await copyOld(files, dir, `${staging}/old`, generation);
     } catch (error) {
@@ -258,13 +261,13 @@ async function withMigrationError<T>(dir: string, step: () => Promise<T>): Promi
   try {
     return await step();
   } catch (error) {
-    if (error instanceof QuorateError && error.code !== "CONFIG") throw error;
+    if (error instanceof NoRoomError || (error instanceof QuorateError && error.code !== "CONFIG")) throw error;
     const { message, cause } = error as Error;
     const why = isError(cause) && !message.includes(cause.message) ? `${message}: ${cause.message}` : message;
     throw new QuorateError(
       "CONFIG",
       `the migration of ${dir} from format 2 has stopped: ${why}. Nothing is lost, and the next start completes it. ` +
-        "It needs free space of up to twice the size of the directory",
+        "It needs free space of up to three times the size of the directory",
       { cause: error },
     );
   }

@@ -1,25 +1,28 @@
 /**
  * Reads the objects of a format 2 store through its trees, with all checks of a normal start. Object records and the
- * batch chain are the same as in format 3. Only the segments differ.
- *
- * Segment layout: index (32 bits), low-water ballot (two doubles, unused in format 3), then the entries sorted by key
- * bytes: length of the key (16 bits), key, epoch, seq (doubles), content hash.
+ * batch chain are the same as in format 3. Only the segments differ (format-5/segments.ts).
  */
 import { compareBallots } from "#machines/protocol/consensus/ballot";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/consensus/object";
-import { treeHeight } from "#machines/protocol/consensus/tree";
-import { hashInto, Sum, zeroHash } from "../tree/hashes.ts";
-import { decodeRecord, segmentKey, segmentKind, segmentPlace, treePrefix } from "../tree/records.ts";
+import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
+import { Sum, zeroHash } from "../tree/hashes.ts";
+import {
+  decodeSegment,
+  entryTailBytes,
+  hashOfSegment,
+  type Segment,
+  segmentKey,
+  segmentKind,
+  segmentPlace,
+  segmentPrefix,
+} from "../format-5/segments.ts";
 import { segmentOf } from "../tree/shape.ts";
 import { sameHash } from "../objects/content-hash.ts";
 import { type Database, eachRecord, rangeOf } from "../database/database.ts";
-import { verifyObject, objectKeyOf, objectPrefix, placeName, decodeVerified } from "../objects/object-codec.ts";
+import { verifyObject, objectKeyOf, objectPrefix, decodeVerified } from "../objects/object-codec.ts";
 import type { ChainReport } from "../format-3/commit-chain.ts";
 
 const entriesAt = 20;
-/** The size of the fields that follow the key in a segment's entry. */
-const entryTailBytes = 16 + hashBytes;
 /** Bounds memory use. If more objects than this lack a tree entry, the rebuilt tree cannot be proved complete. */
 const maxRebuiltEntries = 100_000;
 
@@ -43,11 +46,6 @@ export type TreeItem =
    */
   | { readonly kind: "damagedTree"; readonly what: string; readonly isRestored: boolean };
 
-interface Segment {
-  readonly content: Buffer;
-  readonly entries: readonly LeafEntry[];
-}
-
 /** Scans all segments once. The result also has an entry for each ensemble in `known` or in the batch chain. */
 export async function surveyTrees(
   db: Database,
@@ -62,10 +60,10 @@ export async function surveyTrees(
     if (place === undefined) continue;
     const survey = surveys.get(place.ensemble) ?? empty();
     surveys.set(place.ensemble, survey);
-    const segment = decodeSegment(key, record);
-    if (segment === undefined) survey.damage ??= `${placeName(treeHeight, place.index)} does not verify`;
+    const segment = decodeSegment(key, record, entriesAt);
+    if (segment === undefined) survey.damage ??= `segment ${place.index} of the tree does not verify`;
     else {
-      survey.sum.add(hashOf(segment.content), 0);
+      survey.sum.add(hashOfSegment(segment.content), 0);
       survey.segments += 1;
       survey.entries += segment.entries.length;
     }
@@ -80,10 +78,9 @@ export async function* readTree(
   survey: TreeSurvey,
   chainReport: ChainReport,
 ): AsyncGenerator<TreeItem> {
-  for await (const [key, record] of eachRecord(db, rangeOf(treePrefix(segmentKind, ensemble)))) {
-    for (const entry of decodeSegment(key, record)?.entries ?? []) {
-      const objectKey = objectKeyOf(ensemble, entry.key);
-      const found = verifyObject(entry, objectKey, db.get(objectKey));
+  for await (const [key, record] of eachRecord(db, rangeOf(segmentPrefix(ensemble)))) {
+    for (const entry of decodeSegment(key, record, entriesAt)?.entries ?? []) {
+      const found = verifyObject(ensemble, entry, db.get(objectKeyOf(ensemble, entry.key)));
       if (found.kind === "found") yield { kind: "object", object: found.object };
       else if (found.kind === "damaged") yield { kind: "damagedObject", entry, what: found.what };
     }
@@ -109,7 +106,7 @@ export async function* readTree(
 async function* unlistedObjects(db: Database, ensemble: EnsembleName): AsyncGenerator<StoredObject> {
   for await (const [objectKey, record] of eachRecord(db, rangeOf(objectPrefix(ensemble)))) {
     const key = objectKey.toString("utf8", objectPrefix(ensemble).length);
-    const decoded = decodeVerified(key, objectKey, record);
+    const decoded = decodeVerified(ensemble, key, record);
     if (!decoded.ok) continue;
     const entry = segmentAt(db, ensemble, segmentOf(key))?.entries.find((one) => one.key === key);
     if (entry === undefined || compareBallots(decoded.value.ballot, entry.ballot) > 0) yield decoded.value;
@@ -126,43 +123,20 @@ function sumWith(db: Database, ensemble: EnsembleName, before: Sum, added: reado
   const sum = Sum.from(before.toBytes());
   for (const [index, entries] of bySegment) {
     const stored = segmentAt(db, ensemble, index);
-    if (stored !== undefined) sum.subtract(hashOf(stored.content), 0);
+    if (stored !== undefined) sum.subtract(hashOfSegment(stored.content), 0);
     const head = Buffer.alloc(entriesAt);
     stored?.content.copy(head);
     head.writeUInt32BE(index);
     const byKey = new Map([...(stored?.entries ?? []), ...entries].map((entry) => [entry.key, entry]));
     const sorted = [...byKey.values()].sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));
-    sum.add(hashOf(Buffer.concat([head, ...sorted.map(encodeEntry)])), 0);
+    sum.add(hashOfSegment(Buffer.concat([head, ...sorted.map(encodeEntry)])), 0);
   }
   return sum;
 }
 
 function segmentAt(db: Database, ensemble: EnsembleName, index: number): Segment | undefined {
-  const key = segmentKey(treePrefix(segmentKind, ensemble), index);
-  const record = db.get(key);
-  return record === undefined ? undefined : decodeSegment(key, record);
-}
-
-/** Decodes a segment's record. Returns undefined if the record does not verify. */
-function decodeSegment(key: Buffer, record: Buffer): Segment | undefined {
-  const read = decodeRecord(key, record);
-  const content = read.ok ? read.bytes : undefined;
-  if (content === undefined || content.length < entriesAt) return undefined;
-  if (content.readUInt32BE(0) !== segmentPlace(key)?.index) return undefined;
-  const entries: LeafEntry[] = [];
-  for (let at = entriesAt; at < content.length;) {
-    if (at + 2 > content.length) return undefined;
-    const ballotAt = at + 2 + content.readUInt16BE(at);
-    const end = ballotAt + entryTailBytes;
-    if (end > content.length) return undefined;
-    entries.push({
-      key: content.toString("utf8", at + 2, ballotAt),
-      ballot: { epoch: content.readDoubleBE(ballotAt), seq: content.readDoubleBE(ballotAt + 8) },
-      hash: content.subarray(end - hashBytes, end),
-    });
-    at = end;
-  }
-  return { content, entries };
+  const key = segmentKey(ensemble, index);
+  return decodeSegment(key, db.get(key), entriesAt);
 }
 
 function encodeEntry({ key, ballot, hash }: LeafEntry): Buffer {
@@ -174,10 +148,4 @@ function encodeEntry({ key, ballot, hash }: LeafEntry): Buffer {
   bytes.writeDoubleBE(ballot.seq, ballotAt + 8);
   bytes.set(hash, ballotAt + 16);
   return bytes;
-}
-
-function hashOf(content: Buffer): Uint8Array {
-  const hash = new Uint8Array(hashBytes);
-  hashInto(content, hash);
-  return hash;
 }

@@ -3,8 +3,8 @@
  *
  *   header   magic, CRC of the header, chain value, turn (double), lengths of index and body, CRCs of index and body (32 bits each)
  *   index    the changes without their values, and the new sum of each changed tree. An entry has a kind (8 bits), the length of a database key
- *            (32 bits), that key, and a tail: a segment's index; nothing for a removal; length of the record, ballot and hash; or a sum.
- *   body     the objects' database records (object-codec.ts), then the large values, to which their records refer
+ *            (32 bits), that key, and a tail: a segment's index (only format 5); nothing for a removal; length of the record, ballot and hash; or a sum.
+ *   body     the objects' records (object-codec.ts), then the large values, to which their records refer
  *
  * The index has its own checksum, so damage in the body loses objects, but not the knowledge of them (docs/internals/decisions/0015-trust.md). The header's
  * CRC covers the frame's position, so that a frame inside a user's value does not verify. The chain value covers the index and the previous frame's
@@ -30,26 +30,31 @@ export interface LogPlace {
   readonly offset: number;
 }
 
-/** What a turn changes. The parts take effect in this order. */
-export interface Changes extends Required<Pick<WriteBatch, "dropped" | "removed">> {
+/** What a turn changes. The removals take effect first. */
+export interface Changes extends Pick<WriteBatch, "removed"> {
   readonly objects: readonly { readonly ensemble: EnsembleName; readonly object: LeafEntry }[];
-  /** The database record of each of `objects`. */
+  /** The record of each of `objects`. They are adjacent in the log, from `recordsAt` on. */
   readonly records: readonly Buffer[];
+  readonly recordsAt: LogPlace;
+  readonly isBodyIntact: boolean;
 }
 
-export interface ReadFrame extends ChainPosition, Changes {
+export interface ReadFrame extends ChainPosition, LogPlace, Changes {
+  /** The damaged segments that a store of format 5 has emptied, before all other changes of the turn. */
+  readonly dropped: readonly { readonly ensemble: EnsembleName; readonly segment: number }[];
   readonly sums: ReadonlyMap<EnsembleName, Uint8Array>;
-  readonly offset: number;
   readonly bytes: Buffer;
   readonly isStart: boolean;
-  readonly isBodyIntact: boolean;
 }
 
 const magic = Buffer.from("QLOG");
 const [crcAt, chainAt, turnAt, indexLengthAt, bodyLengthAt, indexCrcAt, bodyCrcAt] = [4, 8, 12, 20, 24, 28, 32];
 export const headerBytes = 36;
-const [dropKind, removeKind, putKind, sumKind] = [0, 1, 2, 3];
+const [dropKind, removeKind, putKind, sumKind] = [0, 1, 2, 3] as const;
 const tailBytes = [4, 0, 20 + hashBytes, hashBytes] as const;
+
+/** The size of an object's entry in the index of a frame, without its key. */
+export const putEntryBytes = (ensemble: EnsembleName): number => 5 + objectPrefix(ensemble).length + tailBytes[putKind];
 
 const headerCrc = (header: Buffer, { file, offset }: LogPlace): number =>
   crcOfBytes(viewOf(header, chainAt, headerBytes), 0, (Math.imul(file, 0x9e37_79b1) ^ offset) >>> 0);
@@ -73,10 +78,11 @@ export function encodeStartFrame({ turn, chain }: ChainPosition, file: number): 
 
 /** Encodes a frame in two steps, because the trees' sums are known only after its records have been applied. */
 export class NewFrame implements Changes {
-  readonly dropped: Changes["dropped"];
   readonly removed: Changes["removed"];
   readonly objects: WriteBatch["objects"];
   readonly records: Buffer[] = [];
+  readonly recordsAt: LogPlace;
+  readonly isBodyIntact = true;
   /** The frame without its large values. `records` are views of it. */
   readonly head: Buffer;
   /** The large values, which follow `head` in the log. They are not copied. */
@@ -88,16 +94,15 @@ export class NewFrame implements Changes {
   readonly #bodyAt: number;
   #at = headerBytes;
 
-  /** @param largeBytes a value of at least this length stays in the log. */
-  constructor(changes: Pick<NewFrame, "dropped" | "removed" | "objects">, place: LogPlace, largeBytes: number) {
-    ({ dropped: this.dropped, removed: this.removed, objects: this.objects } = changes);
+  /** @param largeBytes a value of at least this length is written after the records, so that it need not be copied. */
+  constructor(changes: Pick<NewFrame, "removed" | "objects">, place: LogPlace, largeBytes: number) {
+    ({ removed: this.removed, objects: this.objects } = changes);
     this.place = place;
     let [bodyAt, bodyBytes] = [headerBytes, 0];
     const count = (kind: number, ensemble: EnsembleName, key: string): void => {
       this.#ensembles.add(ensemble);
       bodyAt += 5 + objectPrefix(ensemble).length + Buffer.byteLength(key) + (tailBytes[kind] as number);
     };
-    for (const { ensemble } of this.dropped) count(dropKind, ensemble, "");
     for (const { ensemble, key } of this.removed) count(removeKind, ensemble, key);
     for (const { ensemble, object } of this.objects) {
       count(putKind, ensemble, object.key);
@@ -105,8 +110,8 @@ export class NewFrame implements Changes {
     }
     for (const ensemble of this.#ensembles) count(sumKind, ensemble, "");
     this.#bodyAt = bodyAt;
+    this.recordsAt = { file: place.file, offset: place.offset + bodyAt };
     const head = (this.head = Buffer.allocUnsafe(bodyAt + bodyBytes));
-    for (const { ensemble, segment } of this.dropped) head.writeUInt32BE(segment, this.#add(dropKind, ensemble, ""));
     for (const { ensemble, key } of this.removed) this.#add(removeKind, ensemble, key);
     let [recordAt, end] = [bodyAt, head.length];
     for (const { ensemble, object } of this.objects) {
@@ -155,9 +160,12 @@ export class NewFrame implements Changes {
   }
 }
 
-/** Yields the frames of a log file whose header and index verify. After a damaged header, it searches for the next one. */
-export function* readFrames(file: number, content: Buffer): Generator<ReadFrame> {
-  for (let offset = content.indexOf(magic); offset !== -1; offset = content.indexOf(magic, offset)) {
+/**
+ * Yields the frames of a log file whose header and index verify, from the offset `start` on. After a damaged header, it
+ * searches for the next one.
+ */
+export function* readFrames(file: number, content: Buffer, start = 0): Generator<ReadFrame> {
+  for (let offset = content.indexOf(magic, start); offset !== -1; offset = content.indexOf(magic, offset)) {
     const rest = content.subarray(offset);
     if (rest.length < headerBytes || rest.readUInt32BE(crcAt) !== headerCrc(rest, { file, offset })) {
       offset += 1;
@@ -169,7 +177,8 @@ export function* readFrames(file: number, content: Buffer): Generator<ReadFrame>
     if (bytes.length >= bodyAt && crc32(bytes.subarray(headerBytes, bodyAt)) === bytes.readUInt32BE(indexCrcAt))
       yield {
         ...decodeIndex(bytes, bodyAt),
-        ...{ offset, bytes, turn: bytes.readDoubleBE(turnAt), chain: bytes.readUInt32BE(chainAt) },
+        ...{ file, offset, bytes, turn: bytes.readDoubleBE(turnAt), chain: bytes.readUInt32BE(chainAt) },
+        recordsAt: { file, offset: offset + bodyAt },
         isStart: length === headerBytes,
         isBodyIntact: bytes.length === length && crc32(bytes.subarray(bodyAt)) === bytes.readUInt32BE(bodyCrcAt),
       };
@@ -177,8 +186,11 @@ export function* readFrames(file: number, content: Buffer): Generator<ReadFrame>
   }
 }
 
-function decodeIndex(frame: Buffer, bodyAt: number): Changes & Pick<ReadFrame, "sums"> {
-  const dropped: Changes["dropped"][number][] = [];
+function decodeIndex(
+  frame: Buffer,
+  bodyAt: number,
+): Pick<ReadFrame, "dropped" | "removed" | "objects" | "records" | "sums"> {
+  const dropped: ReadFrame["dropped"][number][] = [];
   const removed: Changes["removed"][number][] = [];
   const objects: Changes["objects"][number][] = [];
   const records: Buffer[] = [];

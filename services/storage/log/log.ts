@@ -1,43 +1,51 @@
-/**
- * The files of the log. Each checkpoint begins a new one. An older file stays only while it holds a large value that a record refers to.
- * `values/` holds the files that a directory of format 3 had for large values. They are read and removed like the others.
- */
+/** The files of the log, which hold all objects. New frames go to the newest file. An older one stays while the index refers to it. */
 import { invariant } from "#common/errors";
-import type { Files, OpenFile } from "../disk/files.ts";
+import type { Files, OpenFile, ReadableFile } from "../disk/files.ts";
 import type { ReadValue } from "../objects/object-codec.ts";
 import { writeParts } from "../disk/write-parts.ts";
 import { type ChainPosition, encodeStartFrame, headerBytes, type LogPlace, type NewFrame } from "./frame.ts";
 
 const nameOf = (file: number): string => String(file).padStart(6, "0");
 
+export const logFolder = "log";
+/** At most this many files are kept open for reads. With full files, that covers 4 GiB. */
+export const maxOpenFiles = 128;
+
 /** An operation on the log's files. The caller runs the steps one at a time, in the order in which it got them. */
 export type LogStep = () => Promise<void>;
 
 export class Log {
+  /** The length of each file but the newest. */
+  readonly sizes = new Map<number, number>();
+  /** The place of the next frame. It includes the steps that have not run yet. */
+  end: LogPlace = { file: 0, offset: 0 };
   readonly #files: Files;
-  readonly #dir: string;
+  readonly #folder: string;
   readonly #paths = new Map<number, string>();
   readonly #zeros: Buffer;
+  /** The files that are open for reads, in the order in which they were opened. */
+  readonly #readable = new Map<number, ReadableFile>();
   #handle: OpenFile | undefined;
   /** The length of the newest file, with the zeros after its frames. */
   #allocated = 0;
-  /** The place of the next frame. It includes the steps that have not run yet. */
-  end: LogPlace = { file: 0, offset: 0 };
+  #isClosed = false;
 
   /** @param aheadBytes how far the file is filled with zeros ahead of its frames. */
-  constructor(files: Files, dir: string, aheadBytes = 0) {
+  constructor(files: Files, folder: string, aheadBytes = 0) {
     this.#files = files;
-    this.#dir = dir;
+    this.#folder = folder;
     this.#zeros = Buffer.alloc(aheadBytes);
   }
 
-  /** Finds the existing files. */
-  async list(): Promise<this> {
-    for (const folder of ["log", "values"])
-      for (const name of await this.#files.list(`${this.#dir}/${folder}`))
-        if (/^\d{6,10}\.(wal|vlog)$/.test(name))
-          this.#paths.set(Number.parseInt(name, 10), `${this.#dir}/${folder}/${name}`);
-    this.end = { file: this.numbers.at(-1) ?? 0, offset: headerBytes };
+  /** Finds the existing files. @param others further folders, such as the one in which format 3 had its large values. */
+  async list(...others: string[]): Promise<this> {
+    for (const folder of [this.#folder, ...others])
+      for (const name of await this.#files.list(folder))
+        if (/^\d{6,10}\.(wal|vlog)$/.test(name)) this.#paths.set(Number.parseInt(name, 10), `${folder}/${name}`);
+    for (const file of this.numbers) {
+      if (this.end.file > 0) this.sizes.set(this.end.file, this.end.offset);
+      this.end = { file, offset: await this.#files.size(this.pathOf(file)) };
+    }
     return this;
   }
 
@@ -47,30 +55,37 @@ export class Log {
   }
 
   pathOf(file: number): string {
-    return this.#paths.get(file) ?? `${this.#dir}/log/${nameOf(file)}.wal`;
+    return this.#paths.get(file) ?? `${this.#folder}/${nameOf(file)}.wal`;
   }
 
-  readonly readValue: ReadValue = ({ file, offset, length }) => this.#files.readAt(this.pathOf(file), offset, length);
+  /** Synchronously reads a record or a value. Returns undefined if it is lost, or was not written yet. */
+  readonly read: ReadValue = ({ file, offset, length }) =>
+    (this.#readable.get(file) ?? this.#openReadable(file))?.readAt(offset, length);
 
-  /** Continues the newest file, which has nothing but its start frame. */
-  async resume(): Promise<void> {
-    invariant(this.#handle === undefined && this.end.offset === headerBytes, "a log resumes before its first write");
+  /** Continues the newest file at `offset`, after which it has no frame. */
+  async resume(offset: number): Promise<void> {
+    invariant(this.#handle === undefined && offset <= this.end.offset, "a log resumes before its first write");
     this.#handle = await this.#files.open(this.pathOf(this.end.file));
-    this.#allocated = headerBytes;
+    this.#allocated = this.end.offset;
+    this.end = { file: this.end.file, offset };
   }
 
-  /** Durably begins a new file after the frame at `position`. */
-  roll(position: ChainPosition): LogStep {
-    const file = this.end.file + 1;
+  /**
+   * Durably begins a new file after the frame at `position`.
+   * @param after the highest number that any file has had, if that file may be lost.
+   */
+  roll(position: ChainPosition, after = 0): LogStep {
+    const file = Math.max(this.end.file, after) + 1;
+    if (this.end.file > 0) this.sizes.set(this.end.file, this.end.offset);
     this.end = { file, offset: headerBytes };
     return async () => {
       invariant(!this.#paths.has(file), "a new log file replaces no other");
-      await this.close();
+      await this.#closeNewest();
       this.#paths.set(file, this.pathOf(file));
       this.#handle = await this.#files.open(this.pathOf(file));
       this.#handle.writeSync(encodeStartFrame(position, file), 0);
       this.#allocated = headerBytes;
-      await Promise.all([this.#handle.datasync(), this.#files.syncDirectory(`${this.#dir}/log`)]);
+      await Promise.all([this.#handle.datasync(), this.#files.syncDirectory(this.#folder)]);
     };
   }
 
@@ -106,19 +121,40 @@ export class Log {
     }
   }
 
-  /** Removes the files before `file`, except for those that `isKept` selects. */
-  async cut(file: number, isKept: (file: number) => boolean): Promise<void> {
-    invariant(file <= this.end.file, "a cut leaves the newest log file");
-    for (const number of this.numbers) {
-      if (number >= file || isKept(number)) continue;
-      await this.#files.remove(this.pathOf(number));
-      this.#paths.delete(number);
-    }
+  async remove(file: number): Promise<void> {
+    invariant(file < this.end.file, "the newest log file stays");
+    const path = this.pathOf(file);
+    this.#paths.delete(file);
+    this.sizes.delete(file);
+    // An open descriptor would keep the file's space in use.
+    this.#closeReadable(file);
+    await this.#files.remove(path);
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const file of this.#readable.keys()) this.#closeReadable(file);
+    await this.#closeNewest();
+  }
+
+  async #closeNewest(): Promise<void> {
     const handle = this.#handle;
     this.#handle = undefined;
     await handle?.close();
+  }
+
+  #openReadable(file: number): ReadableFile | undefined {
+    if (this.#isClosed || !this.#paths.has(file)) return undefined;
+    const [oldest] = this.#readable.keys();
+    if (oldest !== undefined && this.#readable.size === maxOpenFiles) this.#closeReadable(oldest);
+    const readable = this.#files.openReadable(this.pathOf(file));
+    if (readable !== undefined) this.#readable.set(file, readable);
+    return readable;
+  }
+
+  #closeReadable(file: number): void {
+    const readable = this.#readable.get(file);
+    this.#readable.delete(file);
+    readable?.close();
   }
 }

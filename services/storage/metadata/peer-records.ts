@@ -46,11 +46,6 @@ export class PeerRecords {
     return [...this.#peers.keys()];
   }
 
-  /** Whether any peer of the ensemble is trusted. */
-  isTrusted(ensemble: EnsembleName): boolean {
-    return [...this.#peers].some(([label, { record }]) => record.trusted && label.startsWith(`${ensemble}/`));
-  }
-
   /** Applies the peer records and manager state of a batch. @returns whether the metadata file must be written. */
   applyBatch(batch: WriteBatch, turn: number): boolean {
     this.set(batch.records, turn);

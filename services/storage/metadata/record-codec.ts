@@ -4,7 +4,7 @@
  * that earlier versions cannot read.
  *
  * Layout: format (16 bits), cluster, node, count (32 bits), then for each peer: label, `trustedFromTurn`, record; then
- * the manager's state. Formats 4 and 5 append the copied epoch of each peer, in the same order. Strings have a 16-bit
+ * the manager's state. Formats 4 to 6 append the copied epoch of each peer, in the same order. Strings have a 16-bit
  * length, the manager's state has a 32-bit length, and numbers are doubles.
  */
 import type { Ballot } from "#machines/protocol/consensus/ballot";
@@ -33,10 +33,17 @@ export interface Metadata {
 
 /**
  * The formats that this version opens. `previous` is migrated (format-2/migrate.ts), and `swapping` marks the last
- * steps of that migration. `chained` and `withCopiedEpochs`, which differ only in this blob, are converted in place
- * (format-3/convert.ts). No release has written format 1.
+ * steps of that migration. `chained` and `withCopiedEpochs`, which differ only in this blob, and `logged` are migrated
+ * in place (format-5/migrate.ts). No release has written format 1.
  */
-export const formats = { previous: 2, chained: 3, withCopiedEpochs: 4, current: 5, swapping: 0x8203 } as const;
+export const formats = {
+  previous: 2,
+  chained: 3,
+  withCopiedEpochs: 4,
+  logged: 5,
+  current: 6,
+  swapping: 0x8203,
+} as const;
 
 /** The whole content of the metadata file while the directory has the format `swapping`: only the format number. */
 export const swappingBlob: Uint8Array = Uint8Array.of(formats.swapping >> 8, formats.swapping & 255);
@@ -266,7 +273,7 @@ export function checkFormat(bytes: Uint8Array): void {
   );
 }
 
-/** Reads the formats 2 to 5. Never throws. */
+/** Reads the formats 2 to 6. Never throws. */
 export function decodeMetadata(bytes: Uint8Array): Decoded<Metadata> {
   const reader = new Reader(bytes);
   const found = reader.count(2);

@@ -18,13 +18,13 @@ export function crcOfBytes(bytes: Uint8Array, start = 0, before = 0): number {
   return ~crc >>> 0;
 }
 
-/** Equivalent to `crc32` of node:zlib, for a string. */
-export function crcOfText(text: string): number {
-  if (text.length > shortLength) return crc32(text);
-  let crc = -1;
+/** Equivalent to `crc32` of node:zlib, for a string. `before` is the CRC to continue from. */
+export function crcOfText(text: string, before = 0): number {
+  if (text.length > shortLength) return crc32(text, before);
+  let crc = ~before;
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at);
-    if (unit > 127) return crc32(text);
+    if (unit > 127) return crc32(text, before);
     crc = (crcTable[(crc ^ unit) & 255] as number) ^ (crc >>> 8);
   }
   return ~crc >>> 0;

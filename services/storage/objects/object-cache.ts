@@ -1,6 +1,6 @@
 /**
  * Caches recently read objects, and is updated by later writes to them. An entry can be stale, so the caller must
- * compare it with the tree's entry.
+ * compare it with the index's entry.
  */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/consensus/object";

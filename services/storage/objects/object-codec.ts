@@ -1,32 +1,37 @@
 /**
  * The encoding of objects in the store. A record's checksum also covers its key, so a misplaced record does not verify.
- * The tree entry determines which object is expected. No function here throws on damaged bytes.
+ * The index determines which object is expected. No function here throws on damaged bytes.
  *
  * Key: kind (one letter), length of the ensemble's name, name, key in UTF-8. The length separates ensembles whose names
  * are prefixes of each other. Keys sort by their UTF-8 bytes.
  *
  * Record: format, CRC-32, kind (0 tombstone, 1 value), epoch, seq (doubles), content hash, length of the version (16
- * bits), version, value. Kind 2 has a place in the log instead of the value: file, offset, length (32 bits
+ * bits), version, value. Kind 2 has the place of a large value instead: file, offset, length (32 bits
  * each).
  */
-import { type Ballot, sameBallot, zeroBallot } from "#machines/protocol/consensus/ballot";
+import { type Ballot, sameBallot } from "#machines/protocol/consensus/ballot";
 import { invariant } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/consensus/object";
-import type { ReadResult, ScannedKey } from "#machines/protocol/ports";
-import { treeHeight, type TreeDamage } from "#machines/protocol/consensus/tree";
+import type { ReadResult } from "#machines/protocol/ports";
 import { crcOfBytes, crcOfText, writeText } from "./bytes.ts";
 import { hasContentHash, sameHash } from "./content-hash.ts";
-import { isHashAt } from "../tree/hashes.ts";
 
 /** A decoded value, or a description of why decoding failed. */
 export type Decoded<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly what: string };
 
-/** The place of a large value in the log. */
+/** A range of bytes in the log. */
 export interface ValuePlace {
   readonly file: number;
   readonly offset: number;
   readonly length: number;
+}
+
+/** The place of an object's record in the log, and what else the index knows about the object without reading it. */
+export interface RecordPlace extends ValuePlace {
+  readonly valueBytes: number;
+  /** The record refers to its value instead of holding it. */
+  readonly isLarge: boolean;
 }
 
 /** Reads a large value. Returns undefined if it cannot be read. */
@@ -60,7 +65,7 @@ export function objectPrefix(ensemble: EnsembleName): Buffer {
   return prefix;
 }
 
-/** Returns the database key of an object's record. */
+/** Returns the key that the checksum of an object's record covers. Up to format 5, the database had the record under it. */
 export function objectKeyOf(ensemble: EnsembleName, key: string): Buffer {
   const prefix = objectPrefix(ensemble);
   const bytes = Buffer.allocUnsafe(prefix.length + Buffer.byteLength(key));
@@ -71,9 +76,16 @@ export function objectKeyOf(ensemble: EnsembleName, key: string): Buffer {
 
 // ------------------------------------------------------------------------------------------------------------- records
 
-function checksum(recordKeyBytes: Uint8Array | string, record: Buffer): number {
-  const ofKey = typeof recordKeyBytes === "string" ? crcOfText(recordKeyBytes) : crcOfBytes(recordKeyBytes);
-  return crcOfBytes(record, coveredAt, ofKey);
+function checksum(recordKeyBytes: Uint8Array, record: Buffer): number {
+  return crcOfBytes(record, coveredAt, crcOfBytes(recordKeyBytes));
+}
+
+/** Whether a record is long enough, and has the checksum that belongs to this key. */
+export function isIntactRecord(ensemble: EnsembleName, key: string, record: Buffer): boolean {
+  if (record.length < versionAt || record[0] !== format) return false;
+  return (
+    record.readUInt32BE(crcAt) === crcOfBytes(record, coveredAt, crcOfText(key, crcOfBytes(objectPrefix(ensemble))))
+  );
 }
 
 export function writeBallot(record: Buffer, ballot: Ballot, at: number): void {
@@ -124,24 +136,10 @@ export function uncheckedPlaceIn(record: Buffer): ValuePlace | undefined {
   return { file: record.readUInt32BE(at), offset: record.readUInt32BE(at + 4), length: record.readUInt32BE(at + 8) };
 }
 
-/** Like `uncheckedPlaceIn`, but also undefined if the record is damaged. */
-export function placeIn(recordKeyBytes: Buffer | string, record: Buffer): ValuePlace | undefined {
-  const place = uncheckedPlaceIn(record);
-  return place !== undefined && record.readUInt32BE(crcAt) === checksum(recordKeyBytes, record) ? place : undefined;
-}
-
-/** Returns the length of a record's value without verifying the record, or null for a tombstone. */
-export function valueBytesIn(record: Buffer): number | null {
-  if (record.length < versionAt || record[coveredAt] === 0) return null;
+/** Returns the length of a record's value without verifying the record. A tombstone has the length 0. */
+export function valueBytesIn(record: Buffer): number {
   if (record[coveredAt] === referenceKind) return record.readUInt32BE(record.length - 4);
-  return Math.max(0, record.length - versionAt - record.readUInt16BE(versionLengthAt));
-}
-
-/** Whether a record has the entry's ballot and hash, and, if it refers to a large value, passes its checksum. */
-export function isIntactRecordOf(ensemble: EnsembleName, { key, ballot, hash }: LeafEntry, record: Buffer): boolean {
-  if (record.length < versionAt || !isHashAt(hash, record, objectHashAt)) return false;
-  if (!sameBallot(ballot, readBallot(record, objectEpochAt))) return false;
-  return record[coveredAt] !== referenceKind || placeIn(objectKeyOf(ensemble, key), record) !== undefined;
+  return record.length - versionAt - record.readUInt16BE(versionLengthAt);
 }
 
 /**
@@ -154,21 +152,19 @@ export function inRecord(object: StoredObject, record: Buffer): StoredObject {
   return { ...object, value: value === null ? null : record.subarray(record.length - value.length), hash };
 }
 
-/** Decodes a record and verifies its checksum. `key` is the user's key within `recordKeyBytes`. */
+/** Decodes a record and verifies its checksum. */
 export function decodeObject(
-  recordKeyBytes: Buffer | string,
+  ensemble: EnsembleName,
   key: string,
   record: Buffer,
   readValue?: ReadValue,
 ): Decoded<StoredObject> {
   if (record.length < versionAt) return { ok: false, what: "the object's record is too short, or cannot be read" };
   if (record[0] !== format) return { ok: false, what: "the object's record has no known format" };
-  if (record.readUInt32BE(crcAt) !== checksum(recordKeyBytes, record)) {
-    return { ok: false, what: "the object's record fails its checksum" };
-  }
+  if (!isIntactRecord(ensemble, key, record)) return { ok: false, what: "the object's record fails its checksum" };
   const valueAt = versionAt + record.readUInt16BE(versionLengthAt);
   const kind = record[coveredAt];
-  const place = placeIn(recordKeyBytes, record);
+  const place = uncheckedPlaceIn(record);
   if (valueAt > record.length || (kind !== 0 && kind !== 1 && place === undefined)) {
     return { ok: false, what: "the object's record is malformed" };
   }
@@ -188,54 +184,35 @@ export function decodeObject(
 
 /** Decodes a record, and verifies both its checksum and its content hash. */
 export function decodeVerified(
+  ensemble: EnsembleName,
   key: string,
-  objectKey: Buffer | string,
   record: Buffer,
   readValue?: ReadValue,
 ): Decoded<StoredObject> {
-  const decoded = decodeObject(objectKey, key, record, readValue);
+  const decoded = decodeObject(ensemble, key, record, readValue);
   if (!decoded.ok) return decoded;
   const { version, value, hash } = decoded.value;
   if (hasContentHash(key, version, value, hash)) return decoded;
   return { ok: false, what: "the object's content does not have its hash" };
 }
 
-/** Decodes a record for a scan, without reading a large value. */
-export function scannedKey(key: string, objectKey: Buffer | string, record: Buffer): ScannedKey {
-  const decoded = decodeVerified(key, objectKey, record);
-  if (decoded.ok)
-    return { key, ballot: decoded.value.ballot, isDeleted: decoded.value.value === null, object: decoded.value };
-  const isLarge = placeIn(objectKey, record) !== undefined;
-  return { key, ballot: isLarge ? readBallot(record, objectEpochAt) : zeroBallot, isDeleted: false };
-}
+const damaged = (what: string): ReadResult => ({ kind: "damaged", what });
 
-const damaged = (what: string): ReadResult => ({ kind: "damaged", part: "object", what });
-
-/** Decodes and verifies a record, and checks that its ballot and hash match the tree's `entry`. */
+/**
+ * Decodes and verifies a record, and checks that its ballot and hash match the index's `entry`.
+ * @param decode `decodeObject` leaves out the content hash.
+ */
 export function verifyObject(
+  ensemble: EnsembleName,
   entry: LeafEntry,
-  objectKey: Buffer,
   record: Buffer | undefined,
   readValue?: ReadValue,
+  decode = decodeVerified,
 ): ReadResult {
   if (record === undefined) return damaged("the object is missing from the store");
-  const decoded = decodeVerified(entry.key, objectKey, record, readValue);
+  const decoded = decode(ensemble, entry.key, record, readValue);
   if (!decoded.ok) return damaged(decoded.what);
   const object = decoded.value;
-  if (isNamedBy(object, entry)) return { kind: "found", object };
+  if (sameBallot(object.ballot, entry.ballot) && sameHash(object.hash, entry.hash)) return { kind: "found", object };
   return damaged("the object is not the one that the tree names");
-}
-
-function isNamedBy(object: StoredObject, entry: LeafEntry): boolean {
-  return sameBallot(object.ballot, entry.ballot) && sameHash(object.hash, entry.hash);
-}
-
-/** Builds the `damaged` read result for a key whose lookup has reached a damaged page or segment of the hash tree. */
-export function damagedTree({ level, index, what }: TreeDamage): Extract<ReadResult, { kind: "damaged" }> {
-  return { kind: "damaged", part: "tree", what: `${placeName(level, index)}: ${what}` };
-}
-
-/** Formats a position in the tree for error messages. */
-export function placeName(level: number, index: number): string {
-  return level === treeHeight ? `segment ${index} of the tree` : `page ${index} on level ${level} of the tree`;
 }

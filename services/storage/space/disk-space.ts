@@ -41,11 +41,11 @@ const smallReserveBytes = 32 * 2 ** 20;
 const settleMs = 2000;
 
 /** The thresholds, as multiples of the reserve. */
-const shares = { tight: 3 / 2, resume: 9 / 8, usual: 3 / 4, urgent: 1 / 16, step: 1 / 32 };
+const shares = { tight: 3 / 2, resume: 9 / 8, usual: 3 / 4, urgent: 1 / 16, step: 1 / 32, snapshot: 1 / 4 };
 
-/** Estimates the disk space that a write takes. A key is stored in its record and in the hash tree. */
+/** Estimates the disk space that a write takes. A key is stored in its frame, in a delta of the index, and in a snapshot. */
 export function diskBytesOf(key: string, value: Uint8Array | null): number {
-  return recordOverheadBytes + 2 * key.length + (value?.length ?? 0);
+  return recordOverheadBytes + 3 * key.length + (value?.length ?? 0);
 }
 
 /** Limits the configured reserve to a quarter of the file system. A file system below 128 MiB gets 32 MiB, and at most half. */
@@ -69,6 +69,8 @@ export class DiskSpace {
   #measuredAtBytes = 0;
   /** The bytes that were admitted, but are not written yet. */
   #pendingBytes = 0;
+  /** The bytes that the next snapshot of the index needs. */
+  #snapshotBytes = 0;
 
   constructor(options: DiskSpaceOptions) {
     this.#options = options;
@@ -86,7 +88,7 @@ export class DiskSpace {
 
   /** The free bytes at which a full disk takes writes again. */
   get resumeBytes(): number {
-    return shares.resume * this.reserveBytes;
+    return shares.resume * this.reserveBytes + this.heldBytes;
   }
 
   /** Measures the disk for the planner. The temporary files of a compaction do not count, and admitted writes do. */
@@ -101,6 +103,16 @@ export class DiskSpace {
         reserveBytes: this.reserveBytes,
       }
     );
+  }
+
+  /** The part of the free space that is kept for the next snapshot of the index, because the reserve is too small for it. */
+  get heldBytes(): number {
+    return this.reserveBytes > 0 ? Math.max(0, this.#snapshotBytes - shares.snapshot * this.reserveBytes) : 0;
+  }
+
+  /** Keeps room for a snapshot of this size. Without that room, deletions could not free the space of the old one. */
+  holdBack(snapshotBytes: number): void {
+    this.#snapshotBytes = snapshotBytes;
   }
 
   /** Calls `listener` after each tick, and at once when `isFull` changes. */
@@ -150,7 +162,7 @@ export class DiskSpace {
 
   /** The free bytes after all admitted writes. */
   get #expectedBytes(): number {
-    return this.#baseBytes - this.#writtenBytes - this.#pendingBytes;
+    return this.#baseBytes - this.#writtenBytes - this.#pendingBytes - this.heldBytes;
   }
 
   #below(share: number, bytes: number): boolean {

@@ -19,9 +19,6 @@ export function hashAt(bytes: Uint8Array, at: number): Uint8Array {
 /** The hash of an empty page or segment. */
 export const zeroHash = new Uint8Array(hashBytes);
 
-/** The placeholder hash of a segment that was unreadable when the tree was built. No content matches it. */
-export const lostHash = new Uint8Array(hashBytes).fill(0xff);
-
 export function isZero(bytes: Uint8Array, at: number): boolean {
   for (let n = at; n < at + hashBytes; n++) if (bytes[n] !== 0) return false;
   return true;

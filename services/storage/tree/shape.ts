@@ -1,5 +1,5 @@
 /** Maps keys to segments, and numbers the pages of a tree. */
-import { treeHeight, treeWidth } from "#machines/protocol/consensus/tree";
+import { treeWidth } from "#machines/protocol/consensus/tree";
 import { crcOfText } from "../objects/bytes.ts";
 
 /** The number of bits of a key's CRC-32 that select its segment. */
@@ -17,12 +17,6 @@ const firstOf = [0, 1, 17, 273, 4369] as const;
 
 export function pageNumber(level: number, index: number): number {
   return (firstOf[level] as number) + index;
-}
-
-export function placeOf(page: number): { level: number; index: number } {
-  let level = treeHeight - 1;
-  while (page < (firstOf[level] as number)) level--;
-  return { level, index: page - (firstOf[level] as number) };
 }
 
 export function parentOf(index: number): number {

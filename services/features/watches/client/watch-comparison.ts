@@ -11,7 +11,8 @@ import {
   type SpanSum,
 } from "#machines/protocol/operations/list";
 import { ballotOf } from "#machines/protocol/operations/watch";
-import { isBoundary, KeySum, keysPerRange } from "../../lists/key-sum.ts";
+import { KeySum } from "#machines/protocol/operations/key-sum";
+import { isBoundary, keysPerRange } from "./span-boundaries.ts";
 import { pageDigest } from "../../lists/page-digest.ts";
 import type { PageOptions } from "../../lists/client/list.ts";
 import type { Range } from "../../lists/client/selector.ts";
@@ -154,7 +155,7 @@ async function* comparePages(
 }
 
 /**
- * Chooses the keys of the next page. The leader reads whole ranges of its key index, so a full page is cut at the last key that ends a range, unless
+ * Chooses the keys of the next page. A leader before 0.4.0 reads whole ranges of keys, so a full page is cut at the last key that ends a range, unless
  * that would leave fewer than `keysPerRange` keys.
  */
 function firstPageOf(keys: readonly string[]): readonly string[] {

@@ -1,0 +1,14 @@
+/** Chooses the keys at which a watch splits its entries into spans. Leaders before 0.4.0 compare only spans that end at such keys. */
+import { segmentCount } from "#machines/protocol/consensus/tree";
+import { segmentOf } from "../../../storage/tree/shape.ts";
+
+/** The average number of keys in the smallest spans. */
+export const keysPerRange = 64;
+
+/**
+ * Whether a span ends with this key. That depends only on the key's hash, so all processes split at the same keys.
+ * @param keys the average size of a span: `keysPerRange`, or a multiple of it.
+ */
+export function isBoundary(key: string, keys = keysPerRange): boolean {
+  return segmentOf(key) < segmentCount / keys;
+}

@@ -1,0 +1,45 @@
+/** Reads ranges of keys for lists and watches: the index gives the keys, and the log their objects. */
+import { KeySum } from "#machines/protocol/operations/key-sum";
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { KeyRange, KeyScan, ScannedKey, ScanResult } from "#machines/protocol/ports";
+import type { Contents } from "./contents.ts";
+import { addToSum, newAllowance, selectRows } from "./index/key-ranges.ts";
+import { isTombstoneHash } from "./objects/content-hash.ts";
+import { verifyObject } from "./objects/object-codec.ts";
+
+/** Implements `Storage.scan`. */
+export async function scanKeys(contents: Contents, ensemble: EnsembleName, scan: KeyScan): Promise<ScanResult> {
+  const index = contents.of(ensemble);
+  const { selected, last } = selectRows(index, scan);
+  const lastKey = last === 0 ? null : index.rows.key(last);
+  const entries = selected.map((row) => index.rows.entry(row));
+  // A large value is left to the reader, which may have no room for it.
+  const places = selected.map((row) => index.placeOf(row)).map((place) => (place?.isLarge ? undefined : place));
+  const records = await contents.reads.readAll(places);
+  const keys = entries.map((entry, at): ScannedKey => {
+    const read = verifyObject(ensemble, entry, records[at]);
+    const object = read.kind === "found" ? read.object : undefined;
+    return { key: entry.key, isDeleted: isTombstoneHash(entry.hash), object };
+  });
+  return { keys, last: lastKey };
+}
+
+/** Implements `Storage.sums`. @param current returns the contents, and throws once the store is closed. */
+export async function sumKeys(
+  current: () => Contents,
+  ensemble: EnsembleName,
+  ranges: readonly KeyRange[],
+): Promise<KeySum[]> {
+  const sums: KeySum[] = [];
+  let allowance = newAllowance();
+  for (const { start, end } of ranges) {
+    const sum = new KeySum();
+    for (let from: string | null = start; ; allowance = newAllowance()) {
+      from = addToSum(current().of(ensemble), { start: from, end }, sum, allowance);
+      if (from === null) break;
+      await current().db.pause();
+    }
+    sums.push(sum);
+  }
+  return sums;
+}

@@ -1,0 +1,57 @@
+/**
+ * The checkpoint record states which turn the stored index has reached, which chunks hold it, and what its trees must
+ * be. It is written in one atomic batch with the chunks of that turn. Its content is JSON, in a stripe.
+ */
+import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Database, DatabaseBatch } from "../database/database.ts";
+import type { ChainPosition, LogPlace } from "../log/frame.ts";
+import { type ChunkKind, type ChunkList, chunkName } from "./chunks.ts";
+import { isIntactStripe, putStripe, readStripe } from "./stripes.ts";
+
+export interface SavedTree {
+  readonly ensemble: EnsembleName;
+  /** The tree's `Sum` (tree/hashes.ts), in hexadecimal. */
+  readonly sum: string;
+  readonly rows: number;
+}
+
+/** The place is that of the first frame after the turn. */
+export interface Checkpoint extends ChainPosition, LogPlace, Readonly<Record<ChunkKind, ChunkList>> {
+  /** Every tree that is not empty. */
+  readonly trees: readonly SavedTree[];
+}
+
+export const checkpointName: Buffer = Buffer.from("k");
+
+export function putCheckpoint(batch: DatabaseBatch, checkpoint: Checkpoint): void {
+  putStripe(batch, checkpointName, Buffer.from(JSON.stringify(checkpoint)));
+}
+
+/** Returns undefined if the record is missing or cannot be restored. */
+export function readCheckpoint(db: Pick<Database, "get">): Checkpoint | undefined {
+  const read = readStripe(db, checkpointName);
+  return read && (JSON.parse(String(read.content)) as Checkpoint);
+}
+
+/** Yields the chunks of a checkpoint in the order in which they are loaded. */
+export function* chunksOf(checkpoint: Checkpoint): Generator<{ kind: ChunkKind; number: number; name: Buffer }> {
+  for (const kind of ["base", "delta"] as const)
+    for (let number = checkpoint[kind].first; number < checkpoint[kind].end; number++)
+      yield { kind, number, name: chunkName(kind, number) };
+}
+
+/**
+ * Verifies every record of the stored index, including the parity, which a start does not read.
+ * @param isCancelled asked after each chunk. It must return true once a newer snapshot has replaced this one.
+ * @returns the names of the damaged parts.
+ */
+export async function findDamagedChunks(db: Database, isCancelled = (): boolean => false): Promise<string[]> {
+  const checkpoint = readCheckpoint(db);
+  const damaged = isIntactStripe(db, checkpointName) ? [] : ["the checkpoint"];
+  for (const { kind, number, name } of checkpoint === undefined ? [] : chunksOf(checkpoint)) {
+    await db.pause();
+    if (isCancelled()) break;
+    if (!isIntactStripe(db, name)) damaged.push(`${kind} chunk ${number}`);
+  }
+  return damaged;
+}
