@@ -25,6 +25,16 @@ export function randomKeys(count: number): () => string {
   return () => `k${shuffled(drawn++) % count}`;
 }
 
+/** Returns the keys `k0` to `k${count - 1}` in an order that looks random, and differs with `seed`. */
+export function permutedKeys(count: number, seed: number): (n: number) => string {
+  const order = Uint32Array.from({ length: count }, (_, n) => n);
+  for (let n = count - 1; n > 0; n--) {
+    const other = shuffled(seed * count + n) % (n + 1);
+    [order[n], order[other]] = [order[other] as number, order[n] as number];
+  }
+  return (n) => `k${order[n]}`;
+}
+
 /** Stores `count` keys before a measurement, by default `k0` and those after it. */
 export async function fill(
   { put, putMany }: Store,

@@ -19,6 +19,8 @@ const flags = {
   operations: { type: "string", default: "put,insert,get,commit" },
   bytes: { type: "string", default: "4096,65536" },
   keys: { type: "string", default: "100000,1000000" },
+  overwrites: { type: "string", default: "3" },
+  "store-keys": { type: "string", default: "1000000,10000000" },
   "memory-systems": { type: "string" },
   rest: { type: "string", default: "1" },
   trials: { type: "string" },
@@ -58,6 +60,8 @@ sizes, with the parts that use them:
   --operations L        throughput: default ${flags.operations.default}; also update; insert puts new keys
   --bytes L             sizes: the size of a value, default ${flags.bytes.default}
   --keys L              memory: stored keys, default ${flags.keys.default}
+  --overwrites N        memory: how often each key of this checkout is overwritten, default ${flags.overwrites.default}
+  --store-keys L        store: default ${flags["store-keys"].default}
   --memory-systems L    memory: its systems
   --rest S              memory, ensembles: the rest before a reading, default ${flags.rest.default}
   --trials N            failover, stop: outages of each system, default --rounds
@@ -123,6 +127,8 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
       operations: choices("operations", values.operations, ["put", "insert", "get", "update", "commit"]),
       bytes: wholes("bytes", values.bytes),
       keys: wholes("keys", values.keys),
+      overwrites: Math.ceil(number("overwrites", values.overwrites, 0)),
+      storeKeys: wholes("store-keys", values["store-keys"]),
       restMs: 1000 * number("rest", values.rest, 0.1),
       trials: whole("trials", values.trials ?? values.rounds),
       block: whole("block", values.block),

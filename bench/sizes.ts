@@ -10,6 +10,8 @@ export interface Sizes {
   readonly operations: readonly Operation[];
   readonly bytes: readonly number[];
   readonly keys: readonly number[];
+  readonly overwrites: number;
+  readonly storeKeys: readonly number[];
   readonly restMs: number;
   readonly trials: number;
   readonly block: number;

@@ -16,6 +16,7 @@ import { ring } from "./ring.ts";
 import { scale } from "./scale.ts";
 import { sizes } from "./sizes.ts";
 import { start } from "./start.ts";
+import { store } from "./store.ts";
 import { throughput } from "./throughput.ts";
 import { warmUp } from "./warm-up.ts";
 import { watches } from "./watches.ts";
@@ -42,6 +43,6 @@ export const defaultParts: readonly Part[] = [
 ];
 
 /** These parts run only if `--parts` names them. */
-export const extraParts: readonly Part[] = [quiet, warmUp, scale];
+export const extraParts: readonly Part[] = [quiet, warmUp, scale, store];
 
 export const parts: readonly Part[] = [...defaultParts, ...extraParts];

@@ -1,14 +1,38 @@
-/** Measures the memory of a member as keys are added, and the rates with random keys. */
+/** Measures the memory of a member as keys are added, the rates with random keys, and a restart with all of them. */
 import { setTimeout as delay } from "node:timers/promises";
-import { fill, randomKeys } from "../keys.ts";
-import { counted, type Part, required } from "../part.ts";
+import { ownRoot } from "../checkout.ts";
+import { fill, keyOf, permutedKeys, randomKeys } from "../keys.ts";
+import { counted, type Part, required, type Turn } from "../part.ts";
 import { largestResidentOf, untilQuiet } from "../processes.ts";
+import type { Store } from "../systems/system.ts";
+
+/** The load on overwritten keys lasts this many times `--seconds`, so that it includes compactions and snapshots. */
+const sustained = 10;
+
+async function measureOverwritten(turn: Turn, store: Store, pids: readonly number[], count: number): Promise<void> {
+  const put = required(store.put);
+  for (let pass = 1; pass <= turn.sizes.overwrites; pass++) await fill(store, count, permutedKeys(count, pass));
+  const [nextKey, keys] = [randomKeys(count), counted(count, "key")];
+  for (const callers of [64, 256]) {
+    const random = await turn.load(callers, () => put(nextKey()), sustained * turn.sizes.ms);
+    const hot = await turn.load(callers, (n) => put(keyOf(n)), (sustained / 2) * turn.sizes.ms);
+    turn.record("overwritten", `put among ${keys}, ${callers} callers, per second`, random.perSecond);
+    turn.record("overwritten", `put among ${keys}, ${callers} callers, p99, ms`, random.p99Ms);
+    turn.record("overwritten", `put among ${keys}, ${callers} callers, servers' CPU, µs`, random.serverMicros);
+    turn.record("overwritten", `put among 1,000 of them, ${callers} callers, servers' CPU, µs`, hot.serverMicros);
+  }
+  const { total, own } = await largestResidentOf(pids);
+  turn.record("overwritten", "resident memory, MiB", total);
+  turn.record("overwritten", "anonymous memory, MiB", own);
+}
 
 export const memory: Part = {
   name: "memory",
   systems: ["quorate", "jetstream-sync"],
   otherSystems: ["etcd", "jetstream"],
-  methods: ({ restMs }) => ({
+  methods: ({ restMs, overwrites, ms }) => ({
+    overwritten: `Each key is then overwritten ${overwrites} times, in random order. A load on random keys lasts ${(sustained * ms) / 1000} s, and includes compactions.`,
+    restart: "All three members are killed, and started again. The time ends with the first acknowledged put.",
     keys: "The store is filled, and its compactions end. Then each request takes a random one of its keys.",
     memory: `The figures are those of the largest member, after ${restMs / 1000} s of rest. Anonymous memory excludes mapped files, which the kernel can evict.`,
   }),
@@ -38,5 +62,10 @@ export const memory: Part = {
         turn.record("keys", `${name} among ${keys}, ${callers} callers, per second`, perSecond);
       }
     }
+    if (turn.system.name === "quorate" && turn.checkout.root === ownRoot && turn.sizes.overwrites > 0)
+      await measureOverwritten(turn, running.store, pids, stored);
+    await cluster.settled();
+    await Promise.all(cluster.members.map((member) => member.end("SIGKILL")));
+    turn.record("restart", `${counted(stored, "key")}, after SIGKILL, ms`, await cluster.startAgain());
   },
 };

@@ -44,13 +44,12 @@ import { diskBytesOf } from "./space/disk-space.ts";
 import { tuningFor } from "./space/sizes.ts";
 import { closedName, start, type Started } from "./startup.ts";
 import type { StorageOptions } from "./storage-options.ts";
-import { refreshShares } from "./tree/inner-pages.ts";
 import { Upkeep } from "./upkeep.ts";
 
 /** The scrub begins this long after a start, so that it does not delay the first election. */
 const scrubDelayMs = 1000;
-/** `hashPages` yields to the event loop after about this many pages, which take a few milliseconds. */
-const pagesPerPause = 1024;
+/** `hashPages` yields to the event loop after this many stale pages, which take a few milliseconds. */
+const pagesPerPause = 64;
 const absent: LeafResult = { kind: "absent" };
 
 interface Opened extends Started {
@@ -182,11 +181,10 @@ export class Store implements Storage {
 
   async hashPages(ensemble: EnsembleName): Promise<void> {
     const [{ pages }, { db }] = [this.#index(ensemble), this.#requireOpen().contents];
-    for (let share = 0, stale = pages.stalePages; share < refreshShares && stale > pagesPerPause; share++) {
-      pages.refresh(share);
-      if (stale - pages.stalePages < pagesPerPause) continue;
+    // Pages that become stale meanwhile are left to the caller's read, so that steady writes cannot keep this from ending.
+    for (let left = pages.stalePages; Math.min(left, pages.stalePages) > pagesPerPause; left -= pagesPerPause) {
+      pages.refresh(pagesPerPause);
       await db.pause();
-      stale = pages.stalePages;
     }
   }
 

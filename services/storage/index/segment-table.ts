@@ -7,7 +7,7 @@
  */
 import { hashBytes } from "#machines/protocol/consensus/object";
 import { segmentCount, treeWidth } from "#machines/protocol/consensus/tree";
-import { viewOf } from "../objects/bytes.ts";
+import { prefixViews } from "../objects/bytes.ts";
 import { hashInto, Sum } from "../tree/hashes.ts";
 import { compareKeysIn, copyWords, entryAt, segmentHashAt, segmentIn, tailBytes, tailIn } from "./row.ts";
 import { offsetOf, type Row, type Rows } from "./rows.ts";
@@ -18,6 +18,7 @@ const digest = new Uint8Array(hashBytes);
 const digestView = new DataView(digest.buffer);
 let content = new Uint8Array(4096);
 let contentView = new DataView(content.buffer);
+let contentPrefix = prefixViews(content);
 
 export class SegmentTable {
   readonly sum = new Sum();
@@ -85,6 +86,7 @@ export class SegmentTable {
   /** Returns the first row of a segment, or 0 if the segment is empty. */
   first(segment: number): Row {
     let row = this.#buckets[segment >>> this.#shift] as Row;
+    if (this.#shift === 0) return row;
     while (row !== 0 && this.segmentOf(row) < segment) row = this.#rows.next(row);
     return row !== 0 && this.segmentOf(row) === segment ? row : 0;
   }
@@ -121,7 +123,7 @@ export class SegmentTable {
       copyWords(view, at + entryAt, contentView, end, bytes);
       end += bytes;
     }
-    hashInto(viewOf(content, 0, end), digest);
+    hashInto(contentPrefix(end), digest);
     this.#setHash(first, digestView, 0);
   }
 
@@ -174,5 +176,5 @@ function isZeroHash(view: DataView, at: number): boolean {
 function growContent(bytes: number): void {
   const larger = new Uint8Array(bytes);
   larger.set(content);
-  [content, contentView] = [larger, new DataView(larger.buffer)];
+  [content, contentView, contentPrefix] = [larger, new DataView(larger.buffer), prefixViews(larger)];
 }

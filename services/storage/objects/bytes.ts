@@ -51,3 +51,9 @@ export function copyBytes(source: Uint8Array, start: number, end: number, target
 export function viewOf(bytes: Uint8Array, start: number, end = bytes.length): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
 }
+
+/** Returns a function like `viewOf(bytes, 0, length)` that reuses its short views, because a new one costs a tenth of a hash. */
+export function prefixViews(bytes: Uint8Array): (length: number) => Uint8Array {
+  const views = Array.from<Uint8Array | undefined>({ length: 1024 });
+  return (length) => (length < views.length ? (views[length] ??= viewOf(bytes, 0, length)) : viewOf(bytes, 0, length));
+}

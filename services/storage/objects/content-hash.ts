@@ -9,7 +9,7 @@
  */
 import { createHash, hash } from "node:crypto";
 import { hashBytes } from "#machines/protocol/consensus/object";
-import { viewOf, writeText } from "./bytes.ts";
+import { prefixViews, viewOf, writeText } from "./bytes.ts";
 
 const headerBytes = 9;
 /** This bit of the hash's first byte is set for a value and clear for a tombstone. */
@@ -17,6 +17,7 @@ const kindBit = 1;
 /** Inputs up to this size, which includes most objects, are copied into one buffer and hashed in one call. */
 const scratchBytes = 32_768;
 const scratch = Buffer.allocUnsafe(scratchBytes);
+const scratchView = prefixViews(scratch);
 
 /** Returns the full digest as a binary string (one character per byte), before `kindBit` is applied. */
 function digestOf(key: string, version: string, value: Uint8Array | null): string {
@@ -36,7 +37,7 @@ function digestOf(key: string, version: string, value: Uint8Array | null): strin
     end += value.length;
   }
   // With a binary string as its result, the one-shot `hash` costs a third of what it costs with a Buffer (Node 20).
-  return hash("sha256", viewOf(buffer, 0, end), "binary");
+  return hash("sha256", buffer === scratch ? scratchView(end) : viewOf(buffer, 0, end), "binary");
 }
 
 export function contentHash(key: string, version: string, value: Uint8Array | null): Uint8Array {

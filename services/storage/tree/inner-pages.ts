@@ -21,8 +21,8 @@ export class InnerPages {
   readonly #assemble: (index: number, target: DataView) => void;
   /** The pages above the lowest level that are not empty, by page number (shape.ts). */
   readonly #pages = new Map<number, Buffer>();
-  /** The indices of the lowest pages whose hash in the parent page is out of date. */
-  readonly #stale = new Set<number>();
+  /** The outdated hashes of the lowest pages: for the index of each parent page, a bit mask of its slots. */
+  readonly #stale = new Map<number, number>();
   readonly #top = new Uint8Array(hashBytes);
 
   /** @param assemble writes a page of the lowest level. */
@@ -36,10 +36,11 @@ export class InnerPages {
 
   /** Marks a page of the lowest level as changed. */
   touch(index: number): void {
-    this.#stale.add(index);
+    const mask = this.#stale.get(parentOf(index)) ?? 0;
+    if ((mask & (1 << slotOf(index))) === 0) this.#stale.set(parentOf(index), mask | (1 << slotOf(index)));
   }
 
-  /** The number of lowest pages that have changed since their last refresh. */
+  /** The number of pages that `refresh` has to visit on the level above the lowest. */
   get stalePages(): number {
     return this.#stale.size;
   }
@@ -56,24 +57,20 @@ export class InnerPages {
     return compactPage(this.#page(level, index));
   }
 
-  /** Recomputes the hashes above the changed pages. @param share a part of the tree, as the index of a page on level 2. */
-  refresh(share?: number): void {
-    if (this.#stale.size === 0) return;
-    let indices: Iterable<number> = share === undefined ? this.#stale : this.#staleBelow(share);
-    for (let level = lowest; level >= 0; level--) {
-      const parents = new Set<number>();
-      for (const index of indices) {
-        this.#hashIntoParent(level, index);
-        parents.add(parentOf(index));
-      }
-      indices = parents;
+  /** Recomputes the hashes above the changed pages. @param limit the most `stalePages` to visit. The oldest come first. */
+  refresh(limit = Infinity): void {
+    let indices = new Set<number>();
+    for (const [parent, mask] of this.#stale) {
+      if (indices.size === limit) break;
+      for (let slot = 0; slot < treeWidth; slot++)
+        if ((mask & (1 << slot)) !== 0) this.#hashIntoParent(lowest, parent * treeWidth + slot);
+      this.#stale.delete(parent);
+      indices.add(parent);
     }
-    if (share === undefined) this.#stale.clear();
-  }
-
-  *#staleBelow(share: number): Generator<number> {
-    const span = treeWidth ** (lowest - 2);
-    for (let index = share * span; index < (share + 1) * span; index++) if (this.#stale.delete(index)) yield index;
+    for (let level = lowest - 1; level >= 0; level--) {
+      for (const index of indices) this.#hashIntoParent(level, index);
+      indices = new Set([...indices].map(parentOf));
+    }
   }
 
   #page(level: number, index: number): Buffer {
@@ -95,9 +92,6 @@ export class InnerPages {
     return void target.fill(0, at, at + hashBytes);
   }
 }
-
-/** The number of shares that `refresh` accepts. */
-export const refreshShares = treeWidth ** 2;
 
 /** Encodes a page as an `InnerPage` (machines/protocol/consensus/tree.ts). */
 function compactPage(page: Buffer): Uint8Array {
