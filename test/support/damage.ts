@@ -6,21 +6,17 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import { contentAt } from "#services/storage/database/records";
+import { LevelDatabase } from "#services/storage/database/abstract-level-adapter";
 import { nodeFiles } from "#services/storage/disk/node-files";
+import { segmentKey } from "#services/storage/format-5/segments";
 import { type Db, openLevel } from "#services/storage/leveldb/open";
 import { readLiveTables } from "#services/storage/leveldb/salvage";
+import { Log, logFolder } from "#services/storage/log/log";
 import { objectKeyOf } from "#services/storage/objects/object-codec";
-import { treeHeight } from "#machines/protocol/consensus/tree";
-import {
-  decodeRecord,
-  encodeRecord,
-  nodeKey,
-  nodeKind,
-  segmentKey,
-  segmentKind,
-  treePrefix,
-} from "#services/storage/tree/records";
-import { parentOf, segmentOf } from "#services/storage/tree/shape";
+import { readStripe, putStripe, shardKey } from "#services/storage/snapshot/stripes";
+import { segmentOf } from "#services/storage/tree/shape";
+import { type StoredRows, storedRows } from "#simulation/stored-rows";
 
 /** Flips one bit; `at` counts from the end when negative. */
 export function flipByte(path: string, at: number, bit = 4): void {
@@ -70,7 +66,7 @@ export function removeCurrent(dir: string): void {
 }
 
 /** Opens the object store behind its node's back. */
-async function withObjects(dir: string, work: (db: Db) => Promise<void>): Promise<void> {
+export async function withObjects(dir: string, work: (db: Db) => Promise<void>): Promise<void> {
   const db = await openLevel(join(dir, "objects"), false);
   try {
     await work(db);
@@ -103,49 +99,82 @@ export async function flipRecord(dir: string, random: (bound: number) => number)
   return where;
 }
 
-export interface PageFlip {
-  readonly ensemble: EnsembleName;
-  readonly kind: "segment" | "page";
-  /** The one that this key is in, or below which it is. */
-  readonly key: string;
-  /** With a new checksum: only the hash in the page above is against it. */
-  readonly sealed: boolean;
+/** Flips a bit in a record of the database. `at` counts from the end when negative. */
+export async function flipIn(db: Db, key: Buffer, at = -1): Promise<void> {
+  const record = await db.get(key);
+  if (record === undefined) throw new Error(`the database has no record ${JSON.stringify(key.toString("latin1"))}`);
+  const index = at < 0 ? record.length + at : at;
+  await db.put(key, Buffer.from(record).fill((record[index] as number) ^ 1, index, index + 1), { sync: true });
 }
 
-/** Flips a byte in the record of a segment or of an inner page. */
-export function flipPage(dir: string, { ensemble, kind, key: userKey, sealed }: PageFlip): Promise<void> {
-  const segment = segmentOf(userKey);
-  const key =
-    kind === "segment"
-      ? segmentKey(treePrefix(segmentKind, ensemble), segment)
-      : nodeKey(treePrefix(nodeKind, ensemble), treeHeight - 1, parentOf(segment));
-  return withObjects(dir, async (db) => {
-    const record = await db.get(key);
-    if (record === undefined) throw new Error(`${dir} holds no such ${kind} of ${ensemble}`);
-    const read = decodeRecord(key, record);
-    if (!read.ok || read.bytes === undefined) throw new Error(`the ${kind} is damaged already`);
-    // In a segment: a byte of the last entry's content hash. In a page: one of a child's hash.
-    const at = kind === "segment" ? read.bytes.length - 3 : read.bytes.findIndex((byte) => byte !== 0);
-    const content = Buffer.from(read.bytes);
-    content[at] = (content[at] as number) ^ 0x10;
-    const flipped = Buffer.from(record);
-    flipped.set(content, record.length - content.length);
-    await db.put(key, sealed ? encodeRecord(key, content) : flipped, { sync: true });
+async function rowsOf(db: Db): Promise<StoredRows> {
+  const records = await db.iterator().all();
+  return storedRows(new Map(records.map(([key, record]) => [key.toString("latin1"), record])));
+}
+
+function rowIn(rows: StoredRows, ensemble: EnsembleName, key: string) {
+  const row = rows.get(ensemble)?.get(key);
+  if (row === undefined) throw new Error(`the stored index has no key ${key} of ${ensemble}`);
+  return row;
+}
+
+export interface IndexFlip {
+  readonly ensemble: EnsembleName;
+  /** The damage is in the chunk that has the newest row of this key. */
+  readonly key: string;
+  /**
+   * The parity makes up for one `shard`, and the log for a whole `chunk`. A `row` gets another content hash, and new
+   * checksums, so that only the hash of its segment is against it.
+   */
+  readonly part: "shard" | "parity" | "chunk" | "row";
+}
+
+/** Damages the stored index. A checkpoint must have reached the key. */
+export function flipIndex(dir: string, { ensemble, key, part }: IndexFlip): Promise<void> {
+  return withObjects(dir, async (level) => {
+    const { chunk } = rowIn(await rowsOf(level), ensemble, key);
+    for (const shard of { shard: [1], parity: [4], chunk: [0, 1], row: [] }[part])
+      await flipIn(level, shardKey(shard, chunk), contentAt);
+    if (part !== "row") return;
+    const db = new LevelDatabase(level);
+    const [content, batch] = [readStripe(db, chunk)?.content as Buffer, db.batch()];
+    const entry = Buffer.concat([Buffer.of(Buffer.byteLength(key) >> 8, Buffer.byteLength(key)), Buffer.from(key)]);
+    // The key's length and the key are followed by 16 bytes of the ballot, and by the content hash.
+    const at = content.lastIndexOf(entry) + entry.length + 16 + 3;
+    putStripe(batch, chunk, content.fill((content[at] as number) ^ 1, at, at + 1));
+    await batch.write();
   });
 }
 
-/** Flips a byte in the records of objects. */
-export function flipObjects(dir: string, ensemble: EnsembleName, keys: readonly string[]): Promise<void> {
+/** Flips a byte in the segment of a key, in a directory of the formats 2 to 5. */
+export function flipSegment(dir: string, ensemble: EnsembleName, key: string): Promise<void> {
+  return withObjects(dir, (db) => flipIn(db, segmentKey(ensemble, segmentOf(key)), -3));
+}
+
+function spoilObjects(dir: string, ensemble: EnsembleName, keys: readonly string[], erases: boolean): Promise<void> {
   return withObjects(dir, async (db) => {
+    const [rows, log] = [await rowsOf(db), new Log(nodeFiles, join(dir, logFolder))];
     for (const key of keys) {
-      const objectKey = objectKeyOf(ensemble, key);
-      const record = await db.get(objectKey);
-      if (record === undefined) throw new Error(`${dir} holds no object ${key}`);
-      const flipped = Buffer.from(record);
-      flipped[flipped.length - 1] = (flipped[flipped.length - 1] as number) ^ 1;
-      await db.put(objectKey, flipped, { sync: true });
+      // Up to format 5, the database has the objects, and there are no rows.
+      if (rows.size === 0) await (erases ? db.del(objectKeyOf(ensemble, key)) : flipIn(db, objectKeyOf(ensemble, key)));
+      else {
+        const { file, offset, length } = rowIn(rows, ensemble, key).place;
+        const path = log.pathOf(file);
+        if (erases) writeFileSync(path, readFileSync(path).fill(0, offset, offset + length));
+        else flipByte(path, offset + length - 1, 0);
+      }
     }
   });
+}
+
+/** Flips a byte in the records of objects that a checkpoint has reached, in a directory of any format. */
+export function flipObjects(dir: string, ensemble: EnsembleName, keys: readonly string[]): Promise<void> {
+  return spoilObjects(dir, ensemble, keys, false);
+}
+
+/** Like `flipObjects`, but the records vanish. */
+export function eraseObjects(dir: string, ensemble: EnsembleName, keys: readonly string[]): Promise<void> {
+  return spoilObjects(dir, ensemble, keys, true);
 }
 
 /** Puts `from` in place of `to`. */
