@@ -62,4 +62,5 @@ export function shown(result: ReadResult): string | null {
 
 export const keysIn = (store: Storage, ensemble: string): string[] => leavesOf(store, ensemble).map(({ key }) => key);
 
-export const sound = { keys: [], segments: [], isWhole: true };
+/** The result of `verify` for an ensemble without damage. */
+export const sound: string[] = [];

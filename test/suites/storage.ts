@@ -14,8 +14,7 @@ export interface StorageHarness {
   /** A store over this harness's disk; not opened. */
   store(options?: { cluster?: string; node?: string; onEvent?: (event: StorageEvent) => void }): Storage;
   /**
-   * Flips the bits of `mask` in one byte of a record, or drops it; no store is open. `segment` is the key's, `page` an inner page
-   * above it, by level. @returns the record's length before.
+   * Flips the bits of `mask` in one byte of a record, or drops it; no store is open. @returns the record's length before.
    */
   damage(ensemble: string, key: string, part: Part, change: { at: number; mask: number } | "drop"): Promise<number>;
   /** What a kill leaves: from now on stores open that, and the present one is of no use any more. */
@@ -23,7 +22,11 @@ export interface StorageHarness {
   dispose(): Promise<void>;
 }
 
-export type Part = "object" | "segment" | { readonly page: number };
+/** The record of a key in the log, or shards of the chunk that has its row, or of the checkpoint. */
+export type Part = "object" | { readonly of: "chunk" | "checkpoint"; readonly shards: readonly number[] };
+
+/** The page at the top of an ensemble's tree. */
+export const topPage = (store: Storage, ensemble: string): Uint8Array | undefined => store.pages(ensemble, 0, [0])[0];
 
 export function storageSuite(name: string, makeHarness: () => StorageHarness): void {
   describe(`${name} as a Storage`, () => {
@@ -170,20 +173,18 @@ export function storageSuite(name: string, makeHarness: () => StorageHarness): v
       expect(keysIn(store, "demo")).toEqual(keys);
     });
 
-    it("gives two stores of the same content the same top hash, and the page of any change another", async () => {
+    it("gives two stores of the same content the same top page, and another one after any change", async () => {
       const store = await opened();
-      expect(store.topHash("demo")).toEqual(new Uint8Array(16));
+      expect([store.isEmpty("demo"), topPage(store, "demo")]).toEqual([true, new Uint8Array(0)]);
       await store.persist(makeBatch({ objects: ["a", "b"].map((key) => ["demo", makeObject(key, key)]) }));
       await store.persist(makeBatch({ objects: ["b", "a"].map((key) => ["other", makeObject(key, key)]) }));
-      expect(store.topHash("demo")).toEqual(store.topHash("other"));
+      expect(store.isEmpty("demo")).toBe(false);
       const root = store.pages("demo", 0, [0]);
       expect(root).toEqual(store.pages("other", 0, [0]));
       await store.persist(makeBatch({ objects: [["demo", makeObject("a", "x", 1, 2)]] }));
-      expect(store.topHash("demo")).not.toEqual(store.topHash("other"));
+      expect(store.pages("other", 0, [0])).toEqual(root);
       expect(store.pages("demo", 0, [0])).not.toEqual(root);
-      expect(store.segments("demo", [segmentOf("a")])).toMatchObject({
-        pages: [{ index: segmentOf("a"), entries: [{ key: "a", ballot: { epoch: 1, seq: 2 } }] }],
-      });
+      expect(store.segments("demo", [segmentOf("a")])).toMatchObject([{ index: segmentOf("a"), entries: [{ key: "a", ballot: { epoch: 1, seq: 2 } }] }]);
     });
 
     it("isolates ensembles whose names are prefixes of each other", async () => {
@@ -211,7 +212,7 @@ export function storageSuite(name: string, makeHarness: () => StorageHarness): v
         }),
       );
       expect(keysIn(store, "a")).toEqual([]);
-      expect(store.topHash("a")).toEqual(new Uint8Array(16));
+      expect([store.isEmpty("a"), topPage(store, "a")]).toEqual([true, new Uint8Array(0)]);
       expect(shown(store.read("aa", ""))).toBe("=aa");
       expect(shown(store.read("aa", "a"))).toBe("=aa");
     });

@@ -1,20 +1,20 @@
 /** The harnesses with which the storage suites run on each kind of disk and database. */
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MemoryLevel } from "memory-level";
 import { expect } from "vitest";
-import type { Database } from "#services/storage/database/database";
+import { type Database, eachRecord } from "#services/storage/database/database";
 import { LevelDatabase } from "#services/storage/database/abstract-level-adapter";
 import { openLevel } from "#services/storage/leveldb/open";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
-import { objectKeyOf } from "#services/storage/objects/object-codec";
 import { openStorage } from "#services/node/open-stores";
 import type { Tuning } from "#services/storage/storage-options";
 import type { Store } from "#services/storage/store";
-import { nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "#services/storage/tree/records";
-import { segmentOf } from "#services/storage/tree/shape";
-import { type Part, type StorageHarness } from "#test/suites/storage";
+import { checkpointName } from "#services/storage/snapshot/checkpoint";
+import { allStripes, shardKey } from "#services/storage/snapshot/stripes";
+import { storedRows } from "#simulation/stored-rows";
+import type { StorageHarness } from "#test/suites/storage";
 import { LmdbLevel } from "#test/support/lmdb-level";
 
 export const own = { cluster: "c1", node: "n1" };
@@ -23,22 +23,34 @@ export function makeDir(): string {
   return mkdtempSync(join(tmpdir(), "quorate-storage-"));
 }
 
-function keyOf(ensemble: string, key: string, part: Part): Buffer {
-  if (part === "object") return objectKeyOf(ensemble, key);
-  const segment = segmentOf(key);
-  if (part === "segment") return segmentKey(treePrefix(segmentKind, ensemble), segment);
-  return nodeKey(treePrefix(nodeKind, ensemble), part.page, segment >> (20 - 4 * part.page));
-}
+const logName = (file: number): string => `log/${String(file).padStart(6, "0")}.wal`;
 
-function damageIn(withDatabase: (use: (db: Database) => Promise<number>) => Promise<number>): StorageHarness["damage"] {
+function damageIn(
+  withDatabase: (use: (db: Database) => Promise<number>) => Promise<number>,
+  changeFile: (name: string, change: (content: Buffer) => void) => void,
+): StorageHarness["damage"] {
   return (ensemble, key, part, change) =>
     withDatabase(async (db) => {
-      const [name, batch] = [keyOf(ensemble, key, part), db.batch()];
-      const record = Buffer.from(db.get(name) ?? expect.unreachable("nothing to damage"));
-      if (change === "drop") batch.del(name);
-      else batch.put(name, record.fill((record[change.at] ?? 0) ^ change.mask, change.at, change.at + 1));
+      const records = new Map<string, Buffer>();
+      for await (const [name, record] of eachRecord(db, allStripes)) records.set(name.toString("latin1"), record);
+      const row = () => storedRows(records).get(ensemble)?.get(key) ?? expect.unreachable("nothing to damage");
+      const changed = (record: Buffer): Buffer =>
+        change === "drop" ? record.fill(0) : record.fill((record[change.at] ?? 0) ^ change.mask, change.at, change.at + 1);
+      if (part === "object") {
+        const { file, offset, length } = row().place;
+        changeFile(logName(file), (content) => changed(content.subarray(offset, offset + length)));
+        return length;
+      }
+      const [stripe, batch] = [part.of === "chunk" ? row().chunk : checkpointName, db.batch()];
+      let length = 0;
+      for (const name of part.shards.map((shard) => shardKey(shard, stripe))) {
+        const record = Buffer.from(db.get(name) ?? expect.unreachable("nothing to damage"));
+        if (change === "drop") batch.del(name);
+        else batch.put(name, changed(record));
+        length = record.length;
+      }
       await batch.write();
-      return record.length;
+      return length;
     });
 }
 
@@ -55,7 +67,11 @@ export function inDirectory(backend: "level" | "lmdb", tuning: Partial<Tuning>):
       const length = await use(new LevelDatabase(level));
       await level.close();
       return length;
-    }),
+    }, (name, change) => {
+ const content = readFileSync(`${dir}/${name}`);
+ change(content);
+ writeFileSync(`${dir}/${name}`, content);
+ }),
     // Everything that was synced is in the files: what a copy shows now is what a kill would leave.
     kill: async (store) => {
       kills += 1;
@@ -77,7 +93,7 @@ export function inMemory(db: Database | undefined, tuning: Partial<Tuning>): Sto
       const length = await use((await attached.openDatabase(true, false)).db);
       await release();
       return length;
-    }),
+    }, (name, change) => change(disk.files.get(`memory/${name}`)?.content ?? expect.unreachable(name))),
     kill: async (store) => {
       disk.cutOff();
       await expect(store.close()).rejects.toMatchObject({ code: "CLOSED" });
@@ -86,7 +102,7 @@ export function inMemory(db: Database | undefined, tuning: Partial<Tuning>): Sto
   };
 }
 
-/** The integrity suite damages the database, so a kill must find the objects there. */
+/** The integrity suite finds its targets through the stored index, so that must have the objects at a kill. */
 export function checkpointed(harness: StorageHarness): StorageHarness {
   return { ...harness, kill: (store) => (store as Store).checkpoint().then(() => harness.kill(store)) };
 }

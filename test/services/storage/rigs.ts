@@ -5,26 +5,40 @@ import { Contents } from "#services/storage/contents";
 import type { Disk, OpenedDatabase } from "#services/storage/disk/disk";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { Log } from "#services/storage/log/log";
-import { objectKeyOf } from "#services/storage/objects/object-codec";
+import { checkpointName } from "#services/storage/snapshot/checkpoint";
+import { StoredIndex } from "#services/storage/snapshot/stored-index";
+import { shardKey } from "#services/storage/snapshot/stripes";
 import { DiskSpace } from "#services/storage/space/disk-space";
 import type { StorageEvent, StorageOptions } from "#services/storage/storage-options";
 import { Store } from "#services/storage/store";
-import { nodeKey, nodeKind, segmentKey, segmentKind, treePrefix } from "#services/storage/tree/records";
-import { segmentOf } from "#services/storage/tree/shape";
 import { Writer } from "#services/storage/writer";
+import { storedRows } from "#simulation/stored-rows";
 import { type BatchParts, makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { flip, Trace, tracedMemory } from "./trace.ts";
 
-/** The rigs keep values of 100 bytes or more in the log. */
+/** In the rigs, a value of 100 bytes or more is large. */
 export const large = "v".repeat(1000);
 
-/** The keys of `MemoryDisk.records` for the ensemble `a`. */
-export const names = {
-  object: (key: string) => objectKeyOf("a", key).toString("latin1"),
-  segment: (key: string) => segmentKey(treePrefix(segmentKind, "a"), segmentOf(key)).toString("latin1"),
-  topPage: nodeKey(treePrefix(nodeKind, "a"), 0, 0).toString("latin1"),
-};
+/** The keys of `MemoryDisk.records` for the five shards of a stripe. */
+export const shardsOf = (stripe: Buffer = checkpointName): string[] =>
+  [0, 1, 2, 3, 4].map((shard) => shardKey(shard, stripe).toString("latin1"));
+
+/** Puts a stripe beyond repair. The default is the checkpoint. */
+export function loseStripe({ records }: MemoryDisk, stripe?: Buffer): void {
+  for (const name of shardsOf(stripe)) records.delete(name);
+}
+
+/** The newest row of a key in the stored index. */
+export const storedRow = ({ records }: MemoryDisk, key: string, ensemble = "a") =>
+  storedRows(records).get(ensemble)?.get(key) ?? expect.unreachable(`${key} is not in the stored index`);
+
+/** Flips a bit in the log, in the last occurrence of `text`. */
+export function spoilText({ files }: MemoryDisk, text: string): void {
+  const logs = [...files].filter(([path]) => path.endsWith(".wal")).map(([, { content }]) => content);
+  const content = logs.findLast((one) => one.includes(text)) ?? expect.unreachable(text);
+  flip(content, content.lastIndexOf(text));
+}
 
 export function spoil({ records }: MemoryDisk, name: string, at = -1): void {
   records.set(name, flip(Buffer.from(records.get(name) ?? expect.unreachable(name)), at));
@@ -111,9 +125,9 @@ export class StoreRig {
     return shown(this.store.read("a", key));
   }
 
-  /** Waits for the background work. A release queues behind it, and behind the checkpoints, which start more of it. */
-  async idle(): Promise<void> {
-    for (let round = 0; round < 3; round += 1) await this.store.release("unused", false);
+  /** Waits until the background work has ended. */
+  idle(): Promise<void> {
+    return this.trace.idle();
   }
 
   file(name: string): Buffer {
@@ -130,23 +144,27 @@ export class StoreRig {
 }
 
 /** A writer on an empty log, whose first file has the number 1. It takes checkpoints only on demand. */
-export async function writerRig(cacheBytes = 0) {
+export async function writerRig(cacheBytes = 0, space?: DiskSpace) {
   const disk = await tracedMemory();
-  const log = new Log(disk.files, "memory");
-  const contents = new Contents(disk.trace.database(disk.db), log.readValue, cacheBytes);
+  const log = new Log(disk.files, "memory/log");
+  const contents = new Contents(disk.trace.database(disk.db), log.read, cacheBytes);
   const tuning = { checkpointBytes: 2 ** 30, largeValueBytes: 100, cacheBytes };
   const told: string[] = [];
   const ports = { failed: (error: unknown) => told.push(String(error)), checkpointed: () => told.push("checkpoint") };
-  const writer = new Writer({ contents, log, tuning, ...ports }, { turn: 0, chain: 0 }, new Map());
+  const stored = new StoredIndex(contents, tuning, undefined, false, space);
+  const writer = new Writer({ contents, log, stored, tuning, ...ports }, { turn: 0, chain: 0 });
+  await writer.inLogOrder(log.roll(writer.position));
   await writer.checkpoint();
   told.length = 0;
   let seq = 0;
-  const write = (parts: BatchParts) => writer.inLogOrder(writer.append({ dropped: [], ...makeBatch(parts) }));
+  const write = (parts: BatchParts) => writer.inLogOrder(writer.append(makeBatch(parts)));
   const put = (values: Record<string, string | null>, ensemble = "a") =>
     write({ objects: Object.entries(values).map(([key, value]) => [ensemble, makeObject(key, value, 1, ++seq)]) });
   const remove = (...keys: string[]) => write({ removed: keys.map((key) => ["a", key]) });
   const read = (key: string) => shown(contents.read("a", key));
-  return { ...disk, log, contents, tuning, told, writer, write, put, remove, read };
+  /** Ends the newest log file, and takes a checkpoint. */
+  const endFile = () => Promise.all([writer.roll(), writer.checkpoint()]);
+  return { ...disk, log, contents, stored, tuning, told, writer, write, put, remove, read, endFile };
 }
 
 /** `count` keys with one value. */

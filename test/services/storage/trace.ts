@@ -32,6 +32,11 @@ export class Trace {
     return this.steps.splice(0);
   }
 
+  /** Resolves when no step has run for two turns of the event loop. Code on a disk in memory then has nothing left to do. */
+  async idle(): Promise<void> {
+    for (let quiet = 0; quiet < 2; quiet = this.#running > 0 ? 0 : quiet + 1) await setImmediate();
+  }
+
   failAt(pattern: RegExp, error: Error = new Error("the disk has failed")): void {
     this.before = (step) => (pattern.test(step) ? Promise.reject(error) : undefined);
   }
@@ -87,12 +92,12 @@ export class Trace {
     this.handles += 1;
     return {
       get: (key) => real.get(key),
-      scan: (range) => real.scan(range),
+      scan: (range, values) => real.scan(range, values),
       batch: () => {
         const batch = real.batch();
         return { ...batch, write: () => this.step("batch", () => batch.write()) };
       },
-      compact: (range) => this.step(`compact ${range.gte.toString("latin1", 0, 1)}`, () => real.compact(range)),
+      compact: (range) => this.step(`compact ${range.gte.toString("latin1", 0, 2)}`, () => real.compact(range)),
       compactAll: (limits) => this.step("compact all", () => limits.isWanted()),
       pause: () => this.step("pause", () => real.pause()),
       flush: () => this.step("flush", () => real.flush?.()),
