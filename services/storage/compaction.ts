@@ -114,7 +114,7 @@ export class Compaction {
     const files = new Set(chosen.map(({ file }) => file));
     for (const file of files) this.#tried.add(file);
     const damaged = new Set<EnsembleName>();
-    const walk = { indexes: [...contents.ensembles.values()], files, checksContent: false, check };
+    const walk = { indexes: [...contents.ensembles.values()], files, check };
     this.#isBehind = isBehind;
     try {
       for await (const step of walkLog(contents, walk)) {

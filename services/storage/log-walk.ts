@@ -5,14 +5,7 @@ import type { Contents } from "./contents.ts";
 import type { EnsembleIndex } from "./index/ensemble-index.ts";
 import { fileAt, offsetAt } from "./index/row.ts";
 import type { Row } from "./index/rows.ts";
-import {
-  decodeObject,
-  decodeVerified,
-  isIntactRecord,
-  type RecordPlace,
-  uncheckedPlaceIn,
-  verifyObject,
-} from "./objects/object-codec.ts";
+import { isIntactRecord, type RecordPlace, uncheckedPlaceIn, verifyObject } from "./objects/object-codec.ts";
 
 /** A step reads about this many bytes of records and values, which takes a few milliseconds. */
 const stepBytes = 256 * 1024;
@@ -38,8 +31,6 @@ export interface Walk {
   readonly indexes: readonly EnsembleIndex[];
   /** Limits the walk to these log files. */
   readonly files?: ReadonlySet<number>;
-  /** False relies on the checksum of a record for the value inside it, and saves its content hash. */
-  readonly checksContent: boolean;
   /** Called after each pause. It may throw, to end the walk. */
   check(): void;
 }
@@ -95,13 +86,6 @@ async function readStep({ db, reads }: Contents, walk: Walk, step: readonly Loca
   const values = await reads.readAll(valuePlaces);
   walk.check();
   return step.map(({ index, row, entry, place }, at) => {
-    const decode = walk.checksContent || place.isLarge ? decodeVerified : decodeObject;
-    return {
-      index,
-      row,
-      entry,
-      place,
-      read: verifyObject(index.ensemble, entry, records[at], () => values[at], decode),
-    };
+    return { index, row, entry, place, read: verifyObject(index.ensemble, entry, records[at], () => values[at]) };
   });
 }

@@ -88,7 +88,7 @@ export async function recover(source: Source, isThorough = source.lost !== undef
 const incomplete = (cause: string): string =>
   `${cause}; the index was rebuilt from the log, and may lack keys or have deleted ones`;
 
-/** Loads all chunks that can be read. `lost` describes the first one that cannot. */
+/** Loads all chunks that can be read. `lost` describes the first damage that is beyond repair. */
 async function load(
   contents: Contents,
   checkpoint: Checkpoint | undefined,
@@ -108,7 +108,8 @@ async function load(
     if (stripe?.isRestored === true) restored.push(`${what}; its parity has restored it`);
     await contents.db.pause();
   }
-  for (const index of contents.ensembles.values()) index.loaded();
+  for (const index of contents.ensembles.values())
+    if (!index.loaded()) lost ??= `a key of ${index.ensemble} is damaged in the stored index`;
   return { restored, lost };
 }
 

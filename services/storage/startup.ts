@@ -3,7 +3,7 @@ import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { OpenReport } from "#machines/protocol/ports";
 import type { Contents } from "./contents.ts";
-import { clearRanges } from "./database/database.ts";
+import { clearRanges, type Database, hasRecords } from "./database/database.ts";
 import type { Disk, OpenedDatabase } from "./disk/disk.ts";
 import { checkRoomForMigration, completeMigration, copyOldStore } from "./format-5/migrate.ts";
 import { hasOldObjects } from "./format-5/old-store.ts";
@@ -14,6 +14,7 @@ import { MetadataFile, metadataFileNames } from "./metadata/metadata-file.ts";
 import { PeerRecords } from "./metadata/peer-records.ts";
 import { formatOf, formats } from "./metadata/record-codec.ts";
 import { type Losses, recover, type Recovered } from "./recovery.ts";
+import { chunksFrom } from "./snapshot/chunks.ts";
 import { StoredIndex } from "./snapshot/stored-index.ts";
 import { allStripes } from "./snapshot/stripes.ts";
 import type { StorageOptions, Tuning } from "./storage-options.ts";
@@ -62,7 +63,8 @@ export async function start(startup: Startup): Promise<Started> {
   // The file goes before the database is opened. If damage that was not checked for then crashes the process, the next start checks everything.
   const wasClosed = (await files.list(dir)).includes(closedName);
   await files.remove(`${dir}/${closedName}`);
-  const opened = await disk.openDatabase(blob !== undefined, wasClosed);
+  // A migration deletes the old records, so their files must be verified before it reads them.
+  const opened = await disk.openDatabase(blob !== undefined, wasClosed && format === formats.current);
   const { db, lost } = opened;
   onClose(() => db.close());
   if (lost !== undefined) onEvent?.({ type: "salvaged", what: `${lost}; its other records were saved` });
@@ -86,7 +88,7 @@ export async function start(startup: Startup): Promise<Started> {
   onClose(() => log.close());
   const recovered = await recover({ ...opened, files, log, mark, wasClosed, cacheBytes: tuning.cacheBytes, clock });
   const { contents, checkpoint, tail } = recovered;
-  if (blob === undefined && (tail.last.turn > 0 || lost !== undefined || (await hasOldObjects(db))))
+  if (blob === undefined && (tail.last.turn > 0 || lost !== undefined || (await hasObjects(db))))
     throw lostPromisesError(dir);
   // Revoked trust must be durable before a checkpoint hides the loss. But the first metadata must follow the first
   // checkpoint, because a start takes its absence for a loss.
@@ -94,7 +96,7 @@ export async function start(startup: Startup): Promise<Started> {
   // After a loss, a new chain begins above every turn that was ever written.
   const isWhole = blob === undefined || recovered.problem === undefined;
   const position = isWhole ? tail.last : { turn: highestTurn(tail.last, mark, peers) + 1, chain: 0 };
-  const stored = new StoredIndex(contents, tuning, checkpoint, recovered.isLoaded);
+  const stored = new StoredIndex(contents, tuning, checkpoint, recovered.isLoaded, startup.space);
   const writer = new Writer({ ...startup, contents, log, stored }, position);
   if (checkpoint !== undefined && wasClosed && isWhole && tail.isEmpty && recovered.isLoaded)
     await log.resume(checkpoint.offset);
@@ -115,6 +117,13 @@ export async function start(startup: Startup): Promise<Started> {
     report: { fresh: blob === undefined, distrusted },
     damaged: lost === undefined ? damaged : new Set(contents.ensembles.keys()),
   };
+}
+
+/** Whether the database has a chunk of an index, or an object of an earlier format. */
+async function hasObjects(db: Database): Promise<boolean> {
+  for (const range of [...chunksFrom("base", 0), ...chunksFrom("delta", 0)])
+    if (await hasRecords(db, range)) return true;
+  return hasOldObjects(db);
 }
 
 function highestTurn(last: ChainPosition, mark: Mark | undefined, peers: PeerRecords): number {

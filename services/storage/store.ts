@@ -197,12 +197,13 @@ export class Store implements Storage {
   /** Verifies what a start leaves out: the database's files, the parity of the stored index, and all objects. */
   async scrub(): Promise<void> {
     const opened = this.#requireOpen();
-    const { contents, stored, upkeep } = opened;
+    const { contents, stored, upkeep, writer } = opened;
     await this.#checkFiles(opened);
-    this.#requireStill(opened);
     const { firstChunks } = stored;
     const isReplaced = (): boolean => this.#opened !== opened || stored.firstChunks !== firstChunks;
-    const [chunk] = await findDamagedChunks(contents.db, isReplaced);
+    const [chunk] = await writer.betweenCheckpoints(() =>
+      findDamagedChunks(this.#requireStill(opened).contents.db, isReplaced),
+    );
     if (chunk !== undefined && !isReplaced()) {
       this.#options.onEvent?.({
         type: "indexRestored",
@@ -284,7 +285,7 @@ export class Store implements Storage {
   async #findDamaged(opened: Opened, indexes: readonly EnsembleIndex[]): Promise<Map<EnsembleName, string[]>> {
     const damaged = new Map<EnsembleName, string[]>();
     const check = (): void => void this.#requireStill(opened);
-    for await (const step of walkLog(opened.contents, { indexes, checksContent: true, check }))
+    for await (const step of walkLog(opened.contents, { indexes, check }))
       for (const { index, entry, read } of step) {
         if (read.kind !== "damaged") continue;
         // The key may have been written or moved during the walk, so a second read decides.

@@ -32,7 +32,8 @@ export class Upkeep {
     this.#isDue = true;
     this.#run(async () => {
       this.#isDue = false;
-      await this.#compaction.round();
+      // A full disk may have no room for a round. `reclaim` compacts it in steps that fit.
+      if (space?.isFull !== true) await this.#compaction.round();
       if (stored.isPending) await writer.checkpoint();
       else if (stored.uncompactedBytes > tuning.checkpointBytes / 2) await this.#compactChunks();
     }).catch((error: unknown) => (this.#isStopped ? undefined : this.#ports.failed(error)));
@@ -78,7 +79,7 @@ export class Upkeep {
   /** Replaces the stored index by a new snapshot, if that frees space. */
   async #packIndex(): Promise<void> {
     const { writer, stored } = this.#ports;
-    if (!stored.hasGarbage) return;
+    if (!stored.hasGarbage || !stored.hasRoom) return;
     if (!stored.isPending) stored.renew();
     await writer.completeSnapshot(this.#check);
     await this.#compactChunks();

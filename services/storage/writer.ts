@@ -112,6 +112,11 @@ export class Writer {
     }
   }
 
+  /** Calls `read` while no checkpoint is being written, so that its first, synchronous part sees all records of one. */
+  betweenCheckpoints<T>(read: () => Promise<T>): Promise<T> {
+    return this.#databaseQueue.then(read);
+  }
+
   /** Takes the final checkpoint, so that the next start replays nothing. No batch may follow. */
   finish(): Promise<void> {
     this.#isFinished = true;

@@ -14,13 +14,14 @@ import { putEntryBytes } from "../log/frame.ts";
 import type { RecordPlace } from "../objects/object-codec.ts";
 import { isHashAt, zeroHash } from "../tree/hashes.ts";
 import { InnerPages } from "../tree/inner-pages.ts";
-import { parentOf, segmentOf } from "../tree/shape.ts";
+import { parentOf, segmentOf, segmentOfBytes } from "../tree/shape.ts";
 import {
   changedFlag,
   copyWords,
   fileAt,
   flagsAt,
   hasFlag,
+  keyAt,
   largeFlag,
   offsetAt,
   placeIn,
@@ -232,10 +233,18 @@ export class EnsembleIndex {
     this.#set(this.table.find(view, at), view, at);
   }
 
-  /** Called after the last row of a snapshot was loaded. */
-  loaded(): void {
-    const touch = (_: Row, view: DataView, at: number): void => this.pages.touch(parentOf(segmentIn(view, at)));
-    for (let page = 0; page < this.rows.pages; page++) this.rows.visitPage(page, touch);
+  /**
+   * Called after the last row of a snapshot was loaded.
+   * @returns false if a key does not belong to the segment of its row. It was then changed in memory, before the checksum of its chunk was computed.
+   */
+  loaded(): boolean {
+    let isSound = true;
+    const visit = (row: Row, view: DataView, at: number): void => {
+      this.pages.touch(parentOf(segmentIn(view, at)));
+      isSound &&= segmentOfBytes(this.rows.bytes(row), at + keyAt, tailIn(view, at)) === segmentIn(view, at);
+    };
+    for (let page = 0; page < this.rows.pages; page++) this.rows.visitPage(page, visit);
+    return isSound;
   }
 
   // ---------------------------------------------------------------------------------------------------------- private

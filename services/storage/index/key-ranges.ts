@@ -25,7 +25,9 @@ export function selectRows({ rows, sorted }: EnsembleIndex, scan: KeyScan): { se
     const isTombstone = isTombstoneIn(view, offsetOf(row));
     if (++examined > maxExamined) return { selected, last };
     if (!isTombstone || epochIn(view, offsetOf(row)) < settledEpoch) {
-      if (live >= limit || bytes > maxBytes || selected.length === maxSelected) return { selected, last };
+      // The first row is always passed, because the caller takes a `last` of 0 for the end of the range.
+      const isEnough = live >= limit || bytes > maxBytes || selected.length === maxSelected;
+      if (isEnough && last !== 0) return { selected, last };
       selected.push(row);
       live += isTombstone ? 0 : 1;
       bytes += view.getUint32(offsetOf(row) + valueBytesAt, true);

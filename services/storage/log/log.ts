@@ -76,10 +76,13 @@ export class Log {
    */
   roll(position: ChainPosition, after = 0): LogStep {
     const file = Math.max(this.end.file, after) + 1;
-    if (this.end.file > 0) this.sizes.set(this.end.file, this.end.offset);
+    const left = this.end;
+    if (left.file > 0) this.sizes.set(left.file, left.offset);
     this.end = { file, offset: headerBytes };
     return async () => {
       invariant(!this.#paths.has(file), "a new log file replaces no other");
+      // The zeros after the frames are garbage too.
+      if (this.#allocated > left.offset) this.sizes.set(left.file, this.#allocated);
       await this.#closeNewest();
       this.#paths.set(file, this.pathOf(file));
       this.#handle = await this.#files.open(this.pathOf(file));

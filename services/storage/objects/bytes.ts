@@ -9,12 +9,11 @@ const shortLength = 64;
 
 const crcTable = Int32Array.from({ length: 256 }, (_, byte) => ~crc32(Uint8Array.of(byte), 0xff_ff_ff_ff));
 
-/** Equivalent to `crc32` of node:zlib, for the bytes from `start` on. `before` is the CRC to continue from. */
-export function crcOfBytes(bytes: Uint8Array, start = 0, before = 0): number {
-  if (bytes.length - start > shortLength) return crc32(start === 0 ? bytes : viewOf(bytes, start), before);
+/** Equivalent to `crc32` of node:zlib, for `bytes[start, end)`. `before` is the CRC to continue from. */
+export function crcOfBytes(bytes: Uint8Array, start = 0, before = 0, end = bytes.length): number {
+  if (end - start > shortLength) return crc32(end - start === bytes.length ? bytes : viewOf(bytes, start, end), before);
   let crc = ~before;
-  for (let at = start; at < bytes.length; at++)
-    crc = (crcTable[(crc ^ (bytes[at] as number)) & 255] as number) ^ (crc >>> 8);
+  for (let at = start; at < end; at++) crc = (crcTable[(crc ^ (bytes[at] as number)) & 255] as number) ^ (crc >>> 8);
   return ~crc >>> 0;
 }
 

@@ -198,19 +198,15 @@ export function decodeVerified(
 
 const damaged = (what: string): ReadResult => ({ kind: "damaged", what });
 
-/**
- * Decodes and verifies a record, and checks that its ballot and hash match the index's `entry`.
- * @param decode `decodeObject` leaves out the content hash.
- */
+/** Decodes and verifies a record, and checks that its ballot and hash match the index's `entry`. */
 export function verifyObject(
   ensemble: EnsembleName,
   entry: LeafEntry,
   record: Buffer | undefined,
   readValue?: ReadValue,
-  decode = decodeVerified,
 ): ReadResult {
   if (record === undefined) return damaged("the object is missing from the store");
-  const decoded = decode(ensemble, entry.key, record, readValue);
+  const decoded = decodeVerified(ensemble, entry.key, record, readValue);
   if (!decoded.ok) return damaged(decoded.what);
   const object = decoded.value;
   if (sameBallot(object.ballot, entry.ballot) && sameHash(object.hash, entry.hash)) return { kind: "found", object };

@@ -33,6 +33,11 @@ export function chunksBefore(kind: ChunkKind, end: number): Range[] {
   return end === 0 ? [] : shardRanges({ gte: chunkName(kind, 0), lt: chunkName(kind, end) });
 }
 
+/** Returns the database's ranges for the chunks from the number `first` on. */
+export function chunksFrom(kind: ChunkKind, first: number): Range[] {
+  return shardRanges({ gte: chunkName(kind, first), lt: chunkName(kind, 2 ** 48 - 1) });
+}
+
 const buffer = Buffer.alloc(chunkBytes);
 const bufferView = new DataView(buffer.buffer, buffer.byteOffset, chunkBytes);
 

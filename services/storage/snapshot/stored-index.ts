@@ -10,9 +10,10 @@ import type { Contents } from "../contents.ts";
 import { clearRanges, type Range } from "../database/database.ts";
 import type { EnsembleIndex } from "../index/ensemble-index.ts";
 import type { ChainPosition, LogPlace } from "../log/frame.ts";
+import type { DiskSpace } from "../space/disk-space.ts";
 import type { Tuning } from "../storage-options.ts";
 import { type Checkpoint, putCheckpoint } from "./checkpoint.ts";
-import { type ChunkKind, type ChunkList, chunkName, ChunkPacker, chunksBefore } from "./chunks.ts";
+import { type ChunkKind, type ChunkList, chunkName, ChunkPacker, chunksBefore, chunksFrom } from "./chunks.ts";
 import { putStripe, stripeFactor } from "./stripes.ts";
 
 type Lists = Record<ChunkKind, ChunkList>;
@@ -47,17 +48,23 @@ export class StoredIndex {
   uncompactedBytes = 0;
   readonly #contents: Contents;
   readonly #tuning: Tuning;
+  readonly #space: DiskSpace | undefined;
+  /** The chunks as of the last cut. */
   #lists: Lists;
+  /** The chunks of the last durable checkpoint, which a start would load. */
+  #durable: Lists;
   /** Whether `#lists` and the changes since give the indexes in memory. */
   #isCurrent: boolean;
   #next: NextSnapshot | undefined;
   #isWanted: boolean;
 
   /** @param isCurrent false if the indexes were not loaded from `stored`. No checkpoint is written before a new snapshot then. */
-  constructor(contents: Contents, tuning: Tuning, stored: Lists | undefined, isCurrent: boolean) {
+  constructor(contents: Contents, tuning: Tuning, stored: Lists | undefined, isCurrent: boolean, space?: DiskSpace) {
     this.#contents = contents;
     this.#tuning = tuning;
     this.#lists = { base: stored?.base ?? noChunks, delta: stored?.delta ?? noChunks };
+    this.#durable = { ...this.#lists };
+    this.#space = space;
     this.#isCurrent = isCurrent;
     this.#isWanted = !isCurrent;
   }
@@ -69,7 +76,7 @@ export class StoredIndex {
 
   /** The first chunk of each kind that is in use. */
   get firstChunks(): string {
-    return `${this.#lists.base.first} ${this.#lists.delta.first}`;
+    return `${this.#durable.base.first} ${this.#durable.delta.first}`;
   }
 
   /** Whether a new snapshot would free more than an eighth of the space that it takes. */
@@ -84,9 +91,14 @@ export class StoredIndex {
     return stripeFactor * Math.max(0, this.#contents.rowBytes - written);
   }
 
+  /** Whether a new snapshot fits on the disk. Otherwise it would fail the store, and do so again after each start. */
+  get hasRoom(): boolean {
+    return stripeFactor * this.#contents.rowBytes <= (this.#space?.size?.freeBytes ?? Infinity);
+  }
+
   /** The ranges of the database that hold no chunk in use. */
   get obsoleteRanges(): Range[] {
-    return [...chunksBefore("base", this.#lists.base.first), ...chunksBefore("delta", this.#lists.delta.first)];
+    return [...chunksBefore("base", this.#durable.base.first), ...chunksBefore("delta", this.#durable.delta.first)];
   }
 
   /** Asks for a snapshot that begins after this call. */
@@ -103,7 +115,7 @@ export class StoredIndex {
     name("delta", this.#lists.delta, deltas);
     this.#lists.delta = extended(this.#lists.delta, deltas);
     if (this.#next !== undefined) this.#next.delta = extended(this.#next.delta, deltas);
-    else if (this.#isWanted || this.#isDue()) this.#begin();
+    else if (this.#isWanted || (this.#isDue() && this.hasRoom)) this.#begin();
     const next = this.#next;
     let replacedBytes: number | undefined;
     if (next !== undefined) {
@@ -130,9 +142,11 @@ export class StoredIndex {
     }
     if (checkpoint !== undefined) putCheckpoint(batch, checkpoint);
     await batch.write();
+    this.#durable = checkpoint ?? this.#durable;
     if (replacedBytes === undefined) return;
     this.uncompactedBytes += replacedBytes;
-    await clearRanges(db, this.obsoleteRanges);
+    // A snapshot that a stop has interrupted may have been longer than this one.
+    await clearRanges(db, [...this.obsoleteRanges, ...chunksFrom("base", this.#durable.base.end)]);
   }
 
   #takeChanges(): Buffer[] {

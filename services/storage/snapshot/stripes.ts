@@ -3,7 +3,8 @@
  * be lost, damaged or outdated. The shard's number is the first byte of its key, so the five lie far apart in the
  * database's files.
  *
- * The shards together hold a CRC-32 over name and content, the content's length (32 bits each), the content, and zeros.
+ * The shards together hold a CRC-32 over name and content, the content's length (32 bits each), the content, zeros,
+ * and the CRC again. So two versions of a stripe differ in two shards, and one outdated shard cannot bring an old one back.
  */
 import { crc32 } from "node:zlib";
 import type { Database, DatabaseBatch, Range } from "../database/database.ts";
@@ -12,6 +13,7 @@ import { contentAt, encodeRecord } from "../database/records.ts";
 const dataShards = 4;
 const shards = [0, 1, 2, 3, 4] as const;
 const headBytes = 8;
+const crcBytes = 4;
 /** The size of a stripe's records, relative to its content. */
 export const stripeFactor = shards.length / dataShards;
 
@@ -27,12 +29,13 @@ export function shardRanges({ gte, lt }: Range): Range[] {
 export const allStripes: Range = { gte: Buffer.of(0x30), lt: Buffer.of(0x30 + shards.length) };
 
 function encodeStripe(name: Buffer, content: Uint8Array): [key: Buffer, record: Buffer][] {
-  const shardWords = Math.ceil((headBytes + content.length) / (4 * dataShards));
+  const shardWords = Math.ceil((headBytes + content.length + crcBytes) / (4 * dataShards));
   const words = new Int32Array(shards.length * shardWords);
   const bytes = Buffer.from(words.buffer);
   bytes.writeUInt32BE(crc32(content, crc32(name)), 0);
   bytes.writeUInt32BE(content.length, 4);
   bytes.set(content, headBytes);
+  words[dataShards * shardWords - 1] = words[0] as number;
   for (let shard = 0; shard < dataShards; shard++)
     for (let from = shard * shardWords, to = dataShards * shardWords; to < words.length; from++, to++)
       words[to] = (words[to] as number) ^ (words[from] as number);
@@ -80,6 +83,7 @@ export function isIntactStripe(db: Database, name: Buffer): boolean {
 function contentOf(name: Buffer, data: readonly Buffer[]): Buffer | undefined {
   const bytes = Buffer.concat(data);
   if (bytes.length < headBytes || headBytes + bytes.readUInt32BE(4) > bytes.length) return undefined;
+  if (bytes.readUInt32BE(0) !== bytes.readUInt32BE(bytes.length - crcBytes)) return undefined;
   const content = bytes.subarray(headBytes, headBytes + bytes.readUInt32BE(4));
   return bytes.readUInt32BE(0) === crc32(content, crc32(name)) ? content : undefined;
 }

@@ -1,6 +1,6 @@
 /** Maps keys to segments, and numbers the pages of a tree. */
 import { treeWidth } from "#machines/protocol/consensus/tree";
-import { crcOfText } from "../objects/bytes.ts";
+import { crcOfBytes, crcOfText } from "../objects/bytes.ts";
 
 /** The number of bits of a key's CRC-32 that select its segment. */
 const segmentBits = 20;
@@ -10,6 +10,11 @@ const segmentBits = 20;
  */
 export function segmentOf(key: string): number {
   return crcOfText(key) >>> (32 - segmentBits);
+}
+
+/** Like `segmentOf`, for the key in `bytes[start, end)`. */
+export function segmentOfBytes(bytes: Uint8Array, start: number, end: number): number {
+  return crcOfBytes(bytes, start, 0, end) >>> (32 - segmentBits);
 }
 
 /** The page number of the first page of each level. Pages are numbered consecutively, from the top level down. */
