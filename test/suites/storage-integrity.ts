@@ -53,7 +53,11 @@ export function integritySuite(name: string, makeHarness: () => StorageHarness):
         await harness.damage("demo", "k", "object", { at, mask: 1 << (at % 8) });
       }
       store = await opened();
-      expect([reads(store), await store.verify("demo"), store.record("demo/n1")?.trusted]).toEqual([whole, sound, true]);
+      expect([reads(store), await store.verify("demo"), store.record("demo/n1")?.trusted]).toEqual([
+        whole,
+        sound,
+        true,
+      ]);
     });
 
     it("takes a key whose object is gone as damaged, never as absent", async () => {
@@ -99,19 +103,22 @@ export function integritySuite(name: string, makeHarness: () => StorageHarness):
       expect(reads(await opened())).toEqual(whole.with(0, "damaged"));
     });
 
-    it.each(["drop", { at: 12, mask: 2 }] as const)("takes the peer's trust, once, without a checkpoint (%j)", async (how) => {
-      let store = await opened();
-      await store.persist(twoKeys);
-      await harness.kill(store);
-      await harness.damage("demo", "k", { of: "checkpoint", shards: [1, 3] }, how);
-      for (const reason of [expect.stringContaining("no checkpoint"), undefined]) {
-        store = harness.store();
-        open.push(store);
-        expect((await store.open()).distrusted.get("demo/n1")).toEqual(reason);
-        expect([reads(store), store.record("demo/n1")?.trusted]).toEqual([whole, false]);
+    it.each(["drop", { at: 12, mask: 2 }] as const)(
+      "takes the peer's trust, once, without a checkpoint (%j)",
+      async (how) => {
+        let store = await opened();
+        await store.persist(twoKeys);
         await harness.kill(store);
-      }
-    });
+        await harness.damage("demo", "k", { of: "checkpoint", shards: [1, 3] }, how);
+        for (const reason of [expect.stringContaining("no checkpoint"), undefined]) {
+          store = harness.store();
+          open.push(store);
+          expect((await store.open()).distrusted.get("demo/n1")).toEqual(reason);
+          expect([reads(store), store.record("demo/n1")?.trusted]).toEqual([whole, false]);
+          await harness.kill(store);
+        }
+      },
+    );
 
     it("keeps everything and all trust over kills and clean stops", async () => {
       let store = await opened();

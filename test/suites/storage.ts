@@ -184,7 +184,9 @@ export function storageSuite(name: string, makeHarness: () => StorageHarness): v
       await store.persist(makeBatch({ objects: [["demo", makeObject("a", "x", 1, 2)]] }));
       expect(store.pages("other", 0, [0])).toEqual(root);
       expect(store.pages("demo", 0, [0])).not.toEqual(root);
-      expect(store.segments("demo", [segmentOf("a")])).toMatchObject([{ index: segmentOf("a"), entries: [{ key: "a", ballot: { epoch: 1, seq: 2 } }] }]);
+      expect(store.segments("demo", [segmentOf("a")])).toMatchObject([
+        { index: segmentOf("a"), entries: [{ key: "a", ballot: { epoch: 1, seq: 2 } }] },
+      ]);
     });
 
     it("isolates ensembles whose names are prefixes of each other", async () => {

@@ -24,6 +24,7 @@ it("byte ranges are summed and copied as by Node.js", () => {
       (all, start, before) => {
         const bytes = all.subarray(2);
         expect(crcOfBytes(bytes, start, before)).toBe(crc32(bytes.subarray(start), before));
+        expect(crcOfBytes(bytes, start, before, bytes.length - 1)).toBe(crc32(bytes.subarray(start, -1), before));
         const target = new Uint8Array(bytes.length - start + 1);
         copyBytes(bytes, start, bytes.length - 1, target, 1);
         expect([...target]).toEqual([0, ...bytes.subarray(start, -1), 0]);

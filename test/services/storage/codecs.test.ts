@@ -70,7 +70,7 @@ describe("object records", () => {
 
   it("come back as they were", () => {
     for (const written of [object, makeObject("key", null), makeObject("key", "")]) {
-      const decoded = decodeObject(name, "key", encodeObject(name, written));
+      const decoded = decodeObject("demo", "key", encodeObject(name, written));
       expect(decoded.ok && contentHash("key", decoded.value.version, decoded.value.value)).toEqual(written.hash);
       expect(decoded.ok && decoded.value.ballot).toEqual(written.ballot);
     }
@@ -81,13 +81,17 @@ describe("object records", () => {
     for (let bit = 0; bit < record.length * 8; bit++) {
       const flipped = Buffer.from(record);
       flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-      expect(decodeObject(name, "key", flipped).ok).toBe(false);
+      expect(decodeObject("demo", "key", flipped).ok).toBe(false);
     }
     for (let length = 0; length < record.length; length++)
-      expect(decodeObject(name, "key", record.subarray(0, length)).ok).toBe(false);
-    for (const other of [objectKeyOf("demo", "kex"), objectKeyOf("demp", "key"), objectKeyOf("d", "emokey")])
-      expect(decodeObject(other, "key", record).ok).toBe(false);
-    expect(decodeObject(name, "key", Buffer.alloc(record.length)).ok).toBe(false);
+      expect(decodeObject("demo", "key", record.subarray(0, length)).ok).toBe(false);
+    for (const [ensemble, key] of [
+      ["demo", "kex"],
+      ["demp", "key"],
+      ["d", "emokey"],
+    ] as const)
+      expect(decodeObject(ensemble, key, record).ok).toBe(false);
+    expect(decodeObject("demo", "key", Buffer.alloc(record.length)).ok).toBe(false);
   });
 
   it("lie within the range of their ensemble and of no other", () => {

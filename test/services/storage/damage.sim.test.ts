@@ -1,6 +1,7 @@
 /** The sweeps and the large store of damage.test.ts. Source: PROTOCOL P8, P18. */
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { openLevel } from "#services/storage/leveldb/open";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
 import { flipByte, walFile } from "#test/support/damage";
 import { sized } from "#test/support/short-run";
@@ -17,6 +18,7 @@ import {
   useDirectory,
   valueOf,
 } from "./damaged-directory.ts";
+import { times } from "./trace.ts";
 
 useDirectory();
 
@@ -58,10 +60,10 @@ describe("a damaged directory", () => {
   it("finds a damaged table of a large store in the background, and salvages it at the next open", async () => {
     const store = make();
     await store.open();
-    for (let part = 0; part < 10; part += 1) {
-      const names = Array.from({ length: 1500 }, (_, n) => `${part} ${n}`);
-      await store.persist(makeBatch({ objects: names.map((key) => ["demo", makeObject(key, valueOf(key))]) }));
-    }
+    // The long keys make the stored index larger than what a start verifies at once.
+    const nameOf = (part: number, n: number) => `${part} ${n}`.padEnd(1000, ".");
+    for (let part = 0; part < 10; part += 1)
+      await store.persist(makeBatch({ objects: times(1500, (n) => ["demo", makeObject(nameOf(part, n), "v")]) }));
     await store.persist(makeBatch({ records: { "demo/n1": makeRecord(1) } }));
     await store.close();
     await compact(false);
@@ -70,64 +72,61 @@ describe("a damaged directory", () => {
     flipByte(table, readFileSync(table).indexOf("5 700....") + 6);
     const failures: unknown[] = [];
     await store.open({ damaged: () => undefined, failed: (error) => failures.push(error) });
-    expect(events).toEqual([]);
+    expect([events.filter(({ type }) => type !== "indexRestored"), shown(store.read("demo", nameOf(5, 700)))]).toEqual([
+      [],
+      "=v",
+    ]);
     await expect(store.scrub()).rejects.toMatchObject({ code: "CORRUPT" });
     expect(failures).toHaveLength(1);
     await store.close();
-    expect([(await store.open()).distrusted.size, store.hasDamage("demo")]).toEqual([0, true]);
-    expect((await store.verify("demo")).keys).toEqual(["5 700"]);
+    expect([(await store.open()).distrusted.size, events.some(({ type }) => type === "salvaged")]).toEqual([0, true]);
+    expect([await store.verify("demo"), store.size("demo")?.keys]).toEqual([[], 15_000]);
     await store.close();
   });
 
   it("leaves a few large tables to the scrub too, so that a start takes no longer for them", async () => {
-    const store = make();
-    await store.open();
-    for (let part = 0; part < 3; part += 1) {
-      const names = Array.from({ length: 4000 }, (_, n) => `${part} ${n}`);
-      await store.persist(makeBatch({ objects: names.map((key) => ["demo", makeObject(key, key.padEnd(1800, "."))]) }));
-    }
-    await store.close();
+    await fill(0, turns);
+    const level = await openLevel(`${dir}/objects`, false);
+    for (const part of [1, 2, 3]) await level.put(Buffer.from(`z${part}`), Buffer.alloc(6 * 2 ** 20, `filler ${part}`));
+    await level.close();
+    await compact(false);
     const tables = readdirSync(`${dir}/objects`).flatMap((name) =>
       name.endsWith(".ldb") ? `${dir}/objects/${name}` : [],
     );
     expect(tables.length).toBeLessThan(8);
-    const table = tables.find((path) => readFileSync(path).includes("1 700....")) ?? "";
-    flipByte(table, readFileSync(table).indexOf("1 700....") + 6);
+    const table = tables.find((path) => readFileSync(path).includes("filler 2")) ?? "";
+    flipByte(table, readFileSync(table).indexOf("filler 2") + 6);
+    const store = make();
     await store.open();
     expect(events).toEqual([]);
     await expect(store.scrub()).rejects.toMatchObject({ code: "CORRUPT" });
     await store.close();
   });
 
-  it.each(["after a clean stop", "after a kill"])(
-    "never calls a key absent that a damaged table held, unless it says that it lost something: %s",
-    async (stop) => {
-      await fill(0, turns);
-      // From the log into a table, whose index, filter and data any byte may hit.
-      await compact(stop === "after a kill");
-      const table = readdirSync(`${dir}/objects`).find((name) => name.endsWith(".ldb"));
-      const original = readFileSync(`${dir}/objects/${table}`);
-      const copy = `${root}/copy`;
-      const seen = { whole: 0, told: 0, damaged: 0 };
-      // Data blocks thinly, the last kilobyte (segments, turns, index, footer) closely.
-      for (let at = 0; at < original.length; at += at < original.length - 1200 ? 4999 : 41) {
-        rmSync(copy, { recursive: true, force: true });
-        cpSync(dir, copy, { recursive: true });
-        const bytes = Buffer.from(original);
-        bytes[at] = (bytes[at] ?? 0) ^ 0x41;
-        writeFileSync(`${copy}/objects/${table}`, bytes);
-        const store = make(copy);
-        const { distrusted } = await store.open();
-        const kinds = new Set(keys.map((key) => store.read("demo", key).kind));
-        for (const key of keys) {
-          const found = shown(store.read("demo", key));
-          expect(["absent", "damaged", `=${valueOf(key)}`], `byte ${at}`).toContain(found);
-        }
-        expect(kinds.has("absent") && distrusted.size === 0, `byte ${at}`).toBe(false);
-        seen[distrusted.size > 0 ? "told" : kinds.has("damaged") ? "damaged" : "whole"] += 1;
-        await store.close();
-      }
-      if (seen.told + seen.damaged <= 5) throw new Error(`too little was noticed: ${JSON.stringify(seen)}`);
-    },
-  );
+  it.each(["after a clean stop", "after a kill"])("loses no key through a damaged table: %s", async (stop) => {
+    await fill(0, turns);
+    // From the log into a table, whose index, filter and data any byte may hit.
+    await compact(stop === "after a kill");
+    const table = readdirSync(`${dir}/objects`).find((name) => name.endsWith(".ldb"));
+    const original = readFileSync(`${dir}/objects/${table}`);
+    const copy = `${root}/copy`;
+    let noticed = 0;
+    for (let at = 0; at < original.length; at += sized(41, 7)) {
+      rmSync(copy, { recursive: true, force: true });
+      cpSync(dir, copy, { recursive: true });
+      const bytes = Buffer.from(original);
+      bytes[at] = (bytes[at] ?? 0) ^ 0x41;
+      writeFileSync(`${copy}/objects/${table}`, bytes);
+      events.length = 0;
+      const store = make(copy);
+      const { distrusted } = await store.open();
+      const values = keys.map((key) => shown(store.read("demo", key)));
+      expect(values, `byte ${at}`).toEqual(keys.map((key) => `=${valueOf(key)}`));
+      // Only the loss of the table's index block or footer can take the checkpoint with it.
+      if (at < original.length - 400) expect(distrusted, `byte ${at}`).toEqual(new Map());
+      noticed += events.length > 0 ? 1 : 0;
+      await store.close();
+    }
+    expect(noticed).toBeGreaterThan(5);
+  });
 });

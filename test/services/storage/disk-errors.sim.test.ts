@@ -7,6 +7,7 @@ import type { Files, OpenFile } from "#services/storage/disk/files";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage } from "#services/node/open-stores";
 import { makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
+import { many, StoreRig } from "./rigs.ts";
 
 let directory: string;
 beforeEach(() => void (directory = mkdtempSync(join(tmpdir(), "quorate-disk-errors-"))));
@@ -27,7 +28,7 @@ function tricky(isBroken: () => boolean): Files {
     makeDirectory: guarded(nodeFiles.makeDirectory),
     list: guarded(nodeFiles.list),
     read: guarded(nodeFiles.read),
-    readAt: nodeFiles.readAt,
+    openReadable: nodeFiles.openReadable,
     size: guarded(nodeFiles.size),
     rename: guarded(nodeFiles.rename),
     remove: guarded(nodeFiles.remove),
@@ -93,4 +94,36 @@ it("of a single call, whichever it is: the next start finds all that was acknowl
     await store.close();
   }
   expect(acknowledged.length).toBeGreaterThan(3);
+});
+
+it("of a single step of a checkpoint, a snapshot or a compaction: it is reported, and nothing acknowledged is lost", async () => {
+  const failedSteps = new Set<string>();
+  for (let failing = 0; ; failing += 1) {
+    const rig = await StoreRig.with(many(70), { tuning: { checkpointBytes: 8000 } });
+    await rig.idle();
+    let steps = 0;
+    rig.trace.before = (step) =>
+      steps++ === failing && (failedSteps.add(step.split(" ")[0]!), Promise.reject(new Error("EIO")));
+    let acknowledged = "=v";
+    const write = async (value: string) => rig.put(many(60, value)).then(() => (acknowledged = `=${value}`));
+    for (const value of ["1", "2", "3"]) await write(value).then(() => rig.idle(), String);
+    await rig.idle();
+    if (steps <= failing) {
+      expect(rig.logFiles).not.toContain(1);
+      break;
+    }
+    expect([...rig.told, ...rig.events.map(({ what }) => what)], `step ${failing}`).toContain("Error: EIO");
+    expect([await rig.restart("close"), rig.read("k69"), await rig.store.verify("a")]).toEqual([[], "=v", []]);
+    expect([acknowledged, `=${(Number(acknowledged.slice(1)) || 0) + 1}`]).toContain(rig.read("k0"));
+  }
+  expect([...failedSteps].toSorted()).toEqual([
+    "batch",
+    "close",
+    "compact",
+    "open",
+    "pause",
+    "remove",
+    "sync",
+    "syncdir",
+  ]);
 });

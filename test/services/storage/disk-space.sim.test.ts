@@ -112,7 +112,6 @@ it.each([1000, 4000, 400_000])("frees the space of every third value of %i bytes
   );
   expect(before - usedBytes()).toBeGreaterThan(1_900_000);
   expect(store.read("e", "k1")).toMatchObject({ object: { value: { length: bytes } } });
-  expect(store.spill(new Uint8Array(1))).toBeNull();
   await store.close();
 });
 

@@ -35,7 +35,9 @@ function damageIn(
       for await (const [name, record] of eachRecord(db, allStripes)) records.set(name.toString("latin1"), record);
       const row = () => storedRows(records).get(ensemble)?.get(key) ?? expect.unreachable("nothing to damage");
       const changed = (record: Buffer): Buffer =>
-        change === "drop" ? record.fill(0) : record.fill((record[change.at] ?? 0) ^ change.mask, change.at, change.at + 1);
+        change === "drop"
+          ? record.fill(0)
+          : record.fill((record[change.at] ?? 0) ^ change.mask, change.at, change.at + 1);
       if (part === "object") {
         const { file, offset, length } = row().place;
         changeFile(logName(file), (content) => changed(content.subarray(offset, offset + length)));
@@ -61,17 +63,20 @@ export function inDirectory(backend: "level" | "lmdb", tuning: Partial<Tuning>):
   const lmdb = (location: string) => new LmdbLevel(location);
   return {
     store: (options) => openStorage({ dir, backend: backend === "lmdb" ? lmdb : backend, tuning, ...own, ...options }),
-    damage: damageIn(async (use) => {
-      const level = backend === "lmdb" ? lmdb(`${dir}/backend`) : await openLevel(`${dir}/objects`, false);
-      await level.open();
-      const length = await use(new LevelDatabase(level));
-      await level.close();
-      return length;
-    }, (name, change) => {
- const content = readFileSync(`${dir}/${name}`);
- change(content);
- writeFileSync(`${dir}/${name}`, content);
- }),
+    damage: damageIn(
+      async (use) => {
+        const level = backend === "lmdb" ? lmdb(`${dir}/backend`) : await openLevel(`${dir}/objects`, false);
+        await level.open();
+        const length = await use(new LevelDatabase(level));
+        await level.close();
+        return length;
+      },
+      (name, change) => {
+        const content = readFileSync(`${dir}/${name}`);
+        change(content);
+        writeFileSync(`${dir}/${name}`, content);
+      },
+    ),
     // Everything that was synced is in the files: what a copy shows now is what a kill would leave.
     kill: async (store) => {
       kills += 1;
@@ -87,13 +92,16 @@ export function inMemory(db: Database | undefined, tuning: Partial<Tuning>): Sto
   const disk = new MemoryDisk();
   return {
     store: (options) => openStorage({ dir: "", backend: "memory", memory: { disk, db }, tuning, ...own, ...options }),
-    damage: damageIn(async (use) => {
-      const attached = disk.attach(undefined, db);
-      const release = await attached.lock();
-      const length = await use((await attached.openDatabase(true, false)).db);
-      await release();
-      return length;
-    }, (name, change) => change(disk.files.get(`memory/${name}`)?.content ?? expect.unreachable(name))),
+    damage: damageIn(
+      async (use) => {
+        const attached = disk.attach(undefined, db);
+        const release = await attached.lock();
+        const length = await use((await attached.openDatabase(true, false)).db);
+        await release();
+        return length;
+      },
+      (name, change) => change(disk.files.get(`memory/${name}`)?.content ?? expect.unreachable(name)),
+    ),
     kill: async (store) => {
       disk.cutOff();
       await expect(store.close()).rejects.toMatchObject({ code: "CLOSED" });

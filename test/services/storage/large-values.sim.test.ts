@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import type { ScannedKey, StorageWatcher } from "#machines/protocol/ports";
+import type { StorageWatcher } from "#machines/protocol/ports";
 import { checkStore } from "#services/storage/check/store-check";
 import { openStorage } from "#services/node/open-stores";
 import type { Store } from "#services/storage/store";
@@ -92,15 +92,14 @@ it.each([
   expect([(await open(watcher)).distrusted.size, get("b")]).toEqual([0, "damaged"]);
   await store.scrub();
   expect([store.hasDamage("demo"), watcher.damaged.mock.calls]).toEqual([true, [["demo", expect.any(String)]]]);
-  expect((await store.verify("demo")).keys.toSorted()).toEqual(keys);
+  expect((await store.verify("demo")).toSorted()).toEqual(keys);
 });
 
-it("a scan gives their keys and ballots without reading them, in both directions", async () => {
+it("a scan gives their keys without reading them, in both directions", async () => {
   await Promise.all(Array.from("abcdefghi", (key) => put(key, key)));
   const scan = async (start: string, end: string, reverse: boolean) => {
-    const found: ScannedKey[] = [];
-    await store.scan("demo", { start, end, reverse }, (one) => found.push(one) < 7);
-    expect(found.filter(({ object, ballot }) => object !== undefined || ballot.epoch === 0)).toEqual([]);
+    const { keys: found } = await store.scan("demo", { start, end, reverse, limit: 7, maxBytes: 1e6, settledEpoch: 0 });
+    expect(found.filter(({ object }) => object !== undefined)).toEqual([]);
     return found.map(({ key }) => key).join("");
   };
   expect([await scan("a", "z", false), await scan("b", "e", true)]).toEqual(["abcdefg", "dcb"]);

@@ -1,14 +1,20 @@
-/** Power cuts and failed syncs at any moment of a commit, a checkpoint, a compaction and a start. Source: docs/internals/STORAGE.md. */
+/** Power cuts and failed syncs at any moment of a commit, a checkpoint, a snapshot, a compaction and a start. Source: docs/internals/STORAGE.md. */
 import { expect, it, vi } from "vitest";
 import { Log } from "#services/storage/log/log";
+import { readCheckpoint } from "#services/storage/snapshot/checkpoint";
+import { chunkName } from "#services/storage/snapshot/chunks";
+import { StoredIndex } from "#services/storage/snapshot/stored-index";
 import { ProcessClock, VirtualTime } from "#simulation/clock";
 import { calmDisk, SimulatedDisk } from "#simulation/disk";
 import { SeededRandom } from "#simulation/random";
 import { SimulatedStorage } from "#simulation/storage";
 import { makeBatch, makeObject, makeRecord, shown, sound } from "#test/suites/storage-parts";
 import { sized } from "#test/support/short-run";
+import { shardsOf } from "./rigs.ts";
 
 const keys = Array.from({ length: 24 }, (_, n) => `k${n}`);
+/** These keys are written once. Their rows give a snapshot several slices. */
+const cold = Array.from({ length: 60 }, (_, n) => makeObject(`cold ${n} `.padEnd(150, "."), "c"));
 const tuning = { checkpointBytes: 6000, largeValueBytes: 100, cacheBytes: 0 };
 
 /** Writes until the disk stops answering. `possible` has, for each key, its acknowledged value and those of later commits. */
@@ -52,7 +58,9 @@ async function run(seed: number, seen: Record<string, number>): Promise<void> {
         if (!possible.get(key)!.includes(value)) found.push(`${key} is ${value.trim()}`);
         possible.set(key, [value]);
       }
+      if (isSettled) found.push(...cold.filter(({ key }) => shown(store.read("demo", key)) !== "=c"));
       if (start === 12) return void found.push(await store.verify("demo"));
+      if (!isSettled) await store.persist(makeBatch({ objects: cold.map((object) => ["demo", object]) }));
       await store.persist(makeBatch({ records: { "demo/n1": makeRecord(1) } }));
       isSettled = true;
       return write(store, random, possible, count);
@@ -60,29 +68,42 @@ async function run(seed: number, seen: Record<string, number>): Promise<void> {
     life().catch((error: unknown) => String(error).includes("EIO") || found.push(error));
     await time.runUntil(time.nowUs + (start === 12 ? 1e6 : random.below(random.pick([600, 60_000, 60_000]))));
     expect(found, `seed ${seed}, start ${start}`).toEqual(start === 12 ? [sound] : []);
-    seen[stateOf(disk)] = (seen[stateOf(disk)] ?? 0) + 1;
+    for (const state of statesOf(disk)) seen[state] = (seen[state] ?? 0) + 1;
     clock.kill();
     store.crash();
   }
-  seen["commits"] = (seen["commits"] ?? 0) + disk.counts.commits;
 }
 
-function stateOf(disk: SimulatedDisk): string {
-  if (disk.process?.isServing !== true) return "in a start";
-  const { file } = JSON.parse(disk.records.get("k")!.toString("utf8", 5)) as { file: number };
-  return disk.files.has(`memory/log/${String(file + 1).padStart(6, "0")}.wal`) ? "in a checkpoint" : "in a commit";
+/** Tells what the store is doing, from its disk and from the calls that the test spies on. */
+function statesOf(disk: SimulatedDisk): string[] {
+  const checkpoint = readCheckpoint({ get: (key) => disk.records.get(key.toString("latin1")) });
+  if (disk.process?.isServing !== true || checkpoint === undefined) return ["start"];
+  const [{ mock: writes }, { mock: appends }] = [
+    vi.mocked(StoredIndex.prototype.write),
+    vi.mocked(Log.prototype.append),
+  ];
+  const states = {
+    commit: disk.unsure.length > 0,
+    checkpoint: writes.settledResults.at(-1)?.type === "incomplete",
+    snapshot: disk.records.has(shardsOf(chunkName("base", checkpoint.base.end))[0]!),
+    // Only a compaction writes several objects at once, apart from the first commit.
+    compaction: appends.calls.some(
+      ([{ objects, place }]) =>
+        objects.length > 1 &&
+        objects[0]?.object !== cold[0] &&
+        (place.file - checkpoint.file || place.offset - checkpoint.offset) >= 0,
+    ),
+  };
+  return Object.entries(states).flatMap(([state, isIn]) => (isIn ? state : []));
 }
 
 it("lose no acknowledged write, bring back no removed key, and cost no trust", async () => {
   const seen: Record<string, number> = {};
-  const append = vi.spyOn(Log.prototype, "append");
-  let moves = 0;
-  for (let seed = 0; seed < sized(25, 1000); seed += 1) {
+  const spies = [vi.spyOn(Log.prototype, "append"), vi.spyOn(StoredIndex.prototype, "write")];
+  for (let seed = 0; seed < sized(40, 1000); seed += 1) {
     await run(seed, seen);
-    // Only a compaction commits several objects at once.
-    moves += append.mock.calls.filter(([frame]) => frame.objects.length > 1).length;
-    append.mockClear();
+    for (const spy of spies) spy.mockClear();
   }
-  const counts = [seen["in a start"], seen["in a checkpoint"], seen["in a commit"], moves];
-  expect(counts.filter((count) => !(count! >= 10))).toEqual([]);
+  const states = ["start", "commit", "checkpoint", "snapshot", "compaction"];
+  for (const state of states) expect(seen[state], `cuts in a ${state}`).toBeGreaterThanOrEqual(10);
 }, 600_000);

@@ -60,14 +60,6 @@ it("reports keys, tombstones and bytes, at once after a restart too", async () =
   expect(store.size("e")).toEqual({ keys: 1, tombstones: 1, bytes: 3 + 2 + 9 });
 });
 
-it("counts the objects again after a repair, including the writes during the count", async () => {
-  const size = await fill();
-  await store.persist({ records: new Map(), objects: [], removed: [], dropped: [{ ensemble: "e", segment: 0 }] });
-  expect(store.size("e")).toBeUndefined();
-  await Promise.all([put("b", "12"), put("a", "1")]);
-  await vi.waitFor(() => expect(store.size("e")).toEqual({ ...size, keys: 3 }));
-});
-
 it("leaves no value of a released ensemble in any file, and the other ensembles intact", async () => {
   await put("small", "secret-small");
   await put("large", "secret-large".padEnd(40_000));

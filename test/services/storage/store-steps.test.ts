@@ -3,13 +3,12 @@ import { describe, expect, it, vi } from "vitest";
 import { afterAllKeys } from "#machines/protocol/operations/key-order";
 import { readMark } from "#services/storage/log/high-water";
 import type { Files } from "#services/storage/disk/files";
-import { segmentOf } from "#services/storage/tree/shape";
 import { makeObject, makeRecord, sound } from "#test/suites/storage-parts";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { durable, gaugeOf, large, many, names, spoil, StoreRig } from "./rigs.ts";
-import { flip, isPending } from "./trace.ts";
+import { durable, gaugeOf, large, many, shardsOf, spoil, spoilText, storedRow, StoreRig } from "./rigs.ts";
+import { isPending } from "./trace.ts";
 
-const spoilValue = (rig: StoreRig) => flip(rig.file("log/000001.wal"), rig.file("log/000001.wal").indexOf(large));
+const spoilValue = (rig: StoreRig) => spoilText(rig.memory, large);
 
 describe("a commit", () => {
   const facts = ["write facts.a", "sync facts.a", "write facts.b", "sync facts.b"];
@@ -23,10 +22,9 @@ describe("a commit", () => {
       ...[...facts, ...frame, "write high-water"],
     ]);
     expect(await stepsOf({ records })).toEqual([...facts, "write high-water"]);
-    expect(await stepsOf({ dropped: [["a", 1]] })).toEqual([...frame, "write high-water"]);
-    expect(await stepsOf({ removed: [["a", "k"]], dropped: [["a", 1]] })).toEqual([...frame, "write high-water"]);
+    expect(await stepsOf({ removed: [["a", "k"]] })).toEqual([...frame, "write high-water"]);
     const files = { read: async () => rig.file("high-water") } as Partial<Files> as Files;
-    expect(await readMark(files, "")).toMatchObject({ turn: 4, generation: 4 });
+    expect(await readMark(files, "")).toMatchObject({ turn: 3, generation: 4 });
   });
 
   it("serves a large value from memory until it is in the log, and from the log afterwards", async () => {
@@ -45,6 +43,18 @@ describe("a commit", () => {
     expect(await rig.trace.of(() => rig.put(many(20)))).toContain("batch");
   });
 
+  it("waits for a compaction that has fallen behind, unless it has no objects", async () => {
+    const rig = await StoreRig.with({ k: "1", garbage: large.repeat(300) }, { tuning: { checkpointBytes: 50_000 } });
+    await rig.idle();
+    const held = rig.trace.hold(/^pause/);
+    await rig.put({ garbage: null });
+    const [resume, written] = [await held, rig.put({ next: "2" })];
+    await rig.persist({ records: { "a/n1": makeRecord(2) } });
+    expect(await isPending(written)).toBe(true);
+    resume();
+    await written;
+  });
+
   it("tells the watcher once that it failed, and the stop then writes no checkpoint", async () => {
     const rig = await StoreRig.with();
     rig.trace.failAt(/^sync log/);
@@ -59,22 +69,19 @@ describe("a commit", () => {
     const wrote = vi.spyOn(space, "wrote");
     await rig.persist({ records: { "a/n1": makeRecord(2) } });
     await rig.persist({ objects: [["a", makeObject("key", "12345")]], removed: [["a", "k"]] });
-    expect(wrote.mock.calls).toEqual([[160 + 6 + 5 + (160 + 2)]]);
+    expect(wrote.mock.calls).toEqual([[256 + 9 + 5 + (256 + 3)]]);
   });
 });
 
 describe("a stop", () => {
-  it("writes the pages, the checkpoint and the marker in this order, and closes everything", async () => {
+  it("writes the checkpoint and the marker in this order, and closes everything", async () => {
     const clock = new VirtualClock();
     const rig = await StoreRig.with({ k: "1" }, { clock });
     const steps = await rig.trace.of(() => rig.store.close());
     expect(steps.filter((step) => !/^(write|close (log|facts|high))/.test(step))).toEqual([
-      ...["batch", "open log/000002.wal", "sync log/000002.wal", "& syncdir log", "batch", "remove log/000001.wal"],
-      ...["flush", "open closed", "close closed", "syncdir .", "sync high-water", "close database"],
+      ...["batch", "flush", "open closed", "close closed", "syncdir .", "sync high-water", "close database"],
     ]);
-    expect([rig.trace.handles, clock.armed, rig.store.size("a"), rig.store.spill(Buffer.alloc(1))]).toEqual([
-      ...[0, 0, undefined, null],
-    ]);
+    expect([rig.trace.handles, clock.armed, rig.store.size("a")]).toEqual([0, 0, undefined]);
     await rig.store.reclaim();
   });
 
@@ -82,6 +89,8 @@ describe("a stop", () => {
     "that fails at %s says so, and loses nothing",
     async (step) => {
       const rig = await StoreRig.with({ k: "1" });
+      // The newest file has no live object, so the stop begins another one.
+      await rig.restart("kill").then(() => rig.persist({ removed: [["a", "none"]] }));
       rig.trace.failAt(new RegExp(step));
       await rig.store.close();
       expect([rig.eventTypes, rig.told, rig.memory.files.has("memory/closed")]).toEqual([["notClean"], [], false]);
@@ -91,29 +100,94 @@ describe("a stop", () => {
   );
 });
 
-it("scans until the visitor has enough, and starts a checkpoint above 1,024 recent keys", async () => {
-  const rig = await StoreRig.with(many(1024));
-  const scan = async (): Promise<void> => {
-    let visits = 0;
-    await rig.store.scan("a", { start: "", end: afterAllKeys, reverse: false }, () => ++visits < 3);
-    expect(visits).toBe(3);
-    await rig.idle();
-  };
-  expect(await rig.trace.of(scan)).toEqual([]);
-  await rig.put({ more: "1" });
-  expect(await rig.trace.of(scan)).toContain("batch");
-  await rig.put({ z: "1" }).then(scan);
+describe("a scan", () => {
+  const all = { start: "", end: afterAllKeys, reverse: false, limit: 9, maxBytes: Infinity, settledEpoch: Infinity };
+  const shownBy = async (rig: StoreRig) =>
+    (await rig.store.scan("a", all)).keys.map(({ key, isDeleted, object }) => [key, isDeleted, object?.value?.length]);
+
+  it("reads small values, and leaves large and damaged ones to the reader", async () => {
+    const rig = await StoreRig.with({ a: "12", b: large, c: "spoiled" });
+    await rig.put({ d: null });
+    spoilText(rig.memory, "spoiled");
+    expect(await shownBy(rig)).toEqual([
+      ["a", false, 2],
+      ["b", false, undefined],
+      ["c", false, undefined],
+      ["d", true, undefined],
+    ]);
+  });
+
+  it("gives no object for a key that is written or removed during the read", async () => {
+    const rig = await StoreRig.with({ a: "1", b: "1", c: "1" });
+    const scanned = shownBy(rig);
+    await Promise.all([rig.put({ a: "22" }), rig.persist({ removed: [["a", "b"]] })]);
+    expect((await scanned).map(([, , length]) => length)).toEqual([undefined, undefined, 1]);
+  });
+});
+
+it("hashes the pages and sums the keys of a large ensemble in steps, which a stop ends", async () => {
+  const rig = await StoreRig.with(many(17_000));
+  await rig.idle();
+  const ranges = [{ start: "", end: afterAllKeys }];
+  expect((await rig.trace.of(() => rig.store.hashPages("a"))).length).toBeGreaterThan(30);
+  expect(await rig.trace.of(() => rig.store.hashPages("a"))).toEqual([]);
+  expect(await rig.trace.of(async () => expect((await rig.store.sums("a", ranges))[0]?.count).toBe(17_000))).toEqual([
+    "pause",
+  ]);
+  await rig.put({ k: "1" }, "b");
+  const { total, largest } = rig.store.indexBytes();
+  expect([largest > 17_000 * 80, total > largest, total < 17_000 * 250]).toEqual([true, true, true]);
+  await rig.restart("close");
+  await Promise.all([expect(rig.store.sums("a", ranges)).rejects.toMatchObject({ code: "CLOSED" }), rig.store.close()]);
 });
 
 describe("the scrub", () => {
-  it("begins a second after the start, and reports a damaged large value", async () => {
+  it.each(["small", large])("begins a second after the start, and reports a damaged value (%#)", async (value) => {
     const clock = new VirtualClock();
-    const rig = await StoreRig.with({ k: large }, { clock });
-    await rig.restart("close", () => spoilValue(rig));
+    const rig = await StoreRig.with({ k: value }, { clock });
+    await rig.put({ k: "fine" }, "b");
+    await rig.restart("close", () => spoilText(rig.memory, value));
     await clock.advance(999).then(() => rig.idle());
     expect(rig.store.hasDamage("a")).toBe(false);
     await clock.advance(1).then(() => rig.idle());
     expect([rig.store.hasDamage("a"), rig.told, rig.eventTypes]).toEqual([true, ["damaged a"], ["valueDamaged"]]);
+  });
+
+  it("reports nothing of a sound store, also while its objects are on their way to the log", async () => {
+    const rig = await StoreRig.with(many(3000));
+    const [held, first] = [rig.trace.hold(/^sync/), rig.put({ first: "1" })];
+    const [resume, second] = [await held, rig.put({ k1: large, k2: "small" })];
+    await rig.store.scrub();
+    resume();
+    await Promise.all([first, second]);
+    expect([rig.events, rig.told]).toEqual([[], []]);
+  });
+
+  it.each(["chunk", "checkpoint"])("has the index written again if the parity of a %s is damaged", async (part) => {
+    const rig = await StoreRig.with({ k: "1" });
+    const stripe = () => shardsOf(part === "chunk" ? storedRow(rig.memory, "k").chunk : undefined);
+    await rig.restart("close", () => spoil(rig.memory, stripe()[4]!));
+    expect(rig.events).toEqual([]);
+    await rig.store.scrub().then(() => rig.idle());
+    await rig.store.scrub();
+    expect([rig.eventTypes, rig.told]).toEqual([["indexRestored"], []]);
+    expect([await rig.restart("kill", () => rig.memory.records.delete(stripe()[0]!)), rig.read("k")]).toEqual([
+      [],
+      "=1",
+    ]);
+  });
+
+  it("does not take a checkpoint that is being written for a damaged one", async () => {
+    const rig = await StoreRig.with({ k: "1" });
+    const [held, checkpoint] = [rig.trace.hold(/^batch/), rig.store.checkpoint()];
+    const resume = await held;
+    // The database's thread may apply the batch between the reads of two shards.
+    spoil(rig.memory, shardsOf()[4]!);
+    const scrubbed = rig.store.scrub();
+    await isPending(scrubbed);
+    resume();
+    await Promise.all([checkpoint, scrubbed]);
+    expect(rig.events).toEqual([]);
   });
 
   it.each(["scrub", "verify"] as const)("fails the store if the files are damaged, as a %s finds", async (call) => {
@@ -148,83 +222,20 @@ describe("the scrub", () => {
 describe("verify", () => {
   it("looks behind the cache, and ends when the store closes", async () => {
     const rig = await StoreRig.with({ k: "1" });
-    await rig.store.checkpoint();
+    await rig.put({ k: "cached" });
     rig.read("k");
-    spoil(rig.memory, names.object("k"));
-    expect([rig.read("k"), (await rig.store.verify("a")).keys, rig.read("k")]).toEqual(["=1", ["k"], "damaged"]);
+    spoilText(rig.memory, "cached");
+    expect([rig.read("k"), await rig.store.verify("a"), rig.read("k")]).toEqual(["=cached", ["k"], "damaged"]);
     const [verified, closed] = [rig.store.verify("a"), rig.store.close()];
     await expect(verified).rejects.toMatchObject({ code: "CLOSED" });
     await closed;
   });
-
-  it("removes stray records, and has the objects counted again only then", async () => {
-    const rig = await StoreRig.with({ k: "1" });
-    await rig.store.verify("a");
-    expect(rig.store.size("a")?.keys).toBe(1);
-    rig.memory.records.set(names.object("stray"), Buffer.alloc(1));
-    await rig.store.verify("a");
-    expect(rig.store.size("a")).toBeUndefined();
-    await rig.idle();
-    expect(rig.store.size("a")).toEqual({ keys: 1, tombstones: 0, bytes: 2 });
-    await rig.store.checkpoint();
-    expect(rig.memory.records.has(names.object("stray"))).toBe(false);
-  });
-
-  it("lets the drop of a damaged segment remove its records, and no others", async () => {
-    const rig = await StoreRig.with({ dropped: "1", kept: "1" });
-    const keys = ["dropped", "kept"];
-    await rig.restart("close", () => keys.forEach((key) => spoil(rig.memory, names.segment(key))));
-    await rig.store.verify("a");
-    await rig.persist({ dropped: [["a", segmentOf("dropped")]] }).then(() => rig.store.checkpoint());
-    expect(keys.map((key) => rig.memory.records.has(names.object(key)))).toEqual([false, true]);
-  });
-
-  async function rebuilt(isWhole: boolean): Promise<StoreRig> {
-    const rig = await StoreRig.with({ k: "1", lost: "1" });
-    await rig.restart("close", () => {
-      spoil(rig.memory, names.topPage);
-      if (!isWhole) for (const name of [names.object("lost"), names.segment("lost")]) rig.memory.records.delete(name);
-    });
-    expect([(await rig.store.verify("a")).isWhole, rig.store.size("a")]).toEqual([isWhole, undefined]);
-    return rig;
-  }
-  const trust = (rig: StoreRig, trusted: boolean) => rig.persist({ records: { "a/n1": makeRecord(2, trusted) } });
-
-  it("leaves no doubt about a rebuilt tree that is whole", async () => {
-    expect(await (await rebuilt(true)).restart("close")).toEqual([]);
-  });
-
-  it.each<[string, (rig: StoreRig) => Promise<unknown>, string[]]>([
-    ["stays while its peer is trusted", (rig) => trust(rig, true), ["a/n1"]],
-    ["ends when its peer has given up the trust", (rig) => trust(rig, false).then(() => trust(rig, true)), []],
-    [
-      "does not end during a check",
-      (rig) => Promise.all([trust(rig, false), rig.store.verify("a"), trust(rig, true)]),
-      ["a/n1"],
-    ],
-  ])("leaves a doubt about a tree that lacks entries, which %s", async (_, act, distrusted) => {
-    const rig = await rebuilt(false);
-    await act(rig);
-    expect(await rig.restart("close")).toEqual(distrusted);
-  });
 });
 
 describe("the free space", () => {
-  it("allows spills only while it is not tight, and counts them", async () => {
-    const { space, volume } = gaugeOf(1e11);
-    const [{ store }, bytes] = [await StoreRig.with({}, { space }), Buffer.from("abc")];
-    const wrote = vi.spyOn(space, "wrote");
-    expect([store.spill(bytes)?.(), wrote.mock.calls]).toEqual([bytes, [[3]]]);
-    volume.freeBytes = 0;
-    space.measure();
-    expect([store.spill(bytes), (await StoreRig.with()).store.spill(bytes)?.()]).toEqual([null, bytes]);
-  });
-
   it("is reclaimed again only after a write, or if the work was left unfinished", async () => {
     const { space, volume } = gaugeOf(1e11);
     const rig = await StoreRig.with({}, { space });
-    rig.disk = { dropSpilled: vi.fn() };
-    await rig.restart("close");
     const compacts = async () => (await rig.trace.of(() => rig.store.reclaim())).includes("compact all");
     expect(await compacts()).toBe(false);
     volume.freeBytes = 0;
@@ -233,7 +244,6 @@ describe("the free space", () => {
     expect(await compacts()).toBe(false);
     await rig.put({ k: "1" });
     expect(await compacts()).toBe(true);
-    expect(rig.disk.dropSpilled).toHaveBeenCalledTimes(5);
     await (await StoreRig.with()).store.reclaim();
   });
 
@@ -247,9 +257,12 @@ describe("the free space", () => {
 
   it("is freed by a release before that resolves, and by a compaction after a checkpoint", async () => {
     const rig = await StoreRig.with({}, { tuning: { checkpointBytes: 4000 } });
-    expect(await rig.trace.of(() => rig.store.release("b", true))).toContain("compact o");
-    await rig.put({ k: large, garbage: large.repeat(20) });
+    await rig.put(many(20), "b");
+    await rig.persist({ removed: Object.keys(many(20)).map((key) => ["b", key]) }).then(() => rig.idle());
+    await rig.store.release("b", true);
+    expect([rig.memory.records.size, rig.logFiles.length]).toEqual([5, 1]);
     const [file] = rig.logFiles;
+    await rig.put({ k: large, garbage: large.repeat(20) });
     await rig.put({ garbage: null }).then(() => rig.idle());
     expect([rig.logFiles.includes(file!), rig.read("k")]).toEqual([false, `=${large}`]);
   });

@@ -37,7 +37,7 @@ it("takes the marker of a clean stop away as soon as it is open", async () => {
   rmSync(dir, { recursive: true });
 });
 
-it("scans the keys in memory and those in the database as one sequence", async () => {
+it("scans the keys before and after a checkpoint as one sequence", async () => {
   const store = openStorage({ dir: "", backend: "memory", ...own });
   await store.open();
   const put = (keys: string[], value: string) =>
@@ -46,13 +46,8 @@ it("scans the keys in memory and those in the database as one sequence", async (
   await store.checkpoint();
   await store.persist(makeBatch({ objects: put(["😀", "a", "d", "e"], "new"), removed: [["a", "f"]] }));
   const scan = async (start: string, end: string, reverse: boolean) => {
-    const found: string[] = [];
-    await store.scan(
-      "a",
-      { start, end, reverse },
-      ({ key, object }) => found.push(`${key} ${Buffer.from(object!.value!).toString()}`) > 0,
-    );
-    return found;
+    const { keys } = await store.scan("a", { start, end, reverse, limit: 9, maxBytes: 99, settledEpoch: 0 });
+    return keys.map(({ key, object }) => `${key} ${Buffer.from(object!.value!).toString()}`);
   };
   expect(await scan("", afterAllKeys, false)).toEqual(["a new", "b old", "d new", "e new", "～ old", "😀 new"]);
   expect(await scan("b", "e", true)).toEqual(["d new", "b old"]);

@@ -1,20 +1,39 @@
 /** The order of a checkpoint's steps, when one is due, and what it records. */
 import { expect, it, vi } from "vitest";
-import { readCheckpoint } from "#services/storage/checkpoint";
-import { forgetUsage } from "#services/storage/contents";
+import { readCheckpoint } from "#services/storage/snapshot/checkpoint";
 import { headerBytes } from "#services/storage/log/frame";
-import { durable, large, many, names, spoil, writerRig } from "./rigs.ts";
+import { storedRows } from "#simulation/stored-rows";
+import { durable, large, loseStripe, many, writerRig } from "./rigs.ts";
 import { isPending } from "./trace.ts";
 
 it("begins the new log file, then writes the batch, and only then removes the old file", async () => {
-  const { writer, trace, put, told, contents, memory, read } = await writerRig();
-  await put({ k: "1" });
+  const { writer, trace, put, remove, told, contents } = await writerRig();
+  await put({ k: "1" }).then(() => remove("k"));
   const steps = await trace.of(() => Promise.all([writer.checkpoint(), writer.checkpoint()]));
   expect(durable(steps)).toEqual(["sync log/000002.wal", "& syncdir log", "batch", "remove log/000001.wal"]);
-  expect([told, writer.checkpointedFile, contents.of("a").tree.hasUnsavedSegments]).toEqual([["checkpoint"], 2, false]);
-  // Nothing of the turn is left in memory.
-  memory.records.delete(names.object("k"));
-  expect(read("k")).toBe("damaged");
+  expect([told, writer.checkpointedFile, contents.of("a").hasChanges]).toEqual([["checkpoint"], 2, false]);
+});
+
+it("writes the batch only when the turns of its cut are durable", async () => {
+  const { writer, trace, put, db } = await writerRig();
+  const [held, written] = [trace.hold(/^sync/), put({ k: "1" })];
+  const [resume, checkpoint] = [await held, writer.checkpoint()];
+  expect([await isPending(checkpoint), readCheckpoint(db)?.turn]).toEqual([true, 0]);
+  resume();
+  await Promise.all([written, checkpoint]);
+  expect(readCheckpoint(db)?.turn).toBe(1);
+});
+
+it("continues a log file with live objects until it has three quarters of a checkpoint's size", async () => {
+  const { writer, put, log, tuning, db } = await writerRig();
+  await put({ k: large });
+  const { offset } = log.end;
+  tuning.checkpointBytes = (4 * offset) / 3 + 1;
+  await writer.checkpoint();
+  expect(readCheckpoint(db)).toMatchObject({ turn: 1, file: 1, offset });
+  tuning.checkpointBytes -= 2;
+  await writer.checkpoint();
+  expect([readCheckpoint(db), log.numbers]).toMatchObject([{ turn: 1, file: 2, offset: headerBytes }, [1, 2]]);
 });
 
 it("keeps the turns that follow the cut out of a running checkpoint, and serves both", async () => {
@@ -26,32 +45,28 @@ it("keeps the turns that follow the cut out of a running checkpoint, and serves 
   expect([read("before"), read("after"), await isPending(writer.drained())]).toEqual(["=1", "=2", true]);
   resume();
   await checkpoint;
-  expect([readCheckpoint(db)?.turn, memory.records.has(names.object("after")), read("after")]).toEqual([
-    1,
-    false,
-    "=2",
-  ]);
+  expect([readCheckpoint(db)?.turn, [...storedRows(memory.records).get("a")!.keys()]]).toEqual([1, ["before"]]);
 });
 
 it.each(["sync log/000002", "syncdir", "batch", "remove"])("fails once and for good at %s", async (step) => {
-  const { writer, trace, put, told, log } = await writerRig();
-  await put({ k: "1" });
+  const { writer, trace, put, remove, told, memory } = await writerRig();
+  await put({ k: "1" }).then(() => remove("k"));
   trace.failAt(new RegExp(step));
   await expect(writer.checkpoint()).rejects.toThrow("has failed");
   trace.before = () => undefined;
   await expect(put({ k: "2" })).rejects.toThrow("has failed");
   await writer.drained();
-  expect([told, log.numbers]).toEqual([["Error: the disk has failed"], [1, 2]]);
+  expect([told, memory.files.has("memory/log/000001.wal")]).toEqual([["Error: the disk has failed"], true]);
 });
 
 it("takes no checkpoint of a turn that was applied in part", async () => {
   const { writer, contents, put } = await writerRig();
   await put({ k: "1" }).then(() => writer.checkpoint());
-  vi.spyOn(contents.db, "get").mockImplementation(() => {
-    throw new Error("EIO");
+  vi.spyOn(contents.of("a").rows, "add").mockImplementation(() => {
+    throw new Error("no memory");
   });
-  expect(() => put({ other: "1", k: "2" })).toThrow("EIO");
-  await expect(writer.checkpoint()).rejects.toThrow("EIO");
+  expect(() => put({ k: "2", other: "1" })).toThrow("no memory");
+  await expect(writer.checkpoint()).rejects.toThrow("no memory");
 });
 
 it("starts a checkpoint above the limit, and makes the commit wait above three times the limit", async () => {
@@ -79,7 +94,7 @@ it("starts a checkpoint when removals have freed much of the log, without making
   tuning.checkpointBytes = 5000;
   expect(writer.checkpointIfDue()).toBeUndefined();
   await writer.drained();
-  expect(log.numbers).toEqual([3]);
+  expect(log.numbers).toEqual([2]);
 });
 
 it("starts a checkpoint after 4,096 keys, and yields while it writes them", async () => {
@@ -88,52 +103,39 @@ it("starts a checkpoint after 4,096 keys, and yields while it writes them", asyn
   expect(await trace.of(() => (void writer.checkpointIfDue(), writer.drained()))).toEqual([]);
   await put({ more: "v" });
   const steps = await trace.of(() => (void writer.checkpointIfDue(), writer.drained()));
-  expect([told, durable(steps).slice(2, -1)]).toEqual([["checkpoint"], [...Array<string>(8).fill("pause"), "batch"]]);
+  expect([told, steps]).toEqual([["checkpoint"], ["pause", "batch"]]);
 });
 
-it("keeps a log file as long as it has a live large value, or the objects are not counted", async () => {
-  const { writer, put, remove, log, db, contents } = await writerRig();
-  await put({ k: large }).then(() => put({ k: large }, "b"));
-  const bytes = log.end.offset;
-  await writer.checkpoint();
-  await put({ small: "1" }).then(() => writer.checkpoint());
-  expect([log.numbers, readCheckpoint(db)?.kept, writer.liveBytes()]).toEqual([
-    [1, 3],
-    [[1, bytes]],
-    new Map([[1, 2000]]),
-  ]);
-  await remove("k").then(() => put({ k: null }, "b"));
-  forgetUsage(contents.of("b"));
-  await writer.checkpoint();
-  expect([log.numbers, writer.liveBytes()]).toEqual([[1, 4], undefined]);
-  expect(readCheckpoint(db)?.trees.map(({ usage }) => usage?.keys)).toEqual([1, undefined]);
-  contents.of("b").isCounted = true;
-  await writer.checkpoint();
-  expect(log.numbers).toEqual([5]);
+it("keeps a log file as long as any ensemble has a live object in it", async () => {
+  const { put, remove, log, endFile } = await writerRig();
+  await put({ k: large }).then(() => put({ k: null }, "b"));
+  await endFile().then(() => remove("k"));
+  await endFile();
+  expect(log.numbers).toEqual([1, 3]);
+  await put({ k: "1" }, "b").then(endFile);
+  expect(log.numbers).toEqual([3, 4]);
 });
 
-it("records an empty tree only if it is in doubt, and top hashes only at the end", async () => {
-  const { writer, put, contents, db, memory, trace } = await writerRig();
-  await put({ k: "1" });
+it("keeps a log file whose last object is replaced after the cut", async () => {
+  const { writer, put, log, trace, endFile } = await writerRig();
+  await put({ k: "1" }).then(endFile);
+  const [held, checkpoint] = [trace.hold(/^batch/), writer.checkpoint()];
+  const resume = await held;
+  await put({ k: "2" });
+  resume();
+  await checkpoint;
+  expect(log.numbers).toEqual([1, 2]);
+});
+
+it("records no empty tree, and takes no turn after the final checkpoint", async () => {
+  const { writer, put, contents, db, memory } = await writerRig();
+  await put({ k: "1", l: null });
   contents.of("empty");
-  contents.of("doubted").isInDoubt = true;
-  await writer.checkpoint();
-  const trees = () => readCheckpoint(db)?.trees.map((one) => [one.ensemble, one.topHash?.length, one.isInDoubt].join());
-  expect([trees(), memory.records.has(names.topPage)]).toEqual([["a,,", "doubted,,true"], false]);
-  expect(durable(await trace.of(() => writer.finish()))).toEqual([
-    ...["batch", "sync log/000003.wal", "& syncdir log", "batch", "remove log/000002.wal"],
+  await writer.finish();
+  expect(readCheckpoint(db)?.trees).toEqual([
+    { ensemble: "a", rows: 2, sum: Buffer.from(contents.of("a").sum).toString("hex") },
   ]);
-  expect([trees(), memory.records.has(names.topPage)]).toEqual([["a,32,", "doubted,32,true"], true]);
   expect(() => put({ k: "2" })).toThrow("broken invariant");
-  spoil(memory, "k");
+  loseStripe(memory);
   expect(readCheckpoint(db)).toBeUndefined();
-});
-
-it("deletes the stored inner pages of a rebuilt tree before it writes the new ones", async () => {
-  const { writer, put, contents, memory, trace } = await writerRig();
-  await put({ k: "1" });
-  for (const name of [names.topPage, `${names.topPage}stale`]) memory.records.set(name, Buffer.alloc(1));
-  await contents.of("a").tree.rehash();
-  expect(durable(await trace.of(() => writer.finish())).slice(0, 3)).toEqual(["batch", "batch", "sync log/000002.wal"]);
-  expect([...memory.records.keys()].filter((name) => name.startsWith("n"))).toHaveLength(5);
 });

@@ -4,7 +4,7 @@ import { Level } from "level";
 import { MemoryLevel } from "memory-level";
 import { describe, expect, it, vi } from "vitest";
 import { LevelDatabase } from "#services/storage/database/abstract-level-adapter";
-import { clearRange, type Database, eachRecord, rangeOf } from "#services/storage/database/database";
+import { clearRanges, type Database, eachRecord, hasRecords, rangeOf } from "#services/storage/database/database";
 import { openBackend, openIfVolatile } from "#services/storage/database/user-backend";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { collect, tempDir, times, Trace } from "../trace.ts";
@@ -40,7 +40,6 @@ describe("the adapter", () => {
       const [batch, record] = [db.batch(), Buffer.from([255, 0])];
       batch.put(bytes("a2"), record);
       batch.del(bytes("a1"));
-      if (location === undefined) record.fill(1);
       const steps = await trace.of(() => batch.write());
       expect([db.get(bytes("a1")), db.get(bytes("a2"))]).toEqual([undefined, Buffer.from([255, 0])]);
       steps.push(...(await trace.of(() => db.flush())), ...(await trace.of(() => db.close())));
@@ -60,14 +59,20 @@ describe("the adapter", () => {
 
   it("scans in lists, and closes its iterator also if the caller stops early", async () => {
     const { db, trace, iterators } = await traced([...times(1100, (n) => `a${n}`), "b"]);
-    expect((await collect(db.scan({ gte: "a", lt: "b" }))).map((list) => list.length)).toEqual([500, 500, 100]);
-    expect(await trace.of(() => clearRange(db, rangeOf(bytes("a")), () => false))).toEqual(["end scan"]);
+    expect((await collect(db.scan(rangeOf(bytes("a"))))).map((list) => list.length)).toEqual([500, 500, 100]);
+    expect(await trace.of(() => hasRecords(db, rangeOf(bytes("a"))))).toEqual(["end scan"]);
     expect([(await keysIn(db, "a")).length, iterators.open]).toEqual([1100, 0]);
-    expect([await clearRange(db, rangeOf(bytes("a"))), await clearRange(db, rangeOf(bytes("a")))]).toEqual([
-      true,
-      false,
-    ]);
+    await clearRanges(db, [rangeOf(bytes("a"))]);
+    expect(await hasRecords(db, rangeOf(bytes("a")))).toBe(false);
     expect([await keysIn(db, "a"), await keysIn(db, "b")]).toEqual([[], ["b"]]);
+  });
+
+  it("clears ranges in few batches of bounded size, and writes none for empty ranges", async () => {
+    const { db, level } = await traced([...times(9000, (n) => `a${n}`), "b", "c"]);
+    const sizes: number[] = [];
+    level.on("write", (operations: unknown[]) => sizes.push(operations.length));
+    for (let round = 0; round < 2; round++) await clearRanges(db, [rangeOf(bytes("a")), rangeOf(bytes("c"))]);
+    expect([sizes, await level.keys().all()]).toEqual([[8500, 501], ["b"]]);
   });
 
   it("turns only corruption into an unreadable record or CORRUPT, also in a list that is read ahead", async () => {
@@ -81,7 +86,7 @@ describe("the adapter", () => {
       const nextv = () => (reads++ === 0 ? Promise.resolve([["a", "1"]]) : Promise.reject(error));
       Object.assign(level, { iterator: () => ({ nextv, close: async () => undefined }) });
       const scan = async () => {
-        for await (const entry of db.scan({ gte: "a", lt: "b" })) expect(entry).toBeDefined();
+        for await (const entry of db.scan(rangeOf(bytes("a")))) expect(entry).toBeDefined();
       };
       await expect(scan()).rejects.toMatchObject(message === "EIO" ? { message } : { code: "CORRUPT" });
       if (message === "EIO") expect(() => db.get(bytes("a"))).toThrow("EIO");
@@ -90,13 +95,18 @@ describe("the adapter", () => {
   });
 
   it("compacts a range, spans it with two deletions, and compacts it again", async () => {
-    const { db, trace, level } = await traced(["ab1"], "there");
+    const { db, trace, level } = await traced(["aa", "ac"], "there");
     const written: unknown[] = [];
     level.on("write", (operations: { key: Buffer }[]) => written.push(...operations.map(({ key }) => key)));
     expect(await trace.of(() => db.compact(rangeOf(bytes("ab"))))).toEqual([
       ...["compact ab ac", "syncdir there", "compact ab ac"],
     ]);
-    expect([written, await keysIn(db, "a")]).toEqual([[Buffer.from("ab\xff", "latin1"), bytes("a")], ["ab1"]]);
+    expect([written, await keysIn(db, "a")]).toEqual([
+      [bytes("ab"), Buffer.from("ab\xff", "latin1")],
+      ["aa", "ac"],
+    ]);
+    await db.compact({ gte: Buffer.of(1, 0, 0), lt: Buffer.of(1, 2, 0) });
+    expect(written.slice(2)).toEqual([Buffer.of(1, 0, 0), Buffer.of(1, 1, 255, 255)]);
   });
 
   it("compacts everything in slices, while that is wanted and the live data is small enough", async () => {
@@ -153,7 +163,7 @@ describe("a user's backend", () => {
     });
   });
 
-  it("is refused only if a known directory has files in which it finds no checkpoint", async () => {
+  it("is refused only if a known directory has files in which it finds no record", async () => {
     const dir = tempDir();
     const folderExists: boolean[] = [];
     await openBackend((at) => (folderExists.push(existsSync(at)), declaring({ sync: false })), dir, true);

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { DirectoryGuard } from "#services/storage/disk/directory-guard";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { nodeFiles } from "#services/storage/disk/node-files";
-import { ScratchFile } from "#services/storage/disk/scratch-file";
+import type { Files } from "#services/storage/disk/files";
 import { isOpenInProcess } from "#services/storage/lock/file-lock";
 import { collect, tempDir } from "../trace.ts";
 
@@ -26,6 +26,15 @@ function intercept<A extends unknown[]>(
 type Transfer = [descriptor: number, bytes: Uint8Array, offset: number, length: number, position: number, done?: Call];
 const errorWith = (code: string) => Object.assign(new Error(code), { code });
 
+function readAt(files: Files, path: string, position: number, length: number): Buffer | undefined {
+  const file = files.openReadable(path);
+  try {
+    return file?.readAt(position, length);
+  } finally {
+    file?.close();
+  }
+}
+
 describe.each(["node", "memory"])("the files of %s", (kind) => {
   async function made() {
     const disk = new MemoryDisk().attach();
@@ -45,11 +54,11 @@ describe.each(["node", "memory"])("the files of %s", (kind) => {
     await file.write(Buffer.from("YZ"), 7);
     await file.datasync().then(() => file.close());
     expect([String(await files.read(path)), await files.size(path)]).toEqual(["aXcdef\0YZ", 9]);
-    expect([String(files.readAt(path, 7, 2)), files.readAt(path, 7, 3)]).toEqual(["YZ", undefined]);
+    expect([String(readAt(files, path, 7, 2)), readAt(files, path, 7, 3)]).toEqual(["YZ", undefined]);
     const none = `${dir}/none`;
-    expect([await files.read(none), await files.size(none), await files.list(none), files.readAt(none, 0, 1)]).toEqual([
-      ...[undefined, 0, [], undefined],
-    ]);
+    expect([await files.read(none), await files.size(none), await files.list(none), readAt(files, none, 0, 1)]).toEqual(
+      [...[undefined, 0, [], undefined]],
+    );
     expect(isOpenInProcess(path)).toBe(false);
   });
 
@@ -107,11 +116,11 @@ describe("a real file", () => {
     const dir = tempDir();
     for (const buffer of [undefined, { bytes: new Uint8Array(0) }])
       await expect(nodeFiles.read(dir, buffer)).rejects.toMatchObject({ code: "EISDIR" });
-    expect(() => nodeFiles.readAt(dir, 0, 1)).toThrow("EISDIR");
+    expect(() => readAt(nodeFiles, dir, 0, 1)).toThrow("EISDIR");
     intercept("readSync", () => {
       throw errorWith("EIO");
     });
-    expect([nodeFiles.readAt(dir, 0, 1), isOpenInProcess(dir)]).toEqual([undefined, false]);
+    expect([readAt(nodeFiles, dir, 0, 1), isOpenInProcess(dir)]).toEqual([undefined, false]);
   });
 });
 
@@ -196,31 +205,6 @@ describe("the guard of a directory", () => {
   });
 });
 
-describe("the scratch file", () => {
-  it("uses its ring to the last byte, and forgets what is overwritten, changed or closed", () => {
-    const scratch = new ScratchFile(`${tempDir()}/scratch`, 8);
-    const handles = ["aaaa", "bbbb"].map((text) => scratch.spill(Buffer.from(text))!);
-    const read = () => handles.map((handle) => String(handle()));
-    expect(read()).toEqual(["aaaa", "bbbb"]);
-    handles.push(scratch.spill(Buffer.from("aaa"))!);
-    expect(read()).toEqual(["null", "bbbb", "aaa"]);
-    handles.push(scratch.spill(Buffer.from("cccccc"))!);
-    expect(read()).toEqual(["null", "null", "null", "cccccc"]);
-    let descriptor = -1;
-    intercept<Transfer>("readSync", (real, ...args) => (fs.writeSync((descriptor = args[0]), "x", 0), real(...args)));
-    expect(handles[3]!()).toBeNull();
-    scratch.close();
-    expect(() => fs.fstatSync(descriptor)).toThrow("EBADF");
-  });
-
-  it("is given up after a short write", () => {
-    const scratch = new ScratchFile(`${tempDir()}/scratch`, 8);
-    const handle = scratch.spill(Buffer.from("a"))!;
-    intercept("writeSync", () => 1);
-    expect([scratch.spill(Buffer.from("bb")), handle()]).toEqual([null, null]);
-  });
-});
-
 describe("a disk in memory", () => {
   it("refuses every write of a store that was cut off, also one that had begun, and is not released by it", async () => {
     const memory = new MemoryDisk();
@@ -253,7 +237,8 @@ describe("a disk in memory", () => {
     await disk.lock();
     for (const key of "abc") memory.records.set(key, Buffer.from(key));
     const { db } = await disk.openDatabase(false, false);
-    const scan = async (gte: string, lt: string) => (await collect(db.scan({ gte, lt }))).map(String);
+    const scan = async (gte: string, lt: string) =>
+      (await collect(db.scan({ gte: Buffer.from(gte), lt: Buffer.from(lt) }))).map(String);
     expect([await scan("a", "c"), await scan("x", "y")]).toEqual([["a,a,b,b"], []]);
     await disk.files.open("f");
     await disk.files.syncDirectory("d");

@@ -238,12 +238,12 @@ async function flipOne(nodes: Nodes, kind: Kind, number: number, saved: string):
   });
   // Reading has mended single objects; what nobody reads is as it should be too.
   const report = await nodes.storageOf(name).verify("demo");
-  if (report.keys.length + report.segments.length > 0) throw new Error(`not mended: ${JSON.stringify(report)}`);
+  if (report.length > 0) throw new Error(`not mended: ${JSON.stringify(report)}`);
   if (refused !== undefined) return `refused: ${refused}`;
   const hasSaid = (text: string): boolean => said.some((line) => line.includes(text));
   if (hasSaid("distrusted: ")) return "distrusted";
   if (hasSaid("damage found")) return "read as damaged";
-  return hasSaid("copyDamaged: ") ? "copy mended" : "harmless";
+  return hasSaid("copyDamaged: ") || hasSaid("indexRestored: ") ? "copy mended" : "harmless";
 }
 
 /** A node that refuses is given its files back. */

@@ -96,5 +96,5 @@ function readThrough(opened: Storage, isDistrusted: boolean): End {
   if (JSON.stringify(kept?.promised) !== JSON.stringify(record.promised)) throw new Error("the promise is another");
   if (isDistrusted) return "distrusted";
   if (isDamaged) return "read as damaged";
-  return events.includes("copyDamaged") ? "copy mended" : "harmless";
+  return events.includes("copyDamaged") || events.includes("indexRestored") ? "copy mended" : "harmless";
 }

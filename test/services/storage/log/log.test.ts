@@ -2,18 +2,18 @@
 import { describe, expect, it, vi } from "vitest";
 import { encodeStartFrame, headerBytes, type LogPlace, NewFrame, readFrames } from "#services/storage/log/frame";
 import { checkGeneration, HighWater, higherOf, readMark, readMarks } from "#services/storage/log/high-water";
-import { Log } from "#services/storage/log/log";
-import { decodeVerified, objectKeyOf, uncheckedPlaceIn } from "#services/storage/objects/object-codec";
+import { Log, maxOpenFiles } from "#services/storage/log/log";
+import { decodeVerified, uncheckedPlaceIn } from "#services/storage/objects/object-codec";
 import { makeObject } from "#test/suites/storage-parts";
-import { flip, tracedMemory } from "../trace.ts";
+import { flip, times, tracedMemory } from "../trace.ts";
 
 const first = { turn: 0, chain: 0 };
 const sumOf = (ensemble: string) => Buffer.alloc(16, ensemble);
 
 function frameOf(place: LogPlace, ...values: (string | null)[]): NewFrame {
   const objects = values.map((value, n) => ({ ensemble: "a", object: makeObject(`é${n}`, value, 2, n) }));
-  const [dropped, removed] = [[{ ensemble: "bb", segment: 70_000 }], [{ ensemble: "ccc", key: "gone" }]];
-  const frame = new NewFrame({ dropped, removed, objects }, place, 20);
+  const removed = [{ ensemble: "ccc", key: "gone" }];
+  const frame = new NewFrame({ removed, objects }, place, 20);
   frame.seal(first, sumOf);
   return frame;
 }
@@ -23,16 +23,16 @@ describe("a frame", () => {
   const frame = frameOf({ file: 3, offset: 2 }, ...values);
   const content = Buffer.concat([Buffer.alloc(2), frame.head, ...frame.values]);
 
-  it("comes back with its changes, its sums and its values, of which the large ones stay in the log", () => {
+  it("comes back with its changes, its sums and its values, of which the large ones follow the records", () => {
     const [read, ...others] = readFrames(3, content);
     expect([read, others]).toMatchObject([{ turn: 1, offset: 2, isStart: false, isBodyIntact: true }, []]);
-    expect([read!.dropped, read!.removed]).toEqual([frame.dropped, frame.removed]);
-    expect(read!.sums).toEqual(new Map(["bb", "ccc", "a"].map((name) => [name, sumOf(name)])));
+    expect([read!.dropped, read!.removed]).toEqual([[], frame.removed]);
+    expect(read!.sums).toEqual(new Map(["ccc", "a"].map((name) => [name, sumOf(name)])));
     expect(read!.records.map((record) => uncheckedPlaceIn(record)?.length ?? 0)).toEqual([0, 20, 0, 0, 21]);
     for (const [n, { object }] of read!.objects.entries()) {
       const { key, ballot, hash } = frame.objects[n]!.object;
       expect(object).toEqual({ key, ballot, hash: Buffer.from(hash) });
-      const stored = decodeVerified(key, objectKeyOf("a", key), read!.records[n]!, ({ offset, length }) =>
+      const stored = decodeVerified("a", key, read!.records[n]!, ({ offset, length }) =>
         content.subarray(offset, offset + length),
       );
       expect(stored.ok && (stored.value.value?.toString() ?? null)).toBe(values[n]);
@@ -61,7 +61,7 @@ describe("a frame", () => {
 describe("the log", () => {
   it("syncs each new file with its folder, and each frame, and closes the file that it leaves", async () => {
     const { files, trace } = await tracedMemory();
-    const log = new Log(files, "memory");
+    const log = new Log(files, "memory/log");
     const begun = (name: string) => [`open ${name}`, `write ${name}`, `sync ${name}`, "& syncdir log"];
     const [one, two] = ["log/000001.wal", "log/000002.wal"];
     expect(await trace.of(log.roll(first))).toEqual(begun(one));
@@ -79,7 +79,7 @@ describe("the log", () => {
     const { length } = frameOf({ file: 1, offset: 0 }, "v");
     const lengthsAfter = async (aheadBytes: number, count: number) => {
       const { files, bytesOf } = await tracedMemory();
-      const log = new Log(files, "memory", aheadBytes);
+      const log = new Log(files, "memory/log", aheadBytes);
       await log.roll(first)();
       const lengths: number[] = [];
       for (let n = 0; n < count; n += 1) {
@@ -92,15 +92,44 @@ describe("the log", () => {
     expect(await lengthsAfter(8 * length, 2)).toEqual([1, 2]);
   });
 
-  it("finds its files and the value files of format 3, and cuts only older ones that are not kept", async () => {
+  it("finds its files and the value files of format 3, and removes any but the newest", async () => {
     const { files, put, trace } = await tracedMemory();
     for (const name of ["log/1000000.wal", "log/000003.wal", "log/000002.wal", "values/000001.vlog", "log/notes"])
       await put(name, "abc");
-    const log = await new Log(files, "memory").list();
+    const log = await new Log(files, "memory/log").list("memory/values");
     expect([log.numbers, log.end.file]).toEqual([[1, 2, 3, 1_000_000], 1_000_000]);
-    expect(String(log.readValue({ file: 1, offset: 1, length: 2 }))).toBe("bc");
-    expect(await trace.of(() => log.cut(3, (file) => file === 2))).toEqual(["remove values/000001.vlog"]);
-    expect(log.numbers).toEqual([2, 3, 1_000_000]);
+    expect(String(log.read({ file: 1, offset: 1, length: 2 }))).toBe("bc");
+    expect(await trace.of(() => log.remove(1))).toEqual(["remove values/000001.vlog"]);
+    expect([log.numbers, [...log.sizes].join(" ")]).toEqual([[2, 3, 1_000_000], "2,3 3,3"]);
+    await expect(log.remove(1_000_000)).rejects.toThrow("broken invariant");
+  });
+
+  it("counts the zeros of a file that it leaves, as the next start does", async () => {
+    const { files } = await tracedMemory();
+    const log = new Log(files, "memory/log", 10_000);
+    await log.roll(first)();
+    await log.append(frameOf(log.end, "v"))();
+    await log.roll(first, 7)();
+    expect([log.numbers, log.sizes]).toEqual([[1, 8], (await new Log(files, "memory/log").list()).sizes]);
+  });
+
+  it("keeps a bounded number of files open for reads, and none that is removed or closed", async () => {
+    const { files, put } = await tracedMemory();
+    const numbers = times(maxOpenFiles + 9, (n) => n + 1);
+    for (const file of numbers) await put(`log/${String(file).padStart(6, "0")}.wal`, Uint8Array.of(file));
+    let [open, opened] = [0, 0];
+    const openReadable = (path: string) => {
+      [open, opened] = [open + 1, opened + 1];
+      return { ...files.openReadable(path)!, close: () => void (open -= 1) };
+    };
+    const log = await new Log({ ...files, openReadable }, "memory/log").list();
+    const read = (file: number) => log.read({ file, offset: 0, length: 1 })?.[0];
+    expect([numbers.map(read), open]).toEqual([numbers, maxOpenFiles]);
+    expect([read(10), opened, read(1), open]).toEqual([10, numbers.length, 1, maxOpenFiles]);
+    await log.remove(1);
+    expect([read(1), open]).toEqual([undefined, maxOpenFiles - 1]);
+    await log.close();
+    expect([read(20), open]).toEqual([undefined, 0]);
   });
 
   it("refuses a frame that was encoded for another place", async () => {

@@ -1,18 +1,18 @@
 /** Which bad frames are torn writes, and which are losses. Source: docs/internals/STORAGE.md. */
 import { describe, expect, it } from "vitest";
-import { type ChainPosition, NewFrame } from "#services/storage/log/frame";
+import { type ChainPosition, headerBytes, NewFrame } from "#services/storage/log/frame";
 import { Log } from "#services/storage/log/log";
-import { readTail } from "#services/storage/log/tail";
+import { logStart, readTail } from "#services/storage/log/tail";
 import { makeObject } from "#test/suites/storage-parts";
 import { flip, tracedMemory } from "../trace.ts";
 
-const start = { turn: 5, chain: 77, file: 1 };
+const start = { turn: 5, chain: 77, file: 1, offset: headerBytes };
 
 /** Writes a log after turn 5, in which `t` is a turn and `|` begins a new file. */
 async function logOf(shape: string) {
   const { files, bytesOf, put, memory } = await tracedMemory();
-  const log = new Log(files, "memory");
-  const turns = new Map<number, ChainPosition & { bytes: () => Buffer }>();
+  const log = new Log(files, "memory/log");
+  const turns = new Map<number, ChainPosition & { end: number; bytes: () => Buffer }>();
   let position: ChainPosition = start;
   for (const step of `|${shape}`) {
     if (step === "|") {
@@ -21,17 +21,21 @@ async function logOf(shape: string) {
     }
     const { file, offset } = log.end;
     const objects = [{ ensemble: "a", object: makeObject(`k${position.turn}`, "value") }];
-    const frame = new NewFrame({ dropped: [], removed: [], objects }, log.end, 100);
+    const frame = new NewFrame({ removed: [], objects }, log.end, 100);
     position = frame.seal(position, () => new Uint8Array(16));
     await log.append(frame)();
     const bytes = () => bytesOf(`log/00000${file}.wal`).subarray(offset, offset + frame.length);
-    turns.set(position.turn, { ...position, bytes });
+    turns.set(position.turn, { ...position, end: log.end.offset, bytes });
   }
   const turn = (number: number) => turns.get(number)!;
-  const read = async (mark?: ChainPosition, from: typeof start | null = start, wasClosed = false) => {
-    const source = { files, log: await new Log(files, "memory").list() };
-    const { frames, last, ...rest } = await readTail(source, from ?? undefined, mark, wasClosed);
-    const shown = frames.map((frame) => `${frame.turn}${frame.isBodyIntact ? "" : " damaged"}`);
+  const read = async (mark?: ChainPosition, from = start, wasClosed = false) => {
+    const source = { files, log: await new Log(files, "memory/log").list(), mark, wasClosed };
+    const shown: string[] = [];
+    const { last, newest, damaged, ...rest } = await readTail(source, from, (frame) => {
+      shown.push(`${frame.turn}${frame.isBodyIntact ? "" : " damaged"}`);
+    });
+    expect(damaged.map((one) => `${one.turn} damaged`)).toEqual(shown.filter((one) => one.includes("damaged")));
+    expect(String(newest?.turn)).toBe(String(shown.at(-1)?.split(" ")[0]));
     return { frames: shown.join(), last: last.turn, ...rest };
   };
   return { turn, read, bytesOf, put, remove: (file: number) => memory.files.delete(`memory/log/00000${file}.wal`) };
@@ -68,7 +72,9 @@ it("follows the turns over several files, wherever the mark is", async () => {
   const { turn, read } = await logOf("t|t||t");
   for (const mark of [undefined, { turn: 4, chain: 1 }, start, turn(6), turn(8)])
     expect(await read(mark)).toEqual({ ...sound, frames: "6,7,8", last: 8 });
-  expect(await read(turn(8), { ...turn(6), file: 2 })).toEqual({ ...sound, frames: "7,8", last: 8 });
+  expect(await read(turn(8), { ...start, ...turn(6), file: 2 })).toEqual({ ...sound, frames: "7,8", last: 8 });
+  const within = { ...turn(7), file: 2, offset: turn(7).end };
+  expect(await read(turn(8), within)).toEqual({ ...sound, frames: "8", last: 8 });
 });
 
 it.each([
@@ -92,12 +98,21 @@ it("reports a checkpoint of another history", async () => {
     expect((await read(undefined, { ...start, ...other })).problem).toContain("is another's, or a copy");
 });
 
-it("reports a log without the checkpoint's file, or without the start of that file", async () => {
-  const [noFile, noStart] = [await logOf("|t"), await logOf("t")];
+it("reports a log without the checkpoint's file, or with less of it than the checkpoint has seen", async () => {
+  const [noFile, short] = [await logOf("|t"), await logOf("t")];
   noFile.remove(1);
-  flip(noStart.bytesOf("log/000001.wal"), 13);
-  for (const { read } of [noFile, noStart]) expect((await read()).problem).toContain("does not continue");
-  expect((await noStart.read()).isEmpty).toBe(false);
+  const beyond = { ...short.turn(6), file: 1, offset: short.turn(6).end + 1 };
+  for (const tail of [await noFile.read(), await short.read(undefined, beyond)])
+    expect(tail).toMatchObject({ problem: expect.stringContaining("does not continue"), isEmpty: false });
+});
+
+it("needs no frame before the checkpoint", async () => {
+  const { read, turn } = await logOf("t");
+  flip(turn(6).bytes(), 13);
+  expect(await read(turn(6), { ...turn(6), file: 1, offset: turn(6).end })).toMatchObject({
+    problem: undefined,
+    isEmpty: true,
+  });
 });
 
 it("needs no log only if the store was closed, and the mark has the checkpoint's turn", async () => {
@@ -115,9 +130,13 @@ it("is empty only with nothing but the start of the newest file", async () => {
   await put("log/000002.wal", "");
   expect(await read()).toMatchObject(sound);
   expect(await (await logOf("|")).read()).toMatchObject(sound);
+  const torn = await logOf("t");
+  flip(torn.turn(6).bytes(), -1);
+  expect(await torn.read()).toMatchObject({ ...sound, frames: "" });
 });
 
-it("salvages the last two files without a checkpoint", async () => {
-  const { read } = await logOf("t|t|t");
-  expect(await read(undefined, null)).toMatchObject({ frames: "7,8", problem: "the object store has no checkpoint" });
+it("replays all files without a checkpoint, also across one that was removed", async () => {
+  const { read, remove } = await logOf("t|t|t");
+  remove(2);
+  expect(await read(undefined, logStart)).toMatchObject({ frames: "6,8", last: 8 });
 });

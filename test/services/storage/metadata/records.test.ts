@@ -41,12 +41,13 @@ describe("the blob", () => {
 
   it("has copied epochs from format 4 on, and is refused in an unknown format", () => {
     const blob = (format: number) => Buffer.from(encodeMetadata(metadataOf([["p", peer]]))).fill(format, 1, 2);
-    expect([blob(3).subarray(0, -8), blob(4), blob(5)].map((bytes) => decodeMetadata(bytes).ok)).toEqual([
+    expect([blob(3).subarray(0, -8), blob(4), blob(5), blob(6)].map((bytes) => decodeMetadata(bytes).ok)).toEqual([
+      true,
       true,
       true,
       true,
     ]);
-    for (const format of [1, 6]) {
+    for (const format of [1, 7]) {
       expect(decodeMetadata(blob(format))).toMatchObject({ what: expect.stringContaining("not known") });
       expect(() => decodeOwnMetadata(blob(format), "c", "n")).toThrow(format === 1 ? /an older.*changed/ : "a newer");
     }
@@ -90,7 +91,11 @@ describe("the peers' records", () => {
       false,
       true,
     ]);
-    expect([trust(peers, "a/n", false, 1), peers.isTrusted("a"), peers.isTrusted("aa")]).toEqual([true, false, true]);
+    expect([trust(peers, "a/n", false, 1), peers.get("a/n")?.trusted, peers.get("aa/n")?.trusted]).toEqual([
+      true,
+      false,
+      true,
+    ]);
     expect(peers.applyBatch({ ...makeBatch({}), deletedRecords: ["aa/n"] }, 1)).toBe(true);
     expect([peers.applyBatch(makeBatch({ manager: Uint8Array.of(1) }), 1), peers.labels()]).toEqual([true, ["a/n"]]);
   });

@@ -1,8 +1,7 @@
-/** The bounds of an object's record and hash, and the records in memory over those in the database. */
+/** The bounds of an object's record and hash, the overlay and the cache. */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
-import { zeroBallot } from "#machines/protocol/consensus/ballot";
 import { copyBytes, viewOf } from "#services/storage/objects/bytes";
 import { contentHash, hasContentHash, sameHash } from "#services/storage/objects/content-hash";
 import { ObjectCache } from "#services/storage/objects/object-cache";
@@ -10,22 +9,18 @@ import {
   decodeObject,
   decodeVerified,
   inRecord,
-  isIntactRecordOf,
+  isIntactRecord,
   objectKeyOf,
-  placeIn,
-  placeName,
   recordBytes,
-  scannedKey,
   uncheckedPlaceIn,
   type ValuePlace,
   valueBytesIn,
   verifyObject,
   writeObject,
 } from "#services/storage/objects/object-codec";
-import { ObjectRecords } from "#services/storage/objects/object-records";
 import { Overlay } from "#services/storage/objects/overlay";
 import { makeBatch, makeObject } from "#test/suites/storage-parts";
-import { collect, flip, tracedMemory } from "../trace.ts";
+import { flip } from "../trace.ts";
 
 const key = objectKeyOf("a", "k");
 const place = { file: 1, offset: 2, length: 5 };
@@ -43,17 +38,17 @@ describe("a record", () => {
   it("may be as short as its header", () => {
     const empty = makeObject("k", "", 1, 1, "");
     const record = encode(empty);
-    expect([whatOf(verifyObject(empty, key, record)), valueBytesIn(record)]).toEqual(["ok", 0]);
-    expect([isIntactRecordOf("a", empty, record), placeIn(key, encode(empty, place))]).toEqual([true, place]);
+    expect([whatOf(verifyObject("a", empty, record)), valueBytesIn(record)]).toEqual(["ok", 0]);
+    expect([isIntactRecord("a", "k", record), uncheckedPlaceIn(encode(empty, place))]).toEqual([true, place]);
     const cut = record.subarray(0, -1);
-    expect([valueBytesIn(cut), isIntactRecordOf("a", empty, cut)]).toEqual([null, false]);
-    expect(whatOf(decodeObject(key, "k", cut))).toContain("too short");
+    expect(isIntactRecord("a", "k", sealed(Buffer.from(cut)))).toBe(false);
+    expect(whatOf(decodeObject("a", "k", cut))).toContain("too short");
     expect(uncheckedPlaceIn(encode(empty, place).subarray(0, -1))).toBeUndefined();
   });
 
   it("tells the length of its value without a check", () => {
-    const records = [encode(), encode(object, place), encode(makeObject("k", null)), encode().fill(255, 38, 40)];
-    expect(records.map(valueBytesIn)).toEqual([5, 5, null, 0]);
+    const records = [encode(), encode(object, place), encode(makeObject("k", null))];
+    expect(records.map(valueBytesIn)).toEqual([5, 5, 0]);
     expect(uncheckedPlaceIn(encode(makeObject("k", "longer than a place")))).toBeUndefined();
   });
 
@@ -68,29 +63,14 @@ describe("a record", () => {
     ["not the one that the tree names", encode({ ...object, ballot: { epoch: 3, seq: 5 } })],
     ["not the one that the tree names", encode(makeObject("k", "other", 3, 4))],
   ])("is damaged with the reason %j", (what, record) => {
-    expect(verifyObject(object, key, record)).toEqual({
-      ...{ kind: "damaged", part: "object", what: expect.stringContaining(what) },
-    });
+    expect(verifyObject("a", object, record)).toEqual({ kind: "damaged", what: expect.stringContaining(what) });
   });
 
   it("refers to a large value, which is verified like any other", () => {
     const record = encode(object, place);
-    expect([placeIn(key, record), placeIn(String(key), record)]).toEqual([place, place]);
-    expect(whatOf(decodeVerified("k", key, record, () => Buffer.from("value")))).toBe("ok");
-    expect(whatOf(decodeVerified("k", key, record, () => Buffer.from("other")))).toContain("its hash");
-    expect(scannedKey("k", key, record)).toEqual({ key: "k", ballot: object.ballot, isDeleted: false });
-    expect(scannedKey("k", key, flip(record, -1))).toEqual({ key: "k", ballot: zeroBallot, isDeleted: false });
-    expect([encode(), encode(makeObject("k", null))].map((one) => scannedKey("k", key, one))).toMatchObject([
-      { isDeleted: false, object: { version: "3.4" } },
-      { isDeleted: true, object: { value: null } },
-    ]);
-  });
-
-  it("matches an entry by ballot and hash, and needs its checksum only for a place", () => {
-    const others = [flip(encode(), 8), flip(encode(), 22), flip(encode(object, place), -1)];
-    expect(others.map((record) => isIntactRecordOf("a", object, record))).toEqual([false, false, false]);
-    for (const record of [flip(encode(), -1), encode(object, place)])
-      expect(isIntactRecordOf("a", object, record)).toBe(true);
+    expect(uncheckedPlaceIn(record)).toEqual(place);
+    expect(whatOf(decodeVerified("a", "k", record, () => Buffer.from("value")))).toBe("ok");
+    expect(whatOf(decodeVerified("a", "k", record, () => Buffer.from("other")))).toContain("its hash");
   });
 
   it("lends its bytes to an object", () => {
@@ -98,7 +78,6 @@ describe("a record", () => {
       const [value, hash] = [one.value && Buffer.from(one.value), Buffer.from(one.hash)];
       expect(inRecord(one, encode(one))).toEqual({ ...one, value, hash });
     }
-    expect([placeName(5, 7), placeName(4, 7)]).toEqual(["segment 7 of the tree", "page 7 on level 4 of the tree"]);
   });
 });
 
@@ -134,31 +113,6 @@ it("copies a range of any length between views, and nothing beside it", () => {
     expect([...target]).toEqual([0, 0, ...viewOf(source, 5, 5 + length), 0, 0]);
     expect(viewOf(source, 5, 5 + length)).toEqual(source.subarray(5, 5 + length));
   }
-});
-
-it("reads and scans recent records over frozen ones over stored ones", async () => {
-  const { db } = await tracedMemory();
-  const [records, batch] = [new ObjectRecords(db), db.batch()];
-  for (const name of "bcdef") batch.put(objectKeyOf("a", name), Buffer.from("stored"));
-  await batch.write();
-  const set = (names: string, text: string | null) =>
-    names.split("").forEach((name) => records.set("a", name, text === null ? null : Buffer.from(text)));
-  set("acdg", "frozen");
-  set("e", null);
-  records.freeze();
-  set("ddh", "recent");
-  set("g", null);
-  const scan = async (keys?: Parameters<ObjectRecords["scan"]>[1]) =>
-    (await collect(records.scan("a", keys))).flat().map(([name, objectKey, record]) => {
-      expect([objectKey, record]).toEqual([String(objectKeyOf("a", name)), records.get("a", name)]);
-      return `${name} ${String(record)}`;
-    });
-  const all = ["a frozen", "b stored", "c frozen", "d recent", "f stored", "h recent"];
-  expect([await scan(), records.recentKeys, records.get("a", "e")]).toEqual([all, 3, undefined]);
-  expect(await scan({ start: "b", end: "h", reverse: false })).toEqual(all.slice(1, -1));
-  expect(await scan({ start: "a", end: "i", reverse: true })).toEqual(all.toReversed());
-  records.thaw();
-  expect(String(records.get("a", "c"))).toBe("stored");
 });
 
 it("shows the newest pending write of a key until its commit is durable", () => {

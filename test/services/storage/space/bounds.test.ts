@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import { Ballast } from "#services/storage/space/ballast";
 import { DiskSpace, diskBytesOf } from "#services/storage/space/disk-space";
 import { FullNodes, majorityOf } from "#services/storage/space/full-nodes";
-import { compactionLimitsFor, levelSizesFor, objectLevelSizesFor, tuningFor } from "#services/storage/space/sizes";
+import { compactionLimitsFor, levelSizesFor, tuningFor } from "#services/storage/space/sizes";
 import { SpaceKeeper } from "#services/storage/space/space-keeper";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { isPending, tracedMemory } from "../trace.ts";
@@ -46,7 +46,7 @@ describe("the gauge", () => {
     ]);
     expect([space.admit(400, "usual"), changes]).toEqual([true, [true]]);
     expect([space.admit(1101, "urgent"), space.admit(1100, "urgent"), changes]).toEqual([false, true, [true]]);
-    expect([diskBytesOf("ab", null), diskBytesOf("ab", Buffer.alloc(3))]).toEqual([164, 167]);
+    expect([diskBytesOf("ab", null), diskBytesOf("ab", Buffer.alloc(3))]).toEqual([262, 265]);
   });
 
   it("counts a write once, halves the admitted bytes at each tick, and measures after a part of the reserve", () => {
@@ -81,6 +81,23 @@ describe("the gauge", () => {
     expect(await measure(1799)).toBe(false);
   });
 
+  it("holds back the part of the next snapshot that exceeds a quarter of the reserve", async () => {
+    const { space, measure } = gauge(3000);
+    space.holdBack(400);
+    expect(space.heldBytes).toBe(0);
+    space.holdBack(1400);
+    expect([space.heldBytes, space.room()?.freeBytes, space.admit(801, "usual")]).toEqual([1000, 2000, false]);
+    expect([await measure(2600), await measure(2599), await measure(2799), await measure(2800)]).toEqual([
+      false,
+      true,
+      true,
+      false,
+    ]);
+    const unlimited = gauge(3000, 0).space;
+    unlimited.holdBack(1400);
+    expect(unlimited.heldBytes).toBe(0);
+  });
+
   it("scales the stores' sizes to the reserve", () => {
     const [{ space }, usual] = [gauge(800), tuningFor(undefined)];
     expect([tuningFor(space).checkpointBytes, tuningFor(gauge(0, 0).space), usual.checkpointBytes]).toEqual([
@@ -89,7 +106,6 @@ describe("the gauge", () => {
       2 ** 25,
     ]);
     expect(levelSizesFor(space)).toEqual({ writeBufferSize: 25, maxFileSize: 12 });
-    expect(objectLevelSizesFor(space)).toEqual({ writeBufferSize: 100, maxFileSize: 12 });
     const limits = [compactionLimitsFor(space, () => true), compactionLimitsFor(gauge(799).space, () => false)];
     limits.push(compactionLimitsFor(gauge(9000).space, () => true));
     expect(limits.map((one) => [one.maxLiveBytes, one.isWanted()].join())).toEqual([

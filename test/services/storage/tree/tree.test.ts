@@ -12,25 +12,18 @@ import {
 } from "#machines/exchange/comparison";
 
 import { isInnerPage, segmentCount, treeHeight, treeWidth } from "#machines/protocol/consensus/tree";
-import { MemoryPages } from "#test/support/memory-pages";
+import type { EnsembleIndex } from "#services/storage/index/ensemble-index";
 import { segmentOf } from "#services/storage/tree/shape";
-import { Tree } from "#services/storage/tree/tree";
-import { entryOf } from "#test/suites/tree-pages";
+import { referenceTopHash } from "#test/support/reference-tree";
+import { entryOf, indexOf, insert } from "../index/indexes.ts";
 
 const isLocalOnly = ({ remote }: Difference): boolean => remote === null;
 const isRemoteOnly = ({ local }: Difference): boolean => local === null;
 const isDifferent = ({ local, remote }: Difference): boolean => local !== null && remote !== null;
 
-function treeOf(entries: Iterable<ReturnType<typeof entryOf>>): Tree {
-  const tree = new Tree(new MemoryPages("demo"));
-  for (const entry of entries) tree.insert(entry);
-  return tree;
-}
-
-function pagesOf(tree: Tree, { level, indices }: Question): TreeAnswer {
-  const read = level === treeHeight ? tree.readSegments(indices) : tree.readPages(level, indices);
-  if (read.kind === "damaged") throw new Error(read.damage.what);
-  return { kind: level === treeHeight ? "segments" : "inner", pages: read.pages } as TreeAnswer;
+function pagesOf(tree: EnsembleIndex, { level, indices }: Question): TreeAnswer {
+  if (level === treeHeight) return { kind: "segments", pages: indices.map((index) => tree.segment(index)) };
+  return { kind: "inner", pages: indices.map((index) => tree.pages.read(level, index)) };
 }
 
 interface Compared {
@@ -40,7 +33,12 @@ interface Compared {
   readonly widest: number;
 }
 
-function compare(local: Tree, ask: (question: Question) => TreeAnswer, batch = 64, pullsOnly = false): Compared {
+function compare(
+  local: EnsembleIndex,
+  ask: (question: Question) => TreeAnswer,
+  batch = 64,
+  pullsOnly = false,
+): Compared {
   let state = beginComparison({ pullsOnly });
   const found: Compared["differences"] = [];
   let widest = 0;
@@ -64,57 +62,34 @@ describe("a tree", () => {
   // Few segments, so that keys share them: only the order of keys within one is left to the codec.
   const text = fc.oneof(fc.constantFrom("", "a", "aa", "b", "é", "～", "😀"), fc.string({ unit: "binary" }));
   const step = fc.record({
-    kind: fc.constantFrom("insert" as const, "insert" as const, "remove" as const, "flush" as const),
+    kind: fc.constantFrom("insert" as const, "insert" as const, "remove" as const, "refresh" as const),
     key: text,
     seq: fc.integer({ min: 1, max: 5 }),
   });
 
-  it("agrees with a map under any inserts, removals and flushes; only its content counts", () => {
+  it("agrees with a map under any inserts, removals and refreshes; only its content counts", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const pages = new MemoryPages("demo");
-        const tree = new Tree(pages);
+        const tree = indexOf([]);
         const model = new Map<string, number>();
         for (const { kind, key, seq } of steps) {
           if (kind === "insert") {
-            tree.insert(entryOf(key, seq));
+            insert(tree, entryOf(key, seq));
             model.set(key, seq);
           } else if (kind === "remove") {
             tree.remove(key);
             model.delete(key);
-          } else {
-            const { token, writes } = tree.takeSegmentWrites();
-            pages.writeSegments(writes);
-            tree.markDurable(token);
-          }
+          } else tree.pages.refresh(1);
         }
         for (const { key } of steps) {
           const seq = model.get(key);
-          const expected = seq === undefined ? { kind: "absent" } : { kind: "found", entry: entryOf(key, seq) };
-          expect(tree.get(key)).toEqual(expected);
+          expect(tree.get(key)).toEqual(seq === undefined ? undefined : entryOf(key, seq));
         }
-        const other = treeOf([...model].reverse().map(([key, seq]) => entryOf(key, seq)));
-        expect([other.topHash(), other.sum]).toEqual([tree.topHash(), tree.sum]);
+        const other = indexOf([...model].reverse().map(([key, seq]) => entryOf(key, seq)));
+        expect([other.pages.topHash(), other.sum]).toEqual([tree.pages.topHash(), tree.sum]);
+        expect(tree.pages.topHash()).toEqual(referenceTopHash([...model].map(([key, seq]) => entryOf(key, seq))));
       }),
     );
-  });
-
-  it("serves what is not durable from memory, and forgets only what was settled last", () => {
-    const pages = new MemoryPages("demo");
-    const tree = new Tree(pages);
-    tree.insert(entryOf("k", 1));
-    const first = tree.takeSegmentWrites();
-    tree.insert(entryOf("k", 2));
-    const second = tree.takeSegmentWrites();
-    expect([first.writes.length, second.writes.length, tree.takeSegmentWrites().writes.length]).toEqual([1, 1, 0]);
-    pages.writeSegments(first.writes);
-    tree.markDurable(first.token);
-    expect(tree.get("k")).toMatchObject({ entry: { ballot: { seq: 2 } } });
-    pages.writeSegments(second.writes);
-    tree.markDurable(second.token);
-    expect(tree.get("k")).toMatchObject({ entry: { ballot: { seq: 2 } } });
-    pages.segmentRecords.clear();
-    expect(tree.get("k").kind).toBe("damaged");
   });
 
   it("lists the keys of one segment by their UTF-8 bytes", () => {
@@ -129,12 +104,11 @@ describe("a tree", () => {
     const shared = [...bySegment].filter(([, list]) => list.length > 1);
     expect(shared.length).toBeGreaterThan(50);
     for (const [segment, list] of shared) {
-      const tree = treeOf(list.map((key) => entryOf(key)));
-      const read = tree.readSegments([segment]);
+      const tree = indexOf(list.map((key) => entryOf(key)));
       const sorted = [...list].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
-      expect(read.kind === "pages" && read.pages[0]?.entries.map(({ key }) => key)).toEqual(sorted);
+      expect(tree.segment(segment).entries.map(({ key }) => key)).toEqual(sorted);
       tree.remove(sorted[0] as string);
-      expect(sorted.map((key) => tree.get(key).kind)).toEqual(["absent", ...sorted.slice(1).map(() => "found")]);
+      expect(sorted.map((key) => tree.get(key)?.key)).toEqual([undefined, ...sorted.slice(1)]);
     }
   });
 
@@ -151,8 +125,8 @@ describe("a tree", () => {
 
 describe("a comparison", () => {
   it("of 50 against 40 entries finds exactly the 10 differences, either way", () => {
-    const fifty = treeOf(Array.from({ length: 50 }, (_, at) => entryOf(`k${at}`)));
-    const forty = treeOf(Array.from({ length: 40 }, (_, at) => entryOf(`k${at}`)));
+    const fifty = indexOf(Array.from({ length: 50 }, (_, at) => entryOf(`k${at}`)));
+    const forty = indexOf(Array.from({ length: 40 }, (_, at) => entryOf(`k${at}`)));
     const missing = Array.from({ length: 10 }, (_, at) => `k${40 + at}`).sort();
     const here = compare(fifty, (question) => pagesOf(forty, question));
     expect(keysOf(here.differences.filter(isLocalOnly))).toEqual(missing);
@@ -164,11 +138,11 @@ describe("a comparison", () => {
 
   it("through messages gives the same, in bytes and round trips of the differences times the height", () => {
     const entries = Array.from({ length: 5000 }, (_, at) => entryOf(`key ${at}`));
-    const local = treeOf(entries);
+    const local = indexOf(entries);
     const batch = 64;
     for (const differing of [0, 1, 10, 100]) {
-      const remote = treeOf(entries);
-      for (let at = 0; at < differing; at++) remote.insert(entryOf(`key ${at * 37}`, 2));
+      const remote = indexOf(entries);
+      for (let at = 0; at < differing; at++) insert(remote, entryOf(`key ${at * 37}`, 2));
       let wire = 0;
       let trips = 0;
       const remotely = compare(
@@ -197,8 +171,8 @@ describe("a comparison", () => {
   });
 
   it("remembers a bounded part, however many differences there are", () => {
-    const none = treeOf([]);
-    const many = treeOf(Array.from({ length: 20_000 }, (_, at) => entryOf(`key ${at}`)));
+    const none = indexOf([]);
+    const many = indexOf(Array.from({ length: 20_000 }, (_, at) => entryOf(`key ${at}`)));
     const batch = 8;
     const found = compare(none, (question) => pagesOf(many, question), batch);
     expect(found.differences).toHaveLength(20_000);
@@ -217,9 +191,9 @@ describe("a comparison", () => {
       fc.property(model, fc.integer({ min: 1, max: 9 }), fc.boolean(), (kinds, batch, cut) => {
         const keys = Object.keys(kinds);
         const of = (...wanted: string[]) => keys.filter((key) => wanted.includes(kinds[key] as string));
-        const local = treeOf(of("same", "local", "different").map((key) => entryOf(key)));
-        const remote = treeOf(of("same", "remote").map((key) => entryOf(key)));
-        for (const key of of("different")) remote.insert(entryOf(key, 2));
+        const local = indexOf(of("same", "local", "different").map((key) => entryOf(key)));
+        const remote = indexOf(of("same", "remote").map((key) => entryOf(key)));
+        for (const key of of("different")) insert(remote, entryOf(key, 2));
         // A peer may answer the first few pages only.
         const ask = (question: Question): TreeAnswer => {
           const answer = pagesOf(remote, question);
@@ -232,10 +206,10 @@ describe("a comparison", () => {
         expect(keysOf(differences.filter((one) => !isLocalOnly(one)))).toEqual(of("remote", "different").sort());
         const pulled = compare(local, ask, batch, true).differences.filter((one) => !isLocalOnly(one));
         expect(keysOf(pulled)).toEqual(of("remote", "different").sort());
-        for (const { remote: entry } of pulled) if (entry !== null) local.insert(entry);
-        for (const { local: entry } of differences.filter(isLocalOnly)) if (entry !== null) remote.insert(entry);
+        for (const { remote: entry } of pulled) if (entry !== null) insert(local, entry);
+        for (const { local: entry } of differences.filter(isLocalOnly)) if (entry !== null) insert(remote, entry);
         expect(compare(local, ask, batch).differences).toEqual([]);
-        expect(local.topHash()).toEqual(remote.topHash());
+        expect(local.pages.topHash()).toEqual(remote.pages.topHash());
       }),
     );
   });
@@ -245,8 +219,7 @@ describe("a comparison", () => {
     expect(answered(state, { kind: "inner", pages: [new Uint8Array(0)] }, { kind: "inner", pages: [] }).state).toBe(
       state,
     );
-    const pages = treeOf([entryOf("a")]).readPages(0, [0]);
-    const page = pages.kind === "pages" ? (pages.pages[0] as Uint8Array) : new Uint8Array(1);
+    const page = indexOf([entryOf("a")]).pages.read(0, 0);
     expect([page, new Uint8Array(0)].every(isInnerPage)).toBe(true);
     expect([page.subarray(1), page.subarray(0, 2), new Uint8Array(2), new Uint8Array(1)].some(isInnerPage)).toBe(false);
   });
