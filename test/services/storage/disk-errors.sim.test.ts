@@ -99,7 +99,7 @@ it("of a single call, whichever it is: the next start finds all that was acknowl
 it("of a single step of a checkpoint, a snapshot or a compaction: it is reported, and nothing acknowledged is lost", async () => {
   const failedSteps = new Set<string>();
   for (let failing = 0; ; failing += 1) {
-    const rig = await StoreRig.with(many(70), { tuning: { checkpointBytes: 8000 } });
+    const rig = await StoreRig.with(many(70), { tuning: { checkpointBytes: 2000 } });
     await rig.idle();
     let steps = 0;
     rig.trace.before = (step) =>

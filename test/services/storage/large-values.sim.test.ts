@@ -118,7 +118,8 @@ it.each(["tombstone", "removal", "small value"])(
       const object = makeObject(key, way === "tombstone" ? null : "1", 2);
       await commit(way === "removal" ? { removed: [["demo", key]] } : { objects: [["demo", object]] });
     }
-    await vi.waitUntil(() => bytesIn("log") < 1_000_000, { timeout: 20_000 });
+    // The log may take twice its 350 kB of live objects, two checkpoints of garbage, and its newest file.
+    await vi.waitUntil(() => bytesIn("log") < 2 * 350_000 + 3 * 200_000, { timeout: 20_000 });
     expect(get("large0")).toBe("large0");
   },
 );

@@ -12,7 +12,8 @@ import { makeBatch, makeObject, makeRecord, shown, sound } from "#test/suites/st
 import { sized } from "#test/support/short-run";
 import { shardsOf } from "./rigs.ts";
 
-const keys = Array.from({ length: 24 }, (_, n) => `k${n}`);
+/** The long keys make the stored index change quickly, so that snapshots are frequent. */
+const keys = Array.from({ length: 24 }, (_, n) => `k${n}`.padEnd(n % 2 === 0 ? 0 : 400));
 /** These keys are written once. Their rows give a snapshot several slices. */
 const cold = Array.from({ length: 60 }, (_, n) => makeObject(`cold ${n} `.padEnd(150, "."), "c"));
 const tuning = { checkpointBytes: 6000, largeValueBytes: 100, cacheBytes: 0 };
@@ -55,7 +56,7 @@ async function run(seed: number, seen: Record<string, number>): Promise<void> {
       if (isSettled) found.push(...distrusted.values());
       for (const key of keys) {
         const value = shown(store.read("demo", key)) ?? "";
-        if (!possible.get(key)!.includes(value)) found.push(`${key} is ${value.trim()}`);
+        if (!possible.get(key)!.includes(value)) found.push(`${key.trim()} is ${value.trim()}`);
         possible.set(key, [value]);
       }
       if (isSettled) found.push(...cold.filter(({ key }) => shown(store.read("demo", key)) !== "=c"));
