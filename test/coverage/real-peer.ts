@@ -21,7 +21,7 @@ import { PeerHost } from "#services/consensus/peer-host";
 import { Tracer } from "#services/runtime/tracer";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { damagedKey, damagedTreeKey, hostInput, hostSettings } from "./models/peer-host.ts";
+import { damagedKey, hostInput, hostSettings } from "./models/peer-host.ts";
 
 let damages = 0;
 const label = "demo/a";
@@ -50,12 +50,13 @@ export interface RealPeerOptions {
 /** A store whose first commit and whose repairs wait for the test. */
 class GatedStorage implements Storage {
   readonly #inner: Storage;
+  /** Makes the store show objects, but no record. */
+  hasLostRecord = false;
   #isHeld = true;
   #release: () => void = () => undefined;
   readonly #gate: Promise<void>;
   #waiting: (() => void)[] = [];
   #scans: Promise<unknown>[] = [];
-  #isWhole = true;
   readonly #reads = new Set<Promise<unknown>>();
 
   constructor(inner: Storage) {
@@ -67,29 +68,26 @@ class GatedStorage implements Storage {
   }
   open = () => this.#inner.open();
   close = () => this.#inner.close();
-  record = (name: string) => this.#inner.record(name);
+  record = (name: string) => (this.hasLostRecord ? undefined : this.#inner.record(name));
   labels = () => this.#inner.labels();
   manager = () => this.#inner.manager();
   leaf: Storage["leaf"] = (...args) => this.#inner.leaf(...args);
-  topHash: Storage["topHash"] = (ensemble) => this.#inner.topHash(ensemble);
+  entries: Storage["entries"] = (...args) => this.#inner.entries(...args);
+  scan: Storage["scan"] = (...args) => this.#inner.scan(...args);
+  sums: Storage["sums"] = (...args) => this.#inner.sums(...args);
+  newestBallots: Storage["newestBallots"] = (ensemble) => this.#inner.newestBallots(ensemble);
+  isEmpty: Storage["isEmpty"] = (ensemble) => !this.hasLostRecord && this.#inner.isEmpty(ensemble);
   pages: Storage["pages"] = (...args) => this.#reading(this.#inner.pages(...args));
   segments: Storage["segments"] = (...args) => this.#reading(this.#inner.segments(...args));
-  verifyUpper: Storage["verifyUpper"] = (ensemble) => this.#reading(this.#inner.verifyUpper(ensemble));
+  hashPages: Storage["hashPages"] = (ensemble) => this.#reading(this.#inner.hashPages(ensemble));
   read: Storage["read"] = (ensemble, key) =>
-    key.startsWith(`${damagedKey}/`)
-      ? { kind: "damaged", part: "object", what: "test" }
-      : key === damagedTreeKey
-        ? { kind: "damaged", part: "tree", what: "test" }
-        : this.#inner.read(ensemble, key);
+    key.startsWith(`${damagedKey}/`) ? { kind: "damaged", what: "test" } : this.#inner.read(ensemble, key);
   persist: Storage["persist"] = async (batch) => {
     await this.#gate;
     await this.#inner.persist(batch);
   };
   verify: Storage["verify"] = (ensemble) => {
-    const scan = new Promise<void>((resolve) => this.#waiting.push(resolve)).then(async () => {
-      const report = await this.#inner.verify(ensemble);
-      return { ...report, isWhole: report.isWhole && this.#isWhole };
-    });
+    const scan = new Promise<void>((resolve) => this.#waiting.push(resolve)).then(() => this.#inner.verify(ensemble));
     this.#scans.push(scan);
     return scan;
   };
@@ -110,8 +108,7 @@ class GatedStorage implements Storage {
     this.#isHeld = false;
     this.#release();
   }
-  async endScans(isWhole = true): Promise<void> {
-    this.#isWhole = isWhole;
+  async endScans(): Promise<void> {
     for (const resolve of this.#waiting.splice(0)) resolve();
     await Promise.all(this.#scans.splice(0));
   }
@@ -218,7 +215,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
       const host: PeerHost = new PeerHost({
         // The plan advances time by the chart's own delays. test/scenarios/slow-disks.sim.test.ts covers their extension.
         timeouts: { current: () => host.context.settings, candidacyDelayMs: () => 0, observe() {}, replied() {} },
-        createFeatures: nodeFeatures(clock, tracer),
+        createFeatures: nodeFeatures(tracer),
         budget: new ByteBudget(clock),
         ensemble: "demo",
         self: "a",
@@ -290,6 +287,8 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
           if (!storage.isHeld) break;
           stored = payload["record"] as PeerRecord;
           await inner.persist({ records: new Map([[label, stored]]), objects: [], removed: [] });
+          // An untrusted record would make the peer verify its data at once. Objects without a record make it only untrusted.
+          storage.hasLostRecord = !stored.trusted;
           storage.letGo();
           break;
         case "settingsChanged":
@@ -302,10 +301,10 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
           await answerExchange(false);
           break;
         case "repairComplete":
-          await storage.endScans(payload["isWhole"] as boolean);
+          await storage.endScans();
           break;
         case "treeCorrupted":
-          deliver({ type: "fetch", req: 9, epoch: host.gate.epoch, keys: [damagedTreeKey] });
+          host.verifyData(payload["reason"] as string);
           break;
         case "objectsDamaged":
           // The host tells its chart of each damaged key only once.

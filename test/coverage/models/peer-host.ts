@@ -25,9 +25,8 @@ export const hostSettings: Settings = {
 
 export const hostInput: PeerInput = { self: "a", settings: hostSettings, firstReq: 100, seed: 1 };
 
-/** Keys of which the store says that the object, or the tree, is damaged. */
+/** The store says that the objects of keys with this prefix are damaged. */
 export const damagedKey = "damaged";
-export const damagedTreeKey = "damaged tree";
 
 interface At {
   readonly context: PeerContext;
@@ -86,7 +85,7 @@ const isReadable = (at: At): boolean => !isIn(at, "setup", "repair", "stopped");
 
 const over = "an exchange or a repair that is over: the host drops what it says itself";
 const dataPlane = "comes from the data plane, while a client's request is under way: test/services/peer";
-const unread = "the host reads no object there";
+const whole = "the index is complete, so no verification loses a key";
 const foreign = "the host tells of the leader that it follows, of nobody else";
 const backend = "no backend of ours sends it";
 const leaves =
@@ -99,8 +98,6 @@ const beyondReach: Readonly<Record<string, string>> = {
   ...peerModel.unreachable,
   "transition |backendReset|0": backend,
   "transition setup|backendReset|0": backend,
-  "transition setup|treeCorrupted|0": unread,
-  "transition repair|treeCorrupted|0": unread,
   "transition following.tree.exchanging|exchangeFailed|1": over,
   "guard following.tree.exchanging|exchangeFailed|0 = false": over,
   "transition following.tree.exchanging|exchangeComplete|1": over,
@@ -109,8 +106,11 @@ const beyondReach: Readonly<Record<string, string>> = {
   "guard leading|exchangeFailed|0 = false": over,
   "transition leading.tree.syncing|exchangeComplete|1": over,
   "guard leading.tree.syncing|exchangeComplete|0 = false": over,
-  "transition repair|repairComplete|2": over,
+  "transition repair|repairComplete|1": whole,
+  "guard repair|repairComplete|0 = false": whole,
+  "guard repair|repairComplete|1 = true": whole,
   "guard repair|repairComplete|1 = false": over,
+  "transition repair|repairComplete|2": over,
   "transition following|leaderGone|1": foreign,
   "guard following|leaderGone|0 = false": foreign,
   "guard following.leader.inContact|leaderGone|0 = false": foreign,
@@ -133,16 +133,16 @@ export const peerHostModel = defineModel(peerMachine, {
   name: "peer host",
   input: hostInput,
   events: {
-    // Alone, its exchanges end as they begin: nothing is left for a test to decide. Untrusted, it is told of its damage at once.
-    ready: from("ready", ["trusted", "outsider"]),
+    // Alone, its exchanges end as they begin: nothing is left for a test to decide.
+    ready: from("ready", ["trusted", "untrusted", "outsider"]),
     settingsChanged: { tighter: { settings: { ...hostSettings, leaseMs: 251 } } },
     exchangeComplete: from("exchangeComplete", ["current"], isExchanging),
     exchangeFailed: {
       current: (at: At) =>
         isExchanging(at) ? { job: at.context.job, reason: "the leader does not serve yet" } : undefined,
     },
-    repairComplete: from("repairComplete", ["whole", "lossy"], (at) => isIn(at, "repair")),
-    treeCorrupted: { damage: (at: At) => (isReadable(at) ? { reason: "test" } : undefined) },
+    repairComplete: from("repairComplete", ["whole"], (at) => isIn(at, "repair")),
+    treeCorrupted: { damage: (at: At) => (isIn(at, "stopped") ? undefined : { reason: "test" }) },
     // A leader that serves fetches the object instead.
     objectsDamaged: { known: (at: At) => (isReadable(at) && !at.snapshot.hasTag("serving") ? {} : undefined) },
     leaderGone: from("leaderGone", ["leader"], (at) => isIn(at, "following") && at.context.leader !== ""),

@@ -1,17 +1,14 @@
 /** The host of exchange charts. Source: PROTOCOL R16, R18, R21; riak_ensemble "Exchange state". */
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import type { ExchangeParams } from "#machines/peer/types";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { treeHeight } from "#machines/protocol/consensus/tree";
 import { ExchangeRunner, firstReqOf } from "#services/consensus/exchange-runner";
 import { PeerObjects } from "#services/consensus/objects";
-import { segmentOf } from "#services/storage/tree/shape";
-import { MemoryPages } from "#test/support/memory-pages";
-import { Tree } from "#services/storage/tree/tree";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { FakeStorage, objectOf, quietOutbox } from "../runtime/fakes.ts";
+import { FakeStorage, indexOf, objectOf, quietOutbox } from "../runtime/fakes.ts";
 
 let clock: VirtualClock;
 let storage: FakeStorage;
@@ -68,13 +65,13 @@ const begin = async () => {
 };
 /** Answers what is asked about the tree as a peer that holds `objects`, until something else is asked. */
 const page = async (...theirs: readonly ReturnType<typeof objectOf>[]) => {
-  const tree = new Tree(new MemoryPages("demo"));
-  for (const object of theirs) tree.insert(object);
+  const index = indexOf(theirs);
   for (let last = asks.at(-1); last?.ask.type === "tree"; last = asks.at(-1)) {
     const { level, indices } = last.ask;
-    const read = level === treeHeight ? tree.readSegments(indices) : tree.readPages(level, indices);
-    if (read.kind === "damaged") throw new Error(read.damage.what);
-    const body = { kind: level === treeHeight ? "segments" : "pages", pages: read.pages } as ReplyBody;
+    const body: ReplyBody =
+      level === treeHeight
+        ? { kind: "segments", pages: indices.map((segment) => index.segment(segment)) }
+        : { kind: "pages", pages: indices.map((at) => index.pages.read(level, at)) };
     await reply(body, last.to[0]);
     if (asks.at(-1) === last) break;
   }
@@ -141,12 +138,13 @@ describe("an exchange", () => {
     expect(storage.objects.size).toBe(0);
   });
 
-  it("stops for a repair when its own tree is damaged, and replaces a damaged object", async () => {
-    storage.damagedLeaves.add("k");
+  it("stops for a repair when its own tree cannot be read, and replaces a damaged object", async () => {
+    vi.spyOn(storage, "segments").mockImplementationOnce(() => {
+      throw new Error("planted");
+    });
     await begin();
     await page(objectOf("k", 5, 4));
-    expect(ends).toEqual([`damaged:segment ${segmentOf("k")}: test`]);
-    storage.damagedLeaves.clear();
+    expect(ends).toEqual(["damaged:Error: planted"]);
     storage.damaged.add("k");
     ends.length = 0;
     await begin();
@@ -156,10 +154,10 @@ describe("an exchange", () => {
     expect(objects.read("k").kind).toBe("found");
   });
 
-  it("verifies its own inner pages before it compares", async () => {
-    storage.upperDamage = [{ level: 2, index: 7, what: "test" }];
+  it("hashes its own inner pages before it compares", async () => {
+    vi.spyOn(storage, "hashPages").mockRejectedValue(new Error("planted"));
     await begin();
-    expect(ends).toEqual(["damaged:page 7 of level 2: test"]);
+    expect(ends).toEqual(["damaged:Error: planted"]);
     expect(asks).toHaveLength(1);
   });
 

@@ -37,7 +37,6 @@ export const leaderEpoch = 6;
 export class LeaderHarness {
   readonly clock = new VirtualClock();
   readonly storage = new FakeStorage();
-  readonly treeDamages: string[] = [];
   readonly bus = new FakeBus();
   readonly lease = new Lease(this.clock);
   readonly sent: Sent[] = [];
@@ -63,7 +62,7 @@ export class LeaderHarness {
     this.objects = new PeerObjects("demo", this.storage, outbox);
     const { clock, objects } = this;
     const peer = { label: "demo/a", clock, objects, settings: () => this.settings, maxReplyBytes: () => 500_000 };
-    const features = nodeFeatures(clock, { report: () => () => undefined })({
+    const features = nodeFeatures({ report: () => () => undefined })({
       ...peer,
       ensembleId: "demo",
       uses: () => true,
@@ -113,10 +112,6 @@ export class LeaderHarness {
         reaped: (count) => void (this.reaped += count),
         repaired: () => undefined,
         objectDamaged: () => undefined,
-        treeDamaged: (reason) => {
-          this.treeDamages.push(reason);
-          this.leader.stop();
-        },
       },
     });
   }

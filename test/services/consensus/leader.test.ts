@@ -1,5 +1,5 @@
 /** The leader's data plane. Source: PROTOCOL R1, R2, R6, R8, R17, R18, R19, P4, P6, P11, P14, P15, P16. */
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { objectOf } from "../runtime/fakes.ts";
 import { LeaderHarness, leaderEpoch } from "./leader-harness.ts";
 
@@ -413,12 +413,14 @@ describe("an epoch that is over", () => {
     expect([x.storage.objects.get("k"), x.sent]).toEqual([newer, []]);
   });
 
-  it("is one as soon as a list finds the tree damaged: another peer takes over (S4)", async () => {
+  it.each(["scan", "sums"] as const)("gives no page if the store fails in %s (S4)", async (call) => {
     x.storage.objects.set("k", objectOf("k", leaderEpoch, 3));
-    x.storage.damagedLeaves.add("k");
-    x.submit("list", "", { value: new TextEncoder().encode(everything) });
+    vi.spyOn(x.storage, call).mockRejectedValue(new Error("planted"));
+    const request = { ...JSON.parse(everything), ...(call === "sums" && { spans: [["a", "z", 0, 0, 0]] }) };
+    x.renew();
+    x.submit("list", "", { value: new TextEncoder().encode(JSON.stringify(request)) });
     await x.clock.settle();
-    expect([x.said(), x.treeDamages.length]).toEqual([["list:UNAVAILABLE"], 1]);
+    expect(x.said()).toEqual(["list:UNAVAILABLE"]);
   });
 
   it("ends when its numbers are used up: fencing tokens have 32 bits for them", async () => {

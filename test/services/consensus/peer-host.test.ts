@@ -60,7 +60,7 @@ class HostHarness {
         writeMs: () => 0,
         isBusyLeader: () => false,
       }),
-      createFeatures: nodeFeatures(this.clock, tracer),
+      createFeatures: nodeFeatures(tracer),
       budget: new ByteBudget(this.clock),
       modifiers: new Map(),
       uses: () => true,
@@ -342,14 +342,14 @@ describe("a damaged object (P9, P11)", () => {
     expect([fresh.state, fresh.host.status().trusted]).toEqual(["exchange", false]);
   });
 
-  it("in the tree sends even a leader to repair, which drops the segment; then it serves again", async () => {
+  it("that the store reports sends even a leader to repair, which finds it; the peer stays trusted", async () => {
     await x.leading();
-    x.storage.damagedLeaves.add("k");
-    x.ask("get");
+    x.storage.objects.set("k", objectOf("k", 4, 1));
+    x.storage.damaged.add("k");
+    x.host.verifyData("test");
+    expect(x.state).toBe("repair");
     await x.clock.settle();
-    expect([x.state === "leading", x.host.status().trusted]).toEqual([false, false]);
-    expect(x.storage.damagedLeaves.size).toBe(0);
-    expect(x.state).not.toBe("repair");
+    expect([x.state, x.host.gate.trusted, x.host.damagedKeys]).toEqual(["probe", true, 1]);
   });
 
   it("that others ask a leader for is mended, and the leader goes on", async () => {

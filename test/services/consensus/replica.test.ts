@@ -1,5 +1,5 @@
 /** The follower's data plane. Source: PROTOCOL R3, R7, R18, P9, P10, P15. */
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
@@ -108,15 +108,6 @@ describe("replication", () => {
     expect(put({ ...objectOf("k", 6, 4), key: "other" })).toEqual(nack("foreign"));
   });
 
-  it("nacks where its tree is damaged, and asks for a repair of the whole", () => {
-    storage.damagedLeaves.add("k");
-    expect(put(objectOf("k", 6, 4))).toEqual(nack("storage"));
-    expect([damage, storage.objects.size]).toEqual([["test"], 0]);
-    answerFetch(ports, { ...header, type: "fetch", epoch: 6, keys: ["k"] });
-    expect(replies.at(-1)).toMatchObject({ kind: "objects", missing: ["k"] });
-    expect(damage).toEqual(["test", "test"]);
-  });
-
   it("nacks an object that it holds but cannot read, and says so", () => {
     storage.objects.set("k", objectOf("k", 6, 4));
     storage.damaged.add("k");
@@ -204,6 +195,14 @@ describe("showing the tree", () => {
       Array.from({ length: 2000 }, (_, index) => index),
     );
     expect(pages?.kind === "segments" ? pages.pages.length : 0).toBe(512);
+  });
+
+  it.each([0, treeHeight])("is refused at level %i if the store fails, and the peer checks its data", async (level) => {
+    vi.spyOn(storage, level === 0 ? "pages" : "segments").mockImplementation(() => {
+      throw new Error("planted");
+    });
+    expect(await tree(level, [0])).toEqual(nack("storage"));
+    expect(damage).toEqual([expect.stringContaining("planted")]);
   });
 
   it("is refused where there is nothing: no index at all, or one beyond the level", async () => {

@@ -2,24 +2,25 @@
 import { QuorateError } from "#common/errors";
 import type { PeerRecord } from "#machines/protocol/consensus/fact";
 import type { Message } from "#machines/protocol/messages";
-
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type {
   Bus,
   Channel,
   Clock,
-  DamageReport,
+  KeyRange,
+  KeyScan,
   LeafResult,
   ReadResult,
+  ScanResult,
   Storage,
   WriteBatch,
 } from "#machines/protocol/ports";
-import type { TreeDamage } from "#machines/protocol/consensus/tree";
+import { KeySum } from "#machines/protocol/operations/key-sum";
 import { Outbox } from "#services/runtime/outbox";
+import { EnsembleIndex } from "#services/storage/index/ensemble-index";
+import { addToSum, selectRows } from "#services/storage/index/key-ranges";
+import { StoreUsage } from "#services/storage/index/usage";
 import { contentHash } from "#services/storage/objects/content-hash";
-import { MemoryPages } from "#test/support/memory-pages";
-import { segmentOf } from "#services/storage/tree/shape";
-import { Tree } from "#services/storage/tree/tree";
 
 export class FakeBus implements Bus {
   readonly address = "nodes.r1";
@@ -71,12 +72,10 @@ export class FakeStorage implements Storage {
   readonly commits: Waiting[] = [];
   readonly records = new Map<string, PeerRecord>();
   readonly objects = new Map<string, StoredObject>();
-  /** Keys whose object does not verify, and keys whose segment does not. */
+  /** Keys whose object does not verify. */
   readonly damaged = new Set<string>();
-  readonly damagedLeaves = new Set<string>();
-  upperDamage: TreeDamage[] = [];
   readonly durable = new Map<string, StoredObject>();
-  #built: { of: readonly StoredObject[]; tree: Tree } = { of: [], tree: new Tree(new MemoryPages("demo")) };
+  #built: { of: readonly StoredObject[]; index: EnsembleIndex } = { of: [], index: indexOf([]) };
 
   async open() {
     return { fresh: true, distrusted: new Map<string, string>() };
@@ -91,52 +90,61 @@ export class FakeStorage implements Storage {
     return this.commits.findLast(({ batch }) => batch.manager !== undefined)?.batch.manager;
   }
   read(_: string, key: string): ReadResult {
-    if (this.damagedLeaves.has(key)) return { kind: "damaged", part: "tree", what: "test" };
-    if (this.damaged.has(key)) return { kind: "damaged", part: "object", what: "test" };
+    if (this.damaged.has(key)) return { kind: "damaged", what: "test" };
     const object = this.objects.get(key);
     return object === undefined ? { kind: "absent" } : { kind: "found", object };
   }
   leaf(_: string, key: string): LeafResult {
-    if (this.damagedLeaves.has(key)) return { kind: "damaged", part: "tree", what: "test" };
     const entry = this.objects.get(key);
     return entry === undefined ? { kind: "absent" } : { kind: "found", entry };
   }
-  topHash() {
-    return this.#tree().topHash();
+  entries(_: string, after: string | null, limit: number) {
+    return this.#index().entries(after, limit);
+  }
+  async scan(_: string, scan: KeyScan): Promise<ScanResult> {
+    const index = this.#index();
+    const { selected, last } = selectRows(index, scan);
+    const keys = selected.map((row) => {
+      const object = this.objects.get(index.rows.key(row)) as StoredObject;
+      const { key, value } = object;
+      return { key, isDeleted: value === null, object: this.damaged.has(key) ? undefined : object };
+    });
+    return { keys, last: last === 0 ? null : index.rows.key(last) };
+  }
+  async sums(_: string, ranges: readonly KeyRange[]) {
+    return ranges.map((range) => {
+      const sum = new KeySum();
+      addToSum(this.#index(), range, sum, { rows: Infinity });
+      return sum;
+    });
+  }
+  newestBallots() {
+    return this.#index().newestBallots;
+  }
+  isEmpty() {
+    return this.objects.size === 0;
   }
   pages(_: string, level: number, indices: readonly number[]) {
-    return this.#tree().readPages(level, indices);
+    return indices.map((index) => this.#index().pages.read(level, index));
   }
   segments(_: string, indices: readonly number[]) {
-    const index = indices.find((segment) => [...this.damagedLeaves].some((key) => segmentOf(key) === segment));
-    if (index !== undefined) return { kind: "damaged", damage: { level: 5, index, what: "test" } } as const;
-    return this.#tree().readSegments(indices);
+    const index = this.#index();
+    return indices.map((segment) => index.segment(segment));
   }
-  async verifyUpper() {
-    return this.upperDamage;
+  async hashPages() {}
+  async verify() {
+    return [...this.damaged];
   }
-  async verify(): Promise<DamageReport> {
-    const segments = [...this.damagedLeaves].map((key) => ({ segment: segmentOf(key), objects: [] }));
-    return { keys: [...this.damaged], segments, isWhole: segments.length === 0 };
-  }
-  /** Of the objects as they are: tests change them at will. */
-  #tree(): Tree {
+  /** Returns the index of the objects as they are now, because tests change them at will. */
+  #index(): EnsembleIndex {
     const objects = [...this.objects.values()];
-    const { of, tree } = this.#built;
-    if (of.length === objects.length && of.every((object, at) => object === objects[at])) return tree;
-    this.#built = { of: objects, tree: new Tree(new MemoryPages("demo")) };
-    for (const object of objects) this.#built.tree.insert(object);
-    return this.#built.tree;
+    const { of } = this.#built;
+    if (of.length !== objects.length || of.some((object, at) => object !== objects[at]))
+      this.#built = { of: objects, index: indexOf(objects) };
+    return this.#built.index;
   }
   persist(batch: WriteBatch): Promise<void> {
     for (const [label, record] of batch.records) this.records.set(label, record);
-    for (const { segment } of batch.dropped ?? []) {
-      for (const key of [...this.damagedLeaves, ...this.objects.keys()]) {
-        if (segmentOf(key) !== segment) continue;
-        this.damagedLeaves.delete(key);
-        this.objects.delete(key);
-      }
-    }
     for (const { key } of batch.removed) {
       this.objects.delete(key);
       this.damaged.delete(key);
@@ -158,6 +166,14 @@ export class FakeStorage implements Storage {
     this.commits.shift()?.reject(error);
   }
   async close() {}
+}
+
+/** Builds a real index, whose rows have no place in a log. */
+export function indexOf(objects: readonly StoredObject[]): EnsembleIndex {
+  const index = new EnsembleIndex("demo", new StoreUsage());
+  for (const object of objects)
+    index.put(object, { file: 0, offset: 0, length: 0, valueBytes: object.value?.length ?? 0, isLarge: false });
+  return index;
 }
 
 /** An outbox for tests that do not look at its failures and sent frames. */

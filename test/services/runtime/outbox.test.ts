@@ -3,8 +3,6 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { initialFact, noPromise, type PeerRecord } from "#machines/protocol/consensus/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
 import { maxHoldBackMs, Outbox } from "#services/runtime/outbox";
-import { PeerObjects } from "#services/consensus/objects";
-import { segmentOf } from "#services/storage/tree/shape";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeBus, FakeStorage, objectOf } from "./fakes.ts";
 
@@ -165,22 +163,6 @@ describe("the outbox", () => {
     expect(group?.batch.objects.map(({ object }) => object.ballot.seq)).toEqual([3]);
     expect(group?.batch.removed).toEqual([{ ensemble: "demo", key: "gone" }]);
     expect(outbox.pending("demo", "k")).toBeUndefined();
-  });
-
-  it("collects segments of the tree that are replaced", async () => {
-    const objects = new PeerObjects("demo", storage, outbox);
-    storage.objects.set("k", objectOf("k", 1, 1));
-    const segment = segmentOf("k");
-    objects.replaceSegment(segment, []);
-    expect(objects.read("k").kind).toBe("absent");
-    objects.replaceSegment(segment, [objectOf("k", 1, 1)]);
-    expect(objects.read("k").kind).toBe("found");
-    await clock.settle();
-    expect(storage.commits[0]?.batch).toMatchObject({
-      dropped: [{ ensemble: "demo", segment }],
-      objects: [{ object: { key: "k" } }],
-      removed: [],
-    });
   });
 
   it("lets nothing leave any more once a write has failed, and says so once", async () => {

@@ -5,8 +5,10 @@ import { storedKnowledge } from "#machines/protocol/cluster/obsolete-copy";
 import type { Lock } from "#services/types/public-types";
 import { compareVersions } from "#machines/protocol/operations/watch";
 import { loadLocks } from "#services/features/locks/client/calls";
+import { storedRows } from "#simulation/stored-rows";
 import { churned } from "#test/support/churn";
 import { TestCluster } from "../../node/cluster.ts";
+import { loseRecord } from "../../node/lose-record.ts";
 import { endOf, formed } from "./formed.ts";
 
 beforeAll(loadLocks);
@@ -27,7 +29,7 @@ async function withData(members = three, nodes = three, keys = 3) {
   return { cluster, client, store, reuse };
 }
 
-/** The number of the ensemble's objects on a node, or NaN while its store is opening or counting. */
+/** The number of the ensemble's objects on a node, or NaN while its store is opening. */
 function keysOn(cluster: TestCluster, node: string, id = "e"): number {
   const size = cluster.member(node).storage.size(id);
   return size === undefined ? Number.NaN : size.keys + size.tombstones;
@@ -47,9 +49,12 @@ describe("a deleted ensemble", () => {
     cluster.start(["n3"]);
     await cluster.clock.advance(50);
     await cluster.until(() => three.every((node) => labelsOn(cluster, node).length === 0));
-    expect(
-      three.map((node) => [...cluster.disks.get(node)!.records.keys()].some((name) => name.startsWith("\u0001e", 1))),
-    ).toEqual([false, false, false]);
+    const isLeftOn = (node: string): boolean => {
+      const { files, records } = cluster.disks.get(node)!;
+      return storedRows(records).has("e") || [...files.values()].some(({ content }) => content.includes("k2"));
+    };
+    await cluster.until(() => !three.some(isLeftOn));
+    expect(three.map((node) => keysOn(cluster, node))).toEqual([0, 0, 0]);
   });
 
   it("is removed in steps, and a crash between them delays only the rest", async () => {
@@ -63,14 +68,9 @@ describe("a deleted ensemble", () => {
     await cluster.until(() => keysOn(cluster, "n3") === 0 && labelsOn(cluster, "n3").length === 0);
   });
 
-  it("is removed although a segment of its tree is damaged", async () => {
+  it("is removed although one of its objects is damaged", async () => {
     const { cluster, client } = await withData(["n3"]);
-    await cluster.result(cluster.member("n3").storage.checkpoint());
-    const { records } = cluster.disks.get("n3")!;
-    records.set(
-      [...records.keys()].find((name) => name.startsWith("s\u0001e"))!,
-      Buffer.from("damaged"),
-    );
+    await loseRecord(cluster, "n3", "e", "k1");
     await cluster.result(client.admin.deleteEnsemble("e"));
     await cluster.until(() => keysOn(cluster, "n3") === 0 && labelsOn(cluster, "n3").length === 0);
   });

@@ -207,7 +207,7 @@ describe("a damaged clock", () => {
       vi.spyOn(storage, "read").mockImplementation((ensemble, key) => {
         const found = read(ensemble, key);
         const isHit = key === expiryClockKey && found.kind === "found" && found.object.ballot.epoch === epoch;
-        return isHit ? { kind: "damaged", part: "object", what: "a flipped bit" } : found;
+        return isHit ? { kind: "damaged", what: "a flipped bit" } : found;
       });
     }
   }

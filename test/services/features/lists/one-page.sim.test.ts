@@ -1,8 +1,6 @@
 /** A short list is one page, and so one point in time (docs/guides/LISTS.md, S5). The nodes run in virtual time. */
 import { expect, it } from "vitest";
-import { keyAfter } from "#machines/protocol/operations/key-order";
 import type { EnsembleClient, ListOptions, Selector } from "#services/types/public-types";
-import { isBoundary } from "#services/features/lists/key-sum";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 import type { TestCluster } from "../../node/cluster.ts";
 
@@ -90,14 +88,15 @@ it("a short list is one page across a run of tombstones, also after a cursor and
   expect(await list({})).toMatchObject({ keys: ["a", "b", "z"], isConsistent: true });
 });
 
-it("a short list is one page if it begins with a block", async () => {
+it("200 keys in the middle of many are one page", async () => {
   const { putAll, list } = await started();
   const keys = numbered("k", 1000);
   await putAll(keys, 1);
-  await list({});
-  const at = keys.findIndex((key) => isBoundary(key));
-  const selector = { start: keyAfter(keys[at] ?? ""), end: keys[at + 201] ?? "" };
-  expect(await list(selector)).toEqual({ keys: keys.slice(at + 1, at + 201), pages: 1, isConsistent: true });
+  const selector = { start: "k0100", end: "k0300" };
+  for (const reverse of [false, true]) {
+    const selected = reverse ? keys.slice(100, 300).reverse() : keys.slice(100, 300);
+    expect(await list(selector, { reverse })).toEqual({ keys: selected, pages: 1, isConsistent: true });
+  }
 });
 
 it("200 entries with 128 KiB of long keys are one page, also beside large values", async () => {

@@ -1,16 +1,15 @@
-/** Lists and watches over whole nodes with thousands of keys, so that the key index has many ranges. */
+/** Lists and watches over whole nodes with thousands of keys, so that a list has many pages. */
 import { expect, it, vi } from "vitest";
 import { QuorateError } from "#common/errors";
-import { compareKeys, keyAfter } from "#machines/protocol/operations/key-order";
+import { compareKeys } from "#machines/protocol/operations/key-order";
 import { decodePage, openPage, type PageReader } from "#machines/protocol/operations/list";
 import { countersStart, toJsonBytes } from "#machines/protocol/operations/lock";
 import type { EnsembleClient } from "#services/types/public-types";
-import { Block } from "#services/features/lists/blocks";
-import { isBoundary } from "#services/features/lists/key-sum";
+import { isBoundary } from "#services/features/watches/client/span-boundaries";
 import { PeerObjects } from "#services/consensus/objects";
-import { objectName } from "#simulation/disk";
 import { Store } from "#services/storage/store";
 import { clientOf, ended, serving } from "../locks/clients.ts";
+import { loseRecord } from "../../node/lose-record.ts";
 import { seededRandom, type TestCluster } from "../../node/cluster.ts";
 
 const keys = Array.from({ length: 4000 }, (_, n) => `s/${String(n).padStart(4, "0")}`);
@@ -28,8 +27,10 @@ async function filled(): Promise<{ cluster: TestCluster; store: EnsembleClient }
 function countScanned(): { records: number } {
   const counted = { records: 0 };
   const scan = Reflect.get(Store.prototype, "scan");
-  vi.spyOn(Store.prototype, "scan").mockImplementation(function (this: Store, name, range, visit) {
-    return scan.call(this, name, range, (found) => (counted.records += 1) > 0 && visit(found));
+  vi.spyOn(Store.prototype, "scan").mockImplementation(async function (this: Store, name, range) {
+    const found = await scan.call(this, name, range);
+    counted.records += found.keys.length;
+    return found;
   });
   return counted;
 }
@@ -42,7 +43,7 @@ it("the first page of a new leader costs what it contains, and so does one behin
     (await ended(cluster, store.list(...asked).toArray())).map(({ key }) => key);
   const [scanned, leaves] = [countScanned(), vi.spyOn(PeerObjects.prototype, "leaves")];
   expect(await named({ prefix: "s/200" })).toEqual(keys.slice(2000, 2010));
-  expect(scanned.records).toBeLessThan(1000);
+  expect(scanned.records).toBe(10);
   // The reaper reads a page of the tree now and then.
   expect(leaves.mock.calls.length).toBeLessThan(3);
 
@@ -52,7 +53,7 @@ it("the first page of a new leader costs what it contains, and so does one behin
     scanned.records = 0;
     const selector = reverse ? { end: "s/3900" } : { start: "s/0100" };
     expect(await named(selector, { limit: 1, reverse })).toEqual([reverse ? "s/0099" : "s/3900"]);
-    expect(scanned.records).toBeLessThan(700);
+    expect(scanned.records).toBe(1);
   }
 });
 
@@ -66,17 +67,19 @@ it("a list does not skip tombstones that no quorum has (S1)", async () => {
   await expect(ended(cluster, store.list({}, { limit: 1, timeoutMs: 200 }).toArray())).rejects.toThrow(QuorateError);
 });
 
-it("a list needs few scans after the keys were written, and shows each later change (S1, S2)", async () => {
+it("a repeated list shows each change, and reads no page that has none (S1, S2)", async () => {
   const { cluster, store } = await filled();
   const model = new Map<string, unknown>(keys.map((key) => [key, 1]));
   await cluster.clock.advance(1000);
   const scanned = countScanned();
   const random = seededRandom(7);
   for (let turn = 0; turn < 12; turn += 1) {
-    scanned.records = 0;
     const listed = await ended(cluster, store.list().toArray());
     expect(listed.map(({ key, value }) => [key, value])).toEqual([...model].sort(([a], [b]) => compareKeys(a, b)));
-    if (turn < 2) expect(scanned.records).toBeLessThan(1500);
+    scanned.records = 0;
+    expect(await ended(cluster, store.list().toArray())).toHaveLength(model.size);
+    // A page with an entry that expires is not cached.
+    if (turn <= 10) expect(scanned.records).toBe(0);
     const written = new Set(
       Array.from({ length: 20 * turn + 20 }, () => `${keys[random.below(4000)]}${['"\\]😀', ""][random.below(2)]}`),
     );
@@ -89,7 +92,7 @@ it("a list needs few scans after the keys were written, and shows each later cha
   }
 });
 
-it("a block does not show a write that no quorum has (S1)", async () => {
+it("a cached page does not show a write that no quorum has (S1)", async () => {
   const { cluster, store } = await filled();
   await ended(cluster, store.list().toArray());
   cluster.loses = (_, { messages }) => messages.some(({ type }) => type === "put");
@@ -97,27 +100,21 @@ it("a block does not show a write that no quorum has (S1)", async () => {
   await expect(ended(cluster, store.list({}, { timeoutMs: 200 }).toArray())).rejects.toThrow(QuorateError);
 });
 
-it("a new leader writes old objects again before it lists them from a block (R17)", async () => {
+it("a new leader writes old objects again before it lists them (R17)", async () => {
   const { cluster, store } = await filled();
   await cluster.clock.advance(1000);
   cluster.kill((await cluster.serving()).name);
   await cluster.serving();
   const before = cluster.counts.get("put") ?? 0;
-  // Only a page that begins with a whole range can come from blocks.
-  const start = keyAfter(keys.find((key) => isBoundary(key)) ?? "");
-  expect(await ended(cluster, store.list({ start }, { limit: 1000 }).toArray())).toHaveLength(1000);
+  expect(await ended(cluster, store.list({}, { limit: 1000 }).toArray())).toHaveLength(1000);
   expect((cluster.counts.get("put") ?? 0) - before).toBeGreaterThanOrEqual(1000);
 });
 
 it("a lost object is fetched for a list, and is an error if nobody has it (S4)", async () => {
   const { cluster, store } = await filled();
-  // Otherwise a block would have the entry.
-  vi.spyOn(Block.prototype, "read").mockReturnValue(null);
-  for (const { storage } of cluster.members.values()) await storage.checkpoint();
-  const lose = (name: string, key: string) => cluster.disks.get(name)?.records.delete(objectName("demo", key));
-  lose((await cluster.serving()).name, "s/1234");
+  await loseRecord(cluster, (await cluster.serving()).name, "demo", "s/1234");
   expect((await ended(cluster, store.list().toArray())).map(({ key }) => key)).toEqual(keys);
-  for (const name of cluster.members.keys()) lose(name, "s/2345");
+  for (const name of cluster.members.keys()) await loseRecord(cluster, name, "demo", "s/2345");
   await expect(ended(cluster, store.list({ prefix: "s/23" }).toArray())).rejects.toMatchObject({ code: "CORRUPT" });
   expect(await ended(cluster, store.list({ prefix: "s/24" }).toArray())).toHaveLength(100);
 });
@@ -127,13 +124,6 @@ it("a watch finds differences by sums: a new leader reads and writes few other k
   const mirror = await ended(cluster, clientOf(cluster, "b").store.mirror({ prefix: "s/" }));
   const changed: string[] = [];
   mirror.onChange((entry, key) => void changed.push(entry === undefined ? `-${key}` : key));
-  // After a start, a member has cut all its ranges.
-  const leader = await cluster.serving();
-  for (const name of [...cluster.members.keys()].filter((one) => one !== leader.name)) {
-    cluster.kill(name);
-    cluster.start([name]);
-    await cluster.clock.advance(5000);
-  }
   cluster.loses = (_, { sender }) => sender === "b";
   cluster.kill((await cluster.serving()).name);
   const boundary = keys.findLast((key) => isBoundary(key)) ?? "";
@@ -149,16 +139,13 @@ it("a watch finds differences by sums: a new leader reads and writes few other k
 
 it("a leader compares no sums outside the prefix whose rights were checked, and none out of order", async () => {
   const { cluster, store } = await filled();
-  // The tombstones must stay, because their keys are the boundaries of the compared span.
-  cluster.loses = (_, { messages }) => messages.some(({ type }) => type === "reapCheck");
   await ended(cluster, store.clear({ prefix: "s/0" }));
-  await ended(cluster, store.list().toArray());
-  const [a = "", b = ""] = keys.filter((key) => isBoundary(key));
+  const [a, b] = ["s/0100", "s/0900"];
   const ask = (key: string, ...spans: unknown[]) =>
     cluster.request({ op: "list", key, value: toJsonBytes({ ...page, spans }) });
   const differing = async (key: string) => openPage((await ask(key, [a, b, 0, 0, 0])).value)?.count;
   expect([await differing("s/"), await differing("t/")]).toEqual([0, 1]);
-  for (const bad of [null, [a, b], [b, a, 0, 0, 0], [a, b, "0", 0, 0]])
+  for (const bad of [null, [a, b], [a, "s/\ud800", 0, 0, 0], [b, a, 0, 0, 0], [a, b, "0", 0, 0]])
     expect((await ask("s/", bad)).code).toBe("INVALID_ARGUMENT");
 });
 
@@ -181,23 +168,6 @@ it("no page ends with the key of a lock", async () => {
   }
 });
 
-/** A key with this prefix that ends a range, or does not. */
-function keyLike(prefix: string, endsRange: boolean): string {
-  for (let n = 0; ; n += 1) if (isBoundary(prefix + n) === endsRange) return prefix + n;
-}
-
-it("a range that is cut gives up its block, which may have noted a key of the other part (S2)", async () => {
-  const { cluster, store } = await filled();
-  const named = async () => (await ended(cluster, store.list().toArray())).map(({ key }) => key).slice(keys.length);
-  const [boundary, behind] = [keyLike("t/", true), keyLike("u/", false)];
-  await cluster.clock.advance(1000);
-  await named();
-  await ended(cluster, Promise.all([store.put(boundary, 1), store.put(behind, 1), store.delete(behind)]));
-  await named();
-  await ended(cluster, store.put(behind, 2));
-  expect(await named()).toEqual([boundary, behind]);
-});
-
 it("a page of one entry settles many old tombstones at a time (S3)", async () => {
   const { cluster, store } = await filled();
   await ended(cluster, store.clear({ end: "s/1000" }));
@@ -208,12 +178,21 @@ it("a page of one entry settles many old tombstones at a time (S3)", async () =>
   expect((cluster.counts.get("response") ?? 0) - before).toBeLessThan(20);
 });
 
-it("a list repairs a lost object beside its selection, so the next one need not read the tree (S3)", async () => {
+it("a lost object beside its selection costs a list nothing (S3)", async () => {
   const { cluster, store } = await filled();
-  const { name, storage } = await cluster.serving();
-  await storage.checkpoint();
-  expect(cluster.disks.get(name)?.records.delete(objectName("demo", "s/1229"))).toBe(true);
-  await ended(cluster, store.list({ prefix: "s/123" }).toArray());
-  await cluster.clock.advance(100);
-  expect(storage.read("demo", "s/1229").kind).toBe("found");
+  for (const name of cluster.members.keys()) await loseRecord(cluster, name, "demo", "s/1229");
+  const scanned = countScanned();
+  expect(await ended(cluster, store.list({ prefix: "s/123" }).toArray())).toHaveLength(10);
+  expect(scanned.records).toBe(10);
+});
+
+it("a list continues at a cursor of 0.3.0, which may lie between two keys", async () => {
+  const { cluster } = await filled();
+  const firstAfter = async (after: string, reverse: boolean) => {
+    const { value } = await cluster.request({ op: "list", key: "s/", value: toJsonBytes({ ...page, after, reverse }) });
+    return decodePage(openPage(value) as PageReader).entries.map(({ key }) => key);
+  };
+  expect(await firstAfter("s/1000\0", true)).toEqual(["s/1000"]);
+  expect(await firstAfter("s/1000", true)).toEqual(["s/0999"]);
+  expect(await firstAfter("s/1000 gone", false)).toEqual(["s/1001"]);
 });

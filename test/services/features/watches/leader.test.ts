@@ -36,13 +36,11 @@ it.each([0, 50])(
           writer: {} as never,
           hold: () => false,
           repairKey: () => undefined,
-          treeDamaged: () => undefined,
         },
       },
       previousEpoch: 0,
       recent: new RecentWrites(() => true),
       maxReplyBytes: () => 0,
-      whenIndexed: () => undefined,
       visibleValue: ({ value }) => value,
     });
     const told: string[] = [];
