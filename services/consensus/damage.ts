@@ -57,7 +57,7 @@ export class PeerDamage {
   }
 
   /** Reports damage whose extent is unknown. The peer verifies all its data before it takes part again. */
-  foundInTree(reason: string): void {
+  foundInStore(reason: string): void {
     this.#count(reason);
     this.#ports.send({ type: "treeCorrupted", reason });
   }

@@ -22,6 +22,7 @@ export interface FollowerPorts {
   gate(): Gate;
   /** Queues a reply, which is sent when all earlier writes are durable (PROTOCOL R7, R15). */
   reply(to: string, req: number, body: ReplyBody): void;
+  /** Reports that the store has failed to read the tree. */
   damaged(reason: string): void;
   /** Reports that a requested object fails its checksum. */
   damagedKey(key: string, what: string): void;

@@ -77,12 +77,6 @@ export class PeerObjects {
     if (key === reapFloorKey) this.reapFloor.invalidate();
   }
 
-  /** Returns the stored tree's entry for a key, even if the object is damaged or lost. */
-  named(key: string): LeafEntry | undefined {
-    const leaf = this.#storage.leaf(this.#ensemble, key);
-    return leaf.kind === "found" ? leaf.entry : undefined;
-  }
-
   /** See `Storage.newestBallots`. */
   newestBallots(): readonly Ballot[] {
     return this.#storage.newestBallots(this.#ensemble);

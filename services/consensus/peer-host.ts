@@ -86,7 +86,7 @@ export interface PeerHostOptions {
   readonly metrics: Pick<Metrics, "elections" | "damages" | "repairs" | "quorumRounds">;
   /** The reason why the store distrusts this peer's objects (damage or lost writes), or null. It overrides `trusted` in the peer's record. */
   readonly distrusted: string | null;
-  /** An operator has recovered the ensemble from this peer. The peer verifies its data, and stays trusted even if some is missing. */
+  /** An operator has recovered the ensemble from this peer. The peer verifies its data before it takes part. */
   readonly isRecovered?: boolean;
   /** The first request id of this peer. The host uses the 2^44 ids from here on. */
   readonly firstReq: number;
@@ -139,8 +139,6 @@ export class PeerHost {
   #kv: KvLeader | null = null;
   #gate: Gate = closedGate;
   #readiness: Readiness = "checking";
-  /** True after an operator's recovery, until the next verification of the data. The peer stays trusted even if that verification finds losses. */
-  #isRecovering: boolean;
   #saved: PeerRecord | null = null;
   /** The job number of the exchange that the chart has requested, or null after the chart has cancelled it. */
   #wantedJob: number | null = null;
@@ -177,7 +175,6 @@ export class PeerHost {
       maxReplyBytes,
     });
     this.#objects.observe(this.#features.objectObserver);
-    this.#isRecovering = options.isRecovered === true;
     this.#copy = new CopyProgress(this.label, clock, options.log);
     this.#damage = new PeerDamage({
       ...{ label: this.label, clock, objects: this.#objects, log: options.log, metrics: options.metrics },
@@ -208,7 +205,7 @@ export class PeerHost {
       room: this.#room?.replica,
       gate: () => this.#gate,
       reply: (to, req, body) => this.#reply(to, req, this.#gate.epoch, body),
-      damaged: (reason) => this.#damage.foundInTree(reason),
+      damaged: (reason) => this.#damage.foundInStore(reason),
       damagedKey: (key, what) => this.#damage.foundByReplica(key, what),
       isLost: (key) => this.#kv?.isLost(key) === true,
       maxReplyBytes: () => options.maxReplyBytes(),
@@ -310,7 +307,7 @@ export class PeerHost {
 
   /** Makes the peer verify all its data, because the store has found damage in it. */
   verifyData(reason: string): void {
-    this.#damage.foundInTree(reason);
+    this.#damage.foundInStore(reason);
   }
 
   /**
@@ -518,11 +515,11 @@ export class PeerHost {
   }
 
   /**
-   * Reads the peer's stored record, and passes it to the chart. An untrusted peer verifies all its data before it copies a leader, because lost
-   * records can leave tree entries without objects (PROTOCOL P9).
+   * Reads the peer's stored record, and passes it to the chart. An untrusted peer verifies all its data before it copies a leader, because a loss
+   * in the log can leave tree entries without objects, which a comparison of trees does not find.
    */
   #begin(): void {
-    const { storage, members, distrusted, settings, firstEpoch = 0 } = this.#options;
+    const { storage, members, distrusted, settings, isRecovered, firstEpoch = 0 } = this.#options;
     const found = storage.record(peerLabel(this.id, this.self));
     // A new peer has acknowledged no write, so it cannot have lost one and starts as trusted. But objects without a peer record mean that the record
     // was lost, and the peer starts as untrusted.
@@ -535,7 +532,7 @@ export class PeerHost {
     this.#send({ type: "ready", record: distrusted === null ? record : { ...record, trusted: false } });
     const isChecked =
       found !== undefined && (settings().treeValidation === "always" || storage.hasDamage?.(this.id) === true);
-    if (distrusted !== null || found?.trusted === false || isChecked || this.#isRecovering)
+    if (distrusted !== null || found?.trusted === false || isChecked || isRecovered === true)
       this.#send({ type: "treeCorrupted", reason: distrusted ?? "checked at the start" });
   }
 
@@ -697,7 +694,7 @@ export class PeerHost {
           if (holder === undefined) this.#send({ type: "exchangeFailed", job, reason });
           else this.#yieldTo(holder, job, reason);
         },
-        damaged: (reason) => this.#damage.foundInTree(reason),
+        damaged: (reason) => this.#damage.foundInStore(reason),
         crashed: (error) => this.#crash(error),
       },
       options.firstReq + exchangeReqs,
@@ -756,7 +753,7 @@ export class PeerHost {
   #verified(job: number, damagedKeys: readonly string[]): void {
     if (this.#gate.state !== "repair" || this.context.job !== job) return;
     this.#damage.verified(damagedKeys);
-    this.#isRecovering = false;
+    // The index is complete, so a verification cannot find that a key is lost. Only the start of the store can.
     this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole: true }));
   }
 

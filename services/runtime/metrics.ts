@@ -39,9 +39,9 @@ const sizeGauges = [
 export class Metrics {
   /** The number of times that a peer of this node became leader. */
   elections = 0;
-  /** Objects and pages that were found damaged. */
+  /** Objects that were found damaged. */
   damages = 0;
-  /** Damaged objects that were fetched again, and tree segments that were rebuilt. */
+  /** Damaged objects that were fetched again. */
   repairs = 0;
   /** Quorum rounds that this node's leaders started for reads and writes. */
   quorumRounds = 0;
@@ -163,8 +163,8 @@ export class Metrics {
       counter("quorate_elections_total", "How often this node has begun to lead an ensemble.", this.elections),
       counter("quorate_quorum_rounds_total", "How often its leaders have asked a quorum.", this.quorumRounds),
       counter("quorate_connection_losses_total", "Losses of the connection to NATS.", this.connectionLosses),
-      counter("quorate_damages_total", "Damaged objects and pages that were found on the disk.", this.damages),
-      counter("quorate_repairs_total", "Damaged objects and segments that were repaired.", this.repairs),
+      counter("quorate_damages_total", "Damaged objects that were found on the disk.", this.damages),
+      counter("quorate_repairs_total", "Damaged objects that were repaired.", this.repairs),
       counter("quorate_foreign_frames_total", "Refused messages of other clusters with the same name.", refused),
       counter("quorate_sent_bytes_total", "Bytes sent to NATS.", bytes.sent),
       counter("quorate_received_bytes_total", "Bytes received from NATS.", bytes.received),

@@ -210,8 +210,9 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
   readonly modifiers?: Readonly<Record<string, Modifier>> | undefined;
   readonly settings?: Optional<Settings> | undefined;
   /**
-   * `level` (default) stores objects in LevelDB under `dataDir`. `memory` loses them when the process ends. A function
-   * returns a new `abstract-level` database in place of LevelDB; `location` is a folder inside `dataDir`.
+   * `level` (default) stores the values in a log under `dataDir`, and their index in LevelDB. `memory` loses them when
+   * the process ends. A function returns a new `abstract-level` database for the index, in place of LevelDB;
+   * `location` is a folder inside `dataDir`.
    * docs/internals/STORAGE.md lists what the database must guarantee.
    */
   readonly backend?: "level" | "memory" | ((location: string) => LevelBackend) | undefined;

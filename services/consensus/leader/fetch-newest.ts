@@ -1,8 +1,8 @@
 /**
  * Fetches an object whose local copy is damaged (PROTOCOL R21, R24).
  *
- * If the local tree still has the key's ballot and hash, any member's copy that matches them ends the fetch. Otherwise the fetch takes the newest
- * copy from a majority of the other members, since only that is sure to include every acknowledged write. Damaged copies and untrusted members do not
+ * The local tree has the key's ballot and hash, and any member's copy that matches them ends the fetch. Without such a copy, the fetch takes the newest
+ * one from a majority of the other members, since only that is sure to include every acknowledged write. Damaged copies and untrusted members do not
  * count towards that majority.
  */
 import { sameBallot } from "#machines/protocol/consensus/ballot";
@@ -22,14 +22,14 @@ export function fetchNewest(
   deadline: number,
   ended: (end: RoundResult, newest: StoredObject | null) => void,
 ): void {
-  const named = objects.named(key);
+  const named = objects.leaf(key);
   let exact: StoredObject | undefined;
   const replicas: Replica<StoredObject>[] = [];
   const isSound = (object: StoredObject): boolean => object.key === key && hasHash(object);
   const isNamed = (object: StoredObject): boolean =>
-    named !== undefined &&
-    sameBallot(object.ballot, named.ballot) &&
-    sameHash(object.hash, named.hash) &&
+    named.kind === "found" &&
+    sameBallot(object.ballot, named.entry.ballot) &&
+    sameHash(object.hash, named.entry.hash) &&
     isSound(object);
   rounds.start({
     electorate,

@@ -513,8 +513,8 @@ export class KvLeader {
     expiry.written(object.key, object.value);
     const ended = (end: ReplicationResult): void => {
       if (end === "unknown") return this.#replicateHeld(object, done, true);
-      if (end === "quorum") expiry.written(object.key, object.value);
-      return done(end === "quorum");
+      expiry.written(object.key, object.value);
+      return done(true);
     };
     const timeoutMs = Math.max(minHeldRoundMs, 4 * this.#ports.timeouts().quorumTimeoutMs);
     return this.#replicate(object, this.#ports.clock.now() + timeoutMs, "held", ended, isStored);

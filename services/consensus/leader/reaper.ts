@@ -93,7 +93,7 @@ export class Reaper {
     this.#backlog.page().then(
       // The clock's callback is guarded, so an error of the store crashes this peer instead of becoming an unhandled rejection.
       (keys) => this.#ports.clock.defer(() => this.#begin(keys)),
-      // If the tree is damaged, the reaper just stops. The next read of an affected key detects the damage and starts the repair.
+      // The read fails only if the store has closed, which ends this peer too.
       () => this.stop(),
     );
     return undefined;

@@ -300,7 +300,7 @@ export class Expiries implements ExpiryPolicy {
         }
         clock.setTimer(() => this.#scan(last.key), readPauseMs);
       },
-      // If the tree is damaged, the scan just stops. The next read of an affected key detects the damage and starts the repair.
+      // The read fails only if the store has closed, which ends this peer too.
       () => void (this.#isScanned = true),
     );
   }

@@ -414,9 +414,8 @@ function isOfKind({ locks }: PageRequest, key: string): boolean {
 
 /** Returns the slice's keys that the request selects, in the order of the list. */
 function selected(slice: KeySlice, wanted: PageRequest): ScannedKey[] {
-  const { reverse } = wanted;
   const keys = slice.keys().filter(({ key }) => isOfKind(wanted, key));
-  return reverse ? keys.reverse() : keys;
+  return wanted.reverse ? keys.reverse() : keys;
 }
 
 /** Returns the cursor after a page that includes its whole slice. */
