@@ -13,7 +13,8 @@ export const errorCatalogue = {
     "The lock was lost: its session has ended or may have, or its right was revoked. A guarded write was definitely not applied.",
   INVALID_ARGUMENT: "An argument is not usable; the message says which and why.",
   FORBIDDEN: "A right or a permission of the NATS server is missing; the message names it. Definitely not applied.",
-  NO_SPACE: "Too many of the disks that would store the write are full. Definitely not applied.",
+  NO_SPACE:
+    "Too many of the disks that would store the write are full, or the ensemble has no room for a new key. Definitely not applied.",
   NO_SUCH_ENSEMBLE: "No node that answered knows an ensemble or a keyspace of that name.",
   NOT_ENABLED: "The node is in no cluster yet.",
   ALREADY_ENABLED: "The node is already in a cluster.",

@@ -18,6 +18,7 @@ import { logOf, type MakeBus } from "./assemble-client.ts";
 import { wireDisk } from "./disk-wiring.ts";
 import { watchEventLoop } from "./event-loop.ts";
 import { makeLog } from "./log.ts";
+import { memoryLimitOf } from "./memory-limit.ts";
 import { toPublicNode } from "./public-node.ts";
 import { makeId, systemClock, systemRandom } from "./system-ports.ts";
 
@@ -83,6 +84,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       storage,
       vnodes,
       space,
+      memoryLimit: memoryLimitOf(systemClock),
       releaseDirectory,
       stopsAtOnce: releaseDirectory === undefined,
       log,

@@ -234,6 +234,8 @@ export interface Storage {
   size?(ensemble: EnsembleName): EnsembleSize | undefined;
   /** The memory that the indexes of all ensembles take, and that of the largest one. */
   indexBytes?(): { readonly total: number; readonly largest: number };
+  /** The size of the rows in the ensemble's index, which has a limit. It is 0 while the store is closed. */
+  rowBytes?(ensemble: EnsembleName): number;
   /** Whether the ensemble has no object, not even a tombstone. */
   isEmpty(ensemble: EnsembleName): boolean;
   /** Reads inner pages (tree.ts). They reflect every batch that was passed to `persist`. */

@@ -77,6 +77,11 @@ export class PeerObjects {
     if (key === reapFloorKey) this.reapFloor.invalidate();
   }
 
+  /** See `Storage.rowBytes`. */
+  rowBytes(): number {
+    return this.#storage.rowBytes?.(this.#ensemble) ?? 0;
+  }
+
   /** See `Storage.newestBallots`. */
   newestBallots(): readonly Ballot[] {
     return this.#storage.newestBallots(this.#ensemble);

@@ -3,17 +3,20 @@ import type { Findings } from "#machines/protocol/cluster/health";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { DiskSpace } from "../storage/space/disk-space.ts";
 
-const inMebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
+export const inMebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
 
 export function diskFindings(node: NodeName, space: DiskSpace | undefined): Partial<Findings> {
   if (space?.size === undefined || !space.isFilling) return {};
-  const free = `${inMebibytes(space.size.freeBytes)} of ${inMebibytes(space.size.totalBytes)} are free`;
+  const { heldBytes } = space;
+  const held =
+    heldBytes > 0 ? `, and ${Math.ceil(heldBytes / 2 ** 20)} MiB are kept for the next snapshot of its index` : "";
+  const free = `${inMebibytes(space.size.freeBytes)} of ${inMebibytes(space.size.totalBytes)} are free${held}`;
   const remedy = "Delete data or add disk space";
   if (space.isFull) {
     const end = `It keeps a reserve (diskReserveBytes), and takes new data again by itself when ${inMebibytes(space.resumeBytes)} are free`;
     return { problems: [{ kind: "disk-full", message: `the disk of ${node} is full: ${free}. ${remedy}. ${end}` }] };
   }
-  const end = `Below ${inMebibytes(space.reserveBytes)}, writes can fail with NO_SPACE`;
+  const end = `Below ${inMebibytes(space.reserveBytes + heldBytes)}, writes can fail with NO_SPACE`;
   return {
     warnings: [{ kind: "disk-filling", message: `the disk of ${node} is filling: ${free}. ${remedy}. ${end}` }],
   };

@@ -33,6 +33,7 @@ import { diskExtensionMs, extendTimeouts } from "../consensus/timeouts.ts";
 import { rootBallotOf, RootClient } from "../cluster/manager/root.ts";
 import { AccessControl } from "./access-control.ts";
 import { diskFindings } from "./disk-findings.ts";
+import { memoryFindings } from "./memory-findings.ts";
 import { NodeWaits } from "./readiness.ts";
 import { statusesOf } from "../rpc/discovery/discovery.ts";
 import { Metrics } from "../runtime/metrics.ts";
@@ -358,10 +359,11 @@ class Node implements RunningNode {
   async metrics(): Promise<string> {
     const status = this.status();
     const traffic = this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 };
-    const { space } = this.#deps;
+    const { space, storage } = this.#deps;
+    const indexBytes = storage.indexBytes?.().total;
     const disk = space?.size && { freeBytes: space.size.freeBytes, reserveBytes: space.reserveBytes };
     const copying = countCopying(this.#facts(status.membership));
-    return this.#metrics.format(status, traffic, copying, this.#ring?.sent, disk) + this.#driver.metrics();
+    return this.#metrics.format(status, traffic, copying, this.#ring?.sent, disk, indexBytes) + this.#driver.metrics();
   }
 
   #facts(membership: NodeStatus["membership"]): NodeFacts {
@@ -374,7 +376,11 @@ class Node implements RunningNode {
       fixed: [...this.#wanted.keys()],
       awaitsRules: this.#awaitsRules(),
       failure: this.#failure(),
-      parts: [diskFindings(this.name, this.#deps.space), this.#ring?.findings() ?? {}],
+      parts: [
+        diskFindings(this.name, this.#deps.space),
+        memoryFindings(this.#deps, peers),
+        this.#ring?.findings() ?? {},
+      ],
     };
   }
 

@@ -32,6 +32,8 @@ export interface NodeDeps {
   readonly vnodes?: VnodeStore;
   /** The gauge of the file system that holds both stores. Without it, this node has room for every write. */
   readonly space?: DiskSpace | undefined;
+  /** Returns the bytes of memory that the process may use. Without it, the node never warns that its memory fills. */
+  readonly memoryLimit?: (() => number) | undefined;
   /** Unlocks the data directory. It is called once, when the node has stopped for any reason and its stores are closed. */
   readonly releaseDirectory?: (() => Promise<void>) | undefined;
   /** True if `stop` is not to wait out the node's leases, because its store is in memory. The next start waits instead (PROTOCOL R11). */

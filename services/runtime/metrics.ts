@@ -114,6 +114,7 @@ export class Metrics {
    * @param copying the number of ensembles whose data this node does not have in full.
    * @param ringSent the entries that the ring's handoffs have sent.
    * @param disk undefined if the node's data is in memory, or the size of its file system is unknown.
+   * @param indexBytes the memory that the indexes of all ensembles take.
    */
   format(
     status: NodeStatus,
@@ -121,6 +122,7 @@ export class Metrics {
     copying = 0,
     ringSent = 0,
     disk?: { readonly freeBytes: number; readonly reserveBytes: number },
+    indexBytes = 0,
   ): string {
     this.#isMeasuring = true;
     const { peers, problems, connected, refused, ring } = status;
@@ -147,6 +149,7 @@ export class Metrics {
           size ? `quorate_ensemble_${part}{ensemble="${ensemble}"} ${size[part]}\n` : [],
         ),
       ]),
+      gauge("quorate_index_bytes", "Memory that the indexes of this node's ensembles take.", indexBytes),
       gauge("quorate_ring_keys", "Keys of the ring that this node stores.", ring?.keys ?? 0),
       gauge("quorate_ring_tombstones", "Deleted keys of the ring that this node still records.", ring?.tombstones ?? 0),
       gauge(

@@ -160,6 +160,10 @@ export class Store implements Storage {
     return { total: sizes.reduce((a, b) => a + b, 0), largest: sizes.reduce((a, b) => Math.max(a, b), 0) };
   }
 
+  rowBytes(ensemble: EnsembleName): number {
+    return this.#opened?.contents.ensembles.get(ensemble)?.rows.usedBytes ?? 0;
+  }
+
   isEmpty(ensemble: EnsembleName): boolean {
     return this.#index(ensemble).rows.count === 0;
   }

@@ -24,6 +24,7 @@ import { VirtualClock } from "#test/support/virtual-clock";
 import { LeaderHarness } from "../services/consensus/leader-harness.ts";
 import { startRing } from "../services/ring/ring-cluster.ts";
 import { TestCluster } from "../services/node/cluster.ts";
+import { padIndex } from "#test/services/node/large-index";
 import { oneNode, throwFailures, times } from "./one-node.ts";
 import { limit } from "./rows.ts";
 
@@ -63,6 +64,14 @@ limit("data on a node", async ({ figure, at, past }) => {
   };
   await at(putWith(figure() + 1));
   await past(putWith(figure() - 1), "reserve|full");
+});
+
+limit("index of an ensemble", async ({ figure, at, past }) => {
+  const { cluster, store, end } = await oneNode();
+  padIndex(cluster.member("n1").storage, "demo", figure() - 1);
+  await at(end(store.put("last", 1)));
+  await past(end(store.put("one more", 1)), `${figure() / 2 ** 30} GiB`);
+  await at(end(store.put("last", 2)));
 });
 
 limit("nodes and ensembles", async ({ figure, at, past }) => {

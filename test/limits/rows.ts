@@ -22,7 +22,7 @@ export interface Probe {
   past(attempt: Attempt, named?: number | string, code?: string): Promise<void>;
 }
 
-const units: Readonly<Record<string, number>> = { KiB: 2 ** 10, MiB: 2 ** 20 };
+const units: Readonly<Record<string, number>> = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 };
 
 /** Reads the table of limits. The page's second table lists what has no limit. */
 export function rowsIn(page: string): LimitRow[] {
@@ -30,7 +30,7 @@ export function rowsIn(page: string): LimitRow[] {
   return Array.from(lines, ([, subject = "", limit = "", past = ""]) => ({
     subject,
     figures: Array.from(
-      limit.matchAll(/(?<![\w-])(\d+(?:,\d{3})*)(?: (KiB|MiB))?/g),
+      limit.matchAll(/(?<![\w-])(\d+(?:,\d{3})*)(?: (KiB|MiB|GiB))?/g),
       ([, digits = "", unit = ""]) => Number(digits.replaceAll(",", "")) * (units[unit] ?? 1),
     ),
     codes: Array.from(past.matchAll(/`([A-Z_]+)`/g), ([, code = ""]) => code),

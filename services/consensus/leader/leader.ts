@@ -52,6 +52,7 @@ import {
   unavailable,
   versionOf,
 } from "./results.ts";
+import { refuseNewKey } from "../space/index-room.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
 
 /** The outcome of replicating one object. */
@@ -175,6 +176,7 @@ export class KvLeader {
             : this.#ports.turn.withNextTurn(() => this.#replicateHeld(object, done)),
       },
       admit: (bytes) => this.#ports.admit?.(this.#views, "grows", bytes) ?? null,
+      admitKey: (key) => refuseNewKey(this.#ports.objects, key),
       respondConfirmed: (operation, result) => this.#confirmLeadership(result, (final) => operation.respond(final)),
       repairKey: (key) => this.repairKey(key),
     };
@@ -480,7 +482,10 @@ export class KvLeader {
     if (isDelayed) return undefined;
     // The leader's own writes, such as the reap floor, finish what it has already admitted.
     const need = value === null || request.id === 0 ? undefined : decision === undefined ? "grows" : decision.space;
-    const shortage = need && this.#ports.admit?.(this.#views, need, diskBytesOf(request.key, value));
+    const shortage =
+      need &&
+      (refuseNewKey(this.#ports.objects, request.key) ??
+        this.#ports.admit?.(this.#views, need, diskBytesOf(request.key, value)));
     if (shortage) return finish(shortage);
     const object = this.#newObject(request.key, expiry.stamp(value), decision?.version);
     expiry.written(request.key, object.value);

@@ -20,7 +20,7 @@ import type { CommitRecord } from "./commit-record.ts";
 
 export interface CommitPorts {
   readonly clock: Clock;
-  readonly leader: Pick<LeaderContext, "hold" | "admit" | "respondConfirmed">;
+  readonly leader: Pick<LeaderContext, "hold" | "admit" | "admitKey" | "respondConfirmed">;
   readonly record: CommitRecord;
   readonly expiry: Pick<ExpiryPolicy, "isExpired" | "delaysWrite">;
   /** Calls `then` with a write precondition that the claim `id` holds the lock, or with a refusal if the lock cannot be read. */
@@ -147,6 +147,10 @@ export class Commits {
   /** A commit that only deletes needs no room. Any other one stores each value twice: in the commit record, and under its key. */
   #shortageOf({ writes }: Commit): Result | null {
     if (writes.every(({ value }) => value === null)) return null;
+    for (const { key, value } of writes) {
+      const refusal = value === null ? null : this.#ports.leader.admitKey(key);
+      if (refusal !== null) return refusal;
+    }
     return this.#ports.leader.admit(writes.reduce((sum, { key, value }) => sum + 2 * diskBytesOf(key, value), 0));
   }
 

@@ -104,6 +104,8 @@ export interface ClusterOptions {
   readonly vnodes?: (name: NodeName) => VnodeStore;
   /** Called at each start of a node. Without it, disks have no limit. */
   readonly space?: (name: NodeName) => DiskSpace;
+  /** The memory that a node may use. Without it, there is no limit. */
+  readonly memoryLimit?: (name: NodeName) => number;
   /** How often `until` looks at its condition; 10 unless given. */
   readonly stepMs?: number;
   /** Of another cluster, when both are to share it. */
@@ -220,6 +222,7 @@ export class TestCluster {
       bus,
       storage,
       space,
+      memoryLimit: () => this.#options.memoryLimit?.(name) ?? Infinity,
       ...(this.#options.vnodes === undefined ? {} : { vnodes: this.#options.vnodes(name) }),
       log: {
         write: (level, message, fields) => {

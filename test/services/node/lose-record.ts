@@ -4,7 +4,12 @@ import { storedRows } from "#simulation/stored-rows";
 import type { TestCluster } from "./cluster.ts";
 
 /** Overwrites the key's record in the log with zeros, after a checkpoint has reached it. */
-export async function loseRecord(cluster: TestCluster, node: NodeName, ensemble: EnsembleName, key: string): Promise<void> {
+export async function loseRecord(
+  cluster: TestCluster,
+  node: NodeName,
+  ensemble: EnsembleName,
+  key: string,
+): Promise<void> {
   await cluster.result(cluster.member(node).storage.checkpoint());
   const disk = cluster.disks.get(node);
   const place = disk && storedRows(disk.records).get(ensemble)?.get(key)?.place;

@@ -1,6 +1,7 @@
 /** Lists and watches with large values, with too many requests, and after the loss of all disks. */
 import { expect, it, vi } from "vitest";
 import { toJsonBytes } from "#machines/protocol/operations/lock";
+import type { ScanResult } from "#machines/protocol/ports";
 import { Store } from "#services/storage/store";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 
@@ -47,7 +48,8 @@ it("a watch and a mirror begin anew with a new ensemble that has the name and th
 it("a leader does not read the disk for a page that nobody waits for any more", async () => {
   const cluster = await serving();
   await cluster.put();
-  const slowly = () => new Promise<void>((resolve) => cluster.clock.setTimer(resolve, 100));
+  const slowly = () =>
+    new Promise<ScanResult>((resolve) => cluster.clock.setTimer(() => resolve({ keys: [], last: null }), 100));
   const scan = vi.spyOn(Store.prototype, "scan").mockImplementation(slowly);
   const leader = await cluster.serving();
   for (let limit = 1; limit <= 50; limit += 1) {

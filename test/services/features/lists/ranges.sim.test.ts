@@ -70,7 +70,8 @@ it("a list does not skip tombstones that no quorum has (S1)", async () => {
 it("a repeated list shows each change, and reads no page that has none (S1, S2)", async () => {
   const { cluster, store } = await filled();
   const model = new Map<string, unknown>(keys.map((key) => [key, 1]));
-  await cluster.clock.advance(1000);
+  // The removal of a tombstone would count as a change.
+  cluster.loses = (_, { messages }) => messages.some(({ type }) => type === "reapCheck");
   const scanned = countScanned();
   const random = seededRandom(7);
   for (let turn = 0; turn < 12; turn += 1) {
@@ -79,7 +80,7 @@ it("a repeated list shows each change, and reads no page that has none (S1, S2)"
     scanned.records = 0;
     expect(await ended(cluster, store.list().toArray())).toHaveLength(model.size);
     // A page with an entry that expires is not cached.
-    if (turn <= 10) expect(scanned.records).toBe(0);
+    if (turn <= 10) expect(scanned.records, `turn ${turn}`).toBe(0);
     const written = new Set(
       Array.from({ length: 20 * turn + 20 }, () => `${keys[random.below(4000)]}${['"\\]😀', ""][random.below(2)]}`),
     );

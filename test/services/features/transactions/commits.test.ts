@@ -34,6 +34,7 @@ function start() {
     leader: {
       hold,
       admit: (bytes) => (world.admitted.push(bytes), world.shortage),
+      admitKey: () => null,
       respondConfirmed: (operation, result) => ((world.confirmations += 1), operation.respond(result)),
     },
     expiry: {
