@@ -37,6 +37,12 @@ interface PageRequest extends ListRequest {
   readonly earlier?: FirstPage;
 }
 
+/** A watch's request to compare checksums. */
+interface Comparison {
+  readonly operation: Operation;
+  readonly spans: readonly SpanSum[];
+}
+
 export interface ListPorts {
   readonly clock: Clock;
   readonly leader: LeaderContext;
@@ -67,12 +73,17 @@ const maxTries = 8;
 const copyWait = { minKeys: 32, pollMs: 20, maxMs: 2000 };
 /** After this many deleted keys, a first page ends when half of its timeout has passed. Otherwise a long run of tombstones would fail the list. */
 const maxSkipped = 1000;
+/** A comparison can take some milliseconds of each turn, and many watches compare at once after a failure. More than this many would delay heartbeats. */
+const maxComparisons = 8;
 
 export class Lists {
   readonly #ports: ListPorts;
   readonly #owner: number;
   /** The queue of page requests. The first one is being read. */
   readonly #waiting: PageRequest[] = [];
+  /** The comparisons that wait, and the number of those that run. */
+  readonly #comparisons: Comparison[] = [];
+  #comparing = 0;
   /** New keys whose first write has no quorum yet. A list treats them as absent instead of waiting. The map is created at the first list. */
   #created: InFlight<string, true> | null = null;
   /** The time at which pages stop waiting for the followers' copies; null until the first page has waited. */
@@ -143,13 +154,36 @@ export class Lists {
    */
   #compare(operation: Operation, spans: readonly SpanSum[], start: string, end: string): void {
     const isInside = ([after, last]: SpanSum): boolean => isBetween(after, start, end) && isBetween(last, start, end);
-    const respond = (matches: readonly boolean[]): void => {
-      if (this.#isClosed) return operation.respond(steppedDown);
-      const entries = spans.flatMap(([, key], at) => (matches[at] === true ? [] : { key, version: "", value: null }));
-      return this.#send(operation, encodePage({ entries, next: "", isSame: true }, true));
+    if (!spans.every(isInside)) return this.#sendDiffering({ operation, spans }, []);
+    this.#comparisons.push({ operation, spans });
+    return this.#startComparisons();
+  }
+
+  #startComparisons(): void {
+    const goOn = (): void => {
+      this.#comparing -= 1;
+      this.#startComparisons();
     };
-    if (spans.every(isInside)) this.#ports.index.matches(spans, respond, (error) => this.#fail(operation, error));
-    else respond([]);
+    while (this.#comparing < maxComparisons && this.#comparisons.length > 0) {
+      const wanted = this.#comparisons.shift() as Comparison;
+      const refusal = this.#rejectReason(wanted);
+      if (refusal !== null) {
+        wanted.operation.respond(refusal);
+        continue;
+      }
+      this.#comparing += 1;
+      this.#ports.index.matches(
+        wanted.spans,
+        (matches) => (goOn(), this.#sendDiffering(wanted, matches)),
+        (error) => (goOn(), this.#fail(wanted.operation, error)),
+      );
+    }
+  }
+
+  #sendDiffering({ operation, spans }: Comparison, matches: readonly boolean[]): void {
+    if (this.#isClosed) return operation.respond(steppedDown);
+    const entries = spans.flatMap(([, key], at) => (matches[at] === true ? [] : { key, version: "", value: null }));
+    return this.#send(operation, encodePage({ entries, next: "", isSame: true }, true));
   }
 
   /** Serves the first request of the queue. Pages are read one at a time. */
@@ -190,7 +224,7 @@ export class Lists {
     return Math.min(maxPageBytes, this.#ports.maxReplyBytes());
   }
 
-  #rejectReason({ operation }: PageRequest): Result | null {
+  #rejectReason({ operation }: Pick<PageRequest, "operation">): Result | null {
     if (this.#isClosed) return steppedDown;
     return this.#ports.clock.now() < operation.deadline
       ? null

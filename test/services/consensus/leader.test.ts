@@ -423,6 +423,25 @@ describe("an epoch that is over", () => {
     expect(x.said()).toEqual(["list:UNAVAILABLE"]);
   });
 
+  it("compares the sums of only a few watches at a time, and answers those that wait at its end", async () => {
+    const value = new TextEncoder().encode(JSON.stringify({ ...JSON.parse(everything), spans: [["a", "z", 0, 0, 0]] }));
+    const running: (() => void)[] = [];
+    vi.spyOn(x.storage, "sums").mockImplementation(() => new Promise((resolve) => running.push(() => resolve([]))));
+    const endRunning = async (): Promise<void> => {
+      for (const end of running.splice(0)) end();
+      await x.clock.settle();
+    };
+    x.renew();
+    for (let n = 0; n < 100; n += 1) x.submit("list", "", { value });
+    await x.clock.settle();
+    expect(running).toHaveLength(8);
+    await endRunning();
+    expect([x.said(), running.length]).toEqual([Array(8).fill("list:ok"), 8]);
+    x.leader.stop();
+    await endRunning();
+    expect([x.said(), running.length]).toEqual([Array(92).fill("list:UNAVAILABLE"), 0]);
+  });
+
   it("ends when its numbers are used up: fencing tokens have 32 bits for them", async () => {
     x = new LeaderHarness({}, ["a", "b", "c"], 3);
     for (const key of ["k1", "k2"]) await x.put(key);
