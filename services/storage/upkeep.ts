@@ -6,6 +6,9 @@ import type { StoredIndex } from "./snapshot/stored-index.ts";
 import type { DiskSpace } from "./space/disk-space.ts";
 import { compactionLimitsFor } from "./space/sizes.ts";
 
+/** Deleted chunks that take less than this share of the free space are left to the database's own compactions. */
+const ampleShare = 1 / 16;
+
 export interface UpkeepPorts extends Omit<CompactionPorts, "check"> {
   readonly stored: StoredIndex;
   readonly space: DiskSpace | undefined;
@@ -35,6 +38,7 @@ export class Upkeep {
       // A full disk may have no room for a round. `reclaim` compacts it in steps that fit.
       if (space?.isFull !== true) await this.#compaction.round();
       if (stored.isPending) await writer.checkpoint();
+      else if (stored.uncompactedBytes < ampleShare * (space?.size?.freeBytes ?? Infinity)) stored.uncompactedBytes = 0;
       else if (stored.uncompactedBytes > tuning.checkpointBytes / 2) await this.#compactChunks();
     }).catch((error: unknown) => (this.#isStopped ? undefined : this.#ports.failed(error)));
   }
@@ -85,7 +89,7 @@ export class Upkeep {
     await this.#compactChunks();
   }
 
-  /** LevelDB compacts a range only when writes arrive in it, and none follows the deletion of a chunk. */
+  /** Frees the space of the deleted chunks at once. That doubles what LevelDB writes for a snapshot. */
   async #compactChunks(): Promise<void> {
     const { contents, stored, space } = this.#ports;
     const { obsoleteRanges, uncompactedBytes } = stored;

@@ -13,7 +13,7 @@ import { LevelDatabase } from "../database/abstract-level-adapter.ts";
 import { clearDamageMarker, openDb } from "../leveldb/open.ts";
 import { describeTableDamage, readLiveTables } from "../leveldb/salvage.ts";
 import { type DirectoryLock, readOwner } from "../lock/directory-lock.ts";
-import { levelSizesFor } from "../space/sizes.ts";
+import { objectLevelSizesFor } from "../space/sizes.ts";
 import type { StorageOptions } from "../storage-options.ts";
 
 /** LevelDB's tables are verified before each open if they are within these limits, which takes a few dozen milliseconds. */
@@ -70,7 +70,15 @@ export class NodeDisk implements Disk {
     const path = `${dir}/objects`;
     const isDeferred = wasClosed && (await hasManyTables(files, path));
     const owner = (): Promise<string> => readOwner(dir);
-    const { db, ...damage } = await openDb(files, path, isKnown, owner, isChainKey, !isDeferred, levelSizesFor(space));
+    const { db, ...damage } = await openDb(
+      files,
+      path,
+      isKnown,
+      owner,
+      isChainKey,
+      !isDeferred,
+      objectLevelSizesFor(space),
+    );
     return {
       ...damage,
       db: new LevelDatabase(db, path),

@@ -24,6 +24,14 @@ export function levelSizesFor(space: DiskSpace | undefined): LevelSizes {
   return { writeBufferSize: scaled(space, 4 * mebibyte, 64), maxFileSize: scaled(space, 2 * mebibyte, 128) };
 }
 
+/**
+ * The sizes for the LevelDB of the ensembles. Each of its batches spans all shards, so each compaction of level 0
+ * rewrites all of level 1. A fourfold write buffer saves a third of the CPU time of the compactions.
+ */
+export function objectLevelSizesFor(space: DiskSpace | undefined): LevelSizes {
+  return { ...levelSizesFor(space), writeBufferSize: scaled(space, 16 * mebibyte, 16) };
+}
+
 /** A step can merge a dozen tables, so it needs a part of the reserve. If another program has taken that part, only a small database is compacted. */
 export function compactionLimitsFor(space: DiskSpace, isOpen: () => boolean): CompactionLimits {
   const freeBytes = space.size?.freeBytes ?? 0;

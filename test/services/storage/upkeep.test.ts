@@ -167,8 +167,8 @@ describe("a compaction", () => {
 });
 
 describe("the stored index", () => {
-  it("has its snapshot continued, and the space of the old chunks freed afterwards", async () => {
-    const { space } = gaugeOf(1e11);
+  it("has its snapshot continued, and the space of the old chunks freed afterwards if it is scarce", async () => {
+    const { space } = gaugeOf(12_000);
     const { put, writer, stored, upkeep, trace, idle, run } = await upkeepRig(1, space);
     const holdBack = vi.spyOn(space, "holdBack");
     await put(many(10)).then(() => writer.checkpoint());
@@ -177,6 +177,14 @@ describe("the stored index", () => {
     const steps = await trace.of(() => (upkeep.schedule(), idle()));
     expect(steps).toEqual([0, 1, 2, 3, 4].map((shard) => `compact ${shard}d`));
     expect([holdBack.mock.calls.slice(1).flat(), stored.uncompactedBytes, await run()]).toEqual([[0, 1000], 0, []]);
+  });
+
+  it("leaves the old chunks to the database while the disk has ample room", async () => {
+    const { put, writer, stored, upkeep, trace, idle, run } = await upkeepRig(1, gaugeOf(13_000).space);
+    await put(many(10)).then(() => writer.checkpoint());
+    stored.renew();
+    expect([await run(), stored.uncompactedBytes]).toEqual([["checkpoint"], 806]);
+    expect([await trace.of(() => (upkeep.schedule(), idle())), stored.uncompactedBytes]).toEqual([[], 0]);
   });
 });
 
