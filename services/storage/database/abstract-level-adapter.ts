@@ -21,6 +21,8 @@ function keyBefore(key: Buffer): Buffer {
 }
 
 export class LevelDatabase implements Database {
+  /** The default of LevelDB. */
+  readonly blockBytes = 4096;
   readonly #level: AnyLevel & Compactable;
   readonly #location: string | undefined;
   /**

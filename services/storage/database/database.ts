@@ -26,6 +26,8 @@ export interface CompactionLimits {
 }
 
 export interface Database {
+  /** Neighbouring records share a block, and are lost together, until they add up to this size. */
+  readonly blockBytes?: number;
   /** A record that cannot be read is returned as an empty one, which no decoder accepts. */
   get(key: Buffer): Buffer | undefined;
   /**

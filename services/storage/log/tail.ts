@@ -35,6 +35,11 @@ function isCompleted(frame: ReadFrame, next: ReadFrame | undefined, mark: ChainP
   return frame.isBodyIntact || frame.turn <= (next?.turn ?? mark?.turn ?? -1);
 }
 
+function hasFrame(content: Buffer, position: ChainPosition & LogPlace): boolean {
+  for (const frame of readFrames(position.file, content)) if (isSame(frame, position)) return true;
+  return false;
+}
+
 /** @param replay gets each completed frame in order, also those after a gap. */
 export async function readTail(
   { files, log, mark, wasClosed }: TailSource,
@@ -44,8 +49,10 @@ export async function readTail(
   let last: ChainPosition = { turn: from.turn, chain: from.chain };
   const hasFile = (await files.size(log.pathOf(from.file))) >= Math.max(from.offset, headerBytes);
   const isFinal = wasClosed && mark !== undefined && isSame(mark, last);
-  let problem =
-    hasFile || isFinal ? undefined : `the log does not continue the object store, which ends at turn ${last.turn}`;
+  const discontinued = `the log does not continue the object store, which ends at turn ${from.turn}`;
+  let problem = hasFile || isFinal ? undefined : discontinued;
+  // A mark behind the checkpoint proves nothing, so the checkpoint's own frame must show that this is its log.
+  const needsAnchor = (mark?.turn ?? -1) < from.turn;
   let hasMark = mark === undefined || mark.turn < last.turn || isSame(mark, last);
   let newest: ReadFrame | undefined;
   const damaged: Tail["damaged"][number][] = [];
@@ -64,6 +71,7 @@ export async function readTail(
   for (const file of log.numbers.filter((number) => number >= from.file && log.pathOf(number).endsWith(".wal"))) {
     const content = (await files.read(log.pathOf(file))) ?? new Uint8Array(0);
     const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+    if (needsAnchor && file === from.file && !hasFrame(bytes, from)) problem ??= discontinued;
     for (const frame of readFrames(file, bytes, file === from.file ? from.offset : 0)) {
       const replayed = previous !== undefined && isCompleted(previous, frame, mark) ? take(previous) : undefined;
       if (replayed !== undefined) await replayed;

@@ -6,7 +6,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Database, DatabaseBatch } from "../database/database.ts";
 import type { ChainPosition, LogPlace } from "../log/frame.ts";
 import { type ChunkKind, type ChunkList, chunkName } from "./chunks.ts";
-import { isIntactStripe, putStripe, readStripe } from "./stripes.ts";
+import { dataShards, isIntactStripe, putStripe, readStripe } from "./stripes.ts";
 
 export interface SavedTree {
   readonly ensemble: EnsembleName;
@@ -23,8 +23,12 @@ export interface Checkpoint extends ChainPosition, LogPlace, Readonly<Record<Chu
 
 export const checkpointName: Buffer = Buffer.from("k");
 
-export function putCheckpoint(batch: DatabaseBatch, checkpoint: Checkpoint): void {
-  putStripe(batch, checkpointName, Buffer.from(JSON.stringify(checkpoint)));
+/**
+ * @param blockBytes spaces pad each shard to this size. It is the last record with its shard's number, so it then ends
+ *   its block, and no block has two shards of any stripe, however small the index is.
+ */
+export function putCheckpoint(batch: DatabaseBatch, checkpoint: Checkpoint, blockBytes = 0): void {
+  putStripe(batch, checkpointName, Buffer.from(JSON.stringify(checkpoint).padEnd(dataShards * blockBytes)));
 }
 
 /** Returns undefined if the record is missing or cannot be restored. */

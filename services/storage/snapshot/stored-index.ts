@@ -140,7 +140,7 @@ export class StoredIndex {
       if (at > 0) await db.pause();
       putStripe(batch, name, content);
     }
-    if (checkpoint !== undefined) putCheckpoint(batch, checkpoint);
+    if (checkpoint !== undefined) putCheckpoint(batch, checkpoint, db.blockBytes);
     await batch.write();
     this.#durable = checkpoint ?? this.#durable;
     if (replacedBytes === undefined) return;

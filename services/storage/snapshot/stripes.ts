@@ -10,7 +10,7 @@ import { crc32 } from "node:zlib";
 import type { Database, DatabaseBatch, Range } from "../database/database.ts";
 import { contentAt, encodeRecord } from "../database/records.ts";
 
-const dataShards = 4;
+export const dataShards = 4;
 const shards = [0, 1, 2, 3, 4] as const;
 const headBytes = 8;
 const crcBytes = 4;

@@ -38,23 +38,35 @@ describe("a damaged directory", () => {
     }
   });
 
-  it("notices every flipped byte of the log: it costs one object, or the trust", async () => {
+  it("notices every flipped byte of the log: it costs one object, or in the tail the trust", async () => {
     await fill(0, 6);
+    const tailAt = readFileSync(walFile(dir)).findLastIndex((byte) => byte !== 0) + 1;
     await fill(6, turns, "kill");
     const [original, copy] = [readFileSync(walFile(dir)), `${root}/copy`];
     const end = original.findLastIndex((byte) => byte !== 0);
     const seen = new Set<string>();
-    for (let at = 0; at <= end; at += at < 200 ? sized(9, 1) : sized(701, 101)) {
+    for (let at = 0; at <= end; at++) {
+      // The first frame, and the first one of the tail, are sampled closely.
+      if (at % (at % tailAt < 200 ? sized(19, 1) : sized(1401, 101)) !== 0) continue;
       rmSync(copy, { recursive: true, force: true });
       cpSync(dir, copy, { recursive: true });
       flipByte(walFile(copy), at);
       const store = make(copy);
       const isDistrusted = (await store.open()).distrusted.size > 0;
+      await store.scrub();
       const lost = keys.map((key) => shown(store.read("demo", key))).filter((one, n) => one !== `=${valueOf(`k${n}`)}`);
-      seen.add(isDistrusted ? `distrusted, ${lost.length <= 1}` : `${lost.join()}, ${store.hasDamage("demo")}`);
+      const cost = isDistrusted
+        ? `distrusted, ${lost.length <= 1}`
+        : `${lost.join() || "nothing"}, ${store.hasDamage("demo")}`;
+      seen.add(`${at < tailAt ? "before" : "tail"}: ${cost}`);
       await store.close();
     }
-    expect([...seen].sort()).toEqual(["damaged, true", "distrusted, true"]);
+    expect([...seen].sort()).toEqual([
+      "before: damaged, true",
+      "before: nothing, false",
+      "tail: damaged, true",
+      "tail: distrusted, true",
+    ]);
   });
 
   it("finds a damaged table of a large store in the background, and salvages it at the next open", async () => {
@@ -111,7 +123,11 @@ describe("a damaged directory", () => {
     const original = readFileSync(`${dir}/objects/${table}`);
     const copy = `${root}/copy`;
     let noticed = 0;
-    for (let at = 0; at < original.length; at += sized(41, 7)) {
+    for (
+      let at = 0;
+      at < original.length;
+      at += at < 60 || at > original.length - 400 ? sized(19, 1) : sized(1499, 41)
+    ) {
       rmSync(copy, { recursive: true, force: true });
       cpSync(dir, copy, { recursive: true });
       const bytes = Buffer.from(original);

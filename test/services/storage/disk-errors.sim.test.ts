@@ -7,7 +7,7 @@ import type { Files, OpenFile } from "#services/storage/disk/files";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage } from "#services/node/open-stores";
 import { makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
-import { many, StoreRig } from "./rigs.ts";
+import { large, many, StoreRig } from "./rigs.ts";
 
 let directory: string;
 beforeEach(() => void (directory = mkdtempSync(join(tmpdir(), "quorate-disk-errors-"))));
@@ -99,13 +99,14 @@ it("of a single call, whichever it is: the next start finds all that was acknowl
 it("of a single step of a checkpoint, a snapshot or a compaction: it is reported, and nothing acknowledged is lost", async () => {
   const failedSteps = new Set<string>();
   for (let failing = 0; ; failing += 1) {
-    const rig = await StoreRig.with(many(70), { tuning: { checkpointBytes: 2000 } });
+    const rig = await StoreRig.with({ ...many(70), garbage: large.repeat(30) }, { tuning: { checkpointBytes: 2000 } });
     await rig.idle();
     let steps = 0;
     rig.trace.before = (step) =>
       steps++ === failing && (failedSteps.add(step.split(" ")[0]!), Promise.reject(new Error("EIO")));
     let acknowledged = "=v";
-    const write = async (value: string) => rig.put(many(60, value)).then(() => (acknowledged = `=${value}`));
+    const write = async (value: string) =>
+      rig.put({ ...many(60, value), garbage: null }).then(() => (acknowledged = `=${value}`));
     for (const value of ["1", "2", "3"]) await write(value).then(() => rig.idle(), String);
     await rig.idle();
     if (steps <= failing) {

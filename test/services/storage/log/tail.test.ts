@@ -95,7 +95,15 @@ it("reports a mark that is ahead of the log, or of another history", async () =>
 it("reports a checkpoint of another history", async () => {
   const { read } = await logOf("t");
   for (const other of [{ chain: 78 }, { turn: 6 }])
-    expect((await read(undefined, { ...start, ...other })).problem).toContain("is another's, or a copy");
+    expect((await read({ ...start, turn: 6 }, { ...start, ...other })).problem).toContain("is another's, or a copy");
+});
+
+it("reports a checkpoint of a longer history that points into the zeros after the frames", async () => {
+  const { read, turn, put, bytesOf } = await logOf("t");
+  await put("log/000001.wal", Buffer.concat([bytesOf("log/000001.wal")], 9000));
+  for (const mark of [undefined, turn(6)])
+    expect((await read(mark, { turn: 7, chain: 1, file: 1, offset: 5000 })).problem).toContain("does not continue");
+  expect((await read(start, { ...turn(6), file: 1, offset: turn(6).end })).problem).toBeUndefined();
 });
 
 it("reports a log without the checkpoint's file, or with less of it than the checkpoint has seen", async () => {
