@@ -138,8 +138,9 @@ export class DataLossBudget {
       .length;
   }
 
+  /** A ruined index outlasts its fault, because it may cost the node's members their trust at any later start. */
   #isLosing(node: NodeName): boolean {
-    return this.gone.has(node) || (this.#losing.get(node) ?? 0) > 0;
+    return this.gone.has(node) || (this.#losing.get(node) ?? 0) > 0 || this.#cluster.host(node).disk.hasRuinedIndex;
   }
 
   #isLost(ensemble: EnsembleName, peer: string): boolean {

@@ -17,7 +17,10 @@ export const operatorKinds = ["members", "stepDown", "removeNode", "recreate"] a
 export const otherDirectories = ["oldCopy", "emptyDisk", "twin", "gone"] as const;
 /** The faults in which a disk returns to an older state, or disappears with its node. */
 export const olderStates = ["loseObjects", "loseNewest", ...otherDirectories] as const;
-/** The faults in which the store loses data, or the directory is replaced. */
+/**
+ * The faults in which the store loses data, or the directory is replaced. `rot` damages objects in the log. `rotLeaves`
+ * damages the stored index while the node runs, and `rotPages` any records of the database between a stop and a start.
+ */
 const lossKinds = ["rot", "rotLeaves", "rotPages", "misdirected", "droppedWrites", ...olderStates] as const;
 /** The faults of nodes, disks and the network, which the nemesis injects. */
 export const faultKinds = [

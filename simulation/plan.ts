@@ -75,7 +75,7 @@ export interface Setup {
   readonly network: LinkConditions;
   readonly disk: DiskConditions;
   /**
-   * Whether each start of a node draws how often its store takes checkpoints, and which values stay in the log. By
+   * Whether each start of a node draws how often its store takes checkpoints, and which values count as large. By
    * default a checkpoint follows each batch.
    */
   readonly variesStores?: boolean;

@@ -147,7 +147,6 @@ function clusterOf(options: SimulateOptions, setup: Setup, recording: TraceRecor
     upgradedAtMs: setup.upgradedAtMs ?? 0,
     modifiers,
     variesStores: setup.variesStores === true,
-    hasManyKeys: setup.workloads !== undefined,
     freeze: options.freeze ?? false,
     ...(setup.hasRing === true && { vnodes: (disk, defer) => new MemoryVnodeStore({ disk, defer }) }),
     ...(options.recode === undefined ? {} : { recode: options.recode }),

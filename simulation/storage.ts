@@ -4,7 +4,7 @@
  */
 import { sameBallot } from "#machines/protocol/consensus/ballot";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { OpenReport, StorageWatcher, WriteBatch } from "#machines/protocol/ports";
+import type { OpenReport, ReadResult, StorageWatcher, WriteBatch } from "#machines/protocol/ports";
 import type { AttachedDisk } from "#services/storage/disk/memory-disk";
 import { DiskSpace, type VolumeSize } from "#services/storage/space/disk-space";
 import { spaceTickMs } from "#services/storage/space/space-keeper";
@@ -19,14 +19,10 @@ import type { SeededRandom } from "./random.ts";
  */
 export const promptTuning: Partial<Tuning> = { checkpointBytes: 0, cacheBytes: 0 };
 
-/**
- * Draws sizes at which a short run has many checkpoints, replays and compactions.
- * @param hasManyKeys keeps each value in the log larger than its entry in the frame's index, as the real sizes do.
- *   Otherwise a compacted file would count as garbage again, without end.
- */
-export function drawTuning(random: SeededRandom, hasManyKeys = false): Partial<Tuning> {
-  const checkpointBytes = random.pick([8192, 65_536, 65_536, 2 ** 19]);
-  const largeValueBytes = random.pick(hasManyKeys ? [300, 300, 2048] : [4, 64, 2048]);
+/** Draws sizes at which a short run has many checkpoints, replays and compactions. */
+export function drawTuning(random: SeededRandom): Partial<Tuning> {
+  const checkpointBytes = random.pick([2048, 8192, 65_536, 2 ** 19]);
+  const largeValueBytes = random.pick([4, 64, 300, 2048]);
   return { checkpointBytes, largeValueBytes, cacheBytes: random.pick([0, 0, 2 ** 20]) };
 }
 
@@ -45,11 +41,16 @@ export class SimulatedStorage extends Store {
   readonly #disk: SimulatedDisk;
   readonly #attached: AttachedDisk;
   readonly #process: NonNullable<SimulatedDisk["process"]>;
+  readonly #onEvent: StorageOptions["onEvent"];
 
   constructor(disk: SimulatedDisk, clock: ProcessClock, options: StorageOptions) {
     const attached = disk.attach((path) => disk.sync(path));
-    super(attached, { ...options, clock });
-    [this.#disk, this.#attached] = [disk, attached];
+    const openDatabase: AttachedDisk["openDatabase"] = async (isKnown, wasClosed) => {
+      const { db } = await attached.openDatabase(isKnown, wasClosed);
+      return { db: { ...db, pause: () => disk.pause() } };
+    };
+    super({ ...attached, openDatabase }, { ...options, clock });
+    [this.#disk, this.#attached, this.#onEvent] = [disk, attached, options.onEvent];
     this.#process = { clock, isPrompt: options.tuning?.checkpointBytes === 0, isServing: false };
     if (options.space !== undefined) this.#keep(options.space);
   }
@@ -85,6 +86,13 @@ export class SimulatedStorage extends Store {
         disk.options.observer.object(disk.options.node, ensemble, object);
     }
     return report;
+  }
+
+  /** Reports each damaged read as an event, so that checkers/store.ts sees it. */
+  override read(ensemble: EnsembleName, key: string): ReadResult {
+    const read = super.read(ensemble, key);
+    if (read.kind === "damaged") this.#onEvent?.({ type: "valueDamaged", what: `${key} of ${ensemble}: ${read.what}` });
+    return read;
   }
 
   override async persist(batch: WriteBatch): Promise<void> {

@@ -22,6 +22,11 @@ type Records = ReadonlyMap<string, Buffer>;
 
 const databaseOf = (records: Records): Pick<Database, "get"> => ({ get: (key) => records.get(key.toString("latin1")) });
 
+/** Whether a stripe is intact, or can be restored from its parity. */
+export function isReadable(records: Records, stripe: Buffer): boolean {
+  return readStripe(databaseOf(records), stripe) !== undefined;
+}
+
 /** Returns the rows of one chunk, or none if it is beyond repair. */
 export function rowsIn(records: Records, chunk: Buffer): StoredRow[] {
   const rows: StoredRow[] = [];

@@ -199,7 +199,7 @@ class Sharers implements Workload {
   async #list(client: SimulatedClient, random: SeededRandom): Promise<void> {
     for (;;) {
       await pause(client, 100 + random.below(600));
-      // With many keys, use limits that span several pages, so that some pages start with a complete range.
+      // With many keys, use limits that span several pages, so that scans continue at a cursor.
       const limit = random.pick(this.#keys.length > manyKeys ? [100, 5000, 5000] : [2, 5, 1000]);
       const reverse = random.chance(0.3);
       const options = { limit, reverse, timeoutMs: random.pick([500, 3000]) };

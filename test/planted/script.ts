@@ -7,8 +7,9 @@ import type { Batch, Channel } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { ensembleName, type Cluster } from "#simulation/cluster";
 import { calmDisk } from "#simulation/disk";
-import { rememberRecords } from "#test/support/stored";
+import { type OldStore, rememberStore } from "#test/support/stored";
 import type { LinkConditions } from "#simulation/network";
+import { planOf } from "#simulation/plan";
 import type { SimulateOptions } from "#simulation/run";
 import type { OpKind } from "#simulation/checkers/history";
 import type { PlannedOperation } from "#simulation/workloads/keys/operations";
@@ -228,11 +229,9 @@ export function restartAccepter(script: Script, before: (accepter: string) => vo
   });
 }
 
-/** Everything that a disk holds of the ensemble, to be put back later: a directory restored from an old copy. */
-export function copyOf(cluster: Cluster, node: string): { readonly restore: (parts: "objects" | "all") => void } {
-  const isChosen = (name: string): boolean => /^[os]/.test(name) && name.startsWith(`\u0004${ensembleName}`, 1);
-  const restore = rememberRecords(cluster.host(node).disk, isChosen);
-  return { restore: (parts) => restore((name) => parts === "all" || name.startsWith("o")) };
+/** The store of a node, to be put back later. */
+export function copyOf(cluster: Cluster, node: string): OldStore {
+  return rememberStore(cluster.host(node).disk, ensembleName);
 }
 
 export interface Traffic {
@@ -335,6 +334,16 @@ export interface ScriptedRun extends Partial<Omit<Traffic, "seed" | "untilMs">> 
 export function readers(seconds: number): ScriptedRun {
   const keys = 16;
   return { seconds, keys, readers: keys, writers: 0, newcomers: seconds * 40, readEveryMs: 25, writeTimeoutMs: 1500 };
+}
+
+/** Limits the disks of a run to this size. */
+export function withDisksOf(bytes: number, run: ReturnType<typeof scripted>): ReturnType<typeof scripted> {
+  return (seed) => {
+    const options = run(seed);
+    const { setup, ...schedule } = planOf({ ...options, seed });
+    const diskBytes = Object.fromEntries(setup.members.map((name) => [name, bytes]));
+    return { ...options, schedule: { ...schedule, setup: { ...setup, diskBytes } } };
+  };
 }
 
 /** A run whose faults are a script's, under readers and writers. */

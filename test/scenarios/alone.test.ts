@@ -1,7 +1,8 @@
 /** Damage that nobody can mend, in an ensemble of one above all: what is lost is said, never answered as absent. */
 import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import { heldAt, isRepairedEverywhere } from "./damage.ts";
+import { loseRow } from "#test/support/stored";
+import { heldAt, isRepairedEverywhere, restart, restorations } from "./damage.ts";
 import { beginStory } from "./story.ts";
 
 async function begin(seed: string) {
@@ -32,29 +33,27 @@ describe("an ensemble of one", () => {
     expect(await alice.get("k3")).toBe("anew");
   });
 
-  test("a damaged leaf is rebuilt from its intact object", async () => {
-    const { s, alice, disk } = await begin("alone: leaf");
-    disk.rotLeaf(ensembleName, "k3");
-    await s.until("it reads again", () => {
-      void alice.ensemble.get("k3").catch(() => undefined);
-      return s.isTrusted("n1") && heldAt(s, "n1", "k3") !== "damaged";
-    });
+  test.each(["parity", "log"] as const)("a damaged row of the stored index is restored from the %s", async (from) => {
+    const { s, alice, disk } = await begin(`alone: ${from}`);
+    if (from === "parity") expect(disk.rotLeaf(ensembleName, "k3")).toBe(true);
+    else loseRow(disk, ensembleName, "k3");
     expect(await alice.get("k3")).toBe("value 3");
+    await restart(s, "n1");
+    expect([restorations(s, from), s.isTrusted("n1")]).toEqual([1, true]);
+    for (let n = 0; n < 10; n += 1) expect(await alice.get(`k${n}`)).toBe(`value ${n}`);
   });
 
-  test("a repair of its tree does not make a damaged object absent", async () => {
+  test("a rebuild of its index does not make a damaged object absent", async () => {
     const { s, alice, disk } = await begin("alone: repair");
     s.cluster.stop("n1");
-    // Nothing else goes on here that would let its promises settle; killed after a while, its tree would be rebuilt.
+    // Nothing else goes on here that would let its promises settle.
     for (let n = 0; n < 100 && s.cluster.isUp("n1"); n += 1) await s.wait(1);
     expect(s.cluster.isUp("n1")).toBe(false);
     disk.rot(ensembleName, "k3");
-    for (let n = 0; n < 8; n += 1) disk.rotPage(ensembleName);
+    loseRow(disk, ensembleName, "k3");
     s.cluster.start("n1");
     await s.leader();
-    for (let n = 0; n < 10; n += 1) void alice.ensemble.get(`k${n}`).catch(() => undefined);
-    const repairs = () => s.log.filter(({ message }) => message === "checked the data of a peer").length;
-    await s.until("it has repaired its tree, and leads", () => repairs() > 0 && s.cluster.leader() === "n1");
+    expect(restorations(s, "log")).toBe(1);
     await expect(alice.get("k3")).rejects.toMatchObject(corrupt);
     expect(await alice.get("k4")).toBe("value 4");
   });

@@ -1,17 +1,14 @@
-/** What disks do to a story: damage as it is written, copies of an earlier time, and what a key's copies are worth. */
+/** What disks do to a story: damage as it is written, and what a key's copies are worth. */
 import { ensembleName } from "#simulation/cluster";
-import { objectName, segmentName } from "#simulation/disk";
-import { segmentOf } from "#services/storage/tree/shape";
-import { rememberRecords } from "#test/support/stored";
 import type { Entry } from "#services/types/public-types";
 import type { Story, SerialClient } from "./story.ts";
 
 /**
- * From now on that disk spoils the key's segment of the tree whenever the key is written, or only when a ballot of it is
- * written for the first time: then a repair holds until the next write. @returns what ends it.
+ * From now on, whenever the key is written, that disk spoils one shard of the chunk of the stored index that has its row.
+ * @returns what ends it.
  */
-export function rotLeafAsWritten(s: Story, node: string, key: string, once = false): () => void {
-  return asWritten(s, node, key, () => s.cluster.host(node).disk.rotLeaf(ensembleName, key), once);
+export function rotLeafAsWritten(s: Story, node: string, key: string): () => void {
+  return asWritten(s, node, key, () => s.cluster.host(node).disk.rotLeaf(ensembleName, key));
 }
 
 /** The same, of the object. */
@@ -19,26 +16,28 @@ export function rotObjectAsWritten(s: Story, node: string, key: string): () => v
   return asWritten(s, node, key, () => s.cluster.host(node).disk.rot(ensembleName, key));
 }
 
-function asWritten(s: Story, node: string, key: string, spoil: () => void, once = false): () => void {
-  const { disk } = s.cluster.host(node);
-  const { observer } = disk.options;
+/** Calls `spoil` whenever the key has become durable on that disk. @returns what ends it. */
+export function asWritten(s: Story, node: string, key: string, spoil: () => void): () => void {
+  const { observer } = s.cluster.host(node).disk.options;
   const observe = observer.object.bind(observer);
-  const seen = new Set<string>();
   observer.object = (name, ensemble, object) => {
     observe(name, ensemble, object);
-    const ballot = `${object.ballot.epoch}.${object.ballot.seq}`;
-    if (object.key !== key || (once && seen.has(ballot))) return;
-    seen.add(ballot);
-    spoil();
+    if (object.key === key) spoil();
   };
   return () => (observer.object = observe);
 }
 
-/** What a disk holds of one key, to be put back later: a directory restored from an old copy. */
-export function copyOf(s: Story, node: string, key: string): { readonly restore: (parts?: "object" | "all") => void } {
-  const names = [objectName(ensembleName, key), segmentName(ensembleName, key)];
-  const restore = rememberRecords(s.cluster.host(node).disk, (name) => names.includes(name));
-  return { restore: (parts = "all") => restore((name) => parts === "all" || name === names[0]) };
+/** Kills and starts a node, because only a start reads the stored index. Resolves when its peer runs again. */
+export async function restart(s: Story, node: string): Promise<void> {
+  s.cluster.crash(node);
+  s.cluster.start(node);
+  await s.until(`${node} is back`, () => !["down", "setup"].includes(s.stateOf(node)));
+}
+
+/** Counts the reports of stores that have restored a damaged index from that source. */
+export function restorations(s: Story, from: "parity" | "log"): number {
+  return s.log.filter(({ fields, message }) => fields["type"] === "indexRestored" && message.includes(`${from} has`))
+    .length;
 }
 
 /** How a node's store answers for a key: the version that it verifies, or what is wrong. */
@@ -102,16 +101,5 @@ export class Reader {
       this.errors.push((error as { readonly code: string }).code);
     }
     this.longestGapMs = Math.max(this.longestGapMs, this.#s.nowMs - this.#lastMs);
-  }
-}
-
-/** Two keys of one segment. */
-export function neighbours(): readonly [string, string] {
-  const seen = new Map<number, string>();
-  for (let n = 0; ; n += 1) {
-    const key = `n${n}`;
-    const other = seen.get(segmentOf(key));
-    if (other !== undefined) return [other, key];
-    seen.set(segmentOf(key), key);
   }
 }

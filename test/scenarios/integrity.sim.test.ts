@@ -1,18 +1,20 @@
 /**
- * Scripted cases of dropped writes, damaged trees and PROTOCOL P6, P8, P9, P10, P11, P18, P21, in virtual time. The
+ * Scripted cases of dropped writes, damaged indexes and PROTOCOL P6, P8, P9, P10, P11, P18, P21, in virtual time. The
  * tests in test/services/storage do the same damage to the bytes of real files. Source: riak_ensemble's own tests
  * (`drop_write_test`, `corrupt_segment_test`, ...), their assertions strengthened.
  */
 import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import type { Entry } from "#services/types/public-types";
-import { isReply, Script } from "../planted/script.ts";
+import { loseRow } from "#test/support/stored";
+import { copyOf, isReply, Script } from "../planted/script.ts";
 import {
-  copyOf,
+  asWritten,
   heldAt,
   isRepairedEverywhere,
-  neighbours,
   Reader,
+  restart,
+  restorations,
   rotLeafAsWritten,
   rotObjectAsWritten,
 } from "./damage.ts";
@@ -84,8 +86,8 @@ describe("dropped writes", () => {
   );
 });
 
-describe("damaged leaf on the leader, all the time", () => {
-  test("it is noticed, never taken for absent, repaired in time; the others serve throughout", async () => {
+describe("damaged index on the leader, all the time", () => {
+  test("each start notices it, never takes a key for absent, and keeps the trust; the others serve throughout", async () => {
     const s = beginStory("S5");
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 8);
@@ -95,11 +97,13 @@ describe("damaged leaf on the leader, all the time", () => {
     const reader = new Reader(s, bob, values);
     for (let round = 0; round < 60; round += 1) {
       await reader.round();
-      // Every write of the key spoils its leaf there again.
+      // Every write of the key spoils a chunk there again.
       if (round % 10 === 5) await s.settle(alice.ensemble.put("k3", "value 3").catch(() => undefined));
       await s.wait(10);
+      if (round % 20 === 5) await restart(s, hurt);
+      expect([heldAt(s, hurt, "k3"), s.isTrusted(hurt)]).toEqual([expect.stringMatching(/^\d/), true]);
     }
-    expect(repairs(s)).toBeGreaterThan(0);
+    expect(restorations(s, "parity")).toBeGreaterThan(0);
     expect(reader.longestGapMs).toBeLessThan(repairedWithinMs);
     expect(reader.answers).toBeGreaterThan(400);
     stop();
@@ -108,21 +112,24 @@ describe("damaged leaf on the leader, all the time", () => {
   });
 });
 
-describe("damaged leaf on all peers", () => {
-  test("reads are errors while it lasts, and come back when it ends", async () => {
+describe("a chunk of the index lost on all peers", () => {
+  test("reads go on while they run; after a power cut their logs restore it", async () => {
     const s = beginStory("S7");
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 8);
-    const stops = s.cluster.nodeNames.map((name) => rotLeafAsWritten(s, name, "k3"));
-    await alice.put("k3", "value 3");
+    await s.wait(50);
+    for (const name of s.cluster.nodeNames) loseRow(s.cluster.host(name).disk, ensembleName, "k3");
     const reader = new Reader(s, bob, values);
+    await reader.round();
+    expect(reader.errors).toEqual([]);
+    for (const name of s.cluster.nodeNames) s.cluster.crash(name);
+    for (const name of s.cluster.nodeNames) s.cluster.start(name);
     for (let round = 0; round < 30; round += 1) {
       await reader.round();
       await s.wait(10);
     }
-    expect(repairs(s)).toBeGreaterThan(2);
-    for (const stop of stops) stop();
-    await s.wait(repairedWithinMs);
+    expect(restorations(s, "log")).toBe(3);
+    expect(reader.longestGapMs).toBeLessThan(repairedWithinMs);
     await isRepairedEverywhere(s, await entriesOf(s, alice, values));
   });
 });
@@ -132,10 +139,17 @@ describe("damaged followers", () => {
     const s = beginStory("S8");
     const [alice, bob] = [s.client(), s.client(300)];
     const leader = await s.leader();
-    for (const name of others(s, leader)) rotLeafAsWritten(s, name, "k", true);
     await alice.put("k", "one");
+    await s.wait(50);
+    // Without the newest chunk, the stored index names the first value.
+    const stops = others(s, leader).map((name) =>
+      asWritten(s, name, "k", () => loseRow(s.cluster.host(name).disk, ensembleName, "k")),
+    );
     await alice.put("k", "two");
+    await s.wait(50);
+    for (const stop of stops) stop();
     s.cluster.pause(leader, "pause");
+    for (const name of others(s, leader)) await restart(s, name);
     const until = s.nowMs + 2000;
     while (s.nowMs < until) {
       const found = await bob.get("k").catch((error: unknown) => error);
@@ -144,12 +158,17 @@ describe("damaged followers", () => {
     }
     s.cluster.resume(leader);
     expect(await alice.get("k")).toBe("two");
-    expect(repairs(s)).toBeGreaterThan(0);
+    expect(restorations(s, "log")).toBe(2);
   });
 });
 
 describe("several at once", () => {
-  test.each(["objects", "leaves"])(
+  function damage(s: Story, node: string, what: string, key: string): void {
+    const { disk } = s.cluster.host(node);
+    expect(what === "objects" ? disk.rot(ensembleName, key) : disk.rotLeaf(ensembleName, key)).toBe(true);
+  }
+
+  test.each(["objects", "rows"])(
     "leader and a follower damaged in %s of different keys: all values come back",
     async (what) => {
       const s = beginStory(`both damaged: ${what}`);
@@ -158,21 +177,20 @@ describe("several at once", () => {
       const leader = await s.leader();
       const [follower = ""] = others(s, leader);
       await s.wait(50);
-      for (const [n, key] of [...values.keys()].entries()) {
-        const { disk } = s.cluster.host(n % 2 === 0 ? leader : follower);
-        expect(what === "objects" ? disk.rot(ensembleName, key) : disk.rotLeaf(ensembleName, key)).toBe(true);
-      }
+      for (const [n, key] of [...values.keys()].entries()) damage(s, n % 2 === 0 ? leader : follower, what, key);
+      if (what === "rows") for (const name of [leader, follower]) await restart(s, name);
+      expect(restorations(s, "parity")).toBe(what === "rows" ? 20 : 0);
       const reader = new Reader(s, bob, values);
       for (let round = 0; round < 5; round += 1) await reader.round();
       expect(reader.longestGapMs).toBeLessThan(repairedWithinMs);
-      // Nobody reads a follower: a write finds a damaged segment there, and replaces a damaged object.
+      // Nobody reads a follower, so a write replaces a damaged object there.
       const entries = await entriesOf(s, alice, values);
       for (const [key, value] of values) entries.set(key, await alice.put(key, value));
       await isRepairedEverywhere(s, entries);
     },
   );
 
-  test.each(["objects", "leaves"])(
+  test.each(["objects", "rows"])(
     "all three damaged in %s of different keys, while a client writes: all values come back",
     async (what) => {
       const s = beginStory(`all damaged: ${what}`);
@@ -183,16 +201,18 @@ describe("several at once", () => {
       const writing = (async (): Promise<void> => {
         for (; !isOver; written += 1)
           await bob.ensemble.put(`w${written % 10}`, `${written}`).catch((error: unknown) => {
-            // A leader with a damaged tree steps down at once, and leaves the write in doubt that it has begun.
-            expect([what, error]).toMatchObject(["leaves", { code: "UNKNOWN_OUTCOME" }]);
+            // A leader that is killed leaves the write in doubt that it has begun.
+            expect([what, error]).toMatchObject(["rows", { code: "UNKNOWN_OUTCOME" }]);
           });
       })();
       writing.catch(() => undefined);
       for (const [n, key] of [...values.keys()].entries()) {
-        const { disk } = s.cluster.host(s.cluster.nodeNames[n % 3] ?? "");
-        expect(what === "objects" ? disk.rot(ensembleName, key) : disk.rotLeaf(ensembleName, key)).toBe(true);
+        const node = s.cluster.nodeNames[n % 3] ?? "";
+        damage(s, node, what, key);
+        if (what === "rows") await restart(s, node);
         await s.wait(2);
       }
+      expect(restorations(s, "parity")).toBe(what === "rows" ? 30 : 0);
       for (const key of values.keys()) await s.settle(alice.ensemble.get(key, { readRepair: true }));
       await isRepairedEverywhere(s, await entriesOf(s, alice, values));
       isOver = true;
@@ -201,7 +221,7 @@ describe("several at once", () => {
     },
   );
 
-  test.each(["object", "leaf"])(
+  test.each(["object", "row"])(
     "one damaged %s of a follower beside a dead member: writes and reads go on",
     async (what) => {
       const s = beginStory(`damaged beside dead: ${what}`);
@@ -213,12 +233,15 @@ describe("several at once", () => {
       await s.wait(1000);
       const epoch = s.epochOf(leader);
       const { disk } = s.cluster.host(hurt);
-      if (what === "leaf") disk.rotLeaf(ensembleName, "k3");
-      else disk.rot(ensembleName, "k3");
+      if (what === "object") disk.rot(ensembleName, "k3");
+      else {
+        loseRow(disk, ensembleName, "k3");
+        await restart(s, hurt);
+      }
       for (const [key, value] of values) await alice.put(key, value);
-      await s.until("it is trusted again", () => s.isTrusted(hurt), repairedWithinMs);
-      // A damaged object is mended by the write that replaces it, without a repair.
-      expect([repairs(s), s.epochOf(leader)]).toEqual([what === "leaf" ? 1 : 0, epoch]);
+      // A damaged object is mended by the write that replaces it, and a lost row by the start.
+      expect([s.isTrusted(hurt), repairs(s), s.epochOf(leader)]).toEqual([true, 0, epoch]);
+      expect(restorations(s, "log")).toBe(what === "row" ? 1 : 0);
       s.cluster.start(dead);
       await isRepairedEverywhere(s, await entriesOf(s, alice, values));
     },
@@ -249,45 +272,42 @@ describe("P11 one bad key", () => {
   });
 });
 
-describe("P6: a write whose leader's tree turns out damaged", () => {
+describe("P6: a write whose copy on the leader turns out damaged", () => {
   test("is answered ok or as unknown when it took effect, never as failed", async () => {
     const s = beginStory("H6");
     const script = new Script(s.cluster);
     const alice = s.client();
-    const [key, neighbour] = neighbours();
     const leader = await s.leader();
-    const first = await alice.put(key, "one");
-    await alice.put(neighbour, "beside it");
+    const first = await alice.put("k", "one");
+    await alice.put("other", "beside it");
     await s.wait(50);
 
     // Its own copy is spoiled as it is written: the quorum has it all the same.
-    const stop = rotLeafAsWritten(s, leader, key);
-    const second = await s.settle(alice.ensemble.update(key, first.version, "two"));
+    const stop = rotObjectAsWritten(s, leader, "k");
+    const second = await s.settle(alice.ensemble.update("k", first.version, "two"));
+    await s.until("it is spoiled", () => heldAt(s, leader, "k") === "damaged");
     stop();
-    // Found out by the next operation, which never began there and is done by the next leader.
-    const epoch = s.epochOf(leader);
-    await s.settle(alice.ensemble.update(key, second.version, "three"));
-    expect(s.epochOf(await s.leader())).toBeGreaterThan(epoch);
+    // Found out by the next operation, which fetches the object before it compares.
+    await s.settle(alice.ensemble.update("k", second.version, "three"));
 
     // Found out between the quorum's copies and their acknowledgements.
-    const again = await s.leader();
-    await isRepairedEverywhere(s, await entriesOf(s, alice, new Map([[key, "three"]])));
-    const { version } = (await s.settle(alice.ensemble.get(key))) as Entry<string>;
-    script.lose({ from: others(s, again), to: [again], holding: isReply("stored") });
-    const ends = s.settle(alice.ensemble.update(key, version, "four")).then(
+    await isRepairedEverywhere(s, await entriesOf(s, alice, new Map([["k", "three"]])));
+    const { version } = (await s.settle(alice.ensemble.get("k"))) as Entry<string>;
+    script.lose({ from: others(s, leader), to: [leader], holding: isReply("stored") });
+    const ends = alice.ensemble.update("k", version, "four").then(
       () => "ok",
       (error: unknown) => (error as { readonly code: string }).code,
     );
     await s.wait(20);
-    s.cluster.host(again).disk.rotLeaf(ensembleName, key);
+    expect(s.cluster.host(leader).disk.rot(ensembleName, "k")).toBe(true);
     void s
       .client(100)
-      .ensemble.get(neighbour)
+      .ensemble.get("k")
       .catch(() => undefined);
-    expect(await ends).toBe("UNKNOWN_OUTCOME");
+    expect(await s.settle(ends)).toBe("UNKNOWN_OUTCOME");
     script.heal();
-    expect(await alice.get(key)).toBe("four");
-    expect(await alice.get(neighbour)).toBe("beside it");
+    expect(await alice.get("k")).toBe("four");
+    expect(await alice.get("other")).toBe("beside it");
   });
 });
 
@@ -330,8 +350,8 @@ describe("P8: restarts keep their trust", () => {
   });
 });
 
-describe("P9: damage in inner pages", () => {
-  test.each(["follower", "leader"])("of a %s is noticed, rebuilt once, and is no loop", async (role) => {
+describe("P9: damage in the stored index", () => {
+  test.each(["follower", "leader"])("of a %s is noticed, repaired once, and is no loop", async (role) => {
     const s = beginStory(`H9 ${role}`);
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 40);
@@ -340,26 +360,31 @@ describe("P9: damage in inner pages", () => {
     s.cluster.stop(hurt);
     await s.until("it is down", () => !s.cluster.isUp(hurt));
     const { disk } = s.cluster.host(hurt);
-    for (let n = 0; n < 20; n += 1) expect(disk.rotPage(ensembleName)).not.toBeNull();
+    for (let n = 0; n < 20; n += 1) expect(disk.rotPage()).toBe(true);
     s.cluster.start(hurt);
-    await s.until("it has noticed", () => repairs(s) > 0, repairedWithinMs);
-    await s.until("it is trusted again", () => s.isTrusted(hurt), repairedWithinMs);
+    const noticed = (): number => s.log.filter(({ fields }) => fields["type"] === "indexRestored").length;
+    await s.until("it has noticed", () => noticed() > 0, repairedWithinMs);
+    await s.until("it is trusted", () => s.isTrusted(hurt), repairedWithinMs);
+    const atStart = noticed();
     const reader = new Reader(s, bob, values);
     for (let round = 0; round < 5; round += 1) await reader.round();
     expect(reader.errors).toEqual([]);
-    await s.wait(5000);
-    expect(repairs(s)).toBe(1);
+    // Neither the scrub nor the next start finds anything.
+    await s.wait(2500);
+    await restart(s, hurt);
+    await s.wait(2500);
+    expect([noticed(), repairs(s)]).toEqual([atStart, 0]);
     expect(s.stateOf(hurt)).toMatch(/following|leading/);
   });
 });
 
 describe("P10: an old copy of a replica is not taken for the newest", () => {
-  test.each<["object" | "all", boolean]>([
-    ["object", false],
+  test.each<["objects" | "all", boolean]>([
+    ["objects", false],
     ["all", false],
-    ["object", true],
+    ["objects", true],
     ["all", true],
-  ])("%s of a key rolled back, the node killed: %s, when its leader is gone", async (parts, isKilled) => {
+  ])("%s rolled back, the node killed: %s, when its leader is gone", async (parts, isKilled) => {
     const s = beginStory(`H10 ${parts} ${String(isKilled)}`);
     const script = new Script(s.cluster);
     const [alice, bob] = [s.client(), s.client(300)];
@@ -367,7 +392,7 @@ describe("P10: an old copy of a replica is not taken for the newest", () => {
     const [rolled = "", behind = ""] = others(s, leader);
     await alice.put("k", "one");
     await s.wait(100);
-    const old = copyOf(s, rolled, "k");
+    const old = copyOf(s.cluster, rolled);
     script.isolate(behind);
     await alice.put("k", "two");
     await s.wait(100);
@@ -390,7 +415,7 @@ describe("P10: an old copy of a replica is not taken for the newest", () => {
 
 describe("P18: what was lost is not taken for what never was", () => {
   // A damaged record stops the node with a clear error: test/services/storage/metadata-file.sim.test.ts.
-  test("a node comes back without objects and tree: it neither leads nor counts, and nothing is absent", async () => {
+  test("a node comes back without objects and index: it neither leads nor counts, and nothing is absent", async () => {
     const s = beginStory("H18");
     const [alice, bob] = [s.client(), s.client(300)];
     const values = await write(s, alice, 10);
@@ -420,7 +445,7 @@ describe("P21: a reaped key stays away", () => {
     await alice.put("k", "long gone");
     await alice.put("other", "here");
     await s.wait(100);
-    const copies = new Map(s.cluster.nodeNames.map((name) => [name, copyOf(s, name, "k")]));
+    const copies = new Map(s.cluster.nodeNames.map((name) => [name, copyOf(s.cluster, name)]));
     await s.settle(alice.ensemble.delete("k"));
     // Of an earlier epoch it may go.
     s.cluster.crash(leader);
@@ -432,7 +457,7 @@ describe("P21: a reaped key stays away", () => {
 
     const [rolled = ""] = others(s, await s.leader());
     s.cluster.crash(rolled);
-    copies.get(rolled)?.restore();
+    copies.get(rolled)?.restore("all");
     s.cluster.start(rolled);
     await s.until("it is back, untrusted", () => s.stateOf(rolled) !== "down" && !s.isTrusted(rolled));
     await s.until("it follows, trusted again", () => s.stateOf(rolled) === "following" && s.isTrusted(rolled));

@@ -1,15 +1,13 @@
 /** When `recover` resolves, the ensemble serves, whatever its last member has lost. */
 import { expect, test } from "vitest";
 import type { SimulatedDisk } from "#simulation/disk";
+import { loseKey } from "#test/support/stored";
 import { beginStory } from "./story.ts";
 
 const losses: Record<string, (disk: SimulatedDisk) => void> = {
   "its newest writes": (disk) => disk.loseNewest(2),
   "a part of its objects": (disk) => disk.loseObjects(0.3),
-  "a segment of its tree and the object in it": (disk) => {
-    disk.rot("demo", "k9");
-    disk.rotLeaf("demo", "k9");
-  },
+  "a row of its index and the log file with that object": (disk) => loseKey(disk, "demo", "k9"),
 };
 
 test.each(Object.entries(losses))("the only member has lost %s", async (what, lose) => {

@@ -1,5 +1,5 @@
 /** Disks that lose records, members that change and leaders that fail, together. Source: docs/internals/decisions/0015; PROTOCOL R12, R21, P21. */
-import { storedObject } from "#test/support/stored";
+import { loseKey, storedObject } from "#test/support/stored";
 import { describe, expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import { Script, copyOf, isOf } from "../planted/script.ts";
@@ -38,7 +38,7 @@ describe("a deleted key stays deleted", () => {
       const old = copyOf(s.cluster, victim);
       await deleteForGood(s, "k");
       for (const name of s.cluster.nodeNames) s.cluster.crash(name);
-      // The store notices: its last write says what the tree should be.
+      // The store notices: its high-water mark is ahead of its log.
       old.restore("all");
       letOnlyBeRead(s, victim, s.cluster.nodeNames);
       for (const name of s.cluster.nodeNames) s.cluster.start(name);
@@ -128,9 +128,7 @@ describe("while a member is replaced", () => {
     );
     await s.until("one has stored it", () => holdsTwo(a));
     await s.wait(5);
-    const { disk } = s.cluster.host(a);
-    disk.rot(ensembleName, "k");
-    disk.rotLeaf(ensembleName, "k");
+    loseKey(s.cluster.host(a).disk, ensembleName, "k");
     slowA();
     script.restart(a, 5);
     await s.until("it is back", () => !["down", "setup"].includes(s.stateOf(a)));

@@ -8,6 +8,7 @@ import { ProcessClock, VirtualTime } from "#simulation/clock";
 import { calmDisk, SimulatedDisk } from "#simulation/disk";
 import { SeededRandom } from "#simulation/random";
 import { promptTuning, SimulatedStorage } from "#simulation/storage";
+import { loseKey, loseRow } from "#test/support/stored";
 
 function makeDisk(seed = "disk") {
   const time = new VirtualTime();
@@ -119,7 +120,7 @@ test("rot is noticed when it is read, and gone when the key is written again", a
   expect(disk.rot("demo", "a")).toBe(true);
   expect(storage.read("demo", "a").kind).toBe("damaged");
   let damaged: readonly string[] = [];
-  void storage.verify("demo").then(({ keys }) => (damaged = keys));
+  void storage.verify("demo").then((keys) => (damaged = keys));
   await time.runUntil(200_000);
   expect(damaged).toEqual(["a"]);
   void storage.persist(batch([], [object("a", 3)]));
@@ -170,46 +171,42 @@ async function restarted(stop: "clean" | "crash", happens: (disk: SimulatedDisk)
     await time.runUntil(300_000);
     return found[0];
   };
-  return { storage, report, verify, time };
+  return { storage, report, verify };
 }
 
 test("what a crash or a clean stop leaves is whole, and trusted", async () => {
   for (const stop of ["clean", "crash"] as const) {
     const { storage, report, verify } = await restarted(stop, () => {});
     expect(["a", "b", "c"].map((key) => storage.read("demo", key).kind)).toEqual(["found", "found", "absent"]);
-    expect([report.distrusted, await verify()]).toEqual([[], { keys: [], segments: [], isWhole: true }]);
+    expect([report.distrusted, await verify()]).toEqual([[], []]);
   }
 });
 
-test("a damaged segment is damage of the tree, never an absent key, and is made again from its objects", async () => {
-  const { storage, report, verify, time } = await restarted("clean", (disk) => void disk.rotLeaf("demo", "a"));
-  expect(storage.read("demo", "a")).toMatchObject({ kind: "damaged", part: "tree" });
-  expect(report.distrusted).toEqual([]);
-  const found = await verify();
-  expect(found).toMatchObject({ keys: [], segments: [{ objects: [{ key: "a" }] }], isWhole: true });
-  const dropped = (found?.segments ?? []).map(({ segment }) => ({ ensemble: "demo", segment }));
-  void storage.persist({ ...batch([], [object("a", 1)]), dropped });
-  await time.runUntil(400_000);
-  expect(["a", "b"].map((key) => storage.read("demo", key).kind)).toEqual(["found", "found"]);
-});
+const indexDamage: Record<string, (disk: SimulatedDisk) => void> = {
+  "a shard of a chunk": (disk) => expect(disk.rotLeaf("demo", "a")).toBe(true),
+  "any record": (disk) => expect(disk.rotPage()).toBe(true),
+  "a whole chunk": (disk) => loseRow(disk, "demo", "a"),
+};
 
-test("after a crash a damaged segment is made again from its objects at the start; it costs the trust when one is missing", async () => {
-  const damaged = await restarted("crash", (disk) => void disk.rotLeaf("demo", "a"));
-  expect([damaged.storage.read("demo", "a").kind, damaged.report.distrusted]).toEqual(["found", []]);
-  const missing = await restarted("crash", (disk) => {
-    disk.rotLeaf("demo", "a");
+test.each(Object.entries(indexDamage))(
+  "damage in %s of the stored index costs no key and no trust",
+  async (_, damage) => {
+    for (const stop of ["clean", "crash"] as const) {
+      const { storage, report, verify } = await restarted(stop, damage);
+      expect(["a", "b"].map((key) => storage.read("demo", key).kind)).toEqual(["found", "found"]);
+      expect([report.distrusted, await verify()]).toEqual([[], []]);
+    }
+  },
+);
+
+test("a damaged object whose row is lost stays damaged; if its log file is lost too, that costs the trust", async () => {
+  const damaged = await restarted("crash", (disk) => {
     disk.rot("demo", "a");
+    loseRow(disk, "demo", "a");
   });
+  expect([damaged.report.distrusted, await damaged.verify()]).toEqual([[], ["a"]]);
+  const missing = await restarted("crash", (disk) => loseKey(disk, "demo", "a"));
   expect(missing.report.distrusted).toHaveLength(1);
-});
-
-test("a damaged inner page is found by a read after a clean stop, and mended by a verification", async () => {
-  const { storage, verify } = await restarted("clean", (disk) => {
-    for (let found = disk.rotPage("demo"); found?.level !== 0; found = disk.rotPage("demo"));
-  });
-  expect(storage.read("demo", "b")).toMatchObject({ kind: "damaged", part: "tree" });
-  expect(await verify()).toEqual({ keys: [], segments: [], isWhole: true });
-  expect(storage.read("demo", "b").kind).toBe("found");
 });
 
 test("a write that the disk only pretends to make is damage, not an absent key or the value before", async () => {

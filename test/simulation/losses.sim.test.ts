@@ -77,6 +77,21 @@ describe("a disk", () => {
   });
 });
 
+it("no other disk may lose anything while a running node's stored index is beyond repair", async () => {
+  const { s, follower } = await withValues();
+  const losses = new DataLossBudget(s.cluster);
+  const other = s.cluster.nodeNames.find((name) => name !== follower) ?? "";
+  const { disk } = s.cluster.host(follower);
+  expect(losses.begin(follower)).toBe(true);
+  while (!disk.hasRuinedIndex) disk.rotPage();
+  losses.end(follower);
+  await s.wait(200);
+  expect([s.isTrusted(follower), losses.begin(other)]).toEqual([true, false]);
+  s.cluster.crash(follower);
+  s.cluster.start(follower);
+  await s.until("a start has repaired it", () => losses.begin(other));
+});
+
 it("another disk may lose something only when the first has got back what it had", async () => {
   const { s, follower } = await withValues();
   const losses = new DataLossBudget(s.cluster);

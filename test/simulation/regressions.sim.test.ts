@@ -1,5 +1,5 @@
 /** Faults that were found in production code, each told in the fewest steps: it must not come back. */
-import { storedObject } from "#test/support/stored";
+import { loseKey, storedObject } from "#test/support/stored";
 import { describe, expect, it } from "vitest";
 import type { Message } from "#machines/protocol/messages";
 import { ensembleName } from "#simulation/cluster";
@@ -166,9 +166,8 @@ describe("R21: a member of five loses what only the leader has besides", () => {
     await s.until("one has stored it", () => storedObject(disk, ensembleName, "k")?.ballot.seq === 2);
     await s.wait(5);
 
-    // It rots where it was stored, and is noticed by a restart; the leader's answers are slow.
-    disk.rot(ensembleName, "k");
-    disk.rotLeaf(ensembleName, "k");
+    // It is lost where it was stored, which a restart notices; the leader's answers are slow.
+    loseKey(disk, ensembleName, "k");
     const answer = script.hold({ from: [leader], to: [hurt], holding: isReply("exchanging") });
     script.restart(hurt, 5);
     await s.until("it is back", () => s.stateOf(hurt) !== "down");

@@ -118,7 +118,7 @@ export class Schedule {
     if (leader !== undefined && changes.length > 0) cluster.updateMembers(leader, changes, () => undefined);
   }
 
-  /** The store's sum is newer than the rest: its node notices. */
+  /** The high-water mark stays newer than the store, so its node notices. */
   #revert(): void {
     this.#copy?.restore("all");
     this.#hasLost = true;

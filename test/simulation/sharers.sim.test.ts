@@ -1,6 +1,6 @@
 /** Clients that use locks, lists, watches and expiry in random runs: docs/internals/RELIABILITY.md. */
 import { expect, it, vi } from "vitest";
-import { Block } from "#services/features/lists/blocks";
+import { KeySlice } from "#services/features/lists/key-slice";
 import { simulate } from "#simulation/run";
 import { isFull, sized } from "#test/support/short-run";
 
@@ -15,14 +15,14 @@ it(`${seeds} seeds: locks, lists, watches and expiry keep their promises`, { tim
 });
 
 if (isFull)
-  it("with thousands of keys, lists from blocks keep their promises", { timeout: 3_600_000 }, async () => {
-    const blocks = vi.spyOn(Block.prototype, "read");
-    // Only later pages come from blocks, so there must be more keys than a first page has. That takes many minutes.
+  it("with thousands of keys, lists of several scans keep their promises", { timeout: 3_600_000 }, async () => {
+    const partialScans = vi.spyOn(KeySlice.prototype, "narrow");
+    // There must be more keys than one scan returns. That takes many minutes.
     const sizes = { keys: 2500, clients: 12, operationsPerSecond: 700 };
     expect((await simulate({ seed: 4, minutes: 0.1, nodes: 3, sharers: 3, fixed: true, ...sizes })).violations).toEqual(
       [],
     );
-    expect(blocks).toHaveBeenCalled();
+    expect(partialScans).toHaveBeenCalled();
   });
 
 it("a run with them is the same every time", { timeout: 600_000 }, async () => {

@@ -94,7 +94,11 @@ async function judgeProgress(stage: Stage, round: number): Promise<number | null
       (ensemble) => !cluster.ledger.isStable(cluster.ledger.idOf(ensemble)) || cluster.leader(ensemble) === undefined,
     );
   const isDone = (): boolean => waiting.size === 0 && unsettled() === undefined;
+  const { viewsSettled } = cluster.ledger;
   await cluster.runUntil(fromMs + withinMs, isDone);
+  // A change waits for a new member that is gone, and one more follows if that node has had yet another directory.
+  if (waiting.size === 0 && nemesis.losses.gone.size > 0 && cluster.ledger.viewsSettled > viewsSettled)
+    await cluster.runUntil(fromMs + 2 * withinMs, isDone);
   if (isDone()) return cluster.nowMs - fromMs;
   if (waiting.size === 0)
     waiting.set(`ensemble ${unsettled()}`, "it has no leader, or a change of its members has not ended");
