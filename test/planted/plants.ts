@@ -9,6 +9,7 @@ import { leases } from "./plants/leases.ts";
 import { members } from "./plants/members.ts";
 import { reaping } from "./plants/reaping.ts";
 import { sharing } from "./plants/sharing.ts";
+import { store } from "./plants/store.ts";
 import { syncs } from "./plants/syncs.ts";
 import { transactions } from "./plants/transactions.ts";
 
@@ -24,4 +25,5 @@ export const plants: readonly Plant[] = [
   ...integrity,
   ...sharing,
   ...transactions,
+  ...store,
 ];

@@ -7,9 +7,8 @@ type Objects = typeof import("#services/consensus/objects");
 /** Production stops a peer whose ballots would fall: what happens otherwise shows only without that. */
 export const withoutRisingBallots = replace<Objects>("#services/consensus/objects", (original) => ({
   PeerObjects: class extends original.PeerObjects {
-    override write(object: StoredObject): boolean {
+    override write(object: StoredObject): void {
       this.replace(object);
-      return true;
     }
   },
 }));

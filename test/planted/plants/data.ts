@@ -11,7 +11,7 @@ import type { FollowerPorts } from "#services/consensus/follower";
 import type { RoundResult, RoundTask } from "#services/consensus/leader/quorum-rounds";
 import { replace, type Plant } from "../plant.ts";
 import { withoutAssertions, withoutRisingBallots } from "./assertions.ts";
-import { firstSeeds, isOf, isReply, scripted, withCommits } from "../script.ts";
+import { firstSeeds, isOf, isReply, scripted, withCommits, withDisksOf } from "../script.ts";
 
 type Settlement = typeof import("#services/consensus/leader/settlement");
 type LanesModule = typeof import("#services/consensus/leader/key-queues");
@@ -294,6 +294,8 @@ export const p14: Plant = {
   judge: "durability",
 };
 
+const diskBytes = 2 ** 24;
+
 const p15: Plant = {
   name: "P15",
   what: "a follower that cannot store an object counts as one that has",
@@ -315,14 +317,17 @@ const p15: Plant = {
       },
     })),
   ],
-  // One follower is away, the other's segments are damaged.
-  run: scripted({ seconds: 5 }),
-  script: (script) =>
-    script.repeat(1500, 1500, 2, ({ leader, others: [away = "", damaged = ""] }) => {
+  // One follower is away. Another program fills the disk of the other one, whose announcements of that are lost.
+  run: withDisksOf(diskBytes, scripted({ seconds: 5 })),
+  script: withCommits((script) =>
+    script.repeat(1500, 3000, 1, ({ leader, others: [away = "", full = ""] }) => {
       script.cut(leader, away);
-      const { disk } = script.cluster.host(damaged);
-      for (const ensemble of disk.ensembles) for (const key of disk.sortedKeys(ensemble)) disk.rotLeaf(ensemble, key);
+      script.lose({ from: [full], holding: (message) => message.type !== "reply" });
+      const { disk } = script.cluster.host(full);
+      disk.foreignBytes = diskBytes;
+      script.after(1000, () => (disk.foreignBytes = 0));
     }),
+  ),
   seeds,
   judge: "durability",
 };

@@ -1,16 +1,11 @@
 /** What is damaged or lost, and whom a peer's trust comes from: PROTOCOL R16, R21, P6, P8, P9, P10, P18. */
 import type { Message } from "#machines/protocol/messages";
 import type { Storage } from "#machines/protocol/ports";
-import type { TreeDamage } from "#machines/protocol/consensus/tree";
-import { ensembleName } from "#simulation/cluster";
 import type { SimulationResult } from "#simulation/run";
 import type { Result } from "#services/consensus/leader/results";
 import type { LeaderPorts } from "#services/consensus/leader/leader-ports";
 import type { Operation } from "#services/consensus/leader/operation";
 import type { NodeDeps } from "#services/node/types";
-import { TreeBuilder } from "#services/storage/tree/builder";
-import type { TreePages } from "#services/storage/tree/pages";
-import type { TreeState } from "#services/storage/tree/tree";
 import { replace, type Plant } from "../plant.ts";
 import { copyOf, firstSeeds, isOf, isReply, restartAccepter, scripted, withCommits } from "../script.ts";
 
@@ -21,7 +16,7 @@ type GateModule = typeof import("#services/consensus/gate");
 type Leader = typeof import("#services/consensus/leader/leader");
 type NodeModule = typeof import("#services/node/node");
 type ObjectCodec = typeof import("#services/storage/objects/object-codec");
-type TreeModule = typeof import("#services/storage/tree/tree");
+type IndexModule = typeof import("#services/storage/index/ensemble-index");
 
 const seeds = firstSeeds(8);
 
@@ -151,7 +146,7 @@ const r16Leads: Plant = {
 
 const p6: Plant = {
   name: "P6",
-  what: "an applied create or update is reported as failed if the leader finds tree damage after the quorum",
+  what: "an applied create or update is reported as failed if the leader finds its copy damaged after the quorum",
   variant: [
     replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
       KvLeader: class extends original.KvLeader {
@@ -173,13 +168,13 @@ const p6: Plant = {
       },
     })),
   ],
-  // The leader's disk spoils what it writes to its tree.
+  // The leader's disk spoils what it writes.
   run: scripted({ seconds: 6, keys: 12, writes: ["create", "update", "delete"] }),
   script: (script) =>
     script.repeat(1500, 1500, 3, ({ leader }) => {
       const { disk } = script.cluster.host(leader);
-      disk.conditions = { ...disk.conditions, leafRot: 0.1 };
-      script.after(600, () => (disk.conditions = { ...disk.conditions, leafRot: 0 }));
+      disk.conditions = { ...disk.conditions, rot: 0.1 };
+      script.after(600, () => (disk.conditions = { ...disk.conditions, rot: 0 }));
     }),
   seeds,
   judge: "linearizability",
@@ -223,60 +218,32 @@ const p8: Plant = {
   },
 };
 
-/** Repairs of the run that is going on, by its log, and how many of them rebuilt nothing. */
-let repairs = 0;
-let skipped = 0;
-/** What it takes to call it endless: without the plant one is enough. After twice as many the tree is rebuilt, or no run would end. */
-const manyRepairs = 20;
-
 const p9: Plant = {
   name: "P9",
-  what: "a damaged inner page is never rebuilt",
+  what: "a start does not build the inner pages from the entries below",
   variant: [
-    replace<TreeModule>("#services/storage/tree/tree", (original, ran) => ({
-      Tree: class extends original.Tree {
-        readonly #goesOn: boolean;
-        #isSkipped = false;
-        constructor(pages: TreePages, state?: TreeState) {
-          super(pages, state);
-          this.#goesOn = state !== undefined;
-        }
-        override beginRehash(): TreeBuilder {
-          this.#isSkipped = this.#goesOn && skipped < 2 * manyRepairs;
-          return this.#isSkipped ? new TreeBuilder() : super.beginRehash();
-        }
-        override endRehash(builder: TreeBuilder): TreeDamage[] {
-          if (!this.#isSkipped) return super.endRehash(builder);
+    replace<IndexModule>("#services/storage/index/ensemble-index", (original, ran) => ({
+      EnsembleIndex: class extends original.EnsembleIndex {
+        override loaded(): void {
           ran();
-          skipped += 1;
-          return [];
         }
       },
     })),
   ],
-  // A follower is stopped, and pages of its tree rot before it starts again.
-  run: (seed) => {
-    repairs = 0;
-    skipped = 0;
-    const onLog = ({ message }: { readonly message: string }): void => {
-      if (message === "checked the data of a peer") repairs += 1;
-    };
-    return { ...scripted({ seconds: 3, keys: 40 })(seed), onLog };
-  },
+  // One follower was cut off while others wrote. The leader goes, and the first one syncs with the other, which has just restarted.
+  run: scripted({ seconds: 10 }),
   script: (script) =>
-    script.repeat(1500, 1400, 1, ({ others: [hurt = ""] }) => {
-      script.cluster.stop(hurt);
-      script.watch(1000, () => {
-        if (script.cluster.isUp(hurt)) return false;
-        const { disk } = script.cluster.host(hurt);
-        for (let n = 0; n < 8; n += 1) disk.rotPage(ensembleName);
-        script.cluster.start(hurt);
-        return true;
+    script.repeat(1500, 2800, 3, ({ leader, others: [behind = "", ahead = ""] }) => {
+      script.isolate(behind);
+      script.after(700, () => {
+        script.heal();
+        script.isolatePeers(leader);
+        script.lose({ from: [ahead], holding: isOf("prepare") });
+        script.restart(ahead, 5);
       });
     }),
   seeds,
-  judge: "progress",
-  givesAway: { what: "a peer that repairs again and again", is: () => repairs >= manyRepairs },
+  judge: "linearizability",
 };
 
 const p10: Plant = {
@@ -284,9 +251,9 @@ const p10: Plant = {
   what: "an object is accepted without comparing its ballot and content with the tree",
   variant: [
     replace<ObjectCodec>("#services/storage/objects/object-codec", (original, ran) => ({
-      verifyObject: (entry, objectKey, record, readValue) => {
-        const read = original.verifyObject(entry, objectKey, record, readValue);
-        const decoded = record && original.decodeVerified(entry.key, objectKey, record, readValue);
+      verifyObject: (ensemble, entry, record, readValue, decode) => {
+        const read = original.verifyObject(ensemble, entry, record, readValue, decode);
+        const decoded = record && original.decodeVerified(ensemble, entry.key, record, readValue);
         if (read.kind === "found" || decoded?.ok !== true) return read;
         ran();
         return { kind: "found", object: decoded.value };

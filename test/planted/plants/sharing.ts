@@ -10,6 +10,7 @@ type LockOperations = typeof import("#services/features/locks/lock-operations");
 type ExpiryClocks = typeof import("#services/features/expiry/expiry-clock");
 type Features = typeof import("#services/node/request-validation");
 type KeyIndex = typeof import("#services/features/lists/key-index");
+type KeySlice = typeof import("#services/features/lists/key-slice");
 type RecentWrites = typeof import("#services/features/watches/recent-writes");
 type Lists = typeof import("#services/features/lists/lists");
 type WatchMessages = typeof import("#machines/protocol/operations/watch");
@@ -191,6 +192,39 @@ export const s1: Plant = {
   judge: "linearizability",
 };
 
+/** Whether a slice is being told of a write, and not of an unsettled key. */
+let isWriting = false;
+
+export const s1Scan: Plant = {
+  name: "S1 scan",
+  what: "a list misses a write that is made during its scan",
+  variant: [
+    replace<KeyIndex>("#services/features/lists/key-index", (original) => ({
+      KeyIndex: class extends original.KeyIndex {
+        override change(...args: Parameters<InstanceType<KeyIndex["KeyIndex"]>["change"]>): void {
+          isWriting = true;
+          super.change(...args);
+          isWriting = false;
+        }
+      },
+    })),
+    replace<KeySlice>("#services/features/lists/key-slice", (original, ran) => ({
+      KeySlice: class extends original.KeySlice {
+        override noteWrite(...args: Parameters<InstanceType<KeySlice["KeySlice"]>["noteWrite"]>): void {
+          if (isWriting) ran();
+          else super.noteWrite(...args);
+        }
+      },
+    })),
+  ],
+  // A scan waits for the leader's slow disk, while the followers acknowledge a write. Writes are rare, so the page stays in the cache.
+  run: shared({ seconds: 12, keys: 2, writers: 1, writeEveryMs: 400 }),
+  script: (script) =>
+    script.at(1500, () => (script.cluster.host(script.cluster.leader() ?? "n1").disk.fsyncUs = 50_000)),
+  seeds,
+  judge: "linearizability",
+};
+
 export const s2: Plant = {
   name: "S2",
   what: "a list leaves out keys that were created since the first list",
@@ -243,4 +277,4 @@ export const v1: Plant = {
   judge: "versions",
 };
 
-export const sharing: readonly Plant[] = [l3, l6, l8, l10, w1, w2, w5, s1, s2, t1, v1];
+export const sharing: readonly Plant[] = [l3, l6, l8, l10, w1, w2, w5, s1, s1Scan, s2, t1, v1];

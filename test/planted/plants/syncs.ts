@@ -89,7 +89,8 @@ const r20: Plant = {
   judge: "linearizability",
 };
 
-function loseMemory(script: Script): (roles: Roles) => void {
+/** One follower misses writes. It comes back when the leader goes, and the other one is restarted without its objects. */
+export function loseMemory(script: Script): (roles: Roles) => void {
   return ({ leader, others: [behind = "", forgetful = ""] }) => {
     script.isolate(behind);
     script.after(700, () => {
