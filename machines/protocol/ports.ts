@@ -199,8 +199,8 @@ export interface ScanResult {
 
 /** Receives what an open store finds in the background. */
 export interface StorageWatcher {
-  /** An object of the ensemble is damaged. `verify` identifies it. */
-  damaged(ensemble: EnsembleName, what: string): void;
+  /** The objects of these keys were damaged when the store read them. */
+  damaged(ensemble: EnsembleName, keys: readonly string[]): void;
   /** The store cannot write any more, and has to be closed and opened again. */
   failed(error: unknown): void;
 }

@@ -27,6 +27,7 @@ export interface PeerDamagePorts {
 /** After each failed fetch of a damaged object, a leader doubles its retry delay, within these bounds. */
 const minRetryMs = 1000;
 const maxRetryMs = 30_000;
+const maxLoggedKeys = 100;
 
 export class PeerDamage {
   /** The keys that are in the tree, but whose objects fail their checksums. A follower's exchange fetches them, and removes them from this set. */
@@ -56,8 +57,8 @@ export class PeerDamage {
     for (const key of keys) this.keys.add(key);
   }
 
-  /** Reports damage whose extent is unknown. The peer verifies all its data before it takes part again. */
-  foundInStore(reason: string): void {
+  /** Reports that the store has failed to read the tree. The peer verifies all its data before it takes part again. */
+  foundInTree(reason: string): void {
     this.#count(reason);
     this.#ports.send({ type: "treeCorrupted", reason });
   }
@@ -73,6 +74,19 @@ export class PeerDamage {
     if (this.keys.has(key)) return undefined;
     this.foundByRead(key, what);
     return this.#ports.send({ type: "objectsDamaged" });
+  }
+
+  /** Records the keys that a scrub or a compaction has found. A leader fetches their objects from the other members, and a follower from its leader. */
+  foundByStore(found: readonly string[]): void {
+    const { log, metrics, label: peer } = this.#ports;
+    const keys = found.filter((key) => !this.keys.has(key));
+    if (keys.length === 0) return;
+    metrics.damages += keys.length;
+    log.write("warn", "damage found", { peer, damagedObjects: keys.length, keys: keys.slice(0, maxLoggedKeys) });
+    for (const key of keys) this.keys.add(key);
+    this.schedule();
+    this.#ports.changed();
+    if (this.#ports.leader() === null) this.#ports.send({ type: "objectsDamaged" });
   }
 
   foundByRead(key: string, what: string): void {

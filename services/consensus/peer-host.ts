@@ -205,7 +205,7 @@ export class PeerHost {
       room: this.#room?.replica,
       gate: () => this.#gate,
       reply: (to, req, body) => this.#reply(to, req, this.#gate.epoch, body),
-      damaged: (reason) => this.#damage.foundInStore(reason),
+      damaged: (reason) => this.#damage.foundInTree(reason),
       damagedKey: (key, what) => this.#damage.foundByReplica(key, what),
       isLost: (key) => this.#kv?.isLost(key) === true,
       maxReplyBytes: () => options.maxReplyBytes(),
@@ -305,9 +305,9 @@ export class PeerHost {
     return this.#room?.successor(best) ?? best;
   }
 
-  /** Makes the peer verify all its data, because the store has found damage in it. */
-  verifyData(reason: string): void {
-    this.#damage.foundInStore(reason);
+  /** Takes the keys of damaged objects that the store has found in the background. The peer keeps its role (PROTOCOL P11). */
+  objectsDamaged(keys: readonly string[]): void {
+    this.#guard(() => this.#damage.foundByStore(keys));
   }
 
   /**
@@ -694,7 +694,7 @@ export class PeerHost {
           if (holder === undefined) this.#send({ type: "exchangeFailed", job, reason });
           else this.#yieldTo(holder, job, reason);
         },
-        damaged: (reason) => this.#damage.foundInStore(reason),
+        damaged: (reason) => this.#damage.foundInTree(reason),
         crashed: (error) => this.#crash(error),
       },
       options.firstReq + exchangeReqs,

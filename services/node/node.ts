@@ -518,7 +518,7 @@ class Node implements RunningNode {
     let openedAtMs: number;
     try {
       this.#report = await storage.open({
-        damaged: (id, what) => this.#peers.withId(id)?.verifyData(what),
+        damaged: (id, keys) => this.#peers.withId(id)?.objectsDamaged(keys),
         failed: (error) => this.#storeFailed(error),
       });
       openedAtMs = clock.now();

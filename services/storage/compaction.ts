@@ -33,8 +33,8 @@ export interface CompactionPorts {
   readonly writer: Writer;
   readonly tuning: Tuning;
   persist(objects: WriteBatch["objects"]): Promise<void>;
-  /** Reports an object that cannot be read. Its file stays until the key is written again. */
-  damaged(ensemble: EnsembleName): void;
+  /** Reports objects that cannot be read. Their files stay until the keys are written again. */
+  damaged(ensemble: EnsembleName, keys: readonly string[]): void;
   /** Throws if the store is closing. */
   check(): void;
 }
@@ -113,7 +113,7 @@ export class Compaction {
     if (chosen.length === 0) return;
     const files = new Set(chosen.map(({ file }) => file));
     for (const file of files) this.#tried.add(file);
-    const damaged = new Set<EnsembleName>();
+    const damaged = new Map<EnsembleName, string[]>();
     const walk = { indexes: [...contents.ensembles.values()], files, check };
     this.#isBehind = isBehind;
     try {
@@ -122,7 +122,8 @@ export class Compaction {
         for (const { index, row, place, read } of step) {
           if (!index.isAt(row, place)) continue;
           if (read.kind === "found") objects.push({ ensemble: index.ensemble, object: read.object });
-          else damaged.add(index.ensemble);
+          else if (damaged.has(index.ensemble)) damaged.get(index.ensemble)?.push(index.rows.key(row));
+          else damaged.set(index.ensemble, [index.rows.key(row)]);
         }
         // Nothing is awaited between the check of the places and this call, so no newer write of a key is undone.
         if (objects.length > 0) await this.#ports.persist(objects);
@@ -137,7 +138,7 @@ export class Compaction {
       this.#moved(Infinity);
     }
     for (const file of this.#tried) if (!log.sizes.has(file)) this.#tried.delete(file);
-    for (const ensemble of damaged) this.#ports.damaged(ensemble);
+    for (const [ensemble, keys] of damaged) this.#ports.damaged(ensemble, keys);
   }
 
   #moved(bytes: number): void {

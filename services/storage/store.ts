@@ -94,7 +94,7 @@ export class Store implements Storage {
     );
     const upkeep = new Upkeep({
       ...{ ...started, tuning, space: this.#options.space },
-      damaged: (ensemble) => this.#reportDamage(opened as Opened, ensemble),
+      damaged: (ensemble, keys) => this.#reportDamage(opened as Opened, ensemble, keys),
       persist: (objects) => this.#persist(opened as Opened, { records: new Map(), objects, removed: [] }),
       failed: (error) => this.#options.onEvent?.({ type: "compactionFailed", what: String(error) }),
     });
@@ -216,8 +216,8 @@ export class Store implements Storage {
       stored.renew();
       upkeep.schedule();
     }
-    for (const ensemble of (await this.#findDamaged(opened, [...contents.ensembles.values()])).keys())
-      this.#reportDamage(opened, ensemble);
+    for (const [ensemble, keys] of await this.#findDamaged(opened, [...contents.ensembles.values()]))
+      this.#reportDamage(opened, ensemble, keys);
   }
 
   /** Resolves when the stored index has every batch so far. */
@@ -301,11 +301,11 @@ export class Store implements Storage {
     return damaged;
   }
 
-  #reportDamage({ damaged, watcher }: Opened, ensemble: EnsembleName): void {
+  #reportDamage({ damaged, watcher }: Opened, ensemble: EnsembleName, keys: readonly string[]): void {
     const what = `an object of ${ensemble} is damaged`;
     damaged.add(ensemble);
     this.#options.onEvent?.({ type: "valueDamaged", what });
-    watcher?.damaged(ensemble, what);
+    watcher?.damaged(ensemble, keys);
   }
 
   /** Damaged files fail the store. It is not closed cleanly then, so the next open salvages them. */

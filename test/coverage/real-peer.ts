@@ -28,6 +28,8 @@ const label = "demo/a";
 const members = ["a", "b", "c"];
 /** Messages that belong to an exchange or to the data plane, not to the chart's effects. */
 const besides = new Set(["exchange", "tree", "fetch", "put", "checkEpoch", "reapCheck", "reap", "beatReply"]);
+/** The id of the request whose read of the tree fails. */
+const failingReq = 8;
 const names = ["a", "b", "c", "d", "z"];
 
 /** The host adds its copied epoch and its reap floor to this reply of the chart. */
@@ -52,6 +54,8 @@ class GatedStorage implements Storage {
   readonly #inner: Storage;
   /** Makes the store show objects, but no record. */
   hasLostRecord = false;
+  /** Makes the next read of inner pages throw. */
+  failsNextRead = false;
   #isHeld = true;
   #release: () => void = () => undefined;
   readonly #gate: Promise<void>;
@@ -77,7 +81,11 @@ class GatedStorage implements Storage {
   sums: Storage["sums"] = (...args) => this.#inner.sums(...args);
   newestBallots: Storage["newestBallots"] = (ensemble) => this.#inner.newestBallots(ensemble);
   isEmpty: Storage["isEmpty"] = (ensemble) => !this.hasLostRecord && this.#inner.isEmpty(ensemble);
-  pages: Storage["pages"] = (...args) => this.#reading(this.#inner.pages(...args));
+  pages: Storage["pages"] = (...args) => {
+    if (!this.failsNextRead) return this.#reading(this.#inner.pages(...args));
+    this.failsNextRead = false;
+    throw new Error("test");
+  };
   segments: Storage["segments"] = (...args) => this.#reading(this.#inner.segments(...args));
   hashPages: Storage["hashPages"] = (ensemble) => this.#reading(this.#inner.hashPages(ensemble));
   read: Storage["read"] = (ensemble, key) =>
@@ -262,7 +270,10 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         buses[name]?.subscribe({ kind: "peer", node: name }, ({ messages }) => {
           for (const message of messages as readonly PeerMessage[]) {
             if (message.type === "exchange" || message.type === "tree") peer.questions.push(message);
-            if (!besides.has(message.type) && !(message.type === "reply" && message.body.kind === "objects"))
+            if (
+              !besides.has(message.type) &&
+              !(message.type === "reply" && (message.body.kind === "objects" || message.req === failingReq))
+            )
               peer.sent.push(withoutHostFields(message));
           }
         });
@@ -304,7 +315,8 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
           await storage.endScans();
           break;
         case "treeCorrupted":
-          host.verifyData(payload["reason"] as string);
+          storage.failsNextRead = true;
+          deliver({ type: "tree", req: failingReq, epoch: host.gate.epoch, level: 0, indices: [0] });
           break;
         case "objectsDamaged":
           // The host tells its chart of each damaged key only once.

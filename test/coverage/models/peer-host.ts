@@ -5,7 +5,7 @@
 import type { AnyMachineSnapshot } from "xstate";
 import { defineModel } from "#coverage/coverage";
 import { peerMachine } from "#machines/peer/machine";
-import type { PeerContext, PeerInput } from "#machines/peer/types";
+import type { ExchangeParams, PeerContext, PeerInput } from "#machines/peer/types";
 import { isMember } from "#machines/protocol/consensus/fact";
 import { defaultSettings, type Settings } from "#machines/protocol/settings";
 import { peerModel } from "./peer.ts";
@@ -85,7 +85,7 @@ const isReadable = (at: At): boolean => !isIn(at, "setup", "repair", "stopped");
 
 const over = "an exchange or a repair that is over: the host drops what it says itself";
 const dataPlane = "comes from the data plane, while a client's request is under way: test/services/peer";
-const whole = "the index is complete, so no verification loses a key";
+const unread = "the host reads no tree there";
 const foreign = "the host tells of the leader that it follows, of nobody else";
 const backend = "no backend of ours sends it";
 const leaves =
@@ -98,6 +98,8 @@ const beyondReach: Readonly<Record<string, string>> = {
   ...peerModel.unreachable,
   "transition |backendReset|0": backend,
   "transition setup|backendReset|0": backend,
+  "transition setup|treeCorrupted|0": unread,
+  "transition repair|treeCorrupted|0": unread,
   "transition following.tree.exchanging|exchangeFailed|1": over,
   "guard following.tree.exchanging|exchangeFailed|0 = false": over,
   "transition following.tree.exchanging|exchangeComplete|1": over,
@@ -106,9 +108,6 @@ const beyondReach: Readonly<Record<string, string>> = {
   "guard leading|exchangeFailed|0 = false": over,
   "transition leading.tree.syncing|exchangeComplete|1": over,
   "guard leading.tree.syncing|exchangeComplete|0 = false": over,
-  "transition repair|repairComplete|1": whole,
-  "guard repair|repairComplete|0 = false": whole,
-  "guard repair|repairComplete|1 = true": whole,
   "guard repair|repairComplete|1 = false": over,
   "transition repair|repairComplete|2": over,
   "transition following|leaderGone|1": foreign,
@@ -142,7 +141,8 @@ export const peerHostModel = defineModel(peerMachine, {
         isExchanging(at) ? { job: at.context.job, reason: "the leader does not serve yet" } : undefined,
     },
     repairComplete: from("repairComplete", ["whole"], (at) => isIn(at, "repair")),
-    treeCorrupted: { damage: (at: At) => (isIn(at, "stopped") ? undefined : { reason: "test" }) },
+    // Only a trusted peer reads its tree for others.
+    treeCorrupted: { damage: (at: At) => (isReadable(at) && at.context.trusted ? { reason: "test" } : undefined) },
     // A leader that serves fetches the object instead.
     objectsDamaged: { known: (at: At) => (isReadable(at) && !at.snapshot.hasTag("serving") ? {} : undefined) },
     leaderGone: from("leaderGone", ["leader"], (at) => isIn(at, "following") && at.context.leader !== ""),
@@ -193,6 +193,16 @@ export const peerHostModel = defineModel(peerMachine, {
             keepLater: true,
             event: { type: "leasePromiseEnded", id } as { type: string },
           },
+    // The host fails a copy that begins before the leader's first commit, and each retry takes a request id.
+    startExchange: ({ job, sync }: ExchangeParams, { context }: { readonly context: PeerContext }) => ({
+      id: "earlyCopy",
+      afterMs: 0,
+      event:
+        sync || context.copy.runningSeq > 0
+          ? null
+          : ({ type: "exchangeFailed", job, reason: "the leader has sent no commit yet" } as { type: string }),
+    }),
+    cancelExchange: () => ({ id: "earlyCopy", afterMs: 0, event: null }),
     // While beats renew the lease, its promise does not end.
     joinBeats: () => ({ id: "leasePromise", afterMs: 0, event: null }),
     leaveBeats: (_: unknown, { context }: { readonly context: PeerContext }) => ({

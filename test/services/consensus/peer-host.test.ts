@@ -342,15 +342,24 @@ describe("a damaged object (P9, P11)", () => {
     expect([fresh.state, fresh.host.status().trusted]).toEqual(["exchange", false]);
   });
 
-  it("that the store reports sends even a leader to repair, which finds it; the peer stays trusted", async () => {
-    await x.leading();
-    x.storage.objects.set("k", objectOf("k", 4, 1));
-    x.storage.damaged.add("k");
-    x.host.verifyData("test");
-    expect(x.state).toBe("repair");
-    await x.clock.settle();
-    expect([x.state, x.host.gate.trusted, x.host.damagedKeys]).toEqual(["probe", true, 1]);
-  });
+  it.each([
+    ["leading", "fetch", ["b", "c"]],
+    ["following", "exchange", ["b"]],
+  ] as const)(
+    "that the store reports to a %s peer starts a %s, once; the peer keeps its role",
+    async (state, type, to) => {
+      await x[state]();
+      x.storage.objects.set("k", objectOf("k", 4, 1));
+      x.storage.damaged.add("k");
+      x.sent();
+      for (const expected of [to, []]) {
+        x.host.objectsDamaged(["k"]);
+        await x.clock.advance(1);
+        expect(x.sent().flatMap((message) => (message.type === type ? message.to : []))).toEqual(expected);
+      }
+      expect([x.state, x.host.gate.trusted, x.host.damagedKeys, x.metrics.damages > 0]).toEqual([state, true, 1, true]);
+    },
+  );
 
   it("that others ask a leader for is mended, and the leader goes on", async () => {
     await x.leading();

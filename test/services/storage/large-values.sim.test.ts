@@ -91,7 +91,10 @@ it.each([
   const watcher = { damaged: vi.fn<() => void>(), failed: vi.fn<() => void>() };
   expect([(await open(watcher)).distrusted.size, get("b")]).toEqual([0, "damaged"]);
   await store.scrub();
-  expect([store.hasDamage("demo"), watcher.damaged.mock.calls]).toEqual([true, [["demo", expect.any(String)]]]);
+  expect([store.hasDamage("demo"), watcher.damaged.mock.calls]).toEqual([
+    true,
+    [["demo", expect.arrayContaining(["b"])]],
+  ]);
   expect((await store.verify("demo")).toSorted()).toEqual(keys);
 });
 
