@@ -28,6 +28,7 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
     "The data directory": { reference: "It lists files." },
     Limits: { reference: "It lists the resources of a node." },
+    Memory: { reference: "It states the limits of the indexes, which test/services/node/memory.test.ts checks." },
   },
   [backups]: {
     Backups: { reference: "It introduces the page." },
