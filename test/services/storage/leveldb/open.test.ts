@@ -16,7 +16,7 @@ import {
 } from "#services/storage/leveldb/open";
 import { isOpenInProcess } from "#services/storage/lock/file-lock";
 import { crc32 } from "node:zlib";
-import { encodeRecord } from "#services/storage/tree/records";
+import { encodeRecord } from "#services/storage/database/records";
 import { flip, tempDir, Trace, tracedMemory, unsyncedFiles } from "../trace.ts";
 import { batch, join, record } from "./made-files.ts";
 
