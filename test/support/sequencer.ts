@@ -18,6 +18,7 @@ const longest = job?.order ?? [
   "test/simulation/explore.sim.test.ts",
   "test/simulation/run.sim.test.ts",
   "test/simulation/data-model.sim.test.ts",
+  "test/services/storage/whole-store.sim.test.ts",
   "test/services/storage/flips.sim.test.ts",
   "test/services/features/locks/every-path.test.ts",
   "test/simulation/seeds.sim.test.ts",

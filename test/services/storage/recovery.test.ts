@@ -213,6 +213,14 @@ it("suspects every ensemble of a salvaged database, and keeps the trust if nothi
   expect([rig.store.hasDamage("a"), rig.store.size("a")?.keys]).toEqual([true, 1]);
 });
 
+it("stores the removals of a tail that has emptied an ensemble, and keeps no index for it afterwards", async () => {
+  const rig = await StoreRig.with({ k: "1" });
+  await rig.store.checkpoint().then(() => rig.persist({ removed: [["a", "k"]] }));
+  await rig.restart("kill");
+  expect([await rig.restart("close"), rig.events, rig.store.indexBytes().total]).toEqual([[], [], 0]);
+  expect(rig.read("k")).toBe("absent");
+});
+
 it("keeps a trust that came with the last turn, or without objects", async () => {
   const rig = await StoreRig.with();
   await rig.persist({ records: { "c/n1": makeRecord(1) }, objects: [["c", makeObject("k", "1")]] });
