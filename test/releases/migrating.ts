@@ -1,4 +1,4 @@
-/** Opens copies of the directory of format 2, and watches the steps of their migration. */
+/** Opens copies of the directories of earlier formats, and watches the steps of their migration. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
@@ -15,19 +15,19 @@ export const original = join(fixtures, "format-2/n1");
 export const storeAt = (dir: string, more = {}) => openStorage({ dir, backend: "level", ...owner, ...more });
 
 /** The version of each key of `main`, or what its read says instead. */
-export function versionsIn(store: Storage) {
+export function versionsIn(store: Storage, wanted = versions) {
   const versionOf = (key: string) => {
     const read = store.read("main", storedKey(key));
     return read.kind === "found" ? read.object.version : read.kind;
   };
-  return Object.fromEntries(Object.keys(versions).map((key) => [key, versionOf(key)]));
+  return Object.fromEntries(Object.keys(wanted).map((key) => [key, versionOf(key)]));
 }
 
-export async function opened(dir: string, more = {}) {
+export async function opened(dir: string, more = {}, wanted = versions) {
   const store = storeAt(dir, more);
   const { distrusted } = await store.open();
   const record = store.record("main/n1");
-  const found = { versions: versionsIn(store), trusted: record?.trusted, hasDamage: store.hasDamage?.("main") };
+  const found = { versions: versionsIn(store, wanted), trusted: record?.trusted, hasDamage: store.hasDamage?.("main") };
   await store.close();
   return { ...found, distrusted: [...distrusted.keys()], restartWaitMs: record?.restartWaitMs };
 }

@@ -1,13 +1,12 @@
 /** The migrations under a kill or a full disk at each of their steps. Source: docs/operations/UPGRADING.md. */
-import { cpSync } from "node:fs";
+import { cpSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { storedKey } from "#machines/protocol/operations/stored-key";
 import { checkStore } from "#services/storage/check/store-check";
 import { openLevel } from "#services/storage/leveldb/open";
-import { cutFile, logFile } from "#test/support/damage";
-import { copyOf, factsOf, scratch } from "./fixtures.ts";
-import { expectMigrated, opened, storeAt, watched } from "./migrating.ts";
+import { cutFile, logFile, walFile } from "#test/support/damage";
+import { copyOf, factsOf, offline, scratch } from "./fixtures.ts";
+import { expectMigrated, opened, storeAt, watched, whole } from "./migrating.ts";
 
 it("completes after a kill at any step", async () => {
   const [dir, images] = [copyOf("format-2"), scratch()];
@@ -36,43 +35,54 @@ it("completes after the disk was full at any step", async () => {
   await Promise.all(steps.map(fillAt));
 });
 
-describe("the conversion of format 3", () => {
-  const three = factsOf("format-3").versions;
+/** Migrates a directory. @returns a copy of it from before each step, and one from after the last. */
+async function imagesOf(dir: string): Promise<string[]> {
+  const [root, images] = [scratch(), [] as string[]];
+  const take = (): void => cpSync(dir, (images[images.length] = join(root, `${images.length}`)), { recursive: true });
+  await opened(dir, { files: watched(take) });
+  take();
+  return images;
+}
 
-  async function look(dir: string, more = {}) {
-    const store = storeAt(dir, more);
-    const distrusted = [...(await store.open()).distrusted.keys()];
-    const reads = Object.keys(three).map((key) => [key, store.read("main", storedKey(key))] as const);
-    const found = reads.map(([key, read]) => [key, read.kind === "found" ? read.object.version : read.kind]);
-    const { trusted } = store.record("main/n1")!;
-    await store.close();
-    return { versions: Object.fromEntries(found), distrusted, trusted };
-  }
+/** Returns the lines of a dump, without its head and its checksum, which have the time. */
+async function dumped(dir: string): Promise<string[]> {
+  const file = join(scratch(), "dump");
+  expect(await offline("dump", dir, "--out", file)).toMatchObject({ code: 0 });
+  return readFileSync(file, "utf8").trim().split("\n").slice(1, -1);
+}
 
-  async function imagesOf(dir: string): Promise<string[]> {
-    const images: string[] = [];
-    const root = scratch();
-    await look(dir, {
-      files: watched(() => cpSync(dir, (images[images.length] = join(root, `${images.length}`)), { recursive: true })),
-    });
-    return images;
-  }
-
-  it("completes after a kill at any step, and leaves no record of the old format", async () => {
-    const images = await imagesOf(copyOf("format-3"));
-    expect(images.length).toBeGreaterThan(5);
-    for (const image of images) {
-      expect(await look(image)).toEqual({ versions: three, distrusted: [], trusted: true });
-      expect((await checkStore(image)).findings).toEqual([]);
+describe("the migration of the formats 3 to 5", () => {
+  it.each([
+    ["format-3", "n1"],
+    ["format-5", "n1"],
+    ["format-5", "killed"],
+  ])("of %s/%s completes after a kill at any step, where `verify` and `dump` read all data", async (release, name) => {
+    const [dir, { versions }] = [copyOf(release, name), factsOf(release)];
+    const lines = await dumped(dir);
+    const notes = new Set<string | undefined>();
+    for (const image of await imagesOf(dir)) {
+      const { sound, findings } = await checkStore(image);
+      notes.add(findings.find(({ what }) => what.includes("migrat"))?.what);
+      expect([sound, await dumped(image)]).toEqual([true, lines]);
+      expect(await opened(image, {}, versions)).toMatchObject({ ...whole, versions });
+      expect([(await checkStore(image)).findings, existsSync(join(image, "log.new"))]).toEqual([[], false]);
       const db = await openLevel(join(image, "objects"), false);
-      expect(new Set((await db.keys().all()).map((key) => String.fromCharCode(key[0]!)))).toEqual(new Set("knos"));
+      expect(new Set((await db.keys().all()).map((key) => String.fromCharCode(key[0]!)))).toEqual(new Set("01234"));
       await db.close();
     }
+    expect([...notes]).toEqual([
+      expect.stringContaining("migrates it"),
+      expect.stringContaining("completes it"),
+      undefined,
+    ]);
   });
 
-  it("revokes the trust after a loss, wherever it is killed", async () => {
-    const dir = copyOf("format-3");
-    cutFile(await logFile(dir), 0.01);
-    for (const image of await imagesOf(dir)) expect(await look(image)).toMatchObject({ trusted: false });
+  it.each<[string, string, (dir: string) => unknown]>([
+    ["format-3", "n1", async (dir) => cutFile(await logFile(dir), 0.01)],
+    ["format-5", "killed", (dir) => cutFile(walFile(dir), 0.01)],
+  ])("of %s/%s revokes the trust after a loss, wherever it is killed", async (release, name, damage) => {
+    const dir = copyOf(release, name);
+    await damage(dir);
+    for (const image of await imagesOf(dir)) expect(await opened(image)).toMatchObject({ trusted: false });
   });
 });

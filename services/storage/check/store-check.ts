@@ -5,6 +5,7 @@
  */
 import type { Files } from "../disk/files.ts";
 import { checkFormat2Trees } from "../format-2/check.ts";
+import { newLogFolder } from "../format-5/migrate.ts";
 import { nodeFiles } from "../disk/node-files.ts";
 import { findObjects } from "../leveldb/open.ts";
 import { checkLogs, checkTables, readLiveTables } from "../leveldb/salvage.ts";
@@ -84,6 +85,13 @@ async function checkObjects(
       severity: "note",
       where: metadataFileNames.join(", "),
       what: `the directory has format ${promises.format}: the next start migrates it`,
+    });
+  else if ((await files.list(check.dir)).includes(newLogFolder))
+    report({
+      part: "log",
+      severity: "note",
+      where: newLogFolder,
+      what: "the migration was interrupted, and this folder has all objects: the next start completes it",
     });
   if (!temp.isLocked)
     report({

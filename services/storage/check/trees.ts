@@ -46,7 +46,7 @@ export async function checkTrees(
   reportProblems(recovered, report);
   const counts = countOf(contents);
   let checked = 0;
-  const walk = { indexes: [...contents.ensembles.values()], checksContent: true, check: () => undefined };
+  const walk = { indexes: [...contents.ensembles.values()], check: () => undefined };
   for await (const step of walkLog(contents, walk)) {
     for (const { index, entry, read } of step)
       if (read.kind === "damaged") report(damagedObject(index.ensemble, entry.key, read.what));

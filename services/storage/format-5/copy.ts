@@ -53,10 +53,13 @@ class Copy {
 
   async run(): Promise<Copied> {
     await this.#copyRecords();
+    const hasSums = this.#old.sums !== undefined;
     // The segments are needed only if the intact objects alone do not give the sum of their tree.
-    if (this.#findWrong().length > 0 || this.#sums.size === 0)
-      for (const [ensemble, sum] of await this.#sumSegments())
-        if (!this.#hasSum(ensemble)) await this.#reconcile(ensemble, sameHash(sum.toBytes(), this.#sumOf(ensemble)));
+    if (!hasSums || this.#findWrong().length > 0)
+      for (const [ensemble, sum] of await this.#sumSegments()) {
+        const isWhole = hasSums && sameHash(sum.toBytes(), this.#sumOf(ensemble));
+        if (!hasSums || !this.#hasSum(ensemble)) await this.#reconcile(ensemble, isWhole);
+      }
     const tail = await this.#old.readTail((frame) => this.#replay(frame));
     await this.#flush();
     const problems = new Map<EnsembleName, string>();

@@ -83,6 +83,8 @@ export async function copyOldStore(
     await log
       .close()
       .then(() => files.remove(`${dir}/${newLogFolder}`))
+      .then(() => clearRanges(db, [allStripes]))
+      .then(() => db.compact(allStripes))
       .catch(() => undefined);
     const message = `the migration of ${dir} from format ${format} has stopped: ${(cause as Error).message}`;
     throw new QuorateError("CONFIG", `${message}. Nothing is lost, and the next start begins it again`, { cause });
@@ -96,6 +98,8 @@ export async function completeMigration({ disk, onEvent }: Migration, db: Databa
   const { files, dir } = disk;
   if (!(await files.list(dir)).includes(newLogFolder)) return;
   for (const folder of [logFolder, valuesFolder]) await files.remove(`${dir}/${folder}`);
+  // Once the copy is renamed, no start would remove a folder that a power cut has brought back.
+  await files.syncDirectory(dir);
   await clearRanges(db, oldRanges);
   for (const range of oldRanges) await db.compact(range);
   await files.rename(`${dir}/${newLogFolder}`, `${dir}/${logFolder}`);

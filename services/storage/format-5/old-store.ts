@@ -30,8 +30,8 @@ export interface OldSource extends OpenedDatabase {
 export interface OldStore {
   readonly db: Database;
   readonly log: Log;
-  /** The sum that each tree has in the database. */
-  readonly sums: ReadonlyMap<EnsembleName, Uint8Array>;
+  /** The sum that each tree has in the database. Undefined if the checkpoint is lost, or the batch chain is broken. */
+  readonly sums: ReadonlyMap<EnsembleName, Uint8Array> | undefined;
   /** The trees that were rebuilt before the last stop, and may lack entries. */
   readonly inDoubt: readonly EnsembleName[];
   /** Passes the turns that the database lacks to `replay`. */
@@ -70,7 +70,7 @@ export async function openOldStore(dir: string, source: OldSource): Promise<OldS
     return {
       db,
       log,
-      sums,
+      sums: problem === undefined ? sums : undefined,
       inDoubt: [],
       readTail: async () => ({ ...tail, problem: isProved ? undefined : (lost ?? problem) }),
     };
@@ -80,7 +80,7 @@ export async function openOldStore(dir: string, source: OldSource): Promise<OldS
   const trees = checkpoint?.trees ?? [];
   return {
     ...{ db, log },
-    sums: new Map(trees.map(({ ensemble, sum }) => [ensemble, Buffer.from(sum, "hex")])),
+    sums: checkpoint && new Map(trees.map(({ ensemble, sum }) => [ensemble, Buffer.from(sum, "hex")])),
     inDoubt: trees.flatMap(({ ensemble, isInDoubt }) => (isInDoubt ? ensemble : [])),
     readTail: async (replay) => {
       if (checkpoint !== undefined) return readTail({ ...source, log }, { ...checkpoint, offset: 0 }, replay);
