@@ -17,8 +17,8 @@ import {
   cutFile,
   factFiles,
   flipByte,
+  flipIndex,
   flipObjects,
-  flipPage,
   manifestFile,
   putBack,
   removeCurrent,
@@ -50,16 +50,22 @@ interface Case {
 }
 
 /** Of a key that is written once. */
-const page = { ensemble: "demo", key: "base 10" } as const;
+const row = { ensemble: "demo", key: "base 10" } as const;
 const baseKeys = Array.from({ length: 150 }, (_, index) => `base ${index}`);
+
+/** Returns the offset of a frame that was written since the node's last start, and is not the last one. */
+function recentFrame(dir: string): number {
+  const bytes = readFileSync(walFile(dir));
+  return bytes.lastIndexOf("QLOG", bytes.lastIndexOf("QLOG") - 1);
+}
 
 const cases: readonly Case[] = [
   {
     name: "a byte of the log",
     stop: "SIGKILL",
     was: "leader",
-    // In the index of its first turn. The last one may never have been acknowledged.
-    damage: (dir) => flipByte(walFile(dir), 80),
+    // The last turn may never have been acknowledged.
+    damage: (dir) => flipByte(walFile(dir), recentFrame(dir) + 44),
     noticed: /turn \d+ is missing from the log/,
     inShort: true,
   },
@@ -67,7 +73,7 @@ const cases: readonly Case[] = [
     name: "the log cut short",
     stop: "SIGKILL",
     was: "follower",
-    damage: (dir) => truncateSync(walFile(dir), 1000),
+    damage: (dir) => truncateSync(walFile(dir), recentFrame(dir) + 44),
     noticed: /the log ends at turn \d+, and lacks turn \d+/,
   },
   {
@@ -165,57 +171,39 @@ const cases: readonly Case[] = [
     isRefused: true,
   },
   {
-    name: "an inner page of the tree",
-    stop: "SIGTERM",
-    was: "follower",
-    damage: (dir) => flipPage(dir, { ...page, kind: "page", sealed: false }),
-    noticed: /page \d+ of level \d: .*fails its checksum/,
-  },
-  {
-    name: "an inner page, with a checksum that fits",
-    stop: "SIGTERM",
-    was: "leader",
-    damage: (dir) => flipPage(dir, { ...page, kind: "page", sealed: true }),
-    noticed: /page \d+ of level \d: .*not the one that its parent names/,
-  },
-  {
-    name: "a segment of the tree",
+    name: "a shard of the index",
     stop: "SIGKILL",
     was: "follower",
-    damage: (dir) => flipPage(dir, { ...page, kind: "segment", sealed: false }),
-    noticed: /segment \d+ of the tree: its record fails its checksum/,
+    damage: (dir) => flipIndex(dir, { ...row, part: "shard" }),
+    noticed: /chunk \d+ of the stored index is damaged; its parity has restored it/,
     inShort: true,
   },
   {
-    name: "a segment, with a checksum that fits",
+    name: "a chunk of the index",
     stop: "SIGTERM",
     was: "leader",
-    // The start is that after a kill. A real kill would leave the key in the log, whose replay would replace the damaged entry.
-    damage: async (dir) => {
-      rmSync(join(dir, "closed"));
-      await flipPage(dir, { ...page, kind: "segment", sealed: true });
-    },
-    noticed: /segments of the tree are missing from the object store, or are older/,
+    damage: (dir) => flipIndex(dir, { ...row, part: "chunk" }),
+    noticed: /chunk \d+ of the stored index is damaged; the (log has restored the index|index was rebuilt)/,
   },
   {
-    name: "a segment after a clean stop, with a checksum that fits",
+    name: "a row of the index, with checksums that fit",
     stop: "SIGTERM",
     was: "leader",
-    damage: (dir) => flipPage(dir, { ...page, kind: "segment", sealed: true }),
-    noticed: /segment \d+.*: the segment is not the one that the page above it names/,
+    damage: (dir) => flipIndex(dir, { ...row, part: "row" }),
+    noticed: /the object is not the one that the tree names|an object of demo is damaged|the stored index/,
   },
   {
     name: "objects",
     stop: "SIGTERM",
     was: "leader",
     damage: (dir) => flipObjects(dir, "demo", baseKeys.slice(0, 20)),
-    noticed: /object .*: the object's record fails its checksum/,
+    noticed: /object .*: the object's record fails its checksum|an object of demo is damaged/,
   },
   {
-    name: "an old copy of the objects",
+    name: "an old copy of the log",
     stop: "SIGKILL",
     was: "follower",
-    damage: (dir, old) => putBack(join(old, "objects"), join(dir, "objects")),
+    damage: (dir, old) => putBack(join(old, "log"), join(dir, "log")),
     noticed: /the log does not continue the object store/,
   },
   {
@@ -380,13 +368,12 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
   /** What checksums find. Of lost records, two of three members cannot heal by themselves: docs/internals/decisions/0015. */
   const everywhere: readonly (readonly [name: string, damage: (dir: string, nth: number) => unknown])[] = [
     [
-      "bits of different values in LevelDB's files",
+      "bits of different values in the log",
       (dir, nth) => {
         const value = written.get(`base ${60 + nth}`) ?? "";
-        for (const name of readdirSync(join(dir, "objects"))) {
-          const path = join(dir, "objects", name);
-          // Only a part: the value may lie across two blocks.
-          const at = readFileSync(path).lastIndexOf(value.slice(0, 40));
+        for (const name of readdirSync(join(dir, "log"))) {
+          const path = join(dir, "log", name);
+          const at = readFileSync(path).lastIndexOf(value);
           if (at >= 0) flipByte(path, at);
         }
       },
@@ -400,10 +387,7 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
           baseKeys.filter((_, index) => index % 3 === nth),
         ),
     ],
-    [
-      "different segments",
-      (dir, nth) => flipPage(dir, { ...page, key: `base ${10 + nth}`, kind: "segment", sealed: false }),
-    ],
+    ["chunks of the index", (dir, nth) => flipIndex(dir, { ...row, key: `base ${10 + nth}`, part: "shard" })],
   ];
 
   test.each(sized([], everywhere))(
@@ -430,7 +414,9 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
       }
       const said = nodes.map((node, nth) => saidSince(node, from[nth] as number));
       // What a leader stamps anew is replaced at a follower before anybody has read it.
-      const noticed = said.filter((text) => /damage found|"type":"(distrusted|salvaged)"/.test(text));
+      const noticed = said.filter((text) =>
+        /damage found|"type":"(distrusted|salvaged|indexRestored|valueDamaged)"/.test(text),
+      );
       expect(noticed.length).toBeGreaterThanOrEqual(1);
       rows.push([
         `all three: ${name}`,
@@ -472,14 +458,11 @@ function excerpt(said: string, noticed: RegExp): string {
 }
 
 function howRepaired(said: string): string {
-  const dropped = /"objects":(\d+),"segments":(\d+),"msg":"repair dropped/.exec(said);
   const ways: string[] = [];
   if (said.includes('"type":"copyDamaged"')) ways.push("from the other copies");
   if (said.includes('"type":"salvaged"')) ways.push("saved all but the damaged record");
-  if (said.includes('"type":"segmentRestored"')) ways.push("made again from its objects");
+  if (said.includes('"type":"indexRestored"')) ways.push("from the parity or the log");
   if (/object .*"msg":"damage found"/.test(said)) ways.push("key by key, as they were read");
-  else if (/"what":"page .*"msg":"damage found"/.test(said)) ways.push("pages rebuilt, exchange");
-  else if (dropped !== null) ways.push(`dropped ${dropped[1]} objects, ${dropped[2]} segments; exchange`);
   else if (said.includes('"type":"distrusted"')) ways.push("all verified, exchange");
   return ways.length === 0 ? "by the exchange of every start" : ways.join("; ");
 }

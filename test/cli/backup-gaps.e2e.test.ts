@@ -5,9 +5,8 @@ import { describe, expect, it } from "vitest";
 import { lockKey } from "#machines/protocol/operations/lock";
 import type { QuorateClient } from "#services/types/public-types";
 import { openLevel } from "#services/storage/leveldb/open";
-import { objectKeyOf } from "#services/storage/objects/object-codec";
 import { putSurely } from "#test/support/cluster";
-import { flipObjects } from "#test/support/damage";
+import { eraseObjects, flipObjects } from "#test/support/damage";
 import { contents, fixtures } from "../releases/fixtures.ts";
 import { type Ended, type LocalCluster, localCluster, patient } from "./local-cluster.ts";
 
@@ -174,9 +173,7 @@ it("a dump names a damaged key, and one whose record has vanished", async () => 
   for (const key of ["damaged", "kept", "vanished"]) await client.ensemble("orders").put(key, 1);
   await site.stop("n1");
   await flipObjects(site.path("n1"), "orders", ["damaged"]);
-  const db = await openLevel(join(site.path("n1"), "objects"), false);
-  await db.del(objectKeyOf("orders", "vanished"));
-  await db.close();
+  await eraseObjects(site.path("n1"), "orders", ["vanished"]);
   const dumped = await dump(site, "n1");
   expect(dumped.code).toBe(1);
   const restored = await expectGaps(dumped, [/orders: key "damaged"/, /orders: key "vanished"/]);

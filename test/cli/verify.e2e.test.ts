@@ -18,8 +18,8 @@ import {
   cutFile,
   factFiles,
   flipByte,
+  flipIndex,
   flipObjects,
-  flipPage,
   manifestFile,
   putBack,
   removeCurrent,
@@ -56,6 +56,10 @@ function killedLog(): string {
   putBack(join(root, "whole-killed"), dir);
   return walFile(dir);
 }
+
+/** The offset of the first frame that the killed directory has only in its log. */
+const tailAt = (): number =>
+  readFileSync(walFile(dir)).lastIndexOf("QLOG", readFileSync(walFile(dir)).indexOf("key 150"));
 
 interface Ran {
   readonly code: number;
@@ -144,8 +148,9 @@ describe("quorate verify", () => {
       () => flipByte(killedLog(), readFileSync(walFile(dir)).indexOf("key 200 key")),
       ["log", "object"],
     ],
-    ["a header in the log", () => flipByte(killedLog(), 50), ["turns"]],
-    ["the end of the log", () => truncateSync(killedLog(), 9000), ["turns"]],
+    ["a header in the log", () => flipByte(killedLog(), tailAt() + 14), ["turns"]],
+    ["the end of the log", () => truncateSync(killedLog(), tailAt() + 9000), ["turns"]],
+    ["the end of the log after a clean stop", () => truncateSync(walFile(dir), 9000), ["object"]],
     ["a byte of a table's data", async () => flipByte(await tableFile(dir), 5000), ["table"]],
     ["a byte of a table's footer", async () => flipByte(await tableFile(dir), -3), ["table"]],
     ["a table that is gone", async () => rmSync(await tableFile(dir)), ["table"]],
@@ -162,22 +167,14 @@ describe("quorate verify", () => {
       () => factFiles(dir).forEach((path) => cpSync(path.replace(dir, join(root, "old")), path)),
       ["promises"],
     ],
-    ["an old copy of the objects", () => putBack(join(root, "old", "objects"), join(dir, "objects")), ["turns"]],
+    ["an old copy of the log", () => putBack(join(root, "old", "log"), join(dir, "log")), ["object"]],
     ["the objects gone", () => rmSync(`${dir}/objects`, { recursive: true }), ["manifest", "turns"]],
     ["a slot of the high-water mark", () => flipByte(`${dir}/high-water`, 10), ["high-water"]],
     ["the high-water mark gone", () => rmSync(`${dir}/high-water`), ["high-water"]],
-    ["an inner page", () => flipPage(dir, { ensemble: "demo", kind: "page", key: "key 17", sealed: false }), ["tree"]],
-    [
-      "an inner page, sealed",
-      () => flipPage(dir, { ensemble: "demo", kind: "page", key: "key 17", sealed: true }),
-      ["tree"],
-    ],
-    ["a segment", () => flipPage(dir, { ensemble: "demo", kind: "segment", key: "key 17", sealed: false }), ["tree"]],
-    [
-      "a segment, sealed",
-      () => flipPage(dir, { ensemble: "demo", kind: "segment", key: "key 17", sealed: true }),
-      ["tree"],
-    ],
+    ["a shard of the index", () => flipIndex(dir, { ensemble: "demo", key: "key 17", part: "shard" }), ["tree"]],
+    ["a parity of the index", () => flipIndex(dir, { ensemble: "demo", key: "key 17", part: "parity" }), ["tree"]],
+    ["a chunk of the index", () => flipIndex(dir, { ensemble: "demo", key: "key 17", part: "chunk" }), ["tree"]],
+    ["a row, sealed", () => flipIndex(dir, { ensemble: "demo", key: "key 17", part: "row" }), ["tree"]],
     ["an object", () => flipObjects(dir, "demo", ["key 17"]), ["object"]],
   ];
 
@@ -200,12 +197,12 @@ describe("quorate verify", () => {
     expect(found.findings[0]?.what).toMatch(/checksum/);
   });
 
-  it("finds in tables what it finds in the log", async () => {
+  it("finds in tables what it finds in LevelDB's log", async () => {
     await compact(dir);
     expect((await report()).code).toBe(0);
-    await flipObjects(dir, "demo", ["key 17"]);
+    await flipIndex(dir, { ensemble: "demo", key: "key 17", part: "shard" });
     await compact(dir);
-    expect((await report()).parts).toEqual(["object"]);
+    expect((await report()).parts).toEqual(["tree"]);
   });
 
   it("cannot be used for what is no data directory (exit code 2)", async () => {
@@ -232,8 +229,7 @@ describe("quorate verify", () => {
 describe("quorate dump", () => {
   it.each<[string, () => unknown]>([
     ["a damaged object", () => flipObjects(dir, "demo", ["key 17"])],
-    ["a log that is cut", () => truncateSync(killedLog(), 9000)],
-    ["a table that is gone", async () => rmSync(await tableFile(dir))],
+    ["a log that is cut", () => truncateSync(killedLog(), tailAt() + 9000)],
   ])("writes the rest and fails if it leaves keys out: %s", async (_, damage) => {
     await damage();
     const file = join(root, "rest.backup");
@@ -243,6 +239,16 @@ describe("quorate dump", () => {
     expect(entries).toBeLessThan(keys.length);
     expect([code, err]).toEqual([1, expect.stringContaining("CORRUPT")]);
     await (await openBackup(file)).close();
+  });
+
+  it("has all keys from the log if the stored index is gone, and fails because nothing proves that", async () => {
+    rmSync(`${dir}/objects`, { recursive: true });
+    const { code, out, err } = await quorate("dump", dir, "--out", join(root, "rebuilt.backup"), "--json");
+    expect([code, JSON.parse(out), err]).toMatchObject([
+      1,
+      { entries: keys.length },
+      expect.stringContaining("CORRUPT"),
+    ]);
   });
 
   it("has the keys that are only in the log", async () => {

@@ -9,19 +9,33 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
 import { beforeEach, describe, expect, it } from "vitest";
-import { checkpointKey } from "#services/storage/checkpoint";
+import { readFrames } from "#services/storage/log/frame";
 import { contentHash } from "#services/storage/objects/content-hash";
-import { openLevel } from "#services/storage/leveldb/open";
-import { objectKeyOf } from "#services/storage/objects/object-codec";
-import { segmentKey, segmentKind, treePrefix } from "#services/storage/tree/records";
-import { segmentOf } from "#services/storage/tree/shape";
+import { checkpointName } from "#services/storage/snapshot/checkpoint";
+import { shardKey } from "#services/storage/snapshot/stripes";
+import { SeededRandom } from "#simulation/random";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
-import { flipByte, flipPage, logFile, tableFile, walFile } from "#test/support/damage";
-import { compact, dir, events, fill, look, make, root, turns, useDirectory, valueOf } from "./damaged-directory.ts";
+import { flipByte, flipIn, flipIndex, logFile, putBack, tableFile, walFile, withObjects } from "#test/support/damage";
+import { sized } from "#test/support/short-run";
+import {
+  compact,
+  dir,
+  events,
+  fill,
+  keys,
+  look,
+  make,
+  replaceLog,
+  root,
+  turns,
+  useDirectory,
+  valueOf,
+} from "./damaged-directory.ts";
 
 useDirectory();
 
@@ -35,9 +49,9 @@ describe("a damaged directory", () => {
 
   it("is distrusted once, and not at each start from then on, when the checkpoint does not verify", async () => {
     await fill(0, turns);
-    const db = await openLevel(`${dir}/objects`, false);
-    await db.put(checkpointKey, (await db.get(checkpointKey))!.fill(0, 8, 9));
-    await db.close();
+    await withObjects(dir, (db) => flipIn(db, shardKey(0, checkpointName), 20));
+    expect(await look()).toMatchObject({ reason: undefined, whole: true });
+    for (const shard of [0, 1]) await withObjects(dir, (db) => flipIn(db, shardKey(shard, checkpointName), 20));
     expect((await look()).reason).toMatch(/no checkpoint/);
     expect(await look()).toMatchObject({ reason: undefined, whole: true });
   });
@@ -52,48 +66,54 @@ describe("a damaged directory", () => {
     expect((await look()).reason).toMatch(/lacks turn 12|does not continue/);
   });
 
-  it("loses nothing with the log of a clean stop", async () => {
+  it("knows each key that is lost with the log of a clean stop", async () => {
     await fill(0, turns);
     rmSync(`${dir}/log`, { recursive: true });
+    const store = make();
+    expect((await store.open()).distrusted.size).toBe(0);
+    expect(keys.map((key) => shown(store.read("demo", key)))).toEqual(keys.map(() => "damaged"));
+    expect((await store.verify("demo")).toSorted()).toEqual(keys.toSorted());
+    await store.close();
+  });
+
+  it("replays the turns of a checkpoint that the database has lost, also without the mark", async () => {
+    await fill(0, 6);
+    await fill(6, turns, "checkpoint and kill");
+    truncateSync(await logFile(dir), 100);
+    rmSync(`${dir}/high-water`);
     expect(await look()).toMatchObject({ reason: undefined, whole: true });
   });
 
-  it("is distrusted when the database is behind the log's checkpoint, also without the mark", async () => {
-    await fill(0, 6);
-    await fill(6, turns, "checkpoint and kill");
-    truncateSync(await logFile(dir), 3000);
-    rmSync(`${dir}/high-water`);
-    expect((await look()).reason).toMatch(/does not continue the object store, which ends at turn 6/);
+  it.each(["shard", "chunk"] as const)("loses nothing with a %s of the stored index", async (part) => {
+    await fill(0, turns);
+    await flipIndex(dir, { ensemble: "demo", key: "k5", part });
+    expect(await look()).toMatchObject({ reason: undefined, whole: true });
+    expect(events.map(({ type }) => type)).toEqual(["indexRestored"]);
   });
 
-  it("is distrusted after a restart that interrupts the repair of a tree which lacks entries", async () => {
+  it("is distrusted, for good, when neither the stored index nor the log names a key", async () => {
     await fill(0, turns);
-    await flipPage(dir, { ensemble: "demo", kind: "page", key: "k5", sealed: false });
-    const db = await openLevel(`${dir}/objects`, false);
-    await db.del(objectKeyOf("demo", "k3"));
-    await db.del(segmentKey(treePrefix(segmentKind, "demo"), segmentOf("k3")));
-    await db.close();
-    const store = make();
-    await store.open();
-    expect((await store.verify("demo")).isWhole).toBe(false);
-    await store.close();
-    expect((await look()).reason).toMatch(/was rebuilt/);
+    await flipIndex(dir, { ensemble: "demo", key: "k3", part: "chunk" });
+    flipByte(walFile(dir), readFileSync(walFile(dir)).indexOf("demok3"));
+    expect(await look()).toMatchObject({ reason: expect.stringContaining("may lack keys"), whole: false });
+    expect(await look()).toMatchObject({ reason: undefined, record: { trusted: false } });
   });
 
   it.each([
-    ["value", (bytes: Buffer) => bytes.indexOf("k5....") + 3, ["k5"]],
-    ["segment", (bytes: Buffer) => bytes.lastIndexOf(makeObject("k5", valueOf("k5")).hash), []],
-  ])("stays trusted after a flipped bit in a %s of a table", async (_, placeIn, lacking) => {
+    ["a value in the log", async () => walFile(dir), Buffer.from("k5...."), ["k5"]],
+    ["a row in a table", () => tableFile(dir), makeObject("k5", valueOf("k5")).hash.subarray(0, 6), []],
+  ])("stays trusted after a flipped bit in %s", async (_, pathOf, bytes, lacking) => {
     await fill(0, turns);
     await compact(true);
-    const path = await tableFile(dir);
-    flipByte(path, placeIn(readFileSync(path)));
+    const path = await pathOf();
+    flipByte(path, readFileSync(path).indexOf(bytes) + 3);
     const store = make();
     expect((await store.open()).distrusted.size).toBe(0);
+    await store.scrub();
     expect(store.hasDamage("demo")).toBe(true);
     await store.close();
     await store.open();
-    expect(await store.verify("demo")).toEqual({ keys: lacking, segments: [], isWhole: true });
+    expect(await store.verify("demo")).toEqual(lacking);
     await store.close();
   });
 
@@ -111,15 +131,17 @@ describe("a damaged directory", () => {
     });
 
     it("is distrusted if a header in its log is erased", async () => {
-      writeFileSync(walFile(dir), readFileSync(walFile(dir)).fill(0, 36, 72));
+      const bytes = readFileSync(walFile(dir));
+      const { offset } = [...readFrames(1, bytes)].find(({ turn }) => turn === 10)!;
+      writeFileSync(walFile(dir), bytes.fill(0, offset, offset + 36));
       expect((await look()).reason).toMatch(/turn 10 is missing/);
     });
 
-    it("is distrusted if its newest table cannot be read", async () => {
+    it("replays the turns of its newest table, if that cannot be read", async () => {
       const tables = readdirSync(`${dir}/objects`).filter((name) => name.endsWith(".ldb"));
       flipByte(`${dir}/objects/${tables.toSorted().at(-1)}`, -1);
-      expect((await look()).reason).toMatch(/does not continue/);
-      expect((await look()).reason).toBeUndefined();
+      expect(await look()).toMatchObject({ reason: undefined, whole: true });
+      expect(events.map(({ type }) => type)).toContain("salvaged");
     });
   });
 
@@ -176,11 +198,12 @@ describe("a damaged directory", () => {
     await fill(0, turns);
     await compact(false);
     await damage();
-    expect((await look()).reason).toMatch(/no checkpoint/);
+    expect(await look()).toMatchObject({ reason: expect.stringContaining("no checkpoint"), whole: true });
   });
 
   it("is distrusted when an empty store stands in the place of the objects", async () => {
     await fill(0, turns);
+    await replaceLog();
     rmSync(`${dir}/objects`, { recursive: true });
     const other = make(`${root}/other`);
     await other.open();
@@ -189,12 +212,15 @@ describe("a damaged directory", () => {
     expect((await look()).reason).toMatch(/turn/);
   });
 
-  it("is distrusted when the objects were put back from an old copy", async () => {
+  it("is distrusted when the objects were put back from a copy that the log no longer continues", async () => {
     await fill(0, 6);
     cpSync(`${dir}/objects`, `${root}/old`, { recursive: true });
     await fill(6, turns);
-    rmSync(`${dir}/objects`, { recursive: true });
-    cpSync(`${root}/old`, `${dir}/objects`, { recursive: true });
+    putBack(`${root}/old`, `${dir}/objects`);
+    expect(await look()).toMatchObject({ reason: undefined, whole: true });
+    await replaceLog();
+    putBack(`${root}/old`, `${dir}/objects`);
+    rmSync(`${dir}/high-water`);
     expect((await look()).reason).toMatch(/ends at turn 6/);
   });
 
@@ -255,4 +281,45 @@ describe("a damaged directory", () => {
     await again.close();
     expect((await look()).reason).toBeUndefined();
   });
+});
+
+it.each(["closed", "killed"])("a flipped byte of a %s store changes no value, and hides no key", async (stop) => {
+  const [random, expected, copy] = [new SeededRandom(`flips ${stop}`), new Map<string, string>(), `${root}/copy`];
+  const store = make(dir, { checkpointBytes: 200_000, largeValueBytes: 200 });
+  await store.open();
+  await store.persist(makeBatch({ records: { "demo/n1": makeRecord(1) } }));
+  for (let turn = 1; turn <= 101; turn += 1) {
+    if (turn === 100) await store.checkpoint();
+    const [gone, ...written] = new Set(Array.from({ length: 12 }, () => `k${random.below(400)}`));
+    const objects = written.map((key) => makeObject(key, `${key} ${turn}`.padEnd(random.pick([10, 300])), 1, turn));
+    await store.persist(makeBatch({ objects: objects.map((one) => ["demo", one]), removed: [["demo", gone!]] }));
+    for (const { key, value } of objects) expected.set(key, `=${Buffer.from(value!).toString()}`);
+    expected.set(gone!, "absent");
+  }
+  // The release waits for the background work, so that no file changes during the copy.
+  await store.release("unused", false);
+  putBack(dir, `${root}/killed`);
+  await store.close();
+  putBack(dir, `${root}/closed`);
+  const paths = readdirSync(`${root}/${stop}`, { recursive: true, encoding: "utf8" }).filter((name) => {
+    const found = statSync(`${root}/${stop}/${name}`);
+    return found.isFile() && found.size > 0 && !/LOG|owner/.test(name);
+  });
+  paths.sort();
+  for (let flip = 0; flip < sized(30, 1000); flip += 1) {
+    putBack(`${root}/${stop}`, copy);
+    const path = `${copy}/${paths[flip % paths.length]}`;
+    const at = random.below(readFileSync(path).findLastIndex((byte) => byte !== 0) + 1);
+    flipByte(path, at, random.below(8));
+    const again = make(copy);
+    const { distrusted } = await again.open();
+    const differences = [...expected].flatMap(([key, value]) => {
+      const found = shown(again.read("demo", key));
+      return found === value ? [] : [found];
+    });
+    await again.close();
+    // Only a frame after the last checkpoint can take the knowledge of its keys with it.
+    if (distrusted.size > 0) expect([stop, path]).toEqual(["killed", walFile(`${root}/${stop}`).replace(stop, "copy")]);
+    else expect([[], ["damaged"]], `byte ${at} of ${path}`).toContainEqual(differences);
+  }
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect } from "vitest";
 import { Level } from "level";
 import { openStorage } from "#services/node/open-stores";
-import type { StorageEvent } from "#services/storage/storage-options";
+import type { StorageEvent, Tuning } from "#services/storage/storage-options";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
 import { unsyncedFiles } from "./trace.ts";
 
@@ -17,18 +17,19 @@ export let root: string;
 export let dir: string;
 export let events: StorageEvent[];
 
-export function make(at = dir) {
+export function make(at = dir, tuning: Partial<Tuning> = {}) {
   return openStorage({
     dir: at,
     backend: "level",
     files: unsyncedFiles,
     cluster: "c1",
     node: "n1",
+    tuning,
     onEvent: (event) => events.push(event),
   });
 }
 
-/** Writes one key in each turn. A kill leaves the turns in the log, and a kill after a checkpoint in LevelDB's own log. */
+/** Writes one key in each turn. After a kill only the log has these turns, and after a checkpoint LevelDB's own log has their rows. */
 export async function fill(from: number, to: number, stop: "close" | "kill" | "checkpoint and kill" = "close") {
   const store = make();
   await store.open();
@@ -43,6 +44,17 @@ export async function fill(from: number, to: number, stop: "close" | "kill" | "c
   if (stop === "close") return;
   rmSync(dir, { recursive: true });
   renameSync(`${root}/killed`, dir);
+}
+
+/** Writes all keys again into small log files, so that the earlier files are removed. */
+export async function replaceLog(): Promise<void> {
+  const store = make(dir, { checkpointBytes: 4000 });
+  await store.open();
+  for (const seq of [2, 3]) {
+    await store.persist(makeBatch({ objects: keys.map((key) => ["demo", makeObject(key, valueOf(key), 1, seq)]) }));
+    await store.checkpoint();
+  }
+  await store.close();
 }
 
 /** Opens, reads all, closes. A value that is returned must be the right one. */

@@ -16,11 +16,13 @@ import { lockForReading } from "#services/storage/lock/directory-lock";
 import { isOpenInProcess } from "#services/storage/lock/file-lock";
 import { MetadataFile } from "#services/storage/metadata/metadata-file";
 import { contentHash } from "#services/storage/objects/content-hash";
-import { recover } from "#services/storage/recovery";
+import { checkpointName } from "#services/storage/snapshot/checkpoint";
+import { chunkName } from "#services/storage/snapshot/chunks";
+import { shardKey } from "#services/storage/snapshot/stripes";
 import { copyOf } from "#test/releases/fixtures";
 import { type BatchParts, makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
 import { flipByte, flipObjects, logFile, tableFile, walFile } from "#test/support/damage";
-import { many, names, spoil, StoreRig } from "../rigs.ts";
+import { many, spoil, StoreRig } from "../rigs.ts";
 import { collect, flip, tempDir, unsyncedFiles } from "../trace.ts";
 
 const shown = (findings: readonly Finding[]): string[] => findings.map(({ part, severity }) => `${part} ${severity}`);
@@ -36,7 +38,7 @@ async function checkRig(rig: StoreRig) {
   const source = await sourceOf(disk.files, "memory", db, promises);
   let trees;
   const steps = await rig.trace.of(async () => {
-    trees = await checkTrees(source, await recover(source, false), report, (share) => shares.push(share));
+    trees = await checkTrees(source, report, (share) => shares.push(share));
   });
   return { promises, trees, findings: shown(findings), shares, steps };
 }
@@ -44,27 +46,39 @@ async function checkRig(rig: StoreRig) {
 describe("the check of promises, trees and objects", () => {
   it("counts, yields, and reports its progress", async () => {
     const rig = await StoreRig.with({ k: "1" });
-    await rig.put({ ...many(298), gone: null }, "b").then(() => rig.store.close());
+    await rig.put({ ...many(298, "v".repeat(1000)), gone: null }, "b").then(() => rig.store.close());
     const { trees, findings, shares, steps } = await checkRig(rig);
     expect(trees).toMatchObject({ closedCleanly: true, ensembles: 2, segments: 300, objects: 300, tombstones: 1 });
-    expect([findings, steps]).toEqual([[], Array.from({ length: 8 }, () => "pause")]);
-    expect(shares).toEqual([0.5, expect.any(Number), 1]);
+    expect([findings, new Set(steps)]).toEqual([[], new Set(["pause"])]);
+    expect(shares).toEqual([expect.closeTo(0.83, 1), 1]);
   });
 
   const remove = (rig: StoreRig, ...files: string[]) => files.map((name) => rig.memory.files.delete(`memory/${name}`));
 
+  const spoilShards = ({ memory }: StoreRig, name: Buffer, ...shards: number[]) =>
+    shards.forEach((shard) => spoil(memory, shardKey(shard, name).toString("latin1"), 5));
+  const chunk = chunkName("delta", 0);
+  const flipInLog = (rig: StoreRig, text: string) =>
+    flip(rig.file("log/000001.wal"), rig.file("log/000001.wal").indexOf(text));
+
   it.each<[string, (rig: StoreRig) => unknown, string[]]>([
-    ["an object", (rig) => spoil(rig.memory, names.object("k")), ["object damage"]],
-    ["a stray record", (rig) => rig.memory.records.set(names.object("stray"), Buffer.alloc(1)), ["object note"]],
-    ["a segment", (rig) => spoil(rig.memory, names.segment("k")), ["tree damage", "tree damage"]],
-    ["an inner page", (rig) => spoil(rig.memory, names.topPage), ["tree damage"]],
-    ["the checkpoint, without blaming each tree", (rig) => spoil(rig.memory, "k"), []],
+    ["an object", (rig) => flipInLog(rig, "value"), ["object damage"]],
+    ["a shard", (rig) => spoilShards(rig, chunk, 0), ["tree damage"]],
+    ["a parity", (rig) => spoilShards(rig, chunk, 4), ["tree damage"]],
+    ["a chunk that the log restores", (rig) => spoilShards(rig, chunk, 0, 1), ["tree damage"]],
+    [
+      "a chunk that is lost for good",
+      (rig) => (spoilShards(rig, chunk, 0, 1), flipInLog(rig, "key")),
+      ["tree damage", "tree damage"],
+    ],
+    ["a shard of the checkpoint", (rig) => spoilShards(rig, checkpointName, 0), ["tree damage"]],
+    ["the checkpoint, without blaming each tree", (rig) => spoilShards(rig, checkpointName, 0, 1), []],
     ["a slot of the mark", (rig) => flip(rig.file("high-water"), 9), ["high-water damage"]],
     ["a missing mark", (rig) => remove(rig, "high-water"), ["high-water damage"]],
     ["a copy of the promises", (rig) => flip(rig.file("facts.a"), 40), ["promises damage"]],
     ["nothing without promises and mark", (rig) => remove(rig, "facts.a", "facts.b", "high-water"), []],
   ])("finds %s", async (_, damage, findings) => {
-    const rig = await StoreRig.with({ k: "1" });
+    const rig = await StoreRig.with({ key: "value" });
     await rig.store.close();
     damage(rig);
     expect((await checkRig(rig)).findings).toEqual(findings);
@@ -82,7 +96,7 @@ describe("the check of promises, trees and objects", () => {
     const disk = rig.memory.attach();
     await disk.lock();
     const file = new MetadataFile(disk.files, "memory");
-    await file.load().then(() => file.save(Buffer.of(0, 5)));
+    await file.load().then(() => file.save(Buffer.of(0, 6)));
     expect(await checkRig(rig)).toMatchObject({ findings: ["promises damage"], promises: { metadata: undefined } });
     for (const name of ["facts.a", "facts.b"]) rig.file(name).fill(0);
     expect(await checkRig(rig)).toMatchObject({ findings: { length: 5 }, promises: { isKnown: true } });
@@ -182,7 +196,7 @@ describe("the check of a directory", () => {
   });
 
   it("notes an earlier format, and refuses another backend", async () => {
-    for (const format of ["format-2", "format-3"]) {
+    for (const format of ["format-2", "format-3", "format-5"]) {
       const { findings, closedCleanly, counts } = await checkStore(copyOf(format));
       expect([shown(findings), closedCleanly, counts.objects > 0]).toEqual([["promises note"], true, true]);
     }
@@ -266,8 +280,8 @@ describe("a dump", () => {
     await withoutTraces(dir, () => expect(readDirectory(dir)).rejects.toMatchObject({ code: "CORRUPT" }));
   });
 
-  it.each(["format-2", "format-3"])("reads the keys of %s as users wrote them", async (format) => {
+  it.each(["format-2", "format-3", "format-5"])("reads the keys of %s as users wrote them", async (format) => {
     const keys = (await dump(copyOf(format))).flatMap((item) => ("key" in item ? [item.key] : []));
-    expect(keys).toEqual(expect.arrayContaining(format === "format-2" ? ["text", "\u0000first"] : ["text"]));
+    expect(keys).toEqual(expect.arrayContaining(format === "format-3" ? ["text"] : ["text", "\u0000first"]));
   });
 });

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { storedKey } from "#machines/protocol/operations/stored-key";
 import type { Finding } from "#services/storage/check/findings";
+import { encodeRecord } from "#services/storage/database/records";
 import { checkFormat2Trees } from "#services/storage/format-2/check";
 import { convertManager, convertObject, damagedObject } from "#services/storage/format-2/convert";
 import { copyStore } from "#services/storage/format-2/copy";
@@ -11,29 +12,17 @@ import type { ChainReport } from "#services/storage/format-3/commit-chain";
 import { contentHash } from "#services/storage/objects/content-hash";
 import { objectKeyOf } from "#services/storage/objects/object-codec";
 import { hashInto, Sum } from "#services/storage/tree/hashes";
-import { encodeRecord } from "#services/storage/tree/records";
-import { withEntry } from "#services/storage/tree/segment";
 import { segmentOf } from "#services/storage/tree/shape";
 import { makeObject, makeRecord } from "#test/suites/storage-parts";
 import { encodeObject } from "#test/support/stored";
 import { cleanMarker } from "../format-3/chain.ts";
-import { names, spoil, StoreRig } from "../rigs.ts";
+import { names, segmentContent, twins } from "../format-5/old-records.ts";
+import { spoil, StoreRig } from "../rigs.ts";
 import { collect, times, tracedMemory } from "../trace.ts";
 
-/** Two keys of one segment. */
-const twins = ((): string[] => {
-  const seen = new Map<number, string>();
-  for (let n = 0; ; n += 1) {
-    const before = seen.get(segmentOf(`t${n}`));
-    if (before !== undefined) return [before, `t${n}`].sort();
-    seen.set(segmentOf(`t${n}`), `t${n}`);
-  }
-})() as [string, string];
-
-/** A segment of format 2 is one of today with a ballot after its index. */
+/** A segment of format 2 is one of format 5 with a ballot after its index. */
 function segmentFor(objects: StoredObject[], lowWater = 0): Buffer {
-  const index = segmentOf(objects[0]!.key);
-  const content = objects.reduce<Buffer | undefined>((built, one) => withEntry(built, index, one), undefined)!;
+  const content = segmentContent(objects);
   return Buffer.concat([content.subarray(0, 4), Buffer.alloc(16, lowWater), content.subarray(4)]);
 }
 
@@ -170,7 +159,7 @@ describe("a copy", () => {
   });
 
   it.each([
-    [[names.segment("k")], "segmentRestored", true, "=1"],
+    [[names.segment("k")], "indexRestored", true, "=1"],
     [[names.object("k")], "valueDamaged", true, "damaged"],
     [[names.object("k"), names.segment("k")], "distrusted", false, "absent"],
     [[names.object("\0k")], "distrusted", false, "=1"],

@@ -4,7 +4,7 @@ import { expect, it, vi } from "vitest";
 import { QuorateError } from "#common/errors";
 import { hasCleanMarker } from "#services/storage/format-3/clean-marker";
 import { checkChain, isChainKey } from "#services/storage/format-3/commit-chain";
-import { readFormat3, removeFormat3Records } from "#services/storage/format-3/convert";
+import { openOldStore } from "#services/storage/format-5/old-store";
 import { spoil } from "../rigs.ts";
 import { flip, times, tracedMemory } from "../trace.ts";
 import { chainName, cleanMarker, writeChain } from "./chain.ts";
@@ -81,9 +81,10 @@ it("reveals a record that is flipped, short or misplaced, and a scan that ends a
 });
 
 it("excuses a salvage only for damaged blocks under a chain that reaches the mark", async () => {
-  const { db, markAt } = await chained();
+  const { db, files, markAt } = await chained();
+  const source = { db, files, wasClosed: false, format: 3, lost: "lost" };
   const problemWith = async (isBlockDamage: boolean, mark?: ReturnType<typeof markAt>) =>
-    (await readFormat3({ db, mark, lost: "lost", isBlockDamage })).tail.problem;
+    (await (await openOldStore("memory", { ...source, mark, isBlockDamage })).readTail(() => undefined)).problem;
   const cases = [
     problemWith(true, markAt(6)),
     problemWith(false, markAt(6)),
@@ -91,18 +92,16 @@ it("excuses a salvage only for damaged blocks under a chain that reaches the mar
     problemWith(true, markAt(7)),
   ];
   expect(await Promise.all(cases)).toEqual([undefined, "lost", "lost", "lost"]);
-  expect((await readFormat3({ db, mark: undefined })).checkpoint).toMatchObject({ turn: 6, trees: { length: 2 } });
+  const { sums, readTail } = await openOldStore("memory", { ...source, mark: undefined });
+  expect([sums?.size, (await readTail(() => undefined)).last.turn]).toEqual([2, 6]);
 });
 
-it("believes a clean marker only for its own turn, and removes it with the chain", async () => {
-  const { db, memory, trace } = await chained();
+it("believes a clean marker only for its own turn", async () => {
+  const { db, memory } = await chained();
   const isClean = (record?: Buffer) => (
     record && memory.records.set("c", record),
     hasCleanMarker(db, { turn: 6, chain: 7 })
   );
   const others = [undefined, cleanMarker(5, 7), cleanMarker(6, 8), cleanMarker(6, 7, 20), flip(cleanMarker(6, 7), -1)];
   expect([others.some((record) => isClean(record)), isClean(cleanMarker(6, 7))]).toEqual([false, true]);
-  for (const name of ["o", "v", "z"]) memory.records.set(name, Buffer.alloc(1));
-  expect(await trace.of(() => removeFormat3Records(trace.database(db)))).toEqual(times(4, () => "batch"));
-  expect([...memory.records.keys()]).toEqual(["o"]);
 });
