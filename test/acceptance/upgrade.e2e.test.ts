@@ -110,9 +110,8 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
       running.build = build;
       for (const node of running.nodes) {
         await running.kill(node, "SIGTERM");
-        // The release b3d3653 cannot open a converted directory, so a rollback begins with an empty one.
-        if (build !== thisBuild && directory.endsWith("b3d3653"))
-          rmSync(join(running.directory, node), { recursive: true });
+        // No release can open a migrated directory, so a rollback begins with an empty one.
+        if (build !== thisBuild) rmSync(join(running.directory, node), { recursive: true });
         running.startNode(node);
         await running.allInPlace();
         await takeTurns();

@@ -60,6 +60,10 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     "From 0.1.0": {
       reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
     },
+    "The migration of a directory": {
+      reference: "It lists what a node does by itself. See test/releases/migration.test.ts.",
+    },
+    "Roll back": { reference: "It leads to its subsections, which have tests." },
     "If the migration stops or finds damage": {
       reference: "It lists what a node does by itself. See test/releases/migration.test.ts.",
     },

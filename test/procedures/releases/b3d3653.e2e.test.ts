@@ -14,7 +14,7 @@ const procedure = proceduresOn(
 
 it(
   "Roll back to 0.1.0: nothing is lost",
-  procedure(upgrading, "Roll back to 0.1.0", async (site, blocks) => {
+  procedure(upgrading, "Roll back one node at a time", async (site, blocks) => {
     await upgradeNodes(site);
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);

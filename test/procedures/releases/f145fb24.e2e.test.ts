@@ -1,8 +1,9 @@
-/** The upgrade from f145fb24 and its rollback, as docs/operations/UPGRADING.md prints them. */
+/** The upgrade from f145fb24 and its rollbacks, as docs/operations/UPGRADING.md prints them. */
 import { it } from "vitest";
 import { firstStart } from "../support/first-start.ts";
 import { operations, upgrading } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
+import { expectSingleCopies, writeSingleCopies } from "../support/rollbacks.ts";
 import { expectFinalized, expectNodesOf, installRelease, upgradeNodes } from "../support/upgrades.ts";
 
 const procedure = proceduresOn(
@@ -13,11 +14,25 @@ const procedure = proceduresOn(
 );
 
 it(
-  "Roll back to 0.2.0: nothing is lost",
-  procedure(upgrading, "Roll back in place", async (site, blocks) => {
+  "Roll back to 0.2.0 through a backup: nothing is lost",
+  procedure(upgrading, "Roll back through a backup", async (site, blocks) => {
     await upgradeNodes(site);
+    await writeSingleCopies(site, "first");
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);
+    await expectSingleCopies(site, "first");
+  }),
+);
+
+it(
+  "Roll back to 0.2.0 one node at a time: nothing is lost",
+  procedure(upgrading, "Roll back one node at a time", async (site, blocks) => {
+    await upgradeNodes(site);
+    await writeSingleCopies(site, "second");
+    await site.runLines(["quorate cluster members solo --add n2,n3 --cluster shop"]);
+    await site.run(...blocks);
+    expectNodesOf(site, site.oldBuild);
+    await expectSingleCopies(site, "second");
   }),
 );
 
