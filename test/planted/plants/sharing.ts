@@ -217,8 +217,9 @@ export const s1Scan: Plant = {
       },
     })),
   ],
-  // A scan waits for the leader's slow disk, while the followers acknowledge a write. Writes are rare, so the page stays in the cache.
-  run: shared({ seconds: 12, keys: 2, writers: 1, writeEveryMs: 400 }),
+  // A scan waits for the leader's slow disk, while the followers acknowledge the put of a deleted key. Writes are rare,
+  // so the page stays in the cache.
+  run: shared({ seconds: 12, keys: 2, writers: 1, writeEveryMs: 300, writes: ["put", "delete"] }),
   script: (script) =>
     script.at(1500, () => (script.cluster.host(script.cluster.leader() ?? "n1").disk.fsyncUs = 50_000)),
   seeds,
