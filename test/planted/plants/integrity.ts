@@ -224,8 +224,9 @@ const p9: Plant = {
   variant: [
     replace<IndexModule>("#services/storage/index/ensemble-index", (original, ran) => ({
       EnsembleIndex: class extends original.EnsembleIndex {
-        override loaded(): void {
+        override loaded(): boolean {
           ran();
+          return true;
         }
       },
     })),
