@@ -232,8 +232,8 @@ export interface Storage {
   hasDamage?(ensemble: EnsembleName): boolean;
   /** The size of the ensemble's objects, or undefined while the store is closed. */
   size?(ensemble: EnsembleName): EnsembleSize | undefined;
-  /** The memory that the indexes of all ensembles take, and that of the largest one. */
-  indexBytes?(): { readonly total: number; readonly largest: number };
+  /** The memory that the indexes of all ensembles take. */
+  indexBytes?(): number;
   /** The size of the rows in the ensemble's index, which has a limit. It is 0 while the store is closed. */
   rowBytes?(ensemble: EnsembleName): number;
   /** Whether the ensemble has no object, not even a tombstone. */

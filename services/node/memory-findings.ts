@@ -17,7 +17,7 @@ export function memoryFindings(
   { name, storage, memoryLimit }: MemorySources,
   peers: readonly Pick<PeerHost, "ensemble" | "id">[],
 ): Partial<Findings> {
-  const ofNode = nodeWarnings(name, storage.indexBytes?.().total ?? 0, memoryLimit?.() ?? Infinity);
+  const ofNode = nodeWarnings(name, storage.indexBytes?.() ?? 0, memoryLimit?.() ?? Infinity);
   const ofEnsembles = peers.flatMap(({ ensemble, id }) => ensembleWarnings(ensemble, storage.rowBytes?.(id) ?? 0));
   return { warnings: [...ofNode, ...ofEnsembles] };
 }

@@ -360,7 +360,7 @@ class Node implements RunningNode {
     const status = this.status();
     const traffic = this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 };
     const { space, storage } = this.#deps;
-    const indexBytes = storage.indexBytes?.().total;
+    const indexBytes = storage.indexBytes?.();
     const disk = space?.size && { freeBytes: space.size.freeBytes, reserveBytes: space.reserveBytes };
     const copying = countCopying(this.#facts(status.membership));
     return this.#metrics.format(status, traffic, copying, this.#ring?.sent, disk, indexBytes) + this.#driver.metrics();

@@ -155,9 +155,8 @@ export class Store implements Storage {
     return this.#opened?.contents.of(ensemble).usage.size;
   }
 
-  indexBytes(): { readonly total: number; readonly largest: number } {
-    const sizes = [...(this.#opened?.contents.ensembles.values() ?? [])].map(({ memoryBytes }) => memoryBytes);
-    return { total: sizes.reduce((a, b) => a + b, 0), largest: sizes.reduce((a, b) => Math.max(a, b), 0) };
+  indexBytes(): number {
+    return [...(this.#opened?.contents.ensembles.values() ?? [])].reduce((sum, index) => sum + index.memoryBytes, 0);
   }
 
   rowBytes(ensemble: EnsembleName): number {

@@ -217,7 +217,7 @@ it("stores the removals of a tail that has emptied an ensemble, and keeps no ind
   const rig = await StoreRig.with({ k: "1" });
   await rig.store.checkpoint().then(() => rig.persist({ removed: [["a", "k"]] }));
   await rig.restart("kill");
-  expect([await rig.restart("close"), rig.events, rig.store.indexBytes().total]).toEqual([[], [], 0]);
+  expect([await rig.restart("close"), rig.events, rig.store.indexBytes()]).toEqual([[], [], 0]);
   expect(rig.read("k")).toBe("absent");
 });
 

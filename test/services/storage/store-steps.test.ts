@@ -135,8 +135,8 @@ it("hashes the pages and sums the keys of a large ensemble in steps, which a sto
     "pause",
   ]);
   await rig.put({ k: "1" }, "b");
-  const { total, largest } = rig.store.indexBytes();
-  expect([largest > 17_000 * 80, total > largest, total < 17_000 * 250]).toEqual([true, true, true]);
+  expect(rig.store.indexBytes()).toBeGreaterThan(17_000 * 80);
+  expect(rig.store.indexBytes()).toBeLessThan(17_000 * 250);
   await rig.restart("close");
   await Promise.all([expect(rig.store.sums("a", ranges)).rejects.toMatchObject({ code: "CLOSED" }), rig.store.close()]);
 });
