@@ -223,8 +223,8 @@ describe("the migration of format 5", () => {
 
 it.each([
   ["format-2", { objects: 3, ring: 1 }],
-  ["format-3", { objects: 2, values: 1 }],
-  ["format-5", { objects: 2, log: 1 }],
+  ["format-3", { objects: 3, values: 1 }],
+  ["format-5", { objects: 3, log: 1 }],
 ])("without room for its copy, the migration of %s says so, and changes nothing", async (release, factors) => {
   const dir = copyOf(release);
   const sizes = Object.entries(factors).flatMap(([folder, factor]) =>

@@ -37,8 +37,9 @@ const objectsPerReport = 100_000;
 export async function checkRoomForMigration({ disk, space }: Migration, format: number): Promise<void> {
   const { files, dir } = disk;
   await files.remove(`${dir}/${newLogFolder}`);
-  // A small object and its row take up to twice as much as its two records in the database. A large value keeps its size.
-  await checkRoom({ files, dir, space, format }, { objects: 2, [backendFolder]: 2, [logFolder]: 1, [valuesFolder]: 1 });
+  // A small object and its row take up to twice as much as its two records in the database, and the deletion of those
+  // records rewrites their tables. A large value keeps its size.
+  await checkRoom({ files, dir, space, format }, { objects: 3, [backendFolder]: 3, [logFolder]: 1, [valuesFolder]: 1 });
 }
 
 /**
