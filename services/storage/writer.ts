@@ -152,6 +152,9 @@ export class Writer {
     const unused = [...log.sizes.keys()].filter((file) => !usage.files.has(file));
     const cut = stored.cut({ ...this.position, ...log.end });
     await durable;
+    // The database creates and deletes files by their paths, which would damage a directory that has replaced this one.
+    const checked = log.checkDirectory();
+    if (checked !== undefined) await checked;
     await stored.write(cut);
     if (cut.checkpoint === undefined) return;
     this.checkpointedFile = cut.checkpoint.file;

@@ -54,6 +54,7 @@ export class DirectoryGuard {
       });
     return {
       ...files,
+      check: () => this.check(),
       makeDirectory: (path) => this.check().then(() => files.makeDirectory(path)),
       open: (path) => this.check().then(() => files.open(path)),
       rename: (from, to) => replacing([from, to], () => files.rename(from, to)),

@@ -25,6 +25,8 @@ export interface ReadBuffer {
 }
 
 export interface Files {
+  /** Rejects if the data directory was removed or replaced (directory-guard.ts). */
+  check?(): Promise<void>;
   /** Durably creates a directory and its parents. */
   makeDirectory(path: string): Promise<void>;
   /** Returns the names in a directory, or an empty list if it does not exist. */

@@ -62,6 +62,11 @@ export class Log {
   readonly read: ReadValue = ({ file, offset, length }) =>
     (this.#readable.get(file) ?? this.#openReadable(file))?.readAt(offset, length);
 
+  /** See `Files.check`. */
+  checkDirectory(): Promise<void> | undefined {
+    return this.#files.check?.();
+  }
+
   /** Continues the newest file at `offset`, after which it has no frame. */
   async resume(offset: number): Promise<void> {
     invariant(this.#handle === undefined && offset <= this.end.offset, "a log resumes before its first write");
