@@ -6,6 +6,8 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import type { Files, OpenFile } from "#services/storage/disk/files";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage } from "#services/node/open-stores";
+import { DiskSpace } from "#services/storage/space/disk-space";
+import { VirtualClock } from "#test/support/virtual-clock";
 import { makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
 import { large, many, StoreRig } from "./rigs.ts";
 
@@ -99,7 +101,12 @@ it("of a single call, whichever it is: the next start finds all that was acknowl
 it("of a single step of a checkpoint, a snapshot or a compaction: it is reported, and nothing acknowledged is lost", async () => {
   const failedSteps = new Set<string>();
   for (let failing = 0; ; failing += 1) {
-    const rig = await StoreRig.with({ ...many(70), garbage: large.repeat(30) }, { tuning: { checkpointBytes: 2000 } });
+    // The deleted chunks are compacted only if free space is scarce.
+    const volume = () => ({ freeBytes: 20_000, totalBytes: 1e9 });
+    const space = new DiskSpace({ volume, clock: new VirtualClock(), reserveBytes: 0 });
+    space.measure();
+    const options = { space, tuning: { checkpointBytes: 2000 } };
+    const rig = await StoreRig.with({ ...many(70), garbage: large.repeat(30) }, options);
     await rig.idle();
     let steps = 0;
     rig.trace.before = (step) =>
