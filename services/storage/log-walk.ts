@@ -6,6 +6,7 @@ import type { EnsembleIndex } from "./index/ensemble-index.ts";
 import { fileAt, offsetAt } from "./index/row.ts";
 import type { Row } from "./index/rows.ts";
 import { isIntactRecord, type RecordPlace, uncheckedPlaceIn, verifyObject } from "./objects/object-codec.ts";
+import type { Rest } from "./rests.ts";
 
 /** A step reads about this many bytes of records and values, which takes a few milliseconds. */
 const stepBytes = 256 * 1024;
@@ -31,6 +32,8 @@ export interface Walk {
   readonly indexes: readonly EnsembleIndex[];
   /** Limits the walk to these log files. */
   readonly files?: ReadonlySet<number>;
+  /** Called before each step. */
+  readonly rest?: Rest | undefined;
   /** Called after each pause. It may throw, to end the walk. */
   check(): void;
 }
@@ -76,7 +79,7 @@ async function findRows({ db }: Contents, { indexes, files, check }: Walk): Prom
 }
 
 async function readStep({ db, reads }: Contents, walk: Walk, step: readonly Located[]): Promise<WalkedObject[]> {
-  await db.pause();
+  await (walk.rest?.() ?? db.pause());
   walk.check();
   const records = await reads.readAll(step.map(({ place }) => place));
   const valuePlaces = step.map(({ index, entry, place }, at) => {

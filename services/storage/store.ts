@@ -39,6 +39,7 @@ import { walkLog } from "./log-walk.ts";
 import { Overlay } from "./objects/overlay.ts";
 import { PeerRecords } from "./metadata/peer-records.ts";
 import { orUndo, runAll } from "../runtime/run-all.ts";
+import { type Rest, restsOf } from "./rests.ts";
 import { findDamagedChunks } from "./snapshot/checkpoint.ts";
 import { diskBytesOf } from "./space/disk-space.ts";
 import { tuningFor } from "./space/sizes.ts";
@@ -48,6 +49,8 @@ import { Upkeep } from "./upkeep.ts";
 
 /** The scrub begins this long after a start, so that it does not delay the first election. */
 const scrubDelayMs = 1000;
+/** The nodes of a large store finish their starts seconds apart, so the scrub waits once more for each such part of the rows. */
+const rowBytesPerDelay = 8 * 2 ** 20;
 /** `hashPages` yields to the event loop after this many stale pages, which take a few milliseconds. */
 const pagesPerPause = 64;
 const absent: LeafResult = { kind: "absent" };
@@ -103,7 +106,8 @@ export class Store implements Storage {
     [this.#peers, this.#closers] = [started.peers, closers];
     upkeep.schedule();
     const { clock } = this.#options;
-    const timer = clock?.setTimer(() => void this.scrub().catch(() => undefined), scrubDelayMs);
+    const delayMs = scrubDelayMs * (1 + Math.floor(started.contents.rowBytes / rowBytesPerDelay));
+    const timer = clock?.setTimer(() => void this.scrub().catch(() => undefined), delayMs);
     closers.unshift(async () => clock?.clearTimer(timer));
     return started.report;
   }
@@ -215,7 +219,8 @@ export class Store implements Storage {
       stored.renew();
       upkeep.schedule();
     }
-    for (const [ensemble, keys] of await this.#findDamaged(opened, [...contents.ensembles.values()]))
+    const rest = restsOf(this.#options.clock);
+    for (const [ensemble, keys] of await this.#findDamaged(opened, [...contents.ensembles.values()], rest))
       this.#reportDamage(opened, ensemble, keys);
   }
 
@@ -285,10 +290,14 @@ export class Store implements Storage {
   }
 
   /** Reads all objects of these indexes. @returns the keys of the damaged ones, by ensemble. */
-  async #findDamaged(opened: Opened, indexes: readonly EnsembleIndex[]): Promise<Map<EnsembleName, string[]>> {
+  async #findDamaged(
+    opened: Opened,
+    indexes: readonly EnsembleIndex[],
+    rest?: Rest,
+  ): Promise<Map<EnsembleName, string[]>> {
     const damaged = new Map<EnsembleName, string[]>();
     const check = (): void => void this.#requireStill(opened);
-    for await (const step of walkLog(opened.contents, { indexes, check }))
+    for await (const step of walkLog(opened.contents, { indexes, check, rest }))
       for (const { index, entry, read } of step) {
         if (read.kind !== "damaged") continue;
         // The key may have been written or moved during the walk, so a second read decides.
