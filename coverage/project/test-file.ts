@@ -87,7 +87,8 @@ function formsOf({ target, options: { runner }, isLoadImpure }: Job, old: string
 
 function textOf({ target, options, command }: Job, plan: Plan, path: string, form: Form): string {
   const { runner, strict = false, conditions, allowSideEffects = false } = options;
-  const isTyped = /tsx?$/.test(path);
+  // A Jest that compiles no `import` cannot parse types either.
+  const isTyped = /tsx?$/.test(path) && form !== "commonJs";
   const { loader, ...plain } = target.from;
   const from: Source = {
     ...plain,

@@ -78,7 +78,7 @@ if (isFull)
 
     const tsJest = { preset: "ts-jest", rootDir: "src", testRegex: "\\.spec\\.ts$" };
     it.each([
-      ["ts-jest", tsJest, "", "door.coverage.spec.ts", 'import { door } from "./door.ts"'],
+      ["ts-jest", tsJest, "", "door.coverage.spec.ts", 'import { door } from "./door";'],
       ["jsdom", { ...tsJest, testEnvironment: "jsdom" }, 'import "gone";', "door.coverage.spec.ts", "importSource("],
       ["no-transform", {}, "", "door.coverage.test.ts", 'require("quorate-coverage")'],
     ])("runs the written file: %s", async (name, jest, imports, file, code) => {
