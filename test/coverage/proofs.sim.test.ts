@@ -52,7 +52,11 @@ it("a real actor takes each test's steps, and reaches all that the test covers",
       reached.clear();
       const isThere =
         String(leafPaths(replay(machine, steps).value)) === String((steps.at(-1)?.expect ?? first).states);
-      const missed = covers.filter((id) => /^(state|transition) /.test(id) && !reached.has(id));
+      // After a transition to the empty history of its own parallel parent, XState can be in a state without having run its entry actions.
+      const isActiveAfter = (count: number, id: string): boolean =>
+        leafPaths(replay(machine, steps.slice(0, count)).value).some((path) => `state ${path}.`.startsWith(`${id}.`));
+      const isReached = (id: string): boolean => reached.has(id) || steps.some((_, at) => isActiveAfter(at + 1, id));
+      const missed = covers.filter((id) => /^(state|transition) /.test(id) && !isReached(id));
       return [...missed, ...(isThere ? [] : ["the last state"])].map((what) => `seed ${seed}: ${what}`);
     });
   });
