@@ -33,7 +33,8 @@ export const memory: Part = {
   methods: ({ restMs, overwrites, ms }) => ({
     overwritten: `Each key is then overwritten ${overwrites} times, in random order. A load on random keys lasts ${(sustained * ms) / 1000} s, and includes compactions.`,
     restart: "All three members are killed, and started again. The time ends with the first acknowledged put.",
-    keys: "The store is filled, and its compactions end. Then each request takes a random one of its keys.",
+    keys: `The store is filled, and its compactions end. Then each request takes a random one of its keys.
+      The first gets have no warm-up, and wait for the disk wherever the kernel has evicted a page. The _warm_ ones follow ${(sustained * ms) / 1000} s of gets.`,
     memory: `The figures are those of the largest member, after ${restMs / 1000} s of rest. Anonymous memory excludes mapped files, which the kernel can evict.`,
   }),
   async measure(turn) {
@@ -61,6 +62,9 @@ export const memory: Part = {
         const { perSecond } = await turn.load(callers, () => operation(nextKey()));
         turn.record("keys", `${name} among ${keys}, ${callers} callers, per second`, perSecond);
       }
+      await turn.warmUp(() => get(nextKey()), sustained * turn.sizes.ms);
+      const { perSecond } = await turn.load(64, () => get(nextKey()));
+      turn.record("keys", `get among ${keys}, 64 callers, warm, per second`, perSecond);
     }
     if (turn.system.name === "quorate" && turn.checkout.root === ownRoot && turn.sizes.overwrites > 0)
       await measureOverwritten(turn, running.store, pids, stored);
