@@ -11,6 +11,7 @@ import { spaceTickMs } from "#services/storage/space/space-keeper";
 import type { StorageOptions, Tuning } from "#services/storage/storage-options";
 import { Store } from "#services/storage/store";
 import type { ProcessClock } from "./clock.ts";
+import { coldDisk } from "./cold-disk.ts";
 import { type SimulatedDisk, storeRounds } from "./disk.ts";
 import type { SeededRandom } from "./random.ts";
 
@@ -43,13 +44,15 @@ export class SimulatedStorage extends Store {
   readonly #process: NonNullable<SimulatedDisk["process"]>;
   readonly #onEvent: StorageOptions["onEvent"];
 
-  constructor(disk: SimulatedDisk, clock: ProcessClock, options: StorageOptions) {
+  /** @param readMs the duration of each read of the log (cold-disk.ts). */
+  constructor(disk: SimulatedDisk, clock: ProcessClock, options: StorageOptions, readMs = 0) {
     const attached = disk.attach((path) => disk.sync(path));
     const openDatabase: AttachedDisk["openDatabase"] = async (isKnown, wasClosed) => {
       const { db } = await attached.openDatabase(isKnown, wasClosed);
       return { db: { ...db, pause: () => disk.pause() } };
     };
-    super({ ...attached, openDatabase }, { ...options, clock });
+    const cold = readMs > 0 ? coldDisk(attached.files, clock, () => readMs) : { files: attached.files, clock };
+    super({ ...attached, openDatabase, files: cold.files }, { ...options, clock: cold.clock });
     [this.#disk, this.#attached, this.#onEvent] = [disk, attached, options.onEvent];
     this.#process = { clock, isPrompt: options.tuning?.checkpointBytes === 0, isServing: false };
     if (options.space !== undefined) this.#keep(options.space);

@@ -186,7 +186,7 @@ export interface KeyScan extends KeyRange {
 export interface ScannedKey {
   readonly key: string;
   readonly isDeleted: boolean;
-  /** Undefined if the object was not read, for example because it is large or damaged. */
+  /** Undefined if the object was not read, for example because it is damaged. */
   readonly object: StoredObject | undefined;
 }
 
@@ -195,6 +195,16 @@ export interface ScanResult {
   readonly keys: readonly ScannedKey[];
   /** The last key that the scan has passed, or null if it has reached the end of its range. */
   readonly last: string | null;
+}
+
+/** Spreads a node's calls of `Storage.read` over turns, so that a cold disk does not delay heartbeats. */
+export interface ReadPacing {
+  /** Whether a reader of many keys that cannot queue has to stop, and continue in a later turn. */
+  readonly isOverdrawn: boolean;
+  /** Queues a read for which `Storage.delaysRead` is true. `run(true)` is called in a later turn, and must not throw. */
+  wait(owner: object, run: (isAdmitted: boolean) => void): void;
+  /** Removes the queued reads of `owner`, and calls them synchronously with `false`. */
+  cancel(owner: object): void;
 }
 
 /** Receives what an open store finds in the background. */
@@ -218,6 +228,9 @@ export interface Storage {
   manager(): Uint8Array | undefined;
   /** Reads an object, and verifies its checksum, and its ballot and content hash against its tree entry. */
   read(ensemble: EnsembleName, key: string): ReadResult;
+  /** Whether a `read` of this key would go to the disk, although this turn's budget for that is exhausted. */
+  delaysRead?(ensemble: EnsembleName, key: string): boolean;
+  readonly pacing?: ReadPacing;
   /** Like `read`, but returns only the tree entry, and does not read the object. */
   leaf(ensemble: EnsembleName, key: string): LeafResult;
   /** Returns at most `limit` tree entries after the key `after`, ordered by segment and then by key. */

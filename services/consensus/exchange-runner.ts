@@ -295,13 +295,12 @@ export class ExchangeRunner {
     for (const object of objects) {
       if (!hasHash(object) && !isPlaceholder(object))
         return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} fails its hash` });
-      const local = this.#ports.objects.read(object.key);
       const isHidden = this.#running?.damagedKeys.has(object.key) === true;
-      const isDamaged = isHidden && local.kind === "damaged";
+      const isDamaged = isHidden && this.#ports.objects.read(object.key).kind === "damaged";
       if (isDamaged && this.#isOutdated(object))
         return this.#running?.actor.send({ type: "failed", reason: `object ${object.key} was damaged again` });
       if (isPlaceholder(object)) {
-        this.#storePlaceholder(object, local, isDamaged);
+        this.#storePlaceholder(object, this.#ports.objects.read(object.key), isDamaged);
         continue;
       }
       if (isHidden) this.#ports.damagedKeys.delete(object.key);

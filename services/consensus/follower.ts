@@ -159,7 +159,7 @@ export function reap(ports: FollowerPorts, message: Reap): void {
     if (holdsExactly(ports.objects, key, ballot)) ports.objects.remove(key);
 }
 
-/** Replies with as many of the requested objects as fit. The requester fetches the rest with another request. A lost object is sent as a placeholder (PROTOCOL R26). */
+/** Replies with as many of the requested objects as fit into the reply and the read budget. The requester fetches the rest with another request. A lost object is sent as a placeholder (PROTOCOL R26). */
 export function answerFetch(ports: FollowerPorts, message: Fetch): void {
   const { from, req, epoch, keys } = message;
   const gate = ports.gate();
@@ -169,11 +169,17 @@ export function answerFetch(ports: FollowerPorts, message: Fetch): void {
   const missing: string[] = [];
   const damaged: { readonly key: string; readonly damage: Damaged }[] = [];
   let bytes = 0;
+  let isFull = false;
   for (const key of keys) {
+    isFull ||= bytes > 0 && ports.objects.pacing.isOverdrawn;
+    if (isFull && ports.objects.leaf(key).kind === "found") continue;
     const result = ports.objects.read(key);
     const valueBytes = result.kind === "found" ? (result.object.value?.length ?? 0) : 0;
     const size = valueBytes + key.length * 3 + objectOverhead;
-    if (bytes > 0 && bytes + size > ports.maxReplyBytes()) continue;
+    if (bytes > 0 && bytes + size > ports.maxReplyBytes()) {
+      isFull = true;
+      continue;
+    }
     bytes += size;
     const leaf = result.kind === "damaged" && ports.isLost?.(key) === true ? ports.objects.leaf(key) : null;
     if (result.kind === "found") objects.push(result.object);

@@ -4,7 +4,15 @@ import { invariant } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
 import type { KeySum } from "#machines/protocol/operations/key-sum";
-import type { KeyRange, KeyScan, LeafResult, ReadResult, ScanResult, Storage } from "#machines/protocol/ports";
+import type {
+  KeyRange,
+  KeyScan,
+  LeafResult,
+  ReadPacing,
+  ReadResult,
+  ScanResult,
+  Storage,
+} from "#machines/protocol/ports";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
 import type { InnerPage, SegmentPage } from "#machines/protocol/consensus/tree";
 import type { Outbox } from "../runtime/outbox.ts";
@@ -20,6 +28,7 @@ export interface ObjectObserver {
 }
 
 const lost: ReadResult = { kind: "damaged", what: "the leader had no intact copy of the object" };
+const unpaced: ReadPacing = { isOverdrawn: false, wait: (_, run) => run(true), cancel: () => undefined };
 
 export class PeerObjects {
   readonly reapFloor: ReapFloor = new ReapFloor(this);
@@ -45,6 +54,18 @@ export class PeerObjects {
       pending === undefined ? this.#storage.read(this.#ensemble, key) : { kind: "found", object: pending };
     // The store verifies only what it reads from the disk, so it returns a placeholder that is still in memory as an object.
     return found.kind === "found" && isPlaceholder(found.object) ? lost : found;
+  }
+
+  /** See `Storage.delaysRead`. */
+  delaysRead(key: string): boolean {
+    return (
+      this.#storage.delaysRead?.(this.#ensemble, key) === true &&
+      this.#outbox.pending(this.#ensemble, key) === undefined
+    );
+  }
+
+  get pacing(): ReadPacing {
+    return this.#storage.pacing ?? unpaced;
   }
 
   /** Returns the key's ballot and content hash from the tree. That is enough to order a write, and much cheaper than reading the object. */

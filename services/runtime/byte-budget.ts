@@ -4,21 +4,16 @@
  * clients (services/rpc/sending/byte-window.ts).
  */
 import type { Clock } from "#machines/protocol/ports";
+import { type Admission, Waiters } from "./waiters.ts";
 
 const maxReplicatingBytes = 4 * 1024 * 1024;
 /** Each object counts against the limit with this many bytes in addition to its value, to account for its processing cost. */
 export const objectOverheadBytes = 4096;
 
-interface BudgetWaiter {
-  readonly owner: object;
-  /** Called when the wait ends: with true if the write may start, with false if `cancel` has removed the waiter. */
-  readonly run: (isAdmitted: boolean) => void;
-}
-
 export class ByteBudget {
   readonly #clock: Clock;
   readonly #lowerLimit: () => number;
-  readonly #waiting = new Set<BudgetWaiter>();
+  readonly #waiting = new Waiters();
   #usedBytes = 0;
   #isScheduled = false;
 
@@ -48,15 +43,13 @@ export class ByteBudget {
    * Queues a write until the budget has room. `run(true)` is called from a deferred callback, never synchronously from `wait` or `release`. `cancel`
    * calls `run(false)` synchronously. `run` must not throw.
    */
-  wait(owner: object, run: BudgetWaiter["run"]): void {
-    this.#waiting.add({ owner, run });
+  wait(owner: object, run: Admission): void {
+    this.#waiting.add(owner, run);
   }
 
   /** Removes all waiters of `owner`, and calls them synchronously with `false`. */
   cancel(owner: object): void {
-    const own = [...this.#waiting].filter((waiter) => waiter.owner === owner);
-    for (const waiter of own) this.#waiting.delete(waiter);
-    for (const waiter of own) waiter.run(false);
+    this.#waiting.cancel(owner);
   }
 
   get #isUsedUp(): boolean {
@@ -64,11 +57,7 @@ export class ByteBudget {
   }
 
   #admit(): void {
-    for (const waiter of this.#waiting) {
-      if (this.#isUsedUp) break;
-      this.#waiting.delete(waiter);
-      waiter.run(true);
-    }
+    this.#waiting.admitUntil(() => this.#isUsedUp);
     this.#isScheduled = false;
   }
 }

@@ -7,9 +7,11 @@ import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/objec
 import type { Clock, ReadResult } from "#machines/protocol/ports";
 import type { Database } from "./database/database.ts";
 import { EnsembleIndex } from "./index/ensemble-index.ts";
+import type { Row } from "./index/rows.ts";
 import { StoreUsage } from "./index/usage.ts";
 import { BatchedReads } from "./log/batched-reads.ts";
 import type { Changes } from "./log/frame.ts";
+import { ReadBudget } from "./log/read-budget.ts";
 import { ObjectCache } from "./objects/object-cache.ts";
 import {
   inRecord,
@@ -23,6 +25,7 @@ import {
 import { segmentOf } from "./tree/shape.ts";
 
 const absent: ReadResult = { kind: "absent" };
+const unlimited = new ReadBudget();
 
 export class Contents {
   readonly db: Database;
@@ -54,17 +57,19 @@ export class Contents {
   }
 
   /** @param pending the key's object in a batch that is not durable, and that may not be in the log yet. */
-  read(ensemble: EnsembleName, key: string, pending?: StoredObject | null): ReadResult {
+  read(ensemble: EnsembleName, key: string, pending?: StoredObject | null, budget = unlimited): ReadResult {
     const index = this.of(ensemble);
     const row = index.find(key);
     if (row === 0) return absent;
-    const segment = index.table.segmentOf(row);
-    const known = pending ?? this.#objects.get(ensemble, segment, key);
-    if (known !== undefined && index.names(row, known)) return { kind: "found", object: known };
-    const record = this.#readLog(index.placeOf(row) as RecordPlace);
-    const stored = verifyObject(ensemble, index.rows.entry(row, key), record, this.#readLog);
-    if (stored.kind === "found") this.#objects.set(ensemble, segment, stored.object);
-    return stored;
+    const known = this.#inMemory(index, row, key, pending);
+    return known === undefined ? this.#load(index, row, key, budget) : { kind: "found", object: known };
+  }
+
+  /** Whether `read` would read the log. */
+  needsDisk(ensemble: EnsembleName, key: string, pending?: StoredObject | null): boolean {
+    const index = this.of(ensemble);
+    const row = index.find(key);
+    return row !== 0 && this.#inMemory(index, row, key, pending) === undefined;
   }
 
   /** Drops a key from the cache, which would hide damage of its stored object. */
@@ -86,6 +91,20 @@ export class Contents {
       this.of(ensemble).put(object, { file: recordsAt.file, offset, length: record.length, valueBytes, isLarge });
       if (!this.#objects.isEmpty && !isLarge) this.#cacheIfRead(ensemble, object, record);
     }
+  }
+
+  #inMemory(index: EnsembleIndex, row: Row, key: string, pending?: StoredObject | null): StoredObject | undefined {
+    const known = pending ?? this.#objects.get(index.ensemble, index.table.segmentOf(row), key);
+    return known !== undefined && index.names(row, known) ? known : undefined;
+  }
+
+  #load(index: EnsembleIndex, row: Row, key: string, budget: ReadBudget): ReadResult {
+    const stored = budget.spend(() => {
+      const record = this.#readLog(index.placeOf(row) as RecordPlace);
+      return verifyObject(index.ensemble, index.rows.entry(row, key), record, this.#readLog);
+    });
+    if (stored.kind === "found") this.#objects.set(index.ensemble, index.table.segmentOf(row), stored.object);
+    return stored;
   }
 
   /** Caches a written object only if the cache already holds an object of its segment, which means that the segment was read recently. */

@@ -4,36 +4,28 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { KeyRange, KeyScan, ScannedKey, ScanResult } from "#machines/protocol/ports";
 import type { Contents } from "./contents.ts";
 import { addToSum, newAllowance, selectRows } from "./index/key-ranges.ts";
-import { isTombstoneIn } from "./index/row.ts";
-import { offsetOf, type Row } from "./index/rows.ts";
-import { decodeVerified } from "./objects/object-codec.ts";
-
-type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+import type { Row } from "./index/rows.ts";
+import { isTombstoneHash } from "./objects/content-hash.ts";
+import { largePlaceIn, type RecordPlace, verifyObject } from "./objects/object-codec.ts";
 
 /** Implements `Storage.scan`. */
 export async function scanKeys(contents: Contents, ensemble: EnsembleName, scan: KeyScan): Promise<ScanResult> {
   const index = contents.of(ensemble);
   const { selected, last } = selectRows(index, scan);
   const lastKey = last === 0 ? null : index.rows.key(last);
-  const found = selected.map((row): Mutable<ScannedKey> => {
-    const isDeleted = isTombstoneIn(index.rows.view(row), offsetOf(row));
-    return { key: index.rows.key(row), isDeleted, object: undefined };
-  });
-  // A large value is left to the reader, which may have no room for it.
-  const places = selected.map((row) => index.placeOf(row)).map((place) => (place?.isLarge ? undefined : place));
+  const entries = selected.map((row) => index.rows.entry(row));
+  const places = selected.map((row) => index.placeOf(row));
   const records = await contents.reads.readAll(places);
-  for (let at = 0; at < found.length; at++) {
-    const [scanned, row, place, record] = [
-      found[at] as Mutable<ScannedKey>,
-      selected[at] as Row,
-      places[at],
-      records[at],
-    ];
-    // A key that was written or moved during the read is left to the reader too.
-    if (place === undefined || record === undefined || !index.isAt(row, place)) continue;
-    const decoded = decodeVerified(ensemble, scanned.key, record);
-    if (decoded.ok && index.names(row, decoded.value)) scanned.object = decoded.value;
-  }
+  const values = places.some((place) => place?.isLarge)
+    ? await contents.reads.readAll(entries.map(({ key }, at) => largePlaceIn(ensemble, key, records[at])))
+    : undefined;
+  const found = entries.map((entry, at): ScannedKey => {
+    // A key that was written or moved during the read is left to the reader.
+    const isCurrent = index.isAt(selected[at] as Row, places[at] as RecordPlace);
+    const read = verifyObject(ensemble, entry, records[at], values && (() => values[at]));
+    const object = isCurrent && read.kind === "found" ? read.object : undefined;
+    return { key: entry.key, isDeleted: isTombstoneHash(entry.hash), object };
+  });
   return { keys: found, last: lastKey };
 }
 

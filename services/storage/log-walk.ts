@@ -5,7 +5,7 @@ import type { Contents } from "./contents.ts";
 import type { EnsembleIndex } from "./index/ensemble-index.ts";
 import { fileAt, offsetAt } from "./index/row.ts";
 import type { Row } from "./index/rows.ts";
-import { isIntactRecord, type RecordPlace, uncheckedPlaceIn, verifyObject } from "./objects/object-codec.ts";
+import { largePlaceIn, type RecordPlace, verifyObject } from "./objects/object-codec.ts";
 import type { Rest } from "./rests.ts";
 
 /** A step reads about this many bytes of records and values, which takes a few milliseconds. */
@@ -82,10 +82,7 @@ async function readStep({ db, reads }: Contents, walk: Walk, step: readonly Loca
   await (walk.rest?.() ?? db.pause());
   walk.check();
   const records = await reads.readAll(step.map(({ place }) => place));
-  const valuePlaces = step.map(({ index, entry, place }, at) => {
-    const record = place.isLarge ? records[at] : undefined;
-    return record && isIntactRecord(index.ensemble, entry.key, record) ? uncheckedPlaceIn(record) : undefined;
-  });
+  const valuePlaces = step.map(({ index, entry }, at) => largePlaceIn(index.ensemble, entry.key, records[at]));
   const values = await reads.readAll(valuePlaces);
   walk.check();
   return step.map(({ index, row, entry, place }, at) => {

@@ -43,7 +43,7 @@ export const defaultTuning: Tuning = { checkpointBytes: 32 * 2 ** 20, largeValue
 export interface StorageOptions {
   readonly cluster: string;
   readonly node: NodeName;
-  /** Starts the scrub after each open. Without a clock, only a call of `Store.scrub` does. */
+  /** Paces reads, and starts the scrub after each open. Without a clock, only a call of `Store.scrub` starts one. */
   readonly clock?: Clock | undefined;
   readonly tuning?: Partial<Tuning> | undefined;
   /** The gauge of the file system, which the store tells about its writes. */

@@ -36,6 +36,7 @@ import type { EnsembleIndex } from "./index/ensemble-index.ts";
 import { scanKeys, sumKeys } from "./key-scans.ts";
 import { orConfig } from "./lock/directory-lock.ts";
 import { walkLog } from "./log-walk.ts";
+import { ReadBudget } from "./log/read-budget.ts";
 import { Overlay } from "./objects/overlay.ts";
 import { PeerRecords } from "./metadata/peer-records.ts";
 import { orUndo, runAll } from "../runtime/run-all.ts";
@@ -65,6 +66,7 @@ interface Opened extends Started {
 }
 
 export class Store implements Storage {
+  readonly pacing: ReadBudget;
   readonly #disk: Disk;
   readonly #options: StorageOptions;
   #peers: PeerRecords;
@@ -73,6 +75,7 @@ export class Store implements Storage {
   #closers: (() => Promise<unknown>)[] = [];
 
   constructor(disk: Disk, options: StorageOptions) {
+    this.pacing = new ReadBudget(options.clock);
     this.#disk = disk;
     this.#options = options;
     this.#peers = new PeerRecords(options.cluster, options.node);
@@ -126,7 +129,13 @@ export class Store implements Storage {
 
   read(ensemble: EnsembleName, key: string): ReadResult {
     const { contents, overlay } = this.#requireOpen();
-    return contents.read(ensemble, key, overlay.get(ensemble, key));
+    return contents.read(ensemble, key, overlay.get(ensemble, key), this.pacing);
+  }
+
+  delaysRead(ensemble: EnsembleName, key: string): boolean {
+    if (!this.pacing.isExhausted) return false;
+    const { contents, overlay } = this.#requireOpen();
+    return contents.needsDisk(ensemble, key, overlay.get(ensemble, key));
   }
 
   leaf(ensemble: EnsembleName, key: string): LeafResult {

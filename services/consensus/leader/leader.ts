@@ -22,7 +22,7 @@ import { type Electorate, makeElectorate, targetsOf } from "#machines/protocol/c
 import { encodeReapFloor, reapFloorKey } from "#machines/protocol/consensus/reap-floor";
 import { drainTimeoutMs } from "#machines/protocol/settings";
 import { exchangeViews } from "#machines/protocol/consensus/views";
-import { objectOverheadBytes } from "../../runtime/byte-budget.ts";
+import { type ByteBudget, objectOverheadBytes } from "../../runtime/byte-budget.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
 import { contentHash } from "../../storage/objects/content-hash.ts";
 import { diskBytesOf } from "../../storage/space/disk-space.ts";
@@ -215,7 +215,7 @@ export class KvLeader {
   drain(drained: () => void): void {
     this.#reaper.stop();
     for (const operation of this.#queues.takeWaiting()) operation.respond(steppedDown);
-    this.#ports.budget.cancel(this);
+    this.#cancelWaits();
     if (this.#hasServed) this.#features.handOver();
     this.#drain.begin(drained);
   }
@@ -281,7 +281,7 @@ export class KvLeader {
     this.#features.close();
     this.#reaper.stop();
     for (const operation of this.#queues.clear()) operation.respond(steppedDown);
-    this.#ports.budget.cancel(this);
+    this.#cancelWaits();
     this.#checks.stop();
     this.#rounds.stop();
   }
@@ -329,7 +329,9 @@ export class KvLeader {
     };
     const mustWait = this.#ports.budget.isExhausted && operations[operation.request.op].waitsForBudget;
     if (!mustWait) return this.#execute(operation, finish);
-    return this.#awaitBudget((isAdmitted) => (isAdmitted ? this.#execute(operation, finish) : finish(steppedDown)));
+    return this.#awaitBudget(this.#ports.budget, (isAdmitted) =>
+      isAdmitted ? this.#execute(operation, finish) : finish(steppedDown),
+    );
   }
 
   #dequeue(queue: KeyQueue<Operation>): void {
@@ -337,12 +339,15 @@ export class KvLeader {
     this.#drain.checkIdle();
   }
 
-  /** Waits for room in the replication budget. The operation stays at the head of its queue, so nothing else writes its key. */
-  #awaitBudget(then: (isAdmitted: boolean) => void): void {
+  /** Waits for room in the replication budget or the read budget. The operation stays at the head of its queue, so nothing else writes its key. */
+  #awaitBudget(budget: Pick<ByteBudget, "wait">, then: (isAdmitted: boolean) => void): void {
     if (this.#stopped || this.isDraining) return then(false);
-    return this.#ports.budget.wait(this, (isAdmitted) =>
-      isAdmitted ? this.#ports.turn.guard(() => then(true)) : then(false),
-    );
+    return budget.wait(this, (isAdmitted) => (isAdmitted ? this.#ports.turn.guard(() => then(true)) : then(false)));
+  }
+
+  #cancelWaits(): void {
+    this.#ports.budget.cancel(this);
+    this.#ports.objects.pacing.cancel(this);
   }
 
   // ------------------------------------------------------------------------------------------------------- operations
@@ -546,6 +551,8 @@ export class KvLeader {
   #settle(operation: Operation, then: (settled: Settled) => void, isAdmitted = false): void {
     const { key, readRepair } = operation.request;
     const { deadline } = operation;
+    // An operation that the replication budget has admitted has read its key before, and must not lose its place.
+    if (!isAdmitted && this.#ports.objects.delaysRead(key)) return this.#settleLater(operation, then);
     const read = this.#ports.objects.read(key);
     if (read.kind === "absent") return then({ kind: "absent" });
     if (read.kind === "damaged") {
@@ -558,13 +565,23 @@ export class KvLeader {
     if (settlement === "settled") return then({ kind: "object", object });
     // Reads wait for the replication budget too, because after an election each read may have to replicate its object again.
     if (!isAdmitted && this.#ports.budget.isExhausted)
-      return this.#awaitBudget((mayRun) =>
+      return this.#awaitBudget(this.#ports.budget, (mayRun) =>
         mayRun && this.#ports.clock.now() < deadline
           ? this.#settle(operation, then, true)
           : then({ kind: "failed", result: unavailable("the leader was too busy to settle the key; ask again") }),
       );
     const settling = settlement === "resend" ? object : { ...object, ballot: this.#nextBallot() };
     return this.#settleWith(settling, deadline, settlement, then);
+  }
+
+  /** Waits for the read budget. A hold is settled even after its deadline, which only limits its quorum rounds. */
+  #settleLater(operation: Operation, then: (settled: Settled) => void): void {
+    this.#awaitBudget(this.#ports.objects.pacing, (isAdmitted) => {
+      if (!isAdmitted) return then({ kind: "failed", result: steppedDown });
+      if (operation.hold !== undefined || this.#ports.clock.now() < operation.deadline)
+        return this.#settle(operation, then);
+      return then({ kind: "failed", result: unavailable("the leader's disk did not read the key in time; ask again") });
+    });
   }
 
   /**

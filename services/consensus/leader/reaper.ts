@@ -180,9 +180,10 @@ export class Reaper {
   }
 }
 
+/** Whether the tree has this tombstone. Its record is not read, because a page of such reads could block the event loop. */
 export function holdsExactly(objects: PeerObjects, key: string, ballot: Ballot): boolean {
-  const found = objects.read(key);
-  return found.kind === "found" && found.object.value === null && sameBallot(found.object.ballot, ballot);
+  const leaf = objects.leaf(key);
+  return leaf.kind === "found" && isTombstoneHash(leaf.entry.hash) && sameBallot(leaf.entry.ballot, ballot);
 }
 
 /** Returns the keys of those tombstones that this peer holds with the same ballot. */

@@ -289,16 +289,18 @@ export class Expiries implements ExpiryPolicy {
     const { clock, objects } = this.#ports;
     objects.leaves(after, readAtOnce).then(
       (leaves) => {
-        const last = leaves.at(-1);
-        this.#isScanned = last === undefined;
-        if (this.#isClosed || last === undefined) return;
+        this.#isScanned = leaves.length === 0;
+        if (this.#isClosed || this.#isScanned) return;
+        let reached = after;
         for (const { key } of leaves) {
+          if (objects.pacing.isOverdrawn) break;
+          reached = key;
           if (this.#entries.has(key)) continue;
           const read = objects.read(key);
           if (read.kind === "found" && isExpiring(read.object.value))
             this.#set(key, this.#dueOf(read.object.value, this.#time.inheritedMs));
         }
-        clock.setTimer(() => this.#scan(last.key), readPauseMs);
+        clock.setTimer(() => this.#scan(reached), readPauseMs);
       },
       // The read fails only if the store has closed, which ends this peer too.
       () => void (this.#isScanned = true),

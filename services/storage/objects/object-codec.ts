@@ -136,6 +136,12 @@ export function uncheckedPlaceIn(record: Buffer): ValuePlace | undefined {
   return { file: record.readUInt32BE(at), offset: record.readUInt32BE(at + 4), length: record.readUInt32BE(at + 8) };
 }
 
+/** Returns the place of a large value, if its record is intact. */
+export function largePlaceIn(ensemble: EnsembleName, key: string, record: Buffer | undefined): ValuePlace | undefined {
+  const place = record && uncheckedPlaceIn(record);
+  return place && isIntactRecord(ensemble, key, record as Buffer) ? place : undefined;
+}
+
 /** Returns the length of a record's value without verifying the record. A tombstone has the length 0. */
 export function valueBytesIn(record: Buffer): number {
   if (record[coveredAt] === referenceKind) return record.readUInt32BE(record.length - 4);

@@ -14,6 +14,7 @@ import type { RunningNode } from "#services/node/types";
 import type { Modifier, QuorateClient } from "#services/types/public-types";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import type { DiskSpace } from "#services/storage/space/disk-space";
+import { coldDisk } from "#simulation/cold-disk";
 import { Store } from "#services/storage/store";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -106,6 +107,8 @@ export interface ClusterOptions {
   readonly space?: (name: NodeName) => DiskSpace;
   /** The memory that a node may use. Without it, there is no limit. */
   readonly memoryLimit?: (name: NodeName) => number;
+  /** Makes each read of the log slow. */
+  readonly coldDisk?: { readonly readMs: number; onRead(name: NodeName): void };
   /** How often `until` looks at its condition; 10 unless given. */
   readonly stepMs?: number;
   /** Of another cluster, when both are to share it. */
@@ -190,12 +193,18 @@ export class TestCluster {
       await new Promise<void>((resolve) => this.clock.setTimer(resolve, this.commitMs));
     };
     const space = this.#options.space?.(name);
-    const storage = new TrickyStorage(disk.attach(sync), {
-      cluster: "test",
-      node: name,
-      tuning: { cacheBytes: 0 },
-      space,
-    });
+    const [attached, slow] = [disk.attach(sync), this.#options.coldDisk];
+    const cold = slow && coldDisk(attached.files, this.clock, () => (slow.onRead(name), slow.readMs));
+    const storage = new TrickyStorage(
+      { ...attached, files: cold?.files ?? attached.files },
+      {
+        clock: cold?.clock,
+        cluster: "test",
+        node: name,
+        tuning: { cacheBytes: 0 },
+        space,
+      },
+    );
     const bus = this.#counted(name, this.network.bus(name, boot, nodesUser));
     const clock = new NodeClock(this.clock);
     const subscribe = bus.subscribe.bind(bus);

@@ -41,12 +41,26 @@ it("loses only the places on a bad sector, and goes on with runs after it", asyn
   expect(await stepsFor(places.slice(0, 2), { badAt: 5 })).toBe("1:0+12 1:0+2 1:10+2");
 });
 
-it("pauses after two milliseconds of reads, and never without a clock", async () => {
+it("pauses after five milliseconds of reads, and never without a clock", async () => {
   const places = times(5, (n) => at(0, 1, n));
   const pausesWith = async (options: object) => (await stepsFor(places, options)).replaceAll(/\d:0\+1/g, "r");
-  expect(await pausesWith({ readMs: 1 })).toBe("r r pause r r pause r");
+  expect(await pausesWith({ readMs: 2.5 })).toBe("r r pause r r pause r");
   expect([await pausesWith({ readMs: 0.25 }), await pausesWith({ readMs: 9, hasClock: false })]).toEqual([
     "r r r r r",
     "r r r r r",
   ]);
+});
+
+it("shares the time between two pauses among concurrent batches, and rejects only the one whose read throws", async () => {
+  const steps: string[] = [];
+  const read = (place: ValuePlace) => {
+    if (place.file === 3) throw new Error("EMFILE");
+    steps.push("r");
+    return bytesAt(place);
+  };
+  const pause = () => Promise.resolve().then(() => void steps.push("pause"));
+  const reads = new BatchedReads(read, pause, { now: () => 3 * steps.length });
+  const results = await Promise.allSettled(times(6, (n) => reads.readAll([at(0, 1, n)])));
+  expect(steps.join(" ")).toBe("r r pause r r pause r");
+  expect(results.map(({ status }) => status === "rejected")).toEqual(times(6, (n) => n === 3));
 });
