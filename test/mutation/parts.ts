@@ -4,6 +4,7 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
     sources: ["services/storage"],
     tests: [
       "test/services/storage",
+      "test/services/consensus/cold-disk.test.ts",
       "test/services/runtime/reopened-store.test.ts",
       "test/releases/migration",
       "test/processes/directory-lock",
