@@ -98,14 +98,15 @@ it.each([
   expect((await store.verify("demo")).toSorted()).toEqual(keys);
 });
 
-it("a scan gives their keys without reading them, in both directions", async () => {
+it("a scan reads them in both directions, until they exceed `maxBytes`", async () => {
   await Promise.all(Array.from("abcdefghi", (key) => put(key, key)));
-  const scan = async (start: string, end: string, reverse: boolean) => {
-    const { keys: found } = await store.scan("demo", { start, end, reverse, limit: 7, maxBytes: 1e6, settledEpoch: 0 });
-    expect(found.filter(({ object }) => object !== undefined)).toEqual([]);
+  const scan = async (start: string, end: string, reverse: boolean, maxBytes = 1e6) => {
+    const { keys: found } = await store.scan("demo", { start, end, reverse, limit: 7, maxBytes, settledEpoch: 0 });
+    for (const { key, object } of found) expect({ kind: "found", object }).toEqual(store.read("demo", key));
     return found.map(({ key }) => key).join("");
   };
   expect([await scan("a", "z", false), await scan("b", "e", true)]).toEqual(["abcdefg", "dcb"]);
+  expect(await scan("a", "z", false, 1)).toBe("a");
 });
 
 it.each(["tombstone", "removal", "small value"])(

@@ -105,15 +105,17 @@ describe("a scan", () => {
   const shownBy = async (rig: StoreRig) =>
     (await rig.store.scan("a", all)).keys.map(({ key, isDeleted, object }) => [key, isDeleted, object?.value?.length]);
 
-  it("reads small values, and leaves large and damaged ones to the reader", async () => {
-    const rig = await StoreRig.with({ a: "12", b: large, c: "spoiled" });
+  it("reads small and large values, and leaves damaged ones to the reader", async () => {
+    const rig = await StoreRig.with({ a: "12", b: large, c: "spoiled", e: `rotten${large}` });
     await rig.put({ d: null });
+    spoilText(rig.memory, "rotten");
     spoilText(rig.memory, "spoiled");
     expect(await shownBy(rig)).toEqual([
       ["a", false, 2],
-      ["b", false, undefined],
+      ["b", false, large.length],
       ["c", false, undefined],
       ["d", true, undefined],
+      ["e", false, undefined],
     ]);
   });
 

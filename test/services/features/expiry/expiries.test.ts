@@ -15,6 +15,7 @@ function newLeader(next: Uint8Array | null = null) {
   const stored = new Map<string, StoredObject>();
   let scanned = Promise.resolve();
   const objects = {
+    pacing: { isOverdrawn: false },
     read: (key: string) => {
       const object = stored.get(key);
       return object === undefined ? { kind: "absent" } : { kind: "found", object };
