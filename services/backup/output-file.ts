@@ -2,9 +2,9 @@
  * The destination of a backup or an export that is named by a path: a file that appears only when it is complete, or a
  * stream such as standard output or a pipe.
  */
-import { createWriteStream, fstatSync, fsyncSync, writeFileSync } from "node:fs";
+import { createWriteStream, existsSync, fstatSync, fsyncSync, writeFileSync } from "node:fs";
 import { open, realpath, rename, rm, stat } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import type { Writable } from "node:stream";
 import { QuorateError } from "#common/errors";
 import { isError } from "#common/realms";
@@ -34,7 +34,7 @@ export async function writeOutput<T>(path: string, produce: (write: WriteText) =
     const present = await stat(path).catch(() => undefined);
     if (present === undefined) return await toNewFile(path, produce);
     // Renaming onto a symbolic link would leave the file behind it as it was.
-    if (present.isFile()) return await toNewFile(await realpath(path), produce);
+    if (present.isFile()) return await toNewFile(unlessInStore(await realpath(path)), produce);
     if (!present.isFIFO() && !present.isCharacterDevice())
       throw new QuorateError("CONFIG", `${path} is neither a regular file nor a pipe: name another`);
     const device = await open(path, "w");
@@ -48,6 +48,19 @@ export async function writeOutput<T>(path: string, produce: (write: WriteText) =
     const name = path === "-" ? "standard output" : path;
     throw new QuorateError("CONFIG", `${name} could not be written completely: ${cause.message}`, { cause });
   }
+}
+
+/** The files of a node, relative to its data directory. Other files there may be earlier backups. */
+const storeFile = /^(owner(\.lock)?|facts\.[ab]|high-water|closed|\w+\/\d+\.(wal|vlog)|(objects|ring|backend)\/.+)$/;
+
+/** @throws QuorateError CONFIG if replacing the file at this real path would damage a node's data directory. */
+function unlessInStore(path: string): string {
+  for (let [below, dir] = [path, dirname(path)]; dir !== below; [below, dir] = [dir, dirname(dir)]) {
+    if (!storeFile.test(relative(dir, path).replaceAll(sep, "/"))) continue;
+    if (existsSync(join(dir, "facts.a")) || existsSync(join(dir, "facts.b")))
+      throw new QuorateError("CONFIG", `${path} belongs to the data directory of a node: name another file`);
+  }
+  return path;
 }
 
 async function toDescriptor<T>(fd: number, produce: (write: WriteText) => Promise<T>): Promise<T> {
