@@ -108,12 +108,13 @@ export class PeerDamage {
    * missed the write that repaired the key.
    */
   #recheck(): void {
-    const { objects, isIdleFollower, send, changed } = this.#ports;
+    const { objects, isIdleFollower, send, changed, log, label: peer } = this.#ports;
     this.#recheckTimer = null;
     for (const key of this.keys) {
       if (objects.read(key).kind === "damaged") break;
       this.keys.delete(key);
     }
+    if (this.keys.size === 0) log.write("info", "damage repaired", { peer });
     this.#rechecks = this.keys.size === 0 ? 0 : this.#rechecks + 1;
     if (this.#rechecks * minRetryMs >= maxRetryMs && isIdleFollower()) {
       this.#rechecks = 0;

@@ -10,6 +10,7 @@ import { Contents } from "./contents.ts";
 import type { OpenedDatabase } from "./disk/disk.ts";
 import type { Mark } from "./log/high-water.ts";
 import { logStart, readTail, type Tail, type TailSource } from "./log/tail.ts";
+import { findLostFiles, type LostFile } from "./lost-files.ts";
 import { sameHash } from "./objects/content-hash.ts";
 import { type Checkpoint, chunksOf, readCheckpoint } from "./snapshot/checkpoint.ts";
 import { unpackChunk } from "./snapshot/chunks.ts";
@@ -39,6 +40,7 @@ export interface Recovered extends Losses {
   readonly checkpoint: Checkpoint | undefined;
   /** False if an index did not come from the checkpoint's chunks and the tail alone, so that a new snapshot is needed. */
   readonly isLoaded: boolean;
+  readonly lostFiles: readonly LostFile[];
 }
 
 export const noCheckpoint = "the object store has no checkpoint";
@@ -81,7 +83,9 @@ export async function recover(source: Source, isThorough = source.lost !== undef
     if (index.rows.count === 0 && !index.hasChanges) contents.ensembles.delete(ensemble);
   const problem = checkpoint === undefined ? incomplete(noCheckpoint) : tail.problem;
   const isLoaded = checkpoint !== undefined && !isRebuilt && !isChanged;
-  return { contents, checkpoint, tail, isLoaded, problem, problems, restored, damaged };
+  const lostFiles = await findLostFiles(contents, log);
+  for (const { ensembles } of lostFiles) for (const ensemble of ensembles) damaged.add(ensemble);
+  return { contents, checkpoint, tail, isLoaded, lostFiles, problem, problems, restored, damaged };
 }
 
 /** A compaction drops the removal of a key, and may leave an older value of it in another file. */

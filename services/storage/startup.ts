@@ -90,6 +90,7 @@ export async function start(startup: Startup): Promise<Started> {
   const { contents, checkpoint, tail } = recovered;
   if (blob === undefined && (tail.last.turn > 0 || lost !== undefined || (await hasObjects(db))))
     throw lostPromisesError(dir);
+  for (const { path, what } of recovered.lostFiles) onEvent?.({ type: "valueDamaged", what: `${path} ${what}` });
   // Revoked trust must be durable before a checkpoint hides the loss. But the first metadata must follow the first
   // checkpoint, because a start takes its absence for a loss.
   if (blob !== undefined && react(recovered)) await metadataFile.save(peers.encode());

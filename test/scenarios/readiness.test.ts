@@ -53,7 +53,11 @@ test("a leader with known damage is not ready, and fetches the object without a 
   void alice.ensemble.get("k", { timeoutMs: 20 }).catch(() => undefined);
   await s.until("it says so", () => problems(s, leader).join().includes("fetches damaged objects"), 100);
   await s.wait(100);
+  const repairs = () => s.log.filter(({ message }) => message === "damage repaired");
+  expect(repairs()).toEqual([]);
   for (const name of others) s.cluster.resume(name);
   await s.until("it is ready", () => problems(s, leader).length === 0);
   expect(s.cluster.ballotAt(leader, "demo", "k")).not.toBeNull();
+  await s.wait(5000);
+  expect(repairs()).toHaveLength(1);
 });

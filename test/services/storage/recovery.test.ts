@@ -47,6 +47,35 @@ describe("damage in the log", () => {
     expect(await rig.store.verify("a")).toEqual(["lost", "only"]);
   });
 
+  it.each<[string, string, (file: Buffer) => number | undefined]>([
+    ["missing", "small", () => undefined],
+    ["empty", "small", () => 0],
+    ["cut in a record", "small", (file) => file.lastIndexOf("small") + 1],
+    ["cut in a large value", large, (file) => file.lastIndexOf(large) + large.length - 1],
+  ])("by an old file that is %s is known at the start, with the file's path", async (_, value, lengthOf) => {
+    for (const how of ["close", "kill"] as const) {
+      const rig = await StoreRig.with({ k: value });
+      await endFile(rig).then(() => rig.put({ k: "1" }, "b"));
+      const length = lengthOf(rig.file("log/000001.wal"));
+      const distrusted = await rig.restart(how, () =>
+        length === undefined ? loseFile(rig, 1) : rig.cutLog(1, length),
+      );
+      expect([distrusted, rig.store.hasDamage("a"), rig.store.hasDamage("b")]).toEqual([[], true, false]);
+      const what = length === undefined ? "is missing" : `is truncated to ${length} bytes`;
+      expect(rig.events[0]).toEqual({ type: "valueDamaged", what: `memory/log/000001.wal ${what}` });
+      await rig.put({ k: "repaired" });
+      await expectSettled(rig, ["k"]);
+    }
+  });
+
+  it("is not reported for a file that has lost only what follows its last current object", async () => {
+    const rig = await StoreRig.with({ k: large });
+    await rig.put({ replaced: "1" }).then(() => endFile(rig));
+    await rig.put({ replaced: "2" });
+    await rig.restart("close", () => rig.cutLog(1, rig.file("log/000001.wal").lastIndexOf(large) + large.length));
+    expect([rig.events, await rig.store.verify("a")]).toEqual([[], []]);
+  });
+
   it("by the loss of the newest file after a clean stop keeps the trust, and its number is not used again", async () => {
     const rig = await StoreRig.with({ k: "1" });
     expect([await rig.restart("close", () => loseFile(rig, 1)), rig.read("k"), rig.logFiles]).toEqual([

@@ -134,6 +134,11 @@ export class StoreRig {
     return this.memory.files.get(`memory/${name}`)?.content ?? expect.unreachable(name);
   }
 
+  cutLog(number: number, length: number): void {
+    const file = this.memory.files.get(`memory/log/00000${number}.wal`) ?? expect.unreachable();
+    file.content = file.content.subarray(0, length);
+  }
+
   get logFiles(): number[] {
     return [...this.memory.files.keys()].flatMap((path) => /(\d+)\.wal$/.exec(path)?.slice(1).map(Number) ?? []);
   }
