@@ -26,7 +26,7 @@ export function watchEventLoop(log: Log, maxPauseMs: number): () => void {
     warnedAtMs = nowMs;
     const isBusy = (user + system) / 1000 > pauseMs / 2;
     const why = isBusy
-      ? "code in this process kept the event loop busy: run the node in a thread of its own"
+      ? "code in this process kept the event loop busy. If it is your application's, pass `thread: true` to startNode"
       : "the machine did not run this process: it was paused, or other processes took its time";
     log.write("warn", `the node stood still for ${pauseMs} ms: ${why}`, { pauseMs });
   };

@@ -35,8 +35,8 @@ export function addVerifyCommand(program: Command, terminal: Terminal): void {
 }
 
 async function verify(dir: string, options: VerifyFlags, terminal: Terminal): Promise<void> {
-  const { isStore } = await import("#services/storage/check/store-check");
-  if (!(await isStore(dir))) throw new UsageError(`${dir} is not the data directory of a node`);
+  const { describeNonStore, isStore } = await import("#services/storage/check/store-check");
+  if (!(await isStore(dir))) throw new UsageError(await describeNonStore(dir));
   const report = await check(dir, terminal);
   terminal.out(options.json === true ? `${toJson(report)}\n` : show(report));
   if (report.sound) return;
@@ -68,19 +68,27 @@ function damages({ findings }: StoreReport): readonly Finding[] {
   return findings.filter(({ severity }) => severity === "damage");
 }
 
+function lastStop({ closedCleanly, sound }: StoreReport): string {
+  if (closedCleanly) return "clean";
+  return sound ? "not clean: the next start replays the end of the log" : "not clean, or the damage hides that it was";
+}
+
 function show(report: StoreReport): string {
   const { counts, peers, findings, cluster, node } = report;
   const megabytes = (counts.bytes / 1e6).toFixed(1);
   const head = table([
     ["directory", report.directory],
     ["node", node === null ? "unknown: its promises cannot be read" : `${node} of cluster ${String(cluster)}`],
-    ["last stop", report.closedCleanly ? "clean" : "not clean: the next start replays the end of the log"],
+    ["last stop", lastStop(report)],
     ["promises", `save ${counts.generation}`],
     ...peers.map(({ label, promised, trusted }) => [
       "peer",
       `${label}, promised epoch ${promised}, ${trusted ? "trusted" : "not trusted"}`,
     ]),
-    ["object store", `turn ${counts.turn}, ${counts.tables} tables, ${counts.logs} logs, ${megabytes} MB`],
+    [
+      "object store",
+      `turn ${counts.turn}, ${counts.tables} tables, ${counts.logs} logs with LevelDB's, ${megabytes} MB`,
+    ],
     ["trees", `${counts.ensembles}, with ${counts.pages} pages and ${counts.segments} segments`],
     ["objects", `${counts.objects}, ${counts.tombstones} of them deleted keys`],
   ]);

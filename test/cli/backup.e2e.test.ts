@@ -190,7 +190,9 @@ it("the disk of a stopped node becomes such a file, too", async () => {
   }
   expect(await quorate("dump", directory, "--out", file)).toMatchObject({
     code: 2,
-    err: expect.stringContaining("is not the data directory of a node (INVALID_ARGUMENT)"),
+    err: expect.stringContaining(
+      `is not the data directory of a node, but ${join(directory, "n1")} is (INVALID_ARGUMENT)`,
+    ),
   });
 });
 

@@ -150,7 +150,7 @@ describe("quorate verify", () => {
     ],
     ["a header in the log", () => flipByte(killedLog(), tailAt() + 14), ["turns"]],
     ["the end of the log", () => truncateSync(killedLog(), tailAt() + 9000), ["turns"]],
-    ["the end of the log after a clean stop", () => truncateSync(walFile(dir), 9000), ["object"]],
+    ["the end of the log after a clean stop", () => truncateSync(walFile(dir), 9000), ["log", "object"]],
     ["a byte of a table's data", async () => flipByte(await tableFile(dir), 5000), ["table"]],
     ["a byte of a table's footer", async () => flipByte(await tableFile(dir), -3), ["table"]],
     ["a table that is gone", async () => rmSync(await tableFile(dir)), ["table"]],

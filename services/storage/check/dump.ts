@@ -30,7 +30,7 @@ import { formats, type Metadata } from "../metadata/record-codec.ts";
 import type { Finding } from "./findings.ts";
 import { checkPromises } from "./promises.ts";
 import { openReadCopy, openTempDirectory } from "./read-copy.ts";
-import { type CheckOptions, checkStore, isStore } from "./store-check.ts";
+import { type CheckOptions, checkStore, describeNonStore, isStore } from "./store-check.ts";
 import { openObjects, type StoredObjects } from "./stored-objects.ts";
 import { orUndo, runAll } from "../../runtime/run-all.ts";
 
@@ -61,7 +61,7 @@ export interface Directory {
  * metadata file is unreadable.
  */
 export async function readDirectory(dir: string): Promise<Directory> {
-  if (!(await isStore(dir))) throw new QuorateError("INVALID_ARGUMENT", `${dir} is not the data directory of a node`);
+  if (!(await isStore(dir))) throw new QuorateError("INVALID_ARGUMENT", await describeNonStore(dir));
   const temp = await openTempDirectory(dir);
   try {
     const objects = await findObjects(nodeFiles, dir);

@@ -3,6 +3,8 @@
  * first read: all four copies of the metadata, tables, logs, the log against the checkpoint and the high-water mark, every chunk
  * of the stored index, the hash of every segment, and every object against its entry. It changes nothing in the directory.
  */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { Files } from "../disk/files.ts";
 import { checkFormat2Trees } from "../format-2/check.ts";
 import { newLogFolder } from "../format-5/migrate.ts";
@@ -41,6 +43,15 @@ export async function isStore(dir: string, files: Files = nodeFiles): Promise<bo
     throw error;
   });
   return [...metadataFileNames, "high-water", "objects"].some((name) => names.includes(name));
+}
+
+/** Returns the error message for a path that `isStore` has rejected. It suggests a data directory directly below that path. */
+export async function describeNonStore(dir: string): Promise<string> {
+  const message = `${dir} is not the data directory of a node`;
+  if (!existsSync(dir)) return `${message}: the path does not exist`;
+  const below = (await nodeFiles.list(dir).catch((): string[] => [])).toSorted().map((name) => join(dir, name));
+  const store = below.find((path) => metadataFileNames.some((name) => existsSync(join(path, name))));
+  return store === undefined ? message : `${message}, but ${store} is`;
 }
 
 /** @throws QuorateError LOCKED if a process has the store open, CONFIG on an operating system error. */

@@ -11,6 +11,7 @@ import { logStart, type Tail } from "../log/tail.ts";
 import { type Losses, recover, type Source } from "../recovery.ts";
 import { findDamagedChunks } from "../snapshot/checkpoint.ts";
 import type { Finding } from "./findings.ts";
+import { checkOldFrames } from "./old-frames.ts";
 
 export interface CheckedTrees {
   readonly closedCleanly: boolean;
@@ -44,6 +45,8 @@ export async function checkTrees(
   if (chunks.length === 0)
     for (const what of recovered.restored) report({ part: "tree", severity: "damage", where: "index", what });
   reportProblems(recovered, report);
+  for (const { path, what } of recovered.lostFiles) report({ part: "log", severity: "damage", where: path, what });
+  for await (const finding of checkOldFrames(source, checkpoint ?? logStart)) report(finding);
   const counts = countOf(contents);
   let checked = 0;
   const walk = { indexes: [...contents.ensembles.values()], check: () => undefined };

@@ -50,6 +50,14 @@ describe("a regular file", () => {
     expect([fs.readFileSync(path, "utf8"), fs.statSync(path).mode & 0o777]).toEqual(["new text", 0o600]);
   });
 
+  it("is refused in a missing directory", async () => {
+    const path = `${watched().file}.none/backup`;
+    await expect(writeOutput(path, produce)).rejects.toMatchObject({
+      code: "CONFIG",
+      message: `${path} cannot be written: its directory does not exist (ENOENT)`,
+    });
+  });
+
   it.each(["write", "sync file", "close file", "rename"])("stays as it was if this step fails: %s", async (step) => {
     const { file, steps, contents } = watched();
     steps.fail(step, systemError("ENOSPC"));

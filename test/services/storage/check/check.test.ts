@@ -9,7 +9,7 @@ import { openStorage } from "#services/node/open-stores";
 import { findLosses, readDirectory } from "#services/storage/check/dump";
 import type { Finding } from "#services/storage/check/findings";
 import { checkPromises } from "#services/storage/check/promises";
-import { checkStore, isStore } from "#services/storage/check/store-check";
+import { checkStore, describeNonStore, isStore } from "#services/storage/check/store-check";
 import { checkTrees } from "#services/storage/check/trees";
 import { sourceOf } from "#services/storage/check/source";
 import { lockForReading } from "#services/storage/lock/directory-lock";
@@ -63,13 +63,17 @@ describe("the check of promises, trees and objects", () => {
 
   it.each<[string, (rig: StoreRig) => unknown, string[]]>([
     ["an object", (rig) => flipInLog(rig, "value"), ["object damage"]],
+    ["a missing log file", (rig) => remove(rig, "log/000001.wal"), ["log damage", "object damage"]],
+    ["an empty log file", (rig) => rig.cutLog(1, 0), ["log damage", "object damage"]],
+    ["the header of an old frame", (rig) => flip(rig.file("log/000001.wal"), 9), ["log note"]],
+    ["the index of the last old frame", (rig) => flipInLog(rig, "key"), ["log note"]],
     ["a shard", (rig) => spoilShards(rig, chunk, 0), ["tree damage"]],
     ["a parity", (rig) => spoilShards(rig, chunk, 4), ["tree damage"]],
     ["a chunk that the log restores", (rig) => spoilShards(rig, chunk, 0, 1), ["tree damage"]],
     [
       "a chunk that is lost for good",
       (rig) => (spoilShards(rig, chunk, 0, 1), flipInLog(rig, "key")),
-      ["tree damage", "tree damage"],
+      ["tree damage", "tree damage", "log note"],
     ],
     ["a shard of the checkpoint", (rig) => spoilShards(rig, checkpointName, 0), ["tree damage"]],
     ["the checkpoint, without blaming each tree", (rig) => spoilShards(rig, checkpointName, 0, 1), []],
@@ -193,6 +197,19 @@ describe("the check of a directory", () => {
     await damage(dir);
     const report = await checkStore(dir);
     expect([shown(report.findings), report.closedCleanly]).toEqual([findings, false]);
+  });
+
+  it("says why a path is no data directory", async () => {
+    const root = tempDir();
+    mkdirSync(`${root}/a`);
+    cpSync((await written(oneKey)).dir, `${root}/n1`, { recursive: true });
+    const reasons = await Promise.all(["", "/none", "/a", "/n1/facts.a"].map((path) => describeNonStore(root + path)));
+    expect(reasons.map((reason) => reason.split(" is not the data directory of a node")[1])).toEqual([
+      `, but ${root}/n1 is`,
+      ": the path does not exist",
+      "",
+      "",
+    ]);
   });
 
   it("notes an earlier format, and refuses another backend", async () => {
