@@ -45,8 +45,9 @@ export async function writeOutput<T>(path: string, produce: (write: WriteText) =
     }
   } catch (cause) {
     if (!(isError(cause) && "syscall" in cause)) throw cause;
-    if ((cause as NodeJS.ErrnoException).code === "ENOENT" && !existsSync(dirname(path)))
-      throw new QuorateError("CONFIG", `${path} cannot be written: its directory does not exist (ENOENT)`, { cause });
+    const { code } = cause as NodeJS.ErrnoException;
+    if ((code === "ENOENT" || code === "ENOTDIR") && !existsSync(dirname(path) + sep))
+      throw new QuorateError("CONFIG", `${path} cannot be written: its directory does not exist (${code})`, { cause });
     const name = path === "-" ? "standard output" : path;
     throw new QuorateError("CONFIG", `${name} could not be written completely: ${cause.message}`, { cause });
   }

@@ -52,7 +52,12 @@ export class PeerDamage {
   /** Records the keys of the damaged objects that a full verification has found. */
   verified(keys: readonly string[]): void {
     const { log, metrics, label: peer } = this.#ports;
-    log.write(keys.length === 0 ? "info" : "warn", "checked the data of a peer", { peer, damagedObjects: keys.length });
+    const fields = {
+      peer,
+      damagedObjects: keys.length,
+      ...(keys.length > 0 && { keys: keys.slice(0, maxLoggedKeys) }),
+    };
+    log.write(keys.length === 0 ? "info" : "warn", "checked the data of a peer", fields);
     metrics.damages += keys.length;
     for (const key of keys) this.keys.add(key);
   }

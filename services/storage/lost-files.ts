@@ -1,9 +1,11 @@
-/** Finds the log files that are missing or truncated, by comparing the places in the index with the files' lengths. It reads no file. */
+/** Finds the log files that are missing or truncated, by comparing the places in the index with the files' lengths. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Contents } from "./contents.ts";
+import type { EnsembleIndex } from "./index/ensemble-index.ts";
 import { placeIn } from "./index/row.ts";
 import type { Row } from "./index/rows.ts";
 import type { Log } from "./log/log.ts";
+import { largePlaceIn, type RecordPlace, type ValuePlace } from "./objects/object-codec.ts";
 
 /** The search yields to the event loop after this many pages of rows. */
 const pagesPerPause = 64;
@@ -15,21 +17,42 @@ export interface LostFile {
   readonly ensembles: ReadonlySet<EnsembleName>;
 }
 
+/** The row of a large value. Only its record has the value's place. */
+interface LargeRow {
+  readonly index: EnsembleIndex;
+  readonly row: Row;
+  readonly place: RecordPlace;
+}
+
 export async function findLostFiles({ ensembles, db }: Contents, log: Log): Promise<LostFile[]> {
   const lengths = new Map(log.sizes).set(log.end.file, log.end.offset);
+  const isCut = ({ file, offset, length }: ValuePlace): boolean => offset + length > (lengths.get(file) ?? 0);
   const lost = new Map<number, Set<EnsembleName>>();
+  const add = (file: number, { ensemble }: EnsembleIndex): void =>
+    void lost.set(file, (lost.get(file) ?? new Set<EnsembleName>()).add(ensemble));
+  const candidates: LargeRow[] = [];
   let pages = 0;
-  for (const { ensemble, rows } of ensembles.values()) {
-    const check = (_: Row, view: DataView, at: number): void => {
-      const { file, offset, length, isLarge, valueBytes } = placeIn(view, at);
-      // A large value lies somewhere after its record, so this is a lower bound of its end. The scrub finds the rest.
-      if (offset + length + (isLarge ? valueBytes : 0) <= (lengths.get(file) ?? 0)) return;
-      lost.set(file, (lost.get(file) ?? new Set<EnsembleName>()).add(ensemble));
+  for (const index of ensembles.values()) {
+    const lastLarge = new Map<number, LargeRow>();
+    const check = (row: Row, view: DataView, at: number): void => {
+      const place = placeIn(view, at);
+      if (isCut(place)) add(place.file, index);
+      else if (place.isLarge && place.offset > (lastLarge.get(place.file)?.place.offset ?? 0))
+        lastLarge.set(place.file, { index, row, place });
     };
-    for (let page = 0; page < rows.pages; page++) {
-      rows.visitPage(page, check);
+    for (let page = 0; page < index.rows.pages; page++) {
+      index.rows.visitPage(page, check);
       if (++pages % pagesPerPause === 0) await db.pause();
     }
+    for (const last of lastLarge.values()) candidates.push(last);
+  }
+  // Large values have the order of their records. So the last one comes first, and a whole file takes one read.
+  const settled = new Set<number>();
+  for (const { index, row, place } of candidates.sort((one, other) => other.place.offset - one.place.offset)) {
+    if (settled.has(place.file)) continue;
+    const value = largePlaceIn(index.ensemble, index.rows.key(row), log.read(place));
+    if (value !== undefined && isCut(value)) add(place.file, index);
+    else settled.add(place.file);
   }
   return [...lost].map(([file, names]) => ({
     path: log.pathOf(file),

@@ -58,6 +58,16 @@ describe("an ensemble of one", () => {
     expect(await alice.get("k4")).toBe("value 4");
   });
 
+  test("names the damaged keys that a verification at the start finds", async () => {
+    const s = beginStory("alone: names", { nodes: 3, members: ["n1"], settings: { treeValidation: "always" } });
+    await s.client().put("k", "value");
+    await s.wait(50);
+    s.cluster.host("n1").disk.rot(ensembleName, "k");
+    await restart(s, "n1");
+    await s.wait(5000);
+    expect(s.log.flatMap(({ fields }) => fields["keys"] ?? [])).toEqual(["k"]);
+  });
+
   test("grows once the damaged key has been written anew or deleted", async () => {
     const { s, alice, disk } = await begin("alone: grows");
     disk.rot(ensembleName, "k3");

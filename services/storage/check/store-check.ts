@@ -47,7 +47,7 @@ export async function isStore(dir: string, files: Files = nodeFiles): Promise<bo
 
 /** Returns the error message for a path that `isStore` has rejected. It suggests a data directory directly below that path. */
 export async function describeNonStore(dir: string): Promise<string> {
-  const message = `${dir} is not the data directory of a node`;
+  const message = `${dir || '""'} is not the data directory of a node`;
   if (!existsSync(dir)) return `${message}: the path does not exist`;
   const below = (await nodeFiles.list(dir).catch((): string[] => [])).toSorted().map((name) => join(dir, name));
   const store = below.find((path) => metadataFileNames.some((name) => existsSync(join(path, name))));

@@ -50,11 +50,14 @@ describe("a regular file", () => {
     expect([fs.readFileSync(path, "utf8"), fs.statSync(path).mode & 0o777]).toEqual(["new text", 0o600]);
   });
 
-  it("is refused in a missing directory", async () => {
-    const path = `${watched().file}.none/backup`;
+  it.each([
+    [".none", "ENOENT"],
+    ["", "ENOTDIR"],
+  ])("is refused in a missing directory (%#)", async (suffix, code) => {
+    const path = `${watched().file}${suffix}/backup`;
     await expect(writeOutput(path, produce)).rejects.toMatchObject({
       code: "CONFIG",
-      message: `${path} cannot be written: its directory does not exist (ENOENT)`,
+      message: `${path} cannot be written: its directory does not exist (${code})`,
     });
   });
 

@@ -54,7 +54,7 @@ describe("damage in the log", () => {
     ["cut in a large value", large, (file) => file.lastIndexOf(large) + large.length - 1],
   ])("by an old file that is %s is known at the start, with the file's path", async (_, value, lengthOf) => {
     for (const how of ["close", "kill"] as const) {
-      const rig = await StoreRig.with({ k: value });
+      const rig = await StoreRig.with({ before: "w".repeat(2000), k: value, after: "1" });
       await endFile(rig).then(() => rig.put({ k: "1" }, "b"));
       const length = lengthOf(rig.file("log/000001.wal"));
       const distrusted = await rig.restart(how, () =>
@@ -63,10 +63,28 @@ describe("damage in the log", () => {
       expect([distrusted, rig.store.hasDamage("a"), rig.store.hasDamage("b")]).toEqual([[], true, false]);
       const what = length === undefined ? "is missing" : `is truncated to ${length} bytes`;
       expect(rig.events[0]).toEqual({ type: "valueDamaged", what: `memory/log/000001.wal ${what}` });
-      await rig.put({ k: "repaired" });
+      await rig.put({ before: "repaired", k: "repaired", after: "repaired" });
       await expectSettled(rig, ["k"]);
     }
   });
+
+  it.each([
+    ["x", [true, true]],
+    ["y", [false, true]],
+  ])(
+    "by a cut among the large values of a frame concerns the ensembles from there on (%s)",
+    async (letter, damaged) => {
+      const rig = await StoreRig.with();
+      await rig.persist({
+        objects: [
+          ["a", makeObject("k", "x".repeat(500))],
+          ["b", makeObject("k", "y".repeat(500))],
+        ],
+      });
+      await rig.restart("close", () => rig.cutLog(1, rig.file("log/000001.wal").indexOf(letter.repeat(500)) + 499));
+      expect(["a", "b"].map((ensemble) => rig.store.hasDamage(ensemble))).toEqual(damaged);
+    },
+  );
 
   it("is not reported for a file that has lost only what follows its last current object", async () => {
     const rig = await StoreRig.with({ k: large });
