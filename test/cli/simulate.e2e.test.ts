@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { SeedRun } from "#api/simulation-seed";
 import type { Totals } from "#cli/simulate/totals";
+import { faultKinds } from "#simulation/faults";
 import { shortRunFlags, sized } from "#test/support/short-run";
 
 const main = fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url));
@@ -69,7 +70,10 @@ it(`${seeds} seeds of three to five nodes keep every promise, and faults fire`, 
     failed: [],
   });
   // Some are rare. The run before a release shows those that never fire (docs/internals/RELIABILITY.md).
-  const counts = Object.values(totals.fired).flatMap((group) => Object.values(group));
+  const { fault = {}, ...others } = totals.fired;
+  // The faults of applications and procedures need workloads that these seeds do not have.
+  const coreCounts = faultKinds.map((kind) => fault[kind] ?? 0);
+  const counts = [...coreCounts, ...Object.values(others).flatMap((group) => Object.values(group))];
   expect(counts.length).toBeGreaterThan(60);
   expect(counts.filter((count) => count > 0).length).toBeGreaterThan(sized(0.1, 0.6) * counts.length);
   // What the judge gives up on is not judged: it must stay rare.
