@@ -8,7 +8,7 @@
  */
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import type { StoreReport } from "#services/storage/check/findings";
 import type { EnsembleClient } from "#services/types/public-types";
 import { eventually, findNatsServer, isFull, ProcessCluster } from "#test/support/cluster";
@@ -38,6 +38,8 @@ interface Case {
   readonly stop: "SIGTERM" | "SIGKILL";
   /** What it was. */
   readonly was: "leader" | "follower";
+  /** The stop waits until the node has completed the turn with this key's value. Damage of the last turn can look like a torn write. */
+  readonly completedKey?: string;
   /** `old` is a copy of the directory from an earlier stop. */
   readonly damage: (dir: string, old: string) => unknown;
   /** What the node must say: at its start, or when it comes upon it. Null: nothing, for nothing is lost. */
@@ -80,6 +82,7 @@ const cases: readonly Case[] = [
     name: "a value in the log",
     stop: "SIGKILL",
     was: "follower",
+    completedKey: "base 70",
     damage: (dir) => flipByte(walFile(dir), readFileSync(walFile(dir)).lastIndexOf(" base 70 ")),
     noticed: /an object of demo is damaged in the log/,
   },
@@ -288,6 +291,13 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
     return peer !== undefined && peer.trusted && /^(leading|following)/.test(peer.state);
   }
 
+  /** Whether the subject's log has the key's newest value, and a frame after it. */
+  function isCompleted(key: string): boolean {
+    const bytes = readFileSync(walFile(dirOf(subject)));
+    const at = bytes.lastIndexOf(written.get(key) ?? "");
+    return at >= 0 && bytes.includes("QLOG", at);
+  }
+
   async function verify(node: string): Promise<StoreReport> {
     const { stdout } = await cluster.verify(dirOf(node));
     return JSON.parse(stdout) as StoreReport;
@@ -311,6 +321,11 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
     load = new Load({ history, ensemble, processes: 3, keys: 4, timeoutMs: 4000, pauseMs: 10 });
   });
 
+  // A case that fails can leave a node stopped, and each later one would wait for it until its timeout.
+  beforeEach(() => {
+    for (const node of cluster.nodes) if (!cluster.isRunning(node)) cluster.startNode(node);
+  });
+
   afterAll(async () => {
     // Prints one table row for each case.
     process.stdout.write(rows.map((row) => `| ${row.join(" | ")} |\n`).join(""));
@@ -320,11 +335,12 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
 
   test.each(cases.filter(({ inShort }) => isFull || inShort === true))(
     "$name ($stop, $was)",
-    async ({ name, stop, was, damage, noticed, isRefused, isUnseen }) => {
+    async ({ name, stop, was, completedKey, damage, noticed, isRefused, isUnseen }) => {
       load.nextKeys();
       await operator.lead(was === "leader" ? subject : (others[0] as string));
       await load.moreWrites(15);
       await writeBase(baseKeys.slice(60, 90));
+      if (completedKey !== undefined) await eventually("the turn is completed", () => isCompleted(completedKey));
       await cluster.kill(subject, stop);
       putBack(dirOf(subject), copyOf("stopped"));
       await damage(dirOf(subject), copyOf("old"));
@@ -442,7 +458,11 @@ describe.skipIf(findNatsServer() === undefined)("files damaged while their node 
     expectLinearizable(history);
     expect(history.counts()["get CORRUPT"] ?? 0).toBe(0);
     for (const node of cluster.nodes) await cluster.kill(node, "SIGTERM");
-    for (const node of cluster.nodes) expect((await verify(node)).findings).toEqual([]);
+    for (const node of cluster.nodes) {
+      const { findings } = await verify(node);
+      // A damaged frame stays in its file until a compaction, although the index no longer refers to it.
+      expect(findings.filter(({ part, severity }) => part !== "log" || severity !== "note")).toEqual([]);
+    }
     expect(cluster.crashed).toEqual([]);
   });
 });
