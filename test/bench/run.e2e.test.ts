@@ -13,7 +13,7 @@ import { isFull } from "#test/support/short-run";
 const main = fileURLToPath(new URL("../../dist/bench/main.js", import.meta.url));
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const tiny = `--rounds 1 --seconds 0.1 --concurrency 1,4 --bytes 1024 --keys 300 --data-keys 300 --rest 0.1 --quiet 0.3
-  --nodes 1 --ensembles 3 --idle-ensembles 3 --timers 40 --effects 20`.split(/\s+/);
+  --nodes 1 --ensembles 3 --idle-ensembles 3 --timers 40 --effects 20 --store-keys 1000`.split(/\s+/);
 const sample = ["actors", "workers", "gateway", "keyspace"];
 
 let dir: string;
@@ -80,8 +80,12 @@ test.skipIf(findNatsServer() === undefined).each(isFull ? parts.map(({ name }) =
     const results = readResults(join(dir, "out.json"));
     expect(results).toHaveLength(1);
     for (const { turns, methods } of results)
-      for (const { figures } of turns)
-        expect(new Set(figures.map(({ table }) => table))).toEqual(new Set(Object.keys(methods)));
+      for (const { system, figures } of turns) {
+        // Only this checkout's keys are overwritten, and here it is also the other checkout.
+        const isOwn = system === "quorate" || system === "against";
+        const tables = Object.keys(methods).filter((table) => isOwn || table !== "overwritten");
+        expect(new Set(figures.map(({ table }) => table))).toEqual(new Set(tables));
+      }
     await eventually("all its processes are gone", () => left().length === 0);
   },
 );
