@@ -39,7 +39,7 @@ export interface LevelEntry {
 export interface Table {
   /** Human-readable descriptions of the parts that do not verify. */
   readonly damages: readonly string[];
-  /** False if the footer or the index is damaged, which makes the whole table unreadable. */
+  /** False if the footer or the index is damaged, which makes the table unreadable for LevelDB. `entries` may then lack its last blocks. */
   readonly isReadable: boolean;
   /** Yields all readable entries, in key order. */
   entries(): Generator<LevelEntry>;
@@ -69,10 +69,37 @@ export function readTable(file: Uint8Array): Table {
       else verify("a data block", handle);
     }
   }
-  return { damages, isReadable: blocks.length > 0, entries: () => entriesOf(bytes, blocks) };
+  const isReadable = blocks.length > 0;
+  return { damages, isReadable, entries: () => entriesOf(bytes, isReadable ? blocks : blocksWithoutIndex(bytes)) };
 }
 
-function* entriesOf(bytes: Buffer, blocks: readonly Block[]): Generator<LevelEntry> {
+/**
+ * Finds the data blocks, which are adjacent from the start of the file, up to the first one that does not verify. One
+ * table can have all shards of a stripe, so the parity does not cover the loss of its index.
+ */
+function* blocksWithoutIndex(bytes: Buffer): Generator<Block> {
+  for (
+    let handle = blockAt(bytes, 0);
+    handle !== undefined;
+    handle = blockAt(bytes, handle.at + handle.size + trailerBytes)
+  )
+    yield { handle, isUnverified: false };
+}
+
+function blockAt(bytes: Buffer, at: number): Handle | undefined {
+  let [next, entries] = [at, 0];
+  // The restart offsets begin with a zero word. No entry does, because its key is not empty.
+  for (; next + 4 <= bytes.length && bytes.readUInt32LE(next) !== 0; entries++)
+    next = readEntry(bytes, next, bytes.length)?.end ?? bytes.length;
+  for (let restarts = 1; restarts <= entries; restarts++) {
+    const end = next + 4 * restarts + 4;
+    if (end + trailerBytes > bytes.length) break;
+    if (bytes.readUInt32LE(end - 4) === restarts && hasChecksum(bytes, at, end)) return { at, size: end - at };
+  }
+  return undefined;
+}
+
+function* entriesOf(bytes: Buffer, blocks: Iterable<Block>): Generator<LevelEntry> {
   for (const { handle, isUnverified } of blocks) {
     for (const { key, value } of blockEntries(bytes, handle) ?? []) {
       if (key.length < internalBytes) continue;
@@ -100,10 +127,14 @@ function readHandle(bytes: Buffer, start: number): (Handle & { readonly end: num
   return at && size && { at: at.value, size: size.value, end: size.end };
 }
 
+function hasChecksum(bytes: Buffer, at: number, end: number): boolean {
+  return unmask(bytes.readUInt32LE(end + 1)) === crc32c(bytes, at, end + 1);
+}
+
 function validateBlock(bytes: Buffer, { at, size }: Handle): string | undefined {
   const end = at + size;
   if (end + trailerBytes > bytes.length - footerBytes) return "lies outside of the file";
-  if (unmask(bytes.readUInt32LE(end + 1)) !== crc32c(bytes, at, end + 1)) return "fails its checksum";
+  if (!hasChecksum(bytes, at, end)) return "fails its checksum";
   return bytes[end] === 0 ? undefined : "is compressed";
 }
 
@@ -128,17 +159,23 @@ function eachEntry(bytes: Buffer, { at, size }: Handle, visit: (entry: Entry) =>
   if (limit < at) return false;
   let keyLength = 0;
   for (let next = at; next < limit;) {
-    const shared = readVarint(bytes, next, limit);
-    const rest = shared && readVarint(bytes, shared.end, limit);
-    const valueSize = rest && readVarint(bytes, rest.end, limit);
-    if (shared === undefined || rest === undefined || valueSize === undefined) return false;
-    const valueAt = valueSize.end + rest.value;
-    next = valueAt + valueSize.value;
-    if (shared.value > keyLength || next > limit) return false;
-    keyLength = shared.value + rest.value;
-    visit({ shared: shared.value, keyAt: valueSize.end, valueAt, end: next });
+    const entry = readEntry(bytes, next, limit);
+    if (entry === undefined || entry.shared > keyLength) return false;
+    keyLength = entry.shared + entry.valueAt - entry.keyAt;
+    next = entry.end;
+    visit(entry);
   }
   return true;
+}
+
+function readEntry(bytes: Buffer, at: number, limit: number): Entry | undefined {
+  const shared = readVarint(bytes, at, limit);
+  const rest = shared && readVarint(bytes, shared.end, limit);
+  const valueSize = rest && readVarint(bytes, rest.end, limit);
+  if (shared === undefined || rest === undefined || valueSize === undefined) return undefined;
+  const valueAt = valueSize.end + rest.value;
+  const end = valueAt + valueSize.value;
+  return end > limit ? undefined : { shared: shared.value, keyAt: valueSize.end, valueAt, end };
 }
 
 /**

@@ -1,9 +1,10 @@
 /** The sweeps and the large store of damage.test.ts. Source: PROTOCOL P8, P18. */
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { openLevel } from "#services/storage/leveldb/open";
+import { SeededRandom } from "#simulation/random";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
-import { flipByte, walFile } from "#test/support/damage";
+import { flipByte, putBack, walFile } from "#test/support/damage";
 import { sized } from "#test/support/short-run";
 import {
   compact,
@@ -138,11 +139,51 @@ describe("a damaged directory", () => {
       const { distrusted } = await store.open();
       const values = keys.map((key) => shown(store.read("demo", key)));
       expect(values, `byte ${at}`).toEqual(keys.map((key) => `=${valueOf(key)}`));
-      // Only the loss of the table's index block or footer can take the checkpoint with it.
-      if (at < original.length - 400) expect(distrusted, `byte ${at}`).toEqual(new Map());
+      expect(distrusted, `byte ${at}`).toEqual(new Map());
       noticed += events.length > 0 ? 1 : 0;
       await store.close();
     }
     expect(noticed).toBeGreaterThan(5);
   });
+});
+
+it.each(["closed", "killed"])("a flipped byte of a %s store changes no value, and hides no key", async (stop) => {
+  const [random, expected, copy] = [new SeededRandom(`flips ${stop}`), new Map<string, string>(), `${root}/copy`];
+  const store = make(dir, { checkpointBytes: 200_000, largeValueBytes: 200 });
+  await store.open();
+  await store.persist(makeBatch({ records: { "demo/n1": makeRecord(1) } }));
+  for (let turn = 1; turn <= 101; turn += 1) {
+    if (turn === 100) await store.checkpoint();
+    const [gone, ...written] = new Set(Array.from({ length: 12 }, () => `k${random.below(400)}`));
+    const objects = written.map((key) => makeObject(key, `${key} ${turn}`.padEnd(random.pick([10, 300])), 1, turn));
+    await store.persist(makeBatch({ objects: objects.map((one) => ["demo", one]), removed: [["demo", gone!]] }));
+    for (const { key, value } of objects) expected.set(key, `=${Buffer.from(value!).toString()}`);
+    expected.set(gone!, "absent");
+  }
+  // The release waits for the background work, so that no file changes during the copy.
+  await store.release("unused", false);
+  putBack(dir, `${root}/killed`);
+  await store.close();
+  putBack(dir, `${root}/closed`);
+  const paths = readdirSync(`${root}/${stop}`, { recursive: true, encoding: "utf8" }).filter((name) => {
+    const found = statSync(`${root}/${stop}/${name}`);
+    return found.isFile() && found.size > 0 && !/LOG|owner/.test(name);
+  });
+  paths.sort();
+  for (let flip = 0; flip < sized(30, 1000); flip += 1) {
+    putBack(`${root}/${stop}`, copy);
+    const path = `${copy}/${paths[flip % paths.length]}`;
+    const at = random.below(readFileSync(path).findLastIndex((byte) => byte !== 0) + 1);
+    flipByte(path, at, random.below(8));
+    const again = make(copy);
+    const { distrusted } = await again.open();
+    const differences = [...expected].flatMap(([key, value]) => {
+      const found = shown(again.read("demo", key));
+      return found === value ? [] : [found];
+    });
+    await again.close();
+    // Only a frame after the last checkpoint can take the knowledge of its keys with it.
+    if (distrusted.size > 0) expect([stop, path]).toEqual(["killed", walFile(`${root}/${stop}`).replace(stop, "copy")]);
+    else expect([[], ["damaged"]], `byte ${at} of ${path}`).toContainEqual(differences);
+  }
 });

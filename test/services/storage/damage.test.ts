@@ -9,7 +9,6 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
-  statSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -18,10 +17,8 @@ import { readFrames } from "#services/storage/log/frame";
 import { contentHash } from "#services/storage/objects/content-hash";
 import { checkpointName } from "#services/storage/snapshot/checkpoint";
 import { shardKey } from "#services/storage/snapshot/stripes";
-import { SeededRandom } from "#simulation/random";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
 import { flipByte, flipIn, flipIndex, logFile, putBack, tableFile, walFile, withObjects } from "#test/support/damage";
-import { sized } from "#test/support/short-run";
 import {
   compact,
   dir,
@@ -139,7 +136,7 @@ describe("a damaged directory", () => {
 
     it("replays the turns of its newest table, if that cannot be read", async () => {
       const tables = readdirSync(`${dir}/objects`).filter((name) => name.endsWith(".ldb"));
-      flipByte(`${dir}/objects/${tables.toSorted().at(-1)}`, -1);
+      truncateSync(`${dir}/objects/${tables.toSorted().at(-1)}`, 10);
       expect(await look()).toMatchObject({ reason: undefined, whole: true });
       expect(events.map(({ type }) => type)).toContain("salvaged");
     });
@@ -281,45 +278,4 @@ describe("a damaged directory", () => {
     await again.close();
     expect((await look()).reason).toBeUndefined();
   });
-});
-
-it.each(["closed", "killed"])("a flipped byte of a %s store changes no value, and hides no key", async (stop) => {
-  const [random, expected, copy] = [new SeededRandom(`flips ${stop}`), new Map<string, string>(), `${root}/copy`];
-  const store = make(dir, { checkpointBytes: 200_000, largeValueBytes: 200 });
-  await store.open();
-  await store.persist(makeBatch({ records: { "demo/n1": makeRecord(1) } }));
-  for (let turn = 1; turn <= 101; turn += 1) {
-    if (turn === 100) await store.checkpoint();
-    const [gone, ...written] = new Set(Array.from({ length: 12 }, () => `k${random.below(400)}`));
-    const objects = written.map((key) => makeObject(key, `${key} ${turn}`.padEnd(random.pick([10, 300])), 1, turn));
-    await store.persist(makeBatch({ objects: objects.map((one) => ["demo", one]), removed: [["demo", gone!]] }));
-    for (const { key, value } of objects) expected.set(key, `=${Buffer.from(value!).toString()}`);
-    expected.set(gone!, "absent");
-  }
-  // The release waits for the background work, so that no file changes during the copy.
-  await store.release("unused", false);
-  putBack(dir, `${root}/killed`);
-  await store.close();
-  putBack(dir, `${root}/closed`);
-  const paths = readdirSync(`${root}/${stop}`, { recursive: true, encoding: "utf8" }).filter((name) => {
-    const found = statSync(`${root}/${stop}/${name}`);
-    return found.isFile() && found.size > 0 && !/LOG|owner/.test(name);
-  });
-  paths.sort();
-  for (let flip = 0; flip < sized(30, 1000); flip += 1) {
-    putBack(`${root}/${stop}`, copy);
-    const path = `${copy}/${paths[flip % paths.length]}`;
-    const at = random.below(readFileSync(path).findLastIndex((byte) => byte !== 0) + 1);
-    flipByte(path, at, random.below(8));
-    const again = make(copy);
-    const { distrusted } = await again.open();
-    const differences = [...expected].flatMap(([key, value]) => {
-      const found = shown(again.read("demo", key));
-      return found === value ? [] : [found];
-    });
-    await again.close();
-    // Only a frame after the last checkpoint can take the knowledge of its keys with it.
-    if (distrusted.size > 0) expect([stop, path]).toEqual(["killed", walFile(`${root}/${stop}`).replace(stop, "copy")]);
-    else expect([[], ["damaged"]], `byte ${at} of ${path}`).toContainEqual(differences);
-  }
 });

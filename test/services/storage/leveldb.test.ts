@@ -135,6 +135,24 @@ describe("damage", () => {
     }
   });
 
+  it("of the index or the footer costs no entry, and a truncation only the blocks that it reaches", async () => {
+    await fill(300, true);
+    const original = readFileSync(named(".ldb")[0] ?? "");
+    const entriesIn = (bytes: Buffer) => [...readTable(bytes).entries()].map((entry) => JSON.stringify(entry));
+    const all = entriesIn(original);
+    for (const back of [1, 44, 60]) {
+      const bytes = Buffer.from(original);
+      bytes[bytes.length - back]! ^= 1;
+      expect([readTable(bytes).isReadable, entriesIn(bytes)]).toEqual([false, all]);
+    }
+    const kept = entriesIn(original.subarray(0, original.length / 2));
+    expect(kept).toEqual(all.slice(0, kept.length));
+    expect(kept.length).toBeGreaterThan(all.length / 2 - 45);
+    const twice = Buffer.from(original.subarray(0, -1));
+    twice[50]! ^= 1;
+    expect(entriesIn(twice)).toEqual([]);
+  });
+
   it("costs the keys of its block, no others, and never the process", async () => {
     await fill(3000, true);
     const [path = ""] = named(".ldb");

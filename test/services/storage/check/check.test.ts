@@ -151,7 +151,8 @@ describe("the check of a directory", () => {
   const lost = ["turns damage"];
 
   it.each<[string, "dir" | "killed", (dir: string) => unknown, string[]]>([
-    ["a table", "dir", async (dir) => flipByte(await tableFile(dir), -60), ["table damage", ...lost]],
+    ["the index of a table", "dir", async (dir) => flipByte(await tableFile(dir), -60), ["table damage"]],
+    ["an empty table", "dir", async (dir) => writeFileSync(await tableFile(dir), ""), ["table damage", ...lost]],
     [
       "a missing table",
       "dir",
