@@ -80,14 +80,17 @@ it("a compaction moves a few live values out of many files, and brings back no k
 });
 
 it.each([
-  ["a changed byte", (file: string) => flipByte(file, readFileSync(file).indexOf("second")), ["b"]],
-  ["a file that is cut off", (file: string) => truncateSync(file, 79_999), ["b"]],
-  ["a missing file", (file: string) => rmSync(file), ["a", "b"]],
-])("%s is found by the scrub, and by `quorate verify`", async (_, damage, keys) => {
+  ["a changed byte", (file: string) => flipByte(file, readFileSync(file).indexOf("second")), ["b"], []],
+  ["a file that is cut off", (file: string) => truncateSync(file, 79_999), ["b"], ["is truncated to 79999 bytes"]],
+  ["a missing file", (file: string) => rmSync(file), ["a", "b"], ["is missing"]],
+])("%s is found by the scrub, and by `quorate verify`", async (_, damage, keys, ofFile) => {
   await Promise.all([put("a", "first"), put("b", "second")]);
   await store.close();
   damage(join(dir, "log", "000001.wal"));
-  expect((await checkStore(dir)).findings).toHaveLength(keys.length);
+  expect((await checkStore(dir)).findings).toMatchObject([
+    ...ofFile.map((what) => ({ part: "log", what })),
+    ...keys.map(() => ({ part: "object" })),
+  ]);
   const watcher = { damaged: vi.fn<() => void>(), failed: vi.fn<() => void>() };
   expect([(await open(watcher)).distrusted.size, get("b")]).toEqual([0, "damaged"]);
   await store.scrub();
