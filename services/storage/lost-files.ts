@@ -12,7 +12,7 @@ const pagesPerPause = 64;
 
 export interface LostFile {
   readonly path: string;
-  /** Describes the loss, as a predicate of the file. */
+  /** The text that follows the path in a message, such as "is missing". */
   readonly what: string;
   readonly ensembles: ReadonlySet<EnsembleName>;
 }
@@ -46,7 +46,7 @@ export async function findLostFiles({ ensembles, db }: Contents, log: Log): Prom
     }
     for (const last of lastLarge.values()) candidates.push(last);
   }
-  // Large values have the order of their records. So the last one comes first, and a whole file takes one read.
+  // Large values have the order of their records. They are checked from the last one, so an intact file takes one read.
   const settled = new Set<number>();
   for (const { index, row, place } of candidates.sort((one, other) => other.place.offset - one.place.offset)) {
     if (settled.has(place.file)) continue;
