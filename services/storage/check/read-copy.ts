@@ -14,13 +14,14 @@ import type { Database } from "../database/database.ts";
 import type { Files } from "../disk/files.ts";
 import { LevelDatabase } from "../database/abstract-level-adapter.ts";
 import { classifyOpenError, openLevel, salvageInto } from "../leveldb/open.ts";
+import { describeMissingLog } from "../leveldb/salvage.ts";
 import { lockForReading } from "../lock/directory-lock.ts";
 import { nodeFiles } from "../disk/node-files.ts";
 import { orUndo, runAll } from "../../runtime/run-all.ts";
 
 export interface ReadCopy {
   readonly db: Database;
-  /** Set if LevelDB refused to open the store although its tables verify. `db` then holds the salvaged records. */
+  /** Set if LevelDB cannot open the whole store although its tables verify. `db` then holds the salvaged records. */
   readonly refused: string | undefined;
 }
 
@@ -56,6 +57,8 @@ export async function openReadCopy(files: Files, path: string, scratch: string, 
   const [copy, saved] = [join(scratch, "objects"), join(scratch, "saved")];
   const salvaged = async (): Promise<Database> => new LevelDatabase(await salvageInto(files, path, saved), saved);
   if (isDamaged) return { db: await salvaged(), refused: undefined };
+  const missing = await describeMissingLog(files, path);
+  if (missing !== undefined) return { db: await salvaged(), refused: missing };
   await mkdir(copy);
   for (const name of await files.list(path)) {
     const [from, to] = [`${path}/${name}`, join(copy, name)];

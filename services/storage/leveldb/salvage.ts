@@ -1,7 +1,7 @@
 /** Verifies the files of a closed LevelDB directory, and salvages the valid records of a damaged one. */
 import type { Files, ReadBuffer } from "../disk/files.ts";
 import { checkLog, hasDamagedBatch, type LogReport, readLog, unreachableWrites } from "./log-file.ts";
-import { liveTables } from "./manifest-file.ts";
+import { liveLog, liveTables } from "./manifest-file.ts";
 import { readTable, type LevelEntry } from "./table-file.ts";
 
 const tableName = /^\d{6,}\.(ldb|sst)$/;
@@ -48,7 +48,7 @@ export async function describeTableDamage(
   isCancelled?: () => boolean,
 ): Promise<string | undefined> {
   const damages: string[] = [];
-  // A damaged manifest or a missing table needs no check here, because LevelDB refuses to open such a store.
+  // A missing table needs no check here, because LevelDB refuses to open such a store.
   for await (const table of checkTables(files, dir)) {
     for (const what of table.damages) damages.push(`${table.name}: ${what}`);
     if (isCancelled?.() === true) break;
@@ -69,7 +69,7 @@ export interface Damage {
 }
 
 /**
- * Checks the tables and logs of a store. A torn end of a log does not count as damage.
+ * Checks the manifest, tables and logs of a store. A torn end of a log does not count as damage.
  * @param isCommit whether a key is written only by `Storage.persist`. A damaged log header counts only if a write of such a key follows it.
  */
 export async function findDamage(
@@ -78,6 +78,8 @@ export async function findDamage(
   isCommit: (key: Buffer) => boolean,
   checksTables = true,
 ): Promise<Damage | undefined> {
+  const missing = await describeMissingLog(files, dir);
+  if (missing !== undefined) return { what: missing, isBlockDamage: false };
   let what = checksTables ? await describeTableDamage(files, dir) : undefined;
   if (what !== undefined)
     for await (const { isReadable } of checkTables(files, dir)) if (!isReadable) return { what, isBlockDamage: false };
@@ -93,10 +95,26 @@ export async function findDamage(
 
 /** Returns the file numbers of the live tables in `dir`, or undefined if CURRENT or the manifest cannot be read. */
 export async function readLiveTables(files: Files, dir: string): Promise<Set<number> | undefined> {
+  const manifest = await readManifest(files, dir);
+  return manifest === undefined ? undefined : liveTables(manifest);
+}
+
+/**
+ * Describes the log that the manifest names, if it is missing. LevelDB makes a log's directory entry durable before it names the log, and deletes
+ * the log only after a later record is durable. So either the log or the end of the manifest is lost. LevelDB notices neither: it would open the
+ * store without those writes, and delete the tables that hold them.
+ */
+export async function describeMissingLog(files: Files, dir: string): Promise<string | undefined> {
+  const log = liveLog((await readManifest(files, dir)) ?? new Uint8Array(0));
+  const name = `${String(log).padStart(6, "0")}.log`;
+  if (log === 0 || (await files.list(dir)).includes(name)) return undefined;
+  return `the manifest is incomplete, or ${name} is missing`;
+}
+
+async function readManifest(files: Files, dir: string): Promise<Uint8Array | undefined> {
   const current = Buffer.from((await files.read(`${dir}/CURRENT`)) ?? []).toString();
   const name = /^(MANIFEST-\d{6,})\n$/.exec(current)?.[1];
-  const manifest = name === undefined ? undefined : await files.read(`${dir}/${name}`);
-  return manifest === undefined ? undefined : liveTables(manifest);
+  return name === undefined ? undefined : files.read(`${dir}/${name}`);
 }
 
 /**
