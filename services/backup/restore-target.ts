@@ -214,7 +214,7 @@ export class RestoreTargets {
       "ENSEMBLE_EXISTS",
       `the ${kind} ${store} exists, and holds ${showText(describeKey(key))}: no data was written. ` +
         (this.#options.mayContinue ? "It has no unfinished restore of this file to continue. " : "") +
-        `A restore needs an ensemble without entries, counters and held locks. Choose another name with ${job.wording.as}, or empty it and stop its clients`,
+        `A restore needs an ensemble without entries, counters and held locks. Choose another name with ${job.wording.as}, leave it out with ${job.wording.only}, or empty it and stop its clients`,
     );
   }
 
