@@ -15,7 +15,7 @@ const maxShown = 40;
 
 const details = `
 It reads everything and changes nothing: promises in all copies, tables, the log against the checkpoint and the
-high-water mark, trees, and every object against its entry. A directory that a node uses is refused (LOCKED).
+high-water mark, trees, every object against its entry, and the ring. A directory that a node uses is refused (LOCKED).
 
 Examples:
   quorate verify .quorate/nodes/n1
@@ -37,7 +37,10 @@ export function addVerifyCommand(program: Command, terminal: Terminal): void {
 async function verify(dir: string, options: VerifyFlags, terminal: Terminal): Promise<void> {
   const { describeNonStore, isStore } = await import("#services/storage/check/store-check");
   if (!(await isStore(dir))) throw new UsageError(await describeNonStore(dir));
-  const report = await check(dir, terminal);
+  const { checkRing } = await import("#services/ring/ring-dump");
+  const store = await check(dir, terminal);
+  const ring = await checkRing(dir);
+  const report = { ...store, sound: store.sound && ring.length === 0, findings: [...store.findings, ...ring] };
   terminal.out(options.json === true ? `${toJson(report)}\n` : show(report));
   if (report.sound) return;
   const count = damages(report).length;
@@ -47,7 +50,7 @@ async function verify(dir: string, options: VerifyFlags, terminal: Terminal): Pr
     `${dir} is damaged (${count} ${count === 1 ? "finding" : "findings"}): ${
       isRefused
         ? "put back the newest facts.a and facts.b, or remove the node from the cluster and let it join again with an empty directory"
-        : "start the node, which fetches what it has lost from the other replicas. Without another replica, restore those keys from a backup"
+        : "start the node, which fetches what it has lost from the other replicas. Without another replica, restore any lost keys from a backup"
     }`,
   );
 }

@@ -2,12 +2,14 @@
 import { decodeRingKey } from "#machines/protocol/ring/ring-key";
 import type { RingEntry } from "#machines/protocol/ring/ring-transfer";
 import { lossMark, type VnodePosition } from "#machines/protocol/ring/vnode-store";
+import type { Finding } from "../storage/check/findings.ts";
 import { openReadCopy, openTempDirectory } from "../storage/check/read-copy.ts";
 import { isStore } from "../storage/check/store-check.ts";
 import { eachRecord } from "../storage/database/database.ts";
-import { checkTables } from "../storage/leveldb/salvage.ts";
+import { findDamage } from "../storage/leveldb/salvage.ts";
 import { nodeFiles } from "../storage/disk/node-files.ts";
 import { decodeEntry, parseVnodeKey, vnodeKey } from "./store/vnode-codec.ts";
+import { decodeTurn, describeLostTurns, turnKey } from "./store/vnode-turns.ts";
 import { defaultReplicas, filledMark, hashedMark } from "./replica/layout.ts";
 
 export type RingDumpItem = RingEntry | { readonly damaged: string } | { readonly lacks: string };
@@ -27,17 +29,25 @@ export async function hasRingEntries(dir: string): Promise<boolean> {
   return false;
 }
 
+/** Returns the damage that a dump of the ring would meet. */
+export async function checkRing(dir: string): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for await (const item of readRingEntries(dir))
+    if ("damaged" in item) findings.push({ part: "ring", severity: "damage", where: "ring", what: item.damaged });
+  return findings;
+}
+
 /** A key may occur more than once. @throws QuorateError LOCKED if a node uses the directory. */
 export async function* readRingEntries(dir: string): AsyncGenerator<RingDumpItem> {
   const path = `${dir}/ring`;
   if (!(await isStore(dir)) || (await nodeFiles.list(path)).length === 0) return;
   const temp = await openTempDirectory(dir);
   try {
-    let isDamaged = false;
-    for await (const { damages } of checkTables(nodeFiles, path)) isDamaged ||= damages.length > 0;
-    const { db, refused } = await openReadCopy(nodeFiles, path, temp.dir, isDamaged);
+    const damage = await findDamage(nodeFiles, path, () => true);
+    const { db, refused } = await openReadCopy(nodeFiles, path, temp.dir, damage !== undefined);
     try {
-      if (isDamaged || refused !== undefined) yield { damaged: `a part of ${path}` };
+      const cause = damage?.what ?? refused ?? (await describeLostTurns(nodeFiles, path, decodeTurn(db.get(turnKey))));
+      if (cause !== undefined) yield { damaged: `a part of ${path} (${cause})` };
       for await (const [at, bytes] of eachRecord(db, { gte: Buffer.alloc(1), lt: Buffer.alloc(3, 0xff) })) {
         const found = decodeEntry(at, bytes);
         const position = parseVnodeKey(at);

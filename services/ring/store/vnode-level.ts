@@ -21,11 +21,13 @@ import { FolderSync } from "../../storage/leveldb/folder-sync.ts";
 import { type AnyLevel, compactInSlices } from "../../storage/leveldb/sliced-compaction.ts";
 import { DirectoryLock } from "../../storage/lock/directory-lock.ts";
 import type { Release } from "../../storage/lock/host-lock.ts";
+import { HighWater } from "../../storage/log/high-water.ts";
 import { orUndo, runAll } from "../../runtime/run-all.ts";
 import { type DiskSpace, diskBytesOf } from "../../storage/space/disk-space.ts";
 import { compactionLimitsFor, levelSizesFor } from "../../storage/space/sizes.ts";
 import { decodeEntry, encodeEntry, parseVnodeKey, vnodeKey } from "./vnode-codec.ts";
 import { PendingWrites } from "./vnode-pending.ts";
+import { decodeTurn, describeLostTurns, encodeTurn, highWaterPath, markOf, turnKey } from "./vnode-turns.ts";
 
 export interface LevelVnodeOptions {
   readonly dir: string;
@@ -34,7 +36,7 @@ export interface LevelVnodeOptions {
   readonly lock?: DirectoryLock | undefined;
   /** The gauge of the file system, which the store tells about its writes. */
   readonly space?: DiskSpace | undefined;
-  /** Called with a description when a damaged store was replaced. */
+  /** Called with a description when the store may have lost entries. */
   readonly onLost: (what: string) => void;
 }
 
@@ -45,6 +47,8 @@ export class LevelVnodeStore implements VnodeStore {
   readonly #folder: FolderSync;
   #release: Release | undefined;
   #db: Db | undefined;
+  #highWater: HighWater | undefined;
+  #turn = 0;
   #tail: Promise<void> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
   /** False if nothing was persisted since `reclaim` freed all that it could. */
@@ -67,6 +71,7 @@ export class LevelVnodeStore implements VnodeStore {
   async #openLocked(): Promise<Db> {
     this.#pending.clear();
     this.#failure = undefined;
+    this.#highWater = undefined;
     this.#tail = Promise.resolve();
     const { dir, files, space, onLost } = this.#options;
     const isKnown = (await files.list(dir)).length > 0;
@@ -76,13 +81,20 @@ export class LevelVnodeStore implements VnodeStore {
       // Each open renames `CURRENT` without a sync. The parent is synced too, because a start may have crashed right
       // after it created `dir`.
       await Promise.all([this.#folder.sync(), files.syncDirectory(dirname(dir))]);
-      if (lost === undefined) return;
-      await this.#write(db, [{ ...lossMark, entry: markEntry }]);
-      await clearDamageMarker(files, dir);
+      this.#turn = decodeTurn(db.getSync(turnKey));
+      const loss =
+        lost === undefined
+          ? await describeLostTurns(files, dir, this.#turn)
+          : `${lost}; what was there is in ${dir}.damaged`;
+      if (loss !== undefined) {
+        await this.#write(db, [{ ...lossMark, entry: markEntry }]);
+        onLost(`the vnodes in ${dir} hold only what could be saved: ${loss}`);
+        await clearDamageMarker(files, dir);
+      }
+      // The high-water mark may fall only now that the loss is recorded. If a later write of it fails, it only detects less.
+      this.#highWater = await HighWater.open(files, highWaterPath(dir), markOf(this.#turn), () => undefined);
     };
     await orUndo(prepare, () => db.close());
-    if (lost !== undefined)
-      onLost(`the vnodes hold only what could be saved: ${lost}; what was there is in ${dir}.damaged`);
     return db;
   }
 
@@ -144,8 +156,14 @@ export class LevelVnodeStore implements VnodeStore {
     const db = this.#db;
     if (db === undefined) return;
     this.#db = undefined;
-    const release = this.#release;
-    await runAll([() => this.#tail, () => this.#reclaiming, () => db.close(), async () => release?.()]);
+    const [release, highWater] = [this.#release, this.#highWater];
+    await runAll([
+      () => this.#tail,
+      () => this.#reclaiming,
+      () => db.close(),
+      async () => highWater?.close(),
+      async () => release?.(),
+    ]);
   }
 
   async #write(db: Db, writes: readonly VnodeWrite[]): Promise<void> {
@@ -157,9 +175,12 @@ export class LevelVnodeStore implements VnodeStore {
         if (entry === null) batch.del(at);
         else batch.put(at, encodeEntry(at, entry));
       }
+      this.#turn += 1;
+      batch.put(turnKey, encodeTurn(this.#turn));
       // Each batch is synced. In LevelDB 1.20, a synced write does not cover unsynced batches in an earlier log file.
       await batch.write({ sync: true });
       await this.#folder.afterBatch();
+      this.#highWater?.write(markOf(this.#turn));
     } catch (error) {
       // The disk's content is unknown, so all writes fail until the store is reopened.
       this.#failure = { error };

@@ -1,7 +1,7 @@
 /** The result types of the offline check of a node's store. */
 
 /** The parts of a store that a finding can refer to, in the order in which they are checked. */
-export const parts = ["promises", "high-water", "manifest", "table", "log", "turns", "tree", "object"] as const;
+export const parts = ["promises", "high-water", "manifest", "table", "log", "turns", "tree", "object", "ring"] as const;
 export type StorePart = (typeof parts)[number];
 
 export interface Finding {
