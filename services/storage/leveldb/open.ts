@@ -249,7 +249,6 @@ async function refuseIfLocked(path: string, owner: () => Promise<string>): Promi
   const db = new (await loadLevel())<Buffer, Buffer>(path, { createIfMissing: false, errorIfExists: true });
   try {
     await db.open();
-    await db.close();
   } catch (error) {
     if (classifyOpenError(error).locked) throw await lockedError(path, error, owner);
   }

@@ -35,6 +35,13 @@ describe("a walk", () => {
     expect(await stepsOf(walkOf(rig, { files: new Set([2, 9]) }))).toEqual(["b/k found"]);
   });
 
+  it("reads the distant parts of a file in order, also if the file has a high number", async () => {
+    const rig = await writerRig();
+    for (let file = 0; file < 70; file++) await rig.put(many(3, "1")).then(rig.endFile);
+    for (const key of ["k2", "k1", "k0"]) await rig.put({ [key]: "v".repeat(2 ** 17) });
+    expect((await stepsOf(walkOf(rig))).join()).toBe("a/k2 found,a/k1 found,a/k0 found");
+  });
+
   it("takes steps of about 256 KiB, and leaves out rows that have left its files meanwhile", async () => {
     const rig = await writerRig();
     await rig.put(many(6, "v".repeat(2 ** 17))).then(rig.endFile);

@@ -112,6 +112,16 @@ describe("a real file", () => {
     expect(await nodeFiles.read(`${path}.none`, buffer)).toBeUndefined();
   });
 
+  it("is closed before a read or a directory's sync ends, so a failed close is their error", async () => {
+    const dir = tempDir();
+    fs.writeFileSync(`${dir}/f`, "a");
+    intercept<[number, (error: Error) => void]>("close", (real, descriptor, done) =>
+      real(descriptor, () => done(errorWith("EDQUOT"))),
+    );
+    await expect(nodeFiles.read(`${dir}/f`, { bytes: new Uint8Array(0) })).rejects.toThrow("EDQUOT");
+    await expect(nodeFiles.syncDirectory(dir)).rejects.toThrow("EDQUOT");
+  });
+
   it("passes on errors other than a missing file, and takes EIO for a damaged value", async () => {
     const dir = tempDir();
     for (const buffer of [undefined, { bytes: new Uint8Array(0) }])

@@ -48,7 +48,7 @@ async function oldStore(objects: StoredObject[], lowWater = 0) {
       return item.kind === "object" ? item.object.key : `damaged ${item.entry.key}`;
     });
   };
-  const copy = async (problem?: string) => {
+  const copy = async (problem?: string, manager = Buffer.alloc(0)) => {
     const target = new StoreRig();
     await target.open();
     const peers = new Map(
@@ -60,7 +60,7 @@ async function oldStore(objects: StoredObject[], lowWater = 0) {
       db,
       chainReport: chain,
       problem,
-      metadata: { cluster: "c1", node: "n1", peers, manager: Buffer.alloc(0) },
+      metadata: { cluster: "c1", node: "n1", peers, manager },
     };
     const persist = vi.spyOn(target.store, "persist");
     const copied = await copyStore(source, target.store, 77, (event) => target.events.push(event));
@@ -156,6 +156,13 @@ describe("a copy", () => {
       undefined,
       [],
     ]);
+  });
+
+  it("has the manager's state, with the directory's identity", async () => {
+    const { copy } = await oldStore([object]);
+    const { target } = await copy(undefined, Buffer.from('{"instance":"i","phase":"member","state":{"a":1}}'));
+    const stored: unknown = JSON.parse(String(Buffer.from(target.store.manager() ?? Buffer.from("{}"))));
+    expect(stored).toMatchObject({ instance: "i", manager: { phase: "member", state: { a: 1 } } });
   });
 
   it.each([

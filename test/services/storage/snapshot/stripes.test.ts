@@ -1,5 +1,6 @@
 /** A stripe survives any fault of one of its five records, and never gives other bytes than it got. */
 import { describe, expect, it } from "vitest";
+import { checkpointName, findDamagedChunks } from "#services/storage/snapshot/checkpoint";
 import { ChunkPacker, unpackChunk } from "#services/storage/snapshot/chunks";
 import { isIntactStripe, putStripe, readStripe } from "#services/storage/snapshot/stripes";
 import { entryOf, indexOf, keyOf } from "../index/indexes.ts";
@@ -17,6 +18,12 @@ async function written(content: Buffer, under = name) {
   await batch.write();
   return { db, records: memory.records };
 }
+
+it("a check of the stored index names a checkpoint that is beyond repair", async () => {
+  const { db, records } = await written(contentOf(50), checkpointName);
+  for (const key of shardsOf(checkpointName).slice(0, 2)) records.delete(key);
+  expect(await findDamagedChunks(db)).toEqual(["the checkpoint"]);
+});
 
 describe("a stripe", () => {
   it.each([0, 1, 4, 5, 20, 21, 1000])("of %i bytes comes back, also without any one shard", async (length) => {
