@@ -52,6 +52,7 @@ export async function* walkLog(contents: Contents, walk: Walk): AsyncGenerator<W
       yield await readStep(contents, walk, step);
       [step, bytes] = [[], 0];
     }
+    // The deletion only frees memory, because the walk of a large store takes long.
     windows.delete(window);
   }
   if (step.length > 0) yield await readStep(contents, walk, step);

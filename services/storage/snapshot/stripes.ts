@@ -36,6 +36,7 @@ function encodeStripe(name: Buffer, content: Uint8Array): [key: Buffer, record: 
   bytes.writeUInt32BE(content.length, 4);
   bytes.set(content, headBytes);
   words[dataShards * shardWords - 1] = words[0] as number;
+  // The parity is the last shard, so nothing lies behind it: a typed array ignores a write past its end.
   for (let shard = 0; shard < dataShards; shard++)
     for (let from = shard * shardWords, to = dataShards * shardWords; to < words.length; from++, to++)
       words[to] = (words[to] as number) ^ (words[from] as number);

@@ -16,7 +16,7 @@ async function upkeepRig(checkpointBytes = 1, space?: DiskSpace) {
       await rig.write({ objects: objects.map(({ ensemble, object }) => [ensemble, object]) });
       told.push(`moved ${objects.map(({ object }) => object.key).join()}`);
     },
-    damaged: (ensemble) => told.push(`damaged ${ensemble}`),
+    damaged: (ensemble, keys) => told.push(`damaged ${ensemble}: ${keys.join()}`),
     failed: (error) => told.push(`failed: ${String(error)}`),
   });
   /** Fills a log file with these live values and with garbage. */
@@ -82,7 +82,11 @@ describe("a compaction", () => {
       const { addFile, run, memory, log, put, read, writer } = await upkeepRig();
       await addFile({ bad, good: large }, 9000);
       spoilText(memory, bad);
-      expect([await run(), await run(), log.numbers]).toEqual([["moved good", "checkpoint", "damaged a"], [], [1, 2]]);
+      expect([await run(), await run(), log.numbers]).toEqual([
+        ["moved good", "checkpoint", "damaged a: bad"],
+        [],
+        [1, 2],
+      ]);
       expect(read("bad")).toBe("damaged");
       await put({ bad: "repaired" }).then(() => writer.checkpoint());
       expect(log.numbers).toEqual([2]);
@@ -91,9 +95,9 @@ describe("a compaction", () => {
 
   it("moves no object whose checksum fits, but whose content hash does not", async () => {
     const { addFile, run, write } = await upkeepRig();
-    await write({ objects: [["a", { ...makeObject("k", "value"), value: new Uint8Array(0) }]] });
+    await write({ objects: ["k", "l"].map((key) => ["a", { ...makeObject(key, "value"), value: new Uint8Array(0) }]) });
     await addFile({}, 9000);
-    expect(await run()).toEqual(["checkpoint", "damaged a"]);
+    expect(await run()).toEqual(["checkpoint", "damaged a: k,l"]);
   });
 
   it("does not undo a write or a removal that comes while it reads", async () => {

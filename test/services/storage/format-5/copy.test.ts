@@ -1,4 +1,5 @@
 /** Copies stores of format 5 that are made by hand. test/releases/migration.test.ts has those that the releases wrote. */
+import { setImmediate } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { QuorateError } from "#common/errors";
 import type { StoredObject } from "#machines/protocol/consensus/object";
@@ -7,7 +8,7 @@ import { encodeRecord } from "#services/storage/database/records";
 import { copyObjects } from "#services/storage/format-5/copy";
 import { openOldStore } from "#services/storage/format-5/old-store";
 import { hashOfSegment } from "#services/storage/format-5/segments";
-import { encodeStartFrame, NewFrame, type ReadFrame } from "#services/storage/log/frame";
+import { encodeStartFrame, NewFrame, type ReadFrame, readFrames } from "#services/storage/log/frame";
 import { objectKeyOf } from "#services/storage/objects/object-codec";
 import { Sum } from "#services/storage/tree/hashes";
 import { segmentOf } from "#services/storage/tree/shape";
@@ -52,6 +53,7 @@ async function oldStore(objects: StoredObject[], tree = {}) {
       return old.readTail(replay);
     };
     const written: NewFrame[] = [];
+    let writing = 0;
     const contents = new Contents(
       db,
       ({ file, offset, length }) => written[file]?.head.subarray(offset, offset + length),
@@ -62,6 +64,9 @@ async function oldStore(objects: StoredObject[], tree = {}) {
       {
         contents,
         write: async (batch) => {
+          expect(writing++, "unfinished writes").toBe(0);
+          await setImmediate();
+          writing -= 1;
           written.push(new NewFrame(batch, { file: written.length, offset: 0 }, Infinity));
           contents.apply(written.at(-1)!);
         },
@@ -83,6 +88,7 @@ type Old = Awaited<ReturnType<typeof oldStore>>;
 
 const [k, gone] = [makeObject("k", "now", 2, 3), makeObject("gone", null)];
 const [older, newer] = [makeObject("k", "older", 2, 2), makeObject("k", "newer", 2, 4)];
+const small = times(2001, (n) => makeObject(`k${n}`, "")).sort((a, b) => (a.key < b.key ? -1 : 1));
 const whole = { values: { k: "=now", gone: null }, damaged: [], problem: undefined };
 const withoutK = { values: { k: "damaged", gone: null }, damaged: ["k"], problem: undefined };
 
@@ -142,8 +148,15 @@ describe("the records", () => {
     expect(await copy()).toMatchObject(whole);
   });
 
+  it("are all known as damaged if only the segments of their ensemble are left", async () => {
+    const old = await oldStore(small);
+    old.remove(...small.map(({ key }) => names.object(key)));
+    expect(await old.copy()).toMatchObject({ damaged: { length: 2001 }, batches: [2000, 1], problem: undefined });
+    old.remove("k");
+    expect((await old.copy()).damaged, "without a checkpoint").toHaveLength(2001);
+  });
+
   it("are written in batches of 2,000 objects or 4 MiB", async () => {
-    const small = times(2001, (n) => makeObject(`k${n}`, "")).sort((a, b) => (a.key < b.key ? -1 : 1));
     expect(await (await oldStore(small)).copy()).toMatchObject({ batches: [2000, 1], problem: undefined });
     const big = await oldStore(times(3, (n) => makeObject(`k${n}`, "v".repeat(2 ** 21 - 2))));
     expect((await big.copy()).batches).toEqual([2, 1]);
@@ -175,6 +188,20 @@ describe("the tail", () => {
     const { copy } = await oldStore([first]);
     const { values, problem } = await copy(putting(second, [first, second]), { ...putting(k, [k]), dropped });
     expect([values, problem]).toEqual([{ k: "=now" }, undefined]);
+  });
+
+  it("has the dropped segments of a frame that release 0.3.0 has encoded", () => {
+    const frame =
+      "UUxPR+8LxxCADeR6QBgAAAAAAAAAAAAtAAAAAPApH/EAAAAAAAAAAANvAWEAARFwAQAAAARvAWFrAwAAAANvAWEAAAAAAAAAAAAAAAAAAAAA";
+    expect([...readFrames(1, Buffer.from(frame, "base64"))]).toMatchObject([
+      { dropped: [{ ensemble: "a", segment: 70_000 }], removed: [{ ensemble: "a", key: "k" }] },
+    ]);
+  });
+
+  it("is written in batches too", async () => {
+    const objects = small.map((object) => ({ ensemble: "a", object }));
+    const frame = { objects, records: small.map(recordOf), sums: new Map([["a", sumOf(small)]]) };
+    expect(await (await oldStore([])).copy(frame)).toMatchObject({ batches: [2000, 1], problem: undefined });
   });
 
   it("must end at the sum of its last frame", async () => {
