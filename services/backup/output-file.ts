@@ -54,7 +54,8 @@ export async function writeOutput<T>(path: string, produce: (write: WriteText) =
 }
 
 /** The files of a node, relative to its data directory. Other files there may be earlier backups. */
-const storeFile = /^(owner(\.lock)?|facts\.[ab]|high-water|closed|\w+\/\d+\.(wal|vlog)|(objects|ring|backend)\/.+)$/;
+const storeFile =
+  /^(owner(\.lock)?|facts\.[ab]|(ring\.)?high-water|closed|\w+\/\d+\.(wal|vlog)|(objects|ring|backend)\/.+)$/;
 
 /** @throws QuorateError CONFIG if replacing the file at this real path would damage a node's data directory. */
 function unlessInStore(path: string): string {

@@ -40,7 +40,12 @@ export async function checkRing(dir: string): Promise<Finding[]> {
 /** A key may occur more than once. @throws QuorateError LOCKED if a node uses the directory. */
 export async function* readRingEntries(dir: string): AsyncGenerator<RingDumpItem> {
   const path = `${dir}/ring`;
-  if (!(await isStore(dir)) || (await nodeFiles.list(path)).length === 0) return;
+  if (!(await isStore(dir))) return;
+  if ((await nodeFiles.list(path)).length === 0) {
+    if ((await describeLostTurns(nodeFiles, path, 0)) !== undefined)
+      yield { damaged: `${path} (its files are missing)` };
+    return;
+  }
   const temp = await openTempDirectory(dir);
   try {
     const damage = await findDamage(nodeFiles, path, () => true);

@@ -18,7 +18,8 @@ export function decodeTurn(record: Buffer | undefined): number {
   return found.kind === "found" ? found.entry.stamp.count : 0;
 }
 
-export const highWaterPath = (dir: string): string => `${dir}/high-water`;
+/** The mark lies beside the store's folder, so that it also reveals a removed folder or an older copy. */
+export const highWaterPath = (dir: string): string => `${dir}.high-water`;
 
 export const markOf = (turn: number): Mark => ({ turn, chain: 0, generation: 0 });
 

@@ -17,20 +17,25 @@ function create(name: string): string {
 
 const replace = (path: string) => writeOutput(path, (write) => write("new"));
 
-it.each(["log/000002.wal", "facts.a", "high-water", "objects/CURRENT", "ring/000005.ldb", "backend/a/data.mdb"])(
-  "refuses to replace %s, also through a link",
-  async (name) => {
-    create("ring/n1/facts.b");
-    const [path, link] = [create(`ring/n1/${name}`), join(root, name.replaceAll("/", "-"))];
-    symlinkSync(path, link);
-    for (const out of [path, link])
-      await expect(replace(out)).rejects.toMatchObject({
-        code: "CONFIG",
-        message: expect.stringContaining("data directory"),
-      });
-    expect(readFileSync(path, "utf8")).toBe("old");
-  },
-);
+it.each([
+  "log/000002.wal",
+  "facts.a",
+  "high-water",
+  "ring.high-water",
+  "objects/CURRENT",
+  "ring/000005.ldb",
+  "backend/a/data.mdb",
+])("refuses to replace %s, also through a link", async (name) => {
+  create("ring/n1/facts.b");
+  const [path, link] = [create(`ring/n1/${name}`), join(root, name.replaceAll("/", "-"))];
+  symlinkSync(path, link);
+  for (const out of [path, link])
+    await expect(replace(out)).rejects.toMatchObject({
+      code: "CONFIG",
+      message: expect.stringContaining("data directory"),
+    });
+  expect(readFileSync(path, "utf8")).toBe("old");
+});
 
 it.each(["n2/last.backup", "n2/log/export.csv", "other/objects/CURRENT"])("replaces %s", async (name) => {
   create("n2/facts.a");

@@ -38,6 +38,7 @@ async function killedNode() {
   await storage.open();
   await storage.close();
   await start(dir, "old");
+  putBack(`${dir}/ring`, `${dir}/ring.older`);
   await start(dir, "aaaa", "bbbb", "cccc");
   putBack(`${dir}/killed`, `${dir}/ring`);
   return dir;
@@ -50,6 +51,8 @@ it.each<[string, (ring: string) => void]>([
   ["a flipped bit in an earlier batch", (ring) => flipText(logOf(ring), "bbbb!")],
   ["a deleted log", (ring) => rmSync(logOf(ring))],
   ["a flipped bit in a table", (ring) => flipText(named(ring, /\.ldb$/), "old!")],
+  ["a removed folder", (ring) => rmSync(ring, { recursive: true })],
+  ["an older copy of the folder", (ring) => putBack(`${ring}.older`, ring)],
   ["an emptied manifest", (ring) => truncateSync(named(ring, /MANIFEST/))],
 ])("reports %s once, and marks the store for a refill", async (_, damage) => {
   const dir = await killedNode();
@@ -64,8 +67,8 @@ it.each<[string, (ring: string) => void]>([
 it.each<[string, (ring: string) => void]>([
   ["a kill", () => undefined],
   ["a torn batch", (ring) => appendFileSync(logOf(ring), Buffer.of(1, 2, 3, 4, 99, 0, 1, 5))],
-  ["a missing high-water mark", (ring) => rmSync(`${ring}/high-water`, { force: true })],
-  ["a damaged high-water mark", (ring) => writeFileSync(`${ring}/high-water`, Buffer.alloc(540, 0xff))],
+  ["a missing high-water mark", (ring) => rmSync(`${ring}.high-water`)],
+  ["a damaged high-water mark", (ring) => writeFileSync(`${ring}.high-water`, Buffer.alloc(540, 0xff))],
 ])("takes %s for no loss", async (_, change) => {
   const dir = await killedNode();
   change(`${dir}/ring`);

@@ -72,7 +72,7 @@ describe("vnodes on disk", () => {
       await next.open();
       expect(next.read(3, "k")).toMatchObject({ kind: "found", entry: { stamp: write.entry.stamp } });
       expect(lost[0]).toContain("only what could be saved");
-      expect((await readdir(dir)).sort()).toEqual(["owner", "owner.lock", "ring", "ring.damaged"]);
+      expect((await readdir(dir)).sort()).toEqual(["owner", "owner.lock", "ring", "ring.damaged", "ring.high-water"]);
       await next.close();
     } finally {
       await rm(dir, { recursive: true });
@@ -145,7 +145,7 @@ describe("vnodes on disk", () => {
     }
     const next = level(dir);
     await next.open();
-    // LevelDB drops a damaged end of its log without a word: absent is what a ring replica may say.
+    // LevelDB drops a damaged end of its log. damage.test.ts checks the report of that loss.
     expect(next.read(3, "k").kind).not.toBe("found");
     await next.close();
     await rm(dir, { recursive: true });
