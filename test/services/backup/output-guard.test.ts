@@ -27,7 +27,7 @@ it.each([
   "backend/a/data.mdb",
 ])("refuses to replace %s, also through a link", async (name) => {
   create("ring/n1/facts.b");
-  const [path, link] = [create(`ring/n1/${name}`), join(root, name.replaceAll("/", "-"))];
+  const [path, link] = [create(`ring/n1/${name}`), join(root, `link-${name.replaceAll("/", "-")}`)];
   symlinkSync(path, link);
   for (const out of [path, link])
     await expect(replace(out)).rejects.toMatchObject({
