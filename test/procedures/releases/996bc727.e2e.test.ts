@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { durable } from "#api/actors";
+import { eventually } from "#test/support/cluster";
 import { thisBuild } from "../support/builds.ts";
 import { firstStart } from "../support/first-start.ts";
 import { commandsOf, operations, upgrading } from "../support/pages.ts";
@@ -52,7 +53,12 @@ async function expectRolledBack(site: Site, id: string): Promise<void> {
     await doors.waitFor(id, ({ value }) => value === "open", { timeoutMs: 120_000 });
     stop.abort();
     await working;
-    expect((await client.status()).ensembles["orders"]?.placed).toBe(true);
+    // Only the leader reports `placed`, so a status lacks it during a change of leader.
+    const led = await eventually("the leader of orders reports its placement", async () => {
+      const { orders } = (await client.status()).ensembles;
+      return orders?.placed === undefined ? undefined : orders;
+    });
+    expect(led.placed).toBe(true);
   });
 }
 
