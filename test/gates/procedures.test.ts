@@ -51,6 +51,9 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     Upgrading: { reference: "It leads from each release to its section." },
     "Until finalize": { reference: "It lists the features that an upgrade holds back." },
     "While releases are mixed": { reference: "It lists what old nodes and clients lack." },
+    "From 0.4.0": {
+      reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
+    },
     "From 0.3.0": {
       reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
     },

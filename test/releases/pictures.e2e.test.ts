@@ -15,21 +15,24 @@ function check(out: string, flags: readonly string[], before = "", after = ""): 
 }
 
 describe.each([[[]], [["--overview"]], [["--format", "mermaid"]]])("draw --check %j", (flags) => {
-  it.each(["f145fb24", "996bc727"])("accepts a picture of %s until a state or an event changes", async (release) => {
-    const out = join(fixtures, "files", release, "pictures");
-    const err = expect.stringContaining(release === "f145fb24" ? "only their names were compared" : out);
-    expect(await check(out, flags)).toMatchObject({ code: 0, err });
-    const changes = [
-      ["broken", "dead"],
-      ['onDone: "off"', 'onDone: "broken"'],
-    ];
-    if (flags[0] !== "--overview") changes.push(["poll:", "ask:"], ["turn <on>", "start"]);
-    for (const change of changes)
-      expect(await check(out, flags, ...change)).toMatchObject({
-        code: 1,
-        err: expect.stringContaining("out of date"),
-      });
-  });
+  it.each(["f145fb24", "996bc727", "19643699"])(
+    "accepts a picture of %s until a state or an event changes",
+    async (release) => {
+      const out = join(fixtures, "files", release, "pictures");
+      const err = expect.stringContaining(release === "f145fb24" ? "only their names were compared" : out);
+      expect(await check(out, flags)).toMatchObject({ code: 0, err });
+      const changes = [
+        ["broken", "dead"],
+        ['onDone: "off"', 'onDone: "broken"'],
+      ];
+      if (flags[0] !== "--overview") changes.push(["poll:", "ask:"], ["turn <on>", "start"]);
+      for (const change of changes)
+        expect(await check(out, flags, ...change)).toMatchObject({
+          code: 1,
+          err: expect.stringContaining("out of date"),
+        });
+    },
+  );
 
   it("notices a changed action in a picture of this version", async () => {
     const { dir } = installed();

@@ -30,17 +30,16 @@ describe.skipIf(findNatsServer() === undefined)("the program", () => {
     await run(command);
   });
 
-  it("of 996bc727 runs", async () => {
-    const { run } = await programOf("996bc727");
-    for (const phase of ["begin", "resume"]) await run(phase);
-  });
+  describe.each(["996bc727", "19643699"])("of %s", (release) => {
+    it("runs", async () => {
+      const { run } = await programOf(release);
+      for (const phase of ["begin", "resume"]) await run(phase);
+    });
 
-  it.each(["resume", "restore"])(
-    "of 996bc727 can %s the keyspace, the actors and the gateway's state of that release",
-    async (phase) => {
-      const { dir, run } = await programOf("996bc727");
-      cpSync(join(fixtures, "996bc727/shop"), join(dir, "shop"), { recursive: true });
+    it.each(["resume", "restore"])("can %s the keyspace and the actors that this release has stored", async (phase) => {
+      const { dir, run } = await programOf(release);
+      cpSync(join(fixtures, release, "shop"), join(dir, "shop"), { recursive: true });
       await run(phase);
-    },
-  );
+    });
+  });
 });

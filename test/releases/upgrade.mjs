@@ -6,23 +6,12 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { cacheDirOf } from "#cli/up/debian-packages";
+import { commitOf, releases } from "./commits.mjs";
 
-const releases = ["5ade1a5", "b3d3653", "f145fb24", "996bc727"];
 const tests = ["test/procedures/releases", "test/acceptance/upgrade.e2e.test.ts"];
 const root = join(import.meta.dirname, "../..");
 const folder = resolve(process.env.QUORATE_RELEASES || join(cacheDirOf(process.env), "releases"));
 const run = (command, args, options) => execFileSync(command, args, { cwd: root, stdio: "inherit", ...options });
-
-function commitOf(name) {
-  try {
-    return run("git", ["rev-parse", "--verify", "--quiet", `${name}^{commit}`], {
-      stdio: "pipe",
-      encoding: "utf8",
-    }).trim();
-  } catch {
-    throw new Error(`this clone has no commit ${name}; if it is shallow, run "git fetch --unshallow"`);
-  }
-}
 
 /** A build gets its name only when it is complete, so an interrupted one is never used. */
 function build(release) {

@@ -13,13 +13,14 @@ export interface ReleasedCharts {
 
 /** The newest release comes first. */
 export async function releasedCharts(): Promise<readonly ReleasedCharts[]> {
-  const files = {
-    "996bc727": await import("./996bc727.json", { with: { type: "json" } }),
-    f145fb24: await import("./f145fb24.json", { with: { type: "json" } }),
-    b3d3653: await import("./b3d3653.json", { with: { type: "json" } }),
-    "5ade1a5": await import("./5ade1a5.json", { with: { type: "json" } }),
-  };
-  return Object.entries(files).map(([release, file]) => ({
+  const files = [
+    ["19643699", await import("./19643699.json", { with: { type: "json" } })],
+    ["996bc727", await import("./996bc727.json", { with: { type: "json" } })],
+    ["f145fb24", await import("./f145fb24.json", { with: { type: "json" } })],
+    ["b3d3653", await import("./b3d3653.json", { with: { type: "json" } })],
+    ["5ade1a5", await import("./5ade1a5.json", { with: { type: "json" } })],
+  ] as const;
+  return files.map(([release, file]) => ({
     release,
     machines: file.default as Definitions["machines"],
   }));

@@ -54,5 +54,5 @@ export const ownVersions: Versions = {
     "transactions",
     "value-log",
   ],
-  release: "0.4.0",
+  release: "0.5.0",
 };
