@@ -129,7 +129,7 @@ async function converse(
         out: print,
         err: note,
         stdin: "shell",
-        ask: editor && askIn(editor),
+        ask: editor && (async (question) => (isClosed ? "" : askIn(editor, question))),
       };
       const exitCode = await run(args, inner, shared);
       // Two failures print no code: a mistyped command, and `cluster health` with a problem.
@@ -143,9 +143,13 @@ async function converse(
     },
   });
   const editor: Interface | undefined = input.isTerminal ? openEditor(session, options, input) : undefined;
+  // Ctrl-D closes the editor at once, while the lines before it still run. Node.js 24 throws if it is used after that.
+  let isClosed = false;
+  editor?.once("close", () => (isClosed = true));
   const prompt = { count: 1, text: (): string => (session.isOpen ? "... " : `(${cluster})${prompt.count}> `) };
   const failures: ErrorCode[] = [];
   const ask = (): void => {
+    if (isClosed) return;
     editor?.setPrompt(prompt.text());
     editor?.prompt();
   };
@@ -199,15 +203,14 @@ function withLine(line: number, text: string): string {
   return text.startsWith('{"error":') ? `{"line":${line},${text.slice(1)}` : `line ${line}: ${text}`;
 }
 
-function askIn(editor: Interface): (question: string) => Promise<string> {
-  return (question) =>
-    new Promise((resolve) => {
-      const end = (answer = ""): void => {
-        editor.off("close", end);
-        resolve(answer);
-      };
-      editor.once("close", end).question(question, end);
-    });
+function askIn(editor: Interface, question: string): Promise<string> {
+  return new Promise((resolve) => {
+    const end = (answer = ""): void => {
+      editor.off("close", end);
+      resolve(answer);
+    };
+    editor.once("close", end).question(question, end);
+  });
 }
 
 /** The line is masked as a whole first, because a configuration may contain spaces. */
