@@ -14,12 +14,28 @@ const zoneName = String.raw`(?: ?(?:GMT|UTC?|(?<zoneName>Z|${[...namedZones.keys
 /** Go and JavaScript print the name of the zone after its offset. */
 const zone = String.raw`${zoneName}(?: ?${offset}(?: [a-z]{3,5})?)?(?: \([^()]*\))?`;
 const thenTime = String.raw`(?:(?:T|,? )${time}${zone}|Z| GMT| UTC?)?`;
-/** The orders of ISO 8601, of RFC 2822, of `Date.prototype.toString`, and of C's `asctime`. */
+const yearDigits = String.raw`(?<year>\d{4}|\d\d)`;
+const dayDigits = String.raw`(?<day>\d\d?)`;
+const gap = "[-/., ]{1,3}";
+/** A day of up to 12 could be the month, unless both are the same. */
+const monthFirst = String.raw`0?(?<month>[1-9]|1[0-2])${gap}(?<day>1[3-9]|[23]\d|0?\k<month>(?=${gap}\d{4}))`;
+/** The orders of ISO 8601, of RFC 2822, of `Date.prototype.toString`, and of the United States. */
+const days = [
+  String.raw`(?<year>\d{4}|[+-]\d{6})(?:[-/](?<month>\d\d?))?`,
+  String.raw`(?<year>\d{4}|[+-]\d{6})${gap}(?<month>\d\d?|[a-z]{3,9})${gap}${dayDigits}\.?`,
+  String.raw`(?<year>\d{4})${gap}${monthName}`,
+  `${dayDigits}(?:${gap})?${monthName}(?:${gap})?${yearDigits}`,
+  `${monthName}(?:${gap})?${dayDigits}${gap}${yearDigits}`,
+  String.raw`${monthName}${gap}(?<year>\d{4})`,
+  `${monthFirst}${gap}${yearDigits}`,
+];
+/** The time follows the day, precedes it, or stands before the year as in C's `asctime`. */
 const formats = [
-  String.raw`(?<year>\d{4}|[+-]\d{6})(?:[-/](?<month>\d\d?)(?:[-/](?<day>\d\d?))?)?${thenTime}`,
-  String.raw`${weekday}(?<day>\d\d?)[ -]${monthName},?[ -](?<year>\d{4})${thenTime}`,
-  String.raw`${weekday}${monthName} (?<day>\d\d?),? (?<year>\d{4})${thenTime}`,
-  String.raw`${weekday}${monthName} (?<day>\d\d?) ${time}${zone} (?<year>\d{4})`,
+  ...days.map((day) => `${weekday}${day}${thenTime}`),
+  ...days.slice(1).map((day) => `${time}${zone},? ${weekday}${day}`),
+  String.raw`${weekday}${monthName} ${dayDigits} ${time}${zone} (?<year>\d{4})`,
+  String.raw`${weekday}${dayDigits} ${monthName} ${time}${zone} (?<year>\d{4})`,
+  String.raw`${weekday}${monthName} ${dayDigits} ${time} (?<year>\d{4})${zone}`,
 ].map((format) => new RegExp(`^${format}$`, "i"));
 
 type Parts = Readonly<Record<string, string | undefined>>;
@@ -37,13 +53,18 @@ export function dateOf(given: string, warn: (text: string) => void): Date | unde
   if (parts === undefined) return undefined;
   const { year = "", month = "1", day = "1", minute = "00", second = "00", fraction = "" } = parts;
   const monthNumber = Number(month) || months.findIndex((name) => name.startsWith(month.toLowerCase())) + 1;
-  const isoDay = `${year}-${twoDigits(monthNumber)}-${twoDigits(Number(day))}`;
+  const isoDay = `${withCentury(year)}-${twoDigits(monthNumber)}-${twoDigits(Number(day))}`;
   if (new Date(`${isoDay}T00:00:00Z`).getUTCDate() !== Number(day)) return undefined;
   const isoTime = `${twoDigits(hourIn(parts))}:${minute}:${second}.${fraction.slice(0, 3).padEnd(3, "0")}`;
   const date = new Date(`${isoDay}T${isoTime}${offsetIn(parts)}`);
   if (Number.isNaN(date.getTime())) return undefined;
   if (/[1-9]/.test(fraction.slice(3))) warn(cutDateWarning);
   return date;
+}
+
+/** RFC 2822 and `Date.parse` agree that a year of two digits lies between 1950 and 2049. */
+function withCentury(year: string): string {
+  return year.length === 2 ? `${Number(year) < 50 ? "20" : "19"}${year}` : year;
 }
 
 /** Returns the hour from 0 to 24, or NaN for one such as "13 PM". */

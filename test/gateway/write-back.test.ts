@@ -110,6 +110,12 @@ it.each([
   "Sat Feb 28 17:00:00 PDT 2026",
   "01-Mar-2026 UTC",
   " 2026-03-01T00:00:00,000Z ",
+  "2/28/2026, 4:00:00\u202FPM PST",
+  "March 2026",
+  "Sunday, 01-Mar-26 00:00:00 GMT",
+  "Sun Mar 1 01:00:00 2026 +0100",
+  "Sun 1 Mar 00:00:00 UTC 2026",
+  "19:00 EST Feb 28, 2026",
 ])("the date %s does not depend on the gateway's zone", async (text) => {
   vi.stubEnv("TZ", "Asia/Tokyo");
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -118,6 +124,33 @@ it.each([
 });
 
 it.each([
+  "12/31/2026",
+  "12-31-2026",
+  "12.31.2026",
+  "12/31/26",
+  "1/13/99",
+  "03/3/2026",
+  "12/12/2026",
+  "Thu 12/31/2026",
+  "2026.12.31",
+  "2026. 12. 31.",
+  "2026-Dec-31",
+  "Dec-31-2026",
+  "Dec 31,2026",
+  "31/Dec/2026",
+  "31. December 2026",
+  "31DEC2026",
+])("the unambiguous date %s is the day that `Date.parse` gives, as in release 0.3.0", async (text) => {
+  await putDate(text);
+  expect((await store.get("d"))?.value).toEqual(new Date(Date.parse(`${text} 00:00 UTC`)));
+});
+
+it.each([
+  "2/30/2026",
+  "1/11/2026",
+  "3/3/26",
+  "order 2026",
+  "2026.5",
   "order 7",
   "7",
   "2026-02-30T00:00:00Z",
