@@ -1,5 +1,5 @@
 /** The time source of test clusters. It stays real, even while the test framework replaces the global timers and `Date`. */
-import { randomBytes } from "node:crypto";
+import { pbkdf2 } from "node:crypto";
 import { performance } from "node:perf_hooks";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { QuorateError } from "#common/errors";
@@ -24,7 +24,8 @@ export async function checkRealTimers(): Promise<void> {
   let hasFired = false;
   const timer = realClock.setTimer(() => realClock.defer(() => (hasFired = true)), probeMs);
   for (let turn = 0; turn < maxProbeTurns; turn += 1) {
-    await new Promise((resolve) => randomBytes(1, resolve));
+    // Deno answers `randomBytes` without a turn, but every runtime derives a key in its thread pool.
+    await new Promise((resolve) => pbkdf2("", "", 1, 1, "sha256", resolve));
     if (hasFired) return;
   }
   realClock.clearTimer(timer);

@@ -5,6 +5,7 @@ import { basename, isAbsolute, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import { locateInvalid } from "./locate-invalid.ts";
+import { otherRuntime } from "./other-runtimes.ts";
 import { unblocked } from "../side-effects/block.ts";
 
 /**
@@ -29,6 +30,8 @@ export function locateError(error: unknown, files: readonly string[], cwd: strin
     inText(stripVTControlCharacters(`${message}\n${stack}`)) ??
     locateImport(message, files, format);
   if (found !== undefined || !(error instanceof SyntaxError)) return found ?? "";
+  // Other runtimes may run the file in spite of `--check`.
+  if (otherRuntime !== undefined) return "";
   // Node.js attaches no place to the syntax error of an imported module, but its syntax check prints one.
   for (const file of files.filter((path) => /\.[cm]?js$/.test(path))) {
     const place = inText(unblocked(() => spawnSync(process.execPath, ["--check", file], { encoding: "utf8" })).stderr);

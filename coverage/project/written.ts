@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import type { Runner } from "../emit/imports.ts";
 import type { WrittenResult } from "../emit/report.ts";
+import { otherRuntime, type ReportedTest } from "./other-runtimes.ts";
 import { type Ended, execute } from "./runner-process.ts";
 import { packageOf, type RunnerSetup, setupOf } from "./runners.ts";
 
@@ -72,6 +73,11 @@ export async function runWritten(
     const ended = await execute(args, root, seconds, isBlocking);
     return ended.isLate === true ? late(path, runner, seconds) : resultOf(path, ended);
   };
+  if (runner === "node:test" && otherRuntime !== undefined) {
+    const ended = await execute([...otherRuntime.testArgs, file], root, seconds, isBlocking);
+    if (ended.isLate === true) return late(path, runner, seconds);
+    return outcomeOf(path, otherRuntime.testsIn(ended.output), ended);
+  }
   // The machine's module may keep a timer.
   if (runner === "node:test") return runTap(["--test", "--test-force-exit", "--test-reporter=tap", file]);
   const installed = packageOf(runner, root) ?? packageOf(runner, beside) ?? packageOf(runner, process.cwd());
@@ -148,7 +154,17 @@ async function runJest(
   return { ...failure(path, message), tests, failed };
 }
 
-/** Returns the line of Jest's output that names an error. */
+function outcomeOf(path: string, reported: readonly ReportedTest[], { code, output }: Ended): Outcome {
+  const failed = reported.flatMap((test, at) => (test.failure === undefined ? [] : [at]));
+  const tests = reported.length - failed.length;
+  if (code === 0 && tests > 0) return { path, passed: true, tests, message: "", config: "" };
+  const first = reported.find((test) => test.failure !== undefined);
+  if (first === undefined) return failure(path, explainFailure(output, code));
+  const cause = causeIn(first.failure ?? "").replace(/^\w*Error.*?: /, "");
+  return { ...failure(path, failedTest(first.title, cause, failed.length)), tests, failed };
+}
+
+/** Returns the line of a runner's output that names an error. */
 function causeIn(output: string): string {
   const text = stripVTControlCharacters(output);
   return (/^\s*(\w*Error\b.*: .*)$/m.exec(text) ?? /^\s*([^\s●].*)$/m.exec(text))?.[1] ?? "it named no cause";
