@@ -135,7 +135,7 @@ function serversOf(up: UpFile, data: string, named: ConnectionOptions["servers"]
   if (up.nats.url === null)
     throw new QuorateError(
       "CONFIG",
-      `the cluster on ${data} runs inside one process without NATS, so no other process can reach it; install nats-server (or name one with --nats) and start "quorate up" again`,
+      `the cluster on ${data} runs inside one process without NATS, so no other process can reach it; start "quorate up" again without --embedded`,
     );
   return named !== undefined && shareServer(named, up.nats.url) ? named : up.nats.url;
 }

@@ -91,6 +91,8 @@ async function fetchServer(home: string, progress: (text: string) => void): Prom
 
 export interface StartOptions {
   readonly bin: string;
+  /** The server's script, if `bin` is a JavaScript runtime. */
+  readonly script?: string;
   /** The port to listen on. The default and 0 choose a free one. */
   readonly port?: number;
   /** The address to listen on. The default is 127.0.0.1. */
@@ -163,7 +165,8 @@ export async function startNatsServer(options: StartOptions): Promise<NatsServer
 async function spawnServer(options: StartOptions, args: readonly string[]): Promise<ChildProcess> {
   const canDie = options.diesWithParent === true && (await canRun(setpriv));
   const before = canDie ? [setpriv, "--pdeathsig", "KILL", "--"] : [];
-  const [bin, ...all] = [...before, options.bin, ...args] as [string, ...string[]];
+  const script = options.script === undefined ? [] : [options.script];
+  const [bin, ...all] = [...before, options.bin, ...script, ...args] as [string, ...string[]];
   // The server gets its own process group, so that Ctrl-C in a terminal does not end it before the nodes.
   return spawn(bin, all, { stdio: ["ignore", "ignore", "pipe"], ...ownProcessGroup });
 }

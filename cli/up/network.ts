@@ -6,7 +6,7 @@ import { createServer } from "node:net";
 import { join, resolve } from "node:path";
 import type { ConnectionOptions } from "#services/types/public-types";
 import { MemoryNetwork } from "#transport/memory-bus";
-import { findNatsServer, startNatsServer } from "./nats-server.ts";
+import { findNatsServer, startNatsServer, type StartOptions } from "./nats-server.ts";
 import { installCommand, ownProcessGroup } from "./platform.ts";
 import { hasCredentials } from "#api/wiring/nats-options";
 import { type Environment, isInlineConfiguration, natsTarget, readConfiguration } from "#api/wiring/nats-target";
@@ -43,8 +43,7 @@ export async function chooseNetwork(
   env: Terminal["env"],
   reporter: UpReporter,
 ): Promise<UpNetwork> {
-  if (options.embedded === true)
-    return embedded(cluster, reporter, "as asked for: no other process can reach this cluster");
+  if (options.embedded === true) return embedded(cluster, reporter);
   const named = namedServers(options, env);
   if (named !== undefined) {
     const connection = { ...connectionOf(options), servers: named };
@@ -56,13 +55,14 @@ export async function chooseNetwork(
   if (options.config !== undefined)
     reporter.progress("warning: --config names no servers, so a local one is started, which takes no credentials");
   const bin = await findNatsServer({ env, progress: reporter.progress });
-  if (bin !== null) return ownServer(bin, cluster, env, reporter);
+  if (bin !== null) return ownServer({ bin }, cluster, env, reporter);
   reporter.progress(
-    "No nats-server was found, and none could be fetched. All nodes run inside this one process: the data are on disk, but " +
-      "other commands and programs cannot reach this cluster. Name a server with --nats URL, set NATS_SERVER_BIN, " +
-      `or install one: ${installCommand(process.platform)}`,
+    "No nats-server was found, and none could be fetched, so a small built-in one is started. It is only for trying " +
+      "Quorate on this machine, and has no users, TLS or JetStream. To use the real server, name one with --nats URL, " +
+      `set NATS_SERVER_BIN, or install it: ${installCommand(process.platform)}`,
   );
-  return embedded(cluster, reporter, "no nats-server: no other process can reach this cluster");
+  const script = join(import.meta.dirname, "builtin-nats/main.js");
+  return ownServer({ bin: process.execPath, script }, cluster, env, reporter);
 }
 
 /**
@@ -95,9 +95,9 @@ const unguarded = {
   close: async () => undefined,
 };
 
-function embedded(cluster: string, reporter: UpReporter, how: string): UpNetwork {
+function embedded(cluster: string, reporter: UpReporter): UpNetwork {
   const network = new MemoryNetwork({ cluster, defer: (deliver) => systemClock.defer(deliver) });
-  reporter.nats(null, undefined, how);
+  reporter.nats(null, undefined, "as asked for: no other process can reach this cluster");
   return { ...unguarded, url: null, makeBus: async (name, boot, _log, user) => network.bus(name, boot, user) };
 }
 
@@ -112,9 +112,14 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-async function ownServer(bin: string, cluster: string, env: Environment, reporter: UpReporter): Promise<UpNetwork> {
+async function ownServer(
+  program: Pick<StartOptions, "bin" | "script">,
+  cluster: string,
+  env: Environment,
+  reporter: UpReporter,
+): Promise<UpNetwork> {
   const isUsualFree = await isFree(usualPort);
-  const server = await startNatsServer({ bin, ...(isUsualFree && { port: usualPort }) });
+  const server = await startNatsServer({ ...program, ...(isUsualFree && { port: usualPort }) });
   let stopping = false;
   const guard = spawn(process.execPath, [join(import.meta.dirname, "nats-watchdog.js"), String(server.pid)], {
     ...ownProcessGroup,
@@ -129,7 +134,7 @@ async function ownServer(bin: string, cluster: string, env: Environment, reporte
   void server.ended.then((how) => {
     if (!stopping) reporter.natsEnded(how);
   });
-  reporter.nats(server.url, server.pid, bin);
+  reporter.nats(server.url, server.pid, program.script === undefined ? program.bin : "built in");
   return {
     url: server.url,
     pid: server.pid,

@@ -1,6 +1,6 @@
 /** `quorate up` starts a cluster on this machine, waits until it is ready, and stops its parts in reverse order. */
-import { rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { QuorateError } from "#common/errors";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
@@ -19,6 +19,7 @@ import {
   writeClusterFile,
   writeUpFile,
 } from "../input/up-file.ts";
+import { upDirectory } from "../input/target.ts";
 import { ownUpDirectory } from "./up-lock.ts";
 import { chooseNetwork, type UpNetwork } from "./network.ts";
 import { startNodes, type UpNodes } from "./nodes.ts";
@@ -69,6 +70,7 @@ interface UpContext {
 /** Starts the cluster. Each step registers its undo step, so an interrupted start is cleaned up like a complete one. */
 async function bringUp(options: UpOptions, around: UpContext): Promise<void> {
   const { directory, reporter, undo, stop } = around;
+  ignoreInGit(directory);
   if (options.fresh === true) removeData(directory);
   const plan = planCluster(directory, options);
   writeClusterFile(directory, plan);
@@ -117,9 +119,20 @@ function planCluster(directory: string, options: UpOptions): ClusterFile {
   return found;
 }
 
+const dataEntries = ["nodes", "logs", "cluster.json", "up.json"];
+
+/** A directory with other files, as with `--data .`, is left alone, because git would then ignore the user's work. */
+function ignoreInGit(directory: string): void {
+  const own = [...dataEntries, "up.lock", "shell-history"];
+  const names = readdirSync(directory);
+  if (names.includes(".gitignore")) return;
+  if (basename(directory) === upDirectory || names.every((name) => own.includes(name)))
+    writeFileSync(join(directory, ".gitignore"), "*\n", { mode: 0o600 });
+}
+
 /** Removes what `up` makes, and nothing else that may lie in the directory. */
 function removeData(directory: string): void {
-  for (const name of ["nodes", "logs", "cluster.json", "up.json"]) {
+  for (const name of dataEntries) {
     rmSync(join(directory, name), { recursive: true, force: true });
   }
 }

@@ -1,6 +1,6 @@
 /** `quorate up` as processes over a real nats-server. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -14,7 +14,7 @@ import { isFull, sized } from "#test/support/short-run";
 
 const command = join(import.meta.dirname, "../../dist/cli/main.js");
 const natsServer = await findNatsServer();
-const env = { ...process.env, NATS_URL: "" };
+let env: NodeJS.ProcessEnv;
 
 interface Ran {
   readonly code: number;
@@ -37,6 +37,7 @@ let extra: ChildProcess[];
 beforeEach(() => {
   if (!existsSync(command)) throw new Error(`${command} is missing: run "npm run build"`);
   directory = mkdtempSync(join(tmpdir(), "quorate-up-"));
+  env = { ...process.env, NATS_URL: "" };
   ups = [];
   extra = [];
 });
@@ -233,6 +234,27 @@ describe.skipIf(natsServer === null)("quorate up over NATS", () => {
 });
 
 describe("quorate up without NATS", () => {
+  it("starts the built-in server where no real one can be had, so that other processes reach the cluster", async () => {
+    const preload = join(import.meta.dirname, "../fixtures/platforms/without-nats.cjs");
+    env = { ...env, NATS_SERVER_BIN: "", NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
+    const up = startUp();
+    const { nats } = await untilReady(up);
+    expect(up.out).toMatch(/^nats +nats:\/\/127\.0\.0\.1:\d+ .* built in$/m);
+    expect(up.err).toMatch(/install it: .*nats-server/);
+    expect((await kv("put", "demo", "k", "7")).code).toBe(0);
+    expect(JSON.parse((await kv("get", "demo", "k")).out)).toMatchObject({ value: 7 });
+    expect(readFileSync(join(directory, ".gitignore"), "utf8")).toBe("*\n");
+    up.child.kill("SIGINT");
+    expect(await up.ended).toBe(0);
+    expect(isAlive(nats.pid!)).toBe(false);
+  });
+
+  it("does not hide a directory from git that has files of the user", async () => {
+    writeFileSync(join(directory, "service.js"), "");
+    await untilReady(startUp("--embedded", "--nodes", "1"));
+    expect(readdirSync(directory)).not.toContain(".gitignore");
+  });
+
   it("runs all nodes in one process with --embedded, and says that others cannot reach it", async () => {
     const up = startUp("--embedded");
     const file = await untilReady(up);
