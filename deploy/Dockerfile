@@ -11,7 +11,8 @@ RUN npm install --global --omit=dev /package/*.tgz && rm -r /package \
 USER node
 # Commands such as backup and restore write to /tmp, which this keeps writable under --read-only.
 VOLUME /data /tmp
-ENV QUORATE_DATA=/data QUORATE_METRICS=0.0.0.0:9464
+# The address [::] takes IPv6 and IPv4, or only IPv4 on a host without IPv6.
+ENV QUORATE_DATA=/data QUORATE_METRICS=[::]:9464
 EXPOSE 9464
 # It is process 1 itself, so that it gets the signal to stop.
 ENTRYPOINT ["quorate"]

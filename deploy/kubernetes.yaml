@@ -52,6 +52,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 1000
         fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -63,6 +64,9 @@ spec:
       containers:
         - name: node
           image: quorate
+          # For an image without a tag, the default is Always, which never uses one that was built or loaded locally.
+          # A machine keeps the image that it has, so give each new build a tag of its own.
+          imagePullPolicy: IfNotPresent
           env:
             - name: QUORATE_NAME
               valueFrom:

@@ -60,7 +60,8 @@ export async function serveHealth(
   });
   await new Promise<void>((resolve, reject) => {
     server.once("error", ({ message }) => reject(new QuorateError("CONFIG", `--metrics: ${message}`)));
-    server.listen(port, host, resolve);
+    // Without a host, Node.js listens on IPv6 and IPv4, or only on IPv4 where the system has no IPv6.
+    server.listen(port, host === "::" ? undefined : host, resolve);
   });
   return {
     started: (one) => void (node = one),

@@ -1,9 +1,10 @@
 /** `quorate node --metrics`: what it answers, with a real node. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { constants, networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { serveHealth } from "#cli/node/health";
+import { address } from "#cli/input/parse";
 import { connect, startNode } from "#api/quorate";
 import { eventually, freePort, putSurely } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
@@ -79,4 +80,19 @@ it("answers /live, /ready and /metrics", async () => {
     await nats.stop();
     rmSync(dataDir, { recursive: true, force: true });
   }
+});
+
+it.each(["with", "without"])("answers at the image's address on a host %s IPv6", async (kind) => {
+  const hasIpv6 = Object.values(networkInterfaces()).some((list) => list?.some((one) => one.address === "::1"));
+  // A kernel without IPv6 refuses the socket in this way.
+  if (kind === "without")
+    vi.spyOn(Reflect.get(process, "binding")("tcp_wrap").TCP.prototype, "bind6").mockReturnValue(
+      -constants.errno.EAFNOSUPPORT,
+    );
+  const image = readFileSync(new URL("../../deploy/Dockerfile", import.meta.url), "utf8");
+  const port = await freePort();
+  const health = await serveHealth("n1", { ...address(/QUORATE_METRICS=(\S+)/.exec(image)![1]!), port });
+  onTestFinished(() => health.close());
+  for (const host of kind === "with" && hasIpv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"])
+    expect((await fetch(`http://${host}:${port}/live`)).status).toBe(200);
 });

@@ -74,3 +74,9 @@ it.skipIf(systemdAnalyze === undefined)("systemd accepts the unit", () => {
   rmSync(runtime, { recursive: true });
   expect([status, stderr]).toEqual([0, ""]);
 });
+
+it("the manual lists the alerts of the rule file", () => {
+  const page = readFileSync(join(folder, "../docs/operations/MONITORING.md"), "utf8");
+  const rules = readFileSync(join(folder, "prometheus-alerts.yaml"), "utf8");
+  expect(page.match(/(?<=^\| `)Quorate\w+/gm) ?? []).toEqual(rules.match(/(?<=- alert: )\w+/g));
+});

@@ -1,0 +1,58 @@
+# The recommended alerts. Name this file under "rule_files" in prometheus.yml.
+# The nodes of one cluster must share the labels "job" and "namespace", of which the second may be absent.
+groups:
+  - name: quorate
+    rules:
+      # A target counts as a node if it has been one within a week, or if its job is named after Quorate.
+      - alert: QuorateNodeDown
+        expr: (up == 0 and on (job, instance) max_over_time(quorate_ready[1w])) or up{job=~".*quorate.*"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not run, or Prometheus does not reach it."
+      - alert: QuorateNodeNotReady
+        expr: quorate_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not serve. Its page /ready says why."
+      - alert: QuorateNoLeader
+        expr: sum by (job, namespace) (quorate_ensembles_leading) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No ensemble has a leader, so nothing is served."
+      - alert: QuorateDiskFilling
+        expr: predict_linear(quorate_disk_free_bytes[1h], 86400) < quorate_disk_reserve_bytes
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within a day."
+      - alert: QuorateReplicasMissing
+        expr: max by (job, namespace) (quorate_replicas_missing) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The cluster has not repaired itself. "quorate cluster plan" says why.'
+      - alert: QuorateMoveStalled
+        expr: increase(quorate_moves_stalled_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'A node cannot copy data. "quorate cluster health" names it.'
+      # The second part is for damage that a new target has found before its first scrape.
+      - alert: QuorateDiskDamage
+        expr: increase(quorate_damages_total[1h]) > 0 or (quorate_damages_total > 0 unless quorate_damages_total offset 1h)
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} returns wrong data."
+      - alert: QuorateForeignCluster
+        expr: increase(quorate_foreign_frames_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} gets messages of another cluster with the same name."
+      - alert: QuorateDiskSlow
+        expr: histogram_quantile(0.99, rate(quorate_disk_write_seconds_bucket[5m])) > 0.2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow, so writes and elections take longer."
