@@ -95,7 +95,7 @@ it("each release of docs/operations/UPGRADING.md is built and upgraded by npm ru
     const source = readPage(`test/procedures/releases/${release}.e2e.test.ts`);
     const tested = [...testedIn(source, operations), ...testedIn(source, upgrading)];
     expect(tested.filter((heading) => ["Upgrade", "From the first release"].includes(heading))).toHaveLength(1);
-    expect(readPage("test/releases/upgrade.mjs")).toContain(`"${release}"`);
+    expect(readPage("test/releases/commits.mjs")).toContain(`"${release}"`);
   }
   expect(readPage(".ci/run")).toMatch(/^without_skips npm run test:upgrade$/m);
 });

@@ -1,0 +1,58 @@
+/**
+ * `npm run test:previous [-- FOLDERS OR FILES]`: runs the previous release's own tests against the current code. A test
+ * that was edited along with a change can hide a break, but these come from git.
+ */
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { commitOf, releases } from "../commits.mjs";
+import { differences } from "./differences.mjs";
+import { complaintsAbout } from "./judge.mjs";
+import { publicTestsIn } from "./selection.mjs";
+
+const root = join(import.meta.dirname, "../../..");
+/** The tests run the examples of the manual, which are programs of that release too. */
+const ofTheRelease = ["test", "vitest.config.ts", "docs", "README.md"];
+const git = (...args) => execFileSync("git", args, { cwd: root, maxBuffer: Infinity });
+
+function assemble(tree, release) {
+  const files = git("ls-files", "-z", "--cached", "--others", "--exclude-standard").toString().split("\0");
+  for (const name of new Set(["dist", ...files.filter(Boolean).map((file) => file.split("/")[0])]))
+    if (!ofTheRelease.includes(name)) cpSync(join(root, name), join(tree, name), { recursive: true });
+  symlinkSync(join(root, "node_modules"), join(tree, "node_modules"), "junction");
+  execFileSync("tar", ["-xf", "-"], { cwd: tree, input: git("archive", commitOf(release), ...ofTheRelease) });
+}
+
+function select(tree, paths) {
+  const all = publicTestsIn(tree);
+  if (paths.length === 0) return all;
+  return paths.flatMap((path) => {
+    const found = all.filter((file) => file.startsWith(relative(root, resolve(path)).replaceAll("\\", "/")));
+    if (found.length === 0) throw new Error(`the release has no test of public entries or commands in ${path}`);
+    return found;
+  });
+}
+
+const tree = realpathSync(mkdtempSync(join(tmpdir(), "quorate-previous-")));
+try {
+  const options = { release: { type: "string", default: releases.at(-1) } };
+  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  assemble(tree, values.release);
+  const reporters = ["--reporter=default", `--reporter=${join(import.meta.dirname, "reporter.mjs")}`];
+  const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...select(tree, positionals)];
+  spawnSync(process.execPath, args, { cwd: tree, stdio: "inherit" });
+  if (!existsSync(join(tree, "results.json"))) throw new Error("vitest has ended without results");
+  const results = JSON.parse(readFileSync(join(tree, "results.json"), "utf8"));
+  const complaints = complaintsAbout(results, values.release === releases.at(-1) ? differences : []);
+  if (complaints.length > 0)
+    throw new Error(`mend these, or correct test/releases/previous/differences.mjs:\n${complaints.join("\n")}`);
+  const passed = results.filter(({ state }) => state === "passed").length;
+  console.log(`${passed} tests of ${values.release} pass, and ${results.length - passed} differ as listed`);
+} catch (error) {
+  console.error(`the tests of the previous release have failed: ${error.message}`);
+  process.exitCode = 1;
+} finally {
+  rmSync(tree, { recursive: true, force: true });
+}
