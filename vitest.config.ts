@@ -64,6 +64,7 @@ const releaseOnly = isFull
       "test/acceptance/membership.e2e.test.ts",
       "test/gateway/programs.e2e.test.ts",
       "test/planted/shrink.sim.test.ts",
+      "test/platforms/**",
     ];
 
 /** These files need builds of the earlier releases, which `npm run test:upgrade` provides. */
@@ -94,9 +95,9 @@ function project(test: InlineConfig, alias: Alias[] = []): UserWorkspaceConfig {
       // Modules are loaded and compiled once for all files of a worker.
       isolate: false,
       execArgv: shortRunFlags,
-      // With this variable Node.js parses all root certificates at each start, which triples its start-up time. No test
-      // needs them.
-      env: { NODE_EXTRA_CA_CERTS: "" },
+      // With this variable Node.js parses all root certificates at each start, which triples its start-up time. Only the
+      // installers of test/platforms need them.
+      env: { NODE_EXTRA_CA_CERTS: "", QUORATE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] ?? "" },
       restoreMocks: true,
       ...test,
       exclude: [...notNow, ...(test.exclude ?? [])],

@@ -104,7 +104,7 @@ async function build() {
   await vite("cli/build/testing.config.ts");
   await node("cli/build/merge-client.mjs");
   removePrivateDeclarations();
-  // npm sets this mode only when it links the command, and a link to this folder may exist already.
+  // Links that an earlier release's installation has made point to this file.
   chmodSync(join(root, "dist/cli/main.js"), 0o755);
 }
 

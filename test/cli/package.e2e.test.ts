@@ -1,6 +1,7 @@
 /** The built package as its consumers load it: by `require`, by a loader without ES modules such as Jest's, by TypeScript, and in a bundle. */
 import { execFile } from "node:child_process";
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -150,6 +151,15 @@ it("an installation from git builds the package, and the README's commands do no
   const { prepare, start, pretest } = manifest.scripts;
   expect([start, pretest].map((script: string) => script.split(" && ")[0])).toEqual([prepare, prepare]);
   expect(prepare).toMatch(/build\.mjs --if-changed$/);
+});
+
+it("the command of a package that was installed without its build says so", async () => {
+  for (const file of ["package.json", manifest.bin.quorate]) cpSync(join(root, file), join(project, "unbuilt", file));
+  await expect(node(join("unbuilt", manifest.bin.quorate), "up")).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^error: .*without its build.*npm pack.*\(CONFIG\)\n$/),
+  });
+  expect(await node(join(root, manifest.bin.quorate), "--version")).toBe(manifest.version);
 });
 
 it("leaves out the development tools, and no published module imports one", () => {

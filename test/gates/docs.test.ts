@@ -78,3 +78,8 @@ it("docs/reference/API.md names every entry of the package", () => {
   const page = read("docs/reference/API.md");
   expect(entries.filter((path) => !page.includes(`\`quorate${path.slice(1)}\``))).toEqual([]);
 });
+
+it.each(["README.md", "docs/operations/OPERATIONS.md"])("%s installs the tarball of this version", (page) => {
+  const { version } = JSON.parse(read("package.json")) as { version: string };
+  expect(new Set(read(page).match(/quorate-[\d.]+tgz/g))).toEqual(new Set([`quorate-${version}.tgz`]));
+});

@@ -5,12 +5,12 @@ import { join, posix } from "node:path";
 /** These tests judge the repository and its own tools, or need the builds of further releases. */
 const aboutTheProject =
   /^test\/(bench|fixtures|gates|generated|platforms|procedures\/releases|releases|simulation|support)\/|planted/;
-/** These tests call the public entries. They import internal modules to set a scene, or to do what a command does. */
-const alwaysPublic = /^test\/(actors|gateway)\//;
+/** These tests call public entries and commands, and import internal modules only to prepare or observe them. */
+const alwaysPublic = /^test\/(actors\/|gateway\/|(cli|coverage)\/.*\.e2e\.)/;
 /** These modules are the command itself, the public class of errors, and means to find or watch a process. */
 const harmless = ["#cli/program", "#common/errors", "#cli/up/nats-server", "#cli/input/process-identity"];
 /** A helper that imports one of these assembles the product from its parts, which no program can do. */
-const parts = /^#(simulation\/cluster|services\/(node|storage|runtime|client\/client)|machines\/\w+\/machine)/;
+const parts = /^#(simulation\/cluster|services\/(node|ring|storage|runtime|client\/client)|machines\/\w+\/machine)/;
 
 /** @param tree a directory with the release's `test/`, and with a package.json. */
 export function publicTestsIn(tree) {

@@ -1,0 +1,118 @@
+# The cases for "promtool test rules". In each, no alert fires at the first time, and exactly one at the second.
+rule_files: [../../deploy/prometheus-alerts.yaml]
+tests:
+  - name: NodeDown
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", instance="n1"}', values: 1x10 0x200 }
+      - { series: 'quorate_ready{job="pods", instance="n1"}', values: 1x10 stale }
+      - { series: 'up{job="pods", instance="another service"}', values: 0x210 }
+    promql_expr_test:
+      - expr: &firing count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+      - expr: *firing
+        eval_time: 200m
+        exp_samples: [{ labels: '{alertname="QuorateNodeDown"}', value: 1 }]
+  - name: NodeNotReady
+    interval: 1m
+    input_series:
+      - { series: 'quorate_ready{job="pods", instance="n1"}', values: 1x10 0x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+      - expr: *firing
+        eval_time: 17m
+        exp_samples: [{ labels: '{alertname="QuorateNodeNotReady"}', value: 1 }]
+  - name: NoLeader
+    interval: 1m
+    input_series:
+      - { series: 'quorate_ensembles_leading{job="pods", instance="n1"}', values: 2x10 0x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: *firing
+        eval_time: 13m
+        exp_samples: [{ labels: '{alertname="QuorateNoLeader"}', value: 1 }]
+  - name: DiskFilling
+    interval: 1m
+    input_series:
+      - { series: 'quorate_disk_free_bytes{job="pods", instance="n1"}', values: 9000x90 9000-20x200 }
+      - { series: 'quorate_disk_reserve_bytes{job="pods", instance="n1"}', values: 100x300 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 140m
+      - expr: *firing
+        eval_time: 200m
+        exp_samples: [{ labels: '{alertname="QuorateDiskFilling"}', value: 1 }]
+  - name: ReplicasMissing
+    interval: 1m
+    input_series:
+      - { series: 'quorate_replicas_missing{job="pods", instance="n1"}', values: 0x10 1x50 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 39m
+      - expr: *firing
+        eval_time: 42m
+        exp_samples: [{ labels: '{alertname="QuorateReplicasMissing"}', value: 1 }]
+  - name: MoveStalled
+    interval: 1m
+    input_series:
+      - { series: 'quorate_moves_stalled_total{job="pods", instance="n1"}', values: 0x10 1x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+      - expr: *firing
+        eval_time: 12m
+        exp_samples: [{ labels: '{alertname="QuorateMoveStalled"}', value: 1 }]
+  - name: DiskDamage
+    interval: 1m
+    input_series:
+      - { series: 'quorate_damages_total{job="pods", instance="n1"}', values: 0x70 1x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 70m
+      - expr: *firing
+        eval_time: 72m
+        exp_samples: [{ labels: '{alertname="QuorateDiskDamage"}', value: 1 }]
+  - name: ForeignCluster
+    interval: 1m
+    input_series:
+      - { series: 'quorate_foreign_frames_total{job="pods", instance="n1"}', values: 0x10 5+5x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+      - expr: *firing
+        eval_time: 12m
+        exp_samples: [{ labels: '{alertname="QuorateForeignCluster"}', value: 1 }]
+  - name: DiskSlow
+    interval: 1m
+    input_series:
+      - { series: 'quorate_disk_write_seconds_bucket{job="pods", instance="n1", le="0.1"}', values: 0+60x10 600x20 }
+      - { series: 'quorate_disk_write_seconds_bucket{job="pods", instance="n1", le="1"}', values: 0+60x31 }
+      - { series: 'quorate_disk_write_seconds_bucket{job="pods", instance="n1", le="+Inf"}', values: 0+60x31 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+      - expr: *firing
+        eval_time: 18m
+        exp_samples: [{ labels: '{alertname="QuorateDiskSlow"}', value: 1 }]
+  - name: a node that has never started
+    interval: 1m
+    input_series:
+      - { series: 'up{job="quorate", instance="n1"}', values: 0x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+      - expr: *firing
+        eval_time: 6m
+        exp_samples: [{ labels: '{alertname="QuorateNodeDown"}', value: 1 }]
+  - name: damage that a start has found
+    interval: 1m
+    input_series:
+      - { series: 'quorate_damages_total{job="pods", instance="n1"}', values: _x5 2x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+      - expr: *firing
+        eval_time: 7m
+        exp_samples: [{ labels: '{alertname="QuorateDiskDamage"}', value: 1 }]
