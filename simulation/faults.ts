@@ -66,6 +66,7 @@ export const applicationKinds = [
   "effectIsLate",
   "eventThrows",
   "deploy",
+  "lostCommits",
 ] as const;
 /**
  * A procedure is a fault of several steps, which wait for the cluster's state. Procedures run one at a time, so one may

@@ -19,6 +19,7 @@ export interface Violation {
     | "ring-returned"
     | "ring-convergence"
     | "locks"
+    | "counters"
     | "lists"
     | "watches"
     | "expiry"

@@ -8,6 +8,7 @@ import type { Nemesis } from "../nemesis.ts";
 import type { Schedule, Setup } from "../plan.ts";
 import { type SeededRandom, streamOf } from "../random.ts";
 import { KeyClients } from "./keys/clients.ts";
+import { Additions } from "./locks/additions.ts";
 import { Turns } from "./locks/turns.ts";
 
 /** A restore or a recovery, which takes acknowledged writes back by design. */
@@ -57,6 +58,8 @@ export class Stage {
   readonly keys: KeyClients;
   /** The checker of the lock for which clients and JSON callers compete. */
   readonly turns: Turns;
+  /** The checker of the counters to which clients and JSON callers add. */
+  readonly additions: Additions;
   /** The groups of processes that the faults of applications can hit. */
   readonly fleets: { inflict(fault: Fault): void }[] = [];
   readonly lossListeners: LossListener[] = [];
@@ -81,6 +84,7 @@ export class Stage {
     this.withinMs = progressWithinMs + progressFsyncs * Math.max(0, ...Object.values(this.setup.fsyncMs ?? {}));
     this.keys = new KeyClients(cluster, this.setup.clients);
     this.turns = new Turns(this);
+    this.additions = new Additions(this);
   }
 
   random(name: string): SeededRandom {
@@ -112,6 +116,12 @@ export class Stage {
     };
     this.lossListeners.push({ began });
     return () => (client ??= this.cluster.client(`${name}-${this.losses}`, timeoutMs));
+  }
+
+  /** Returns a function that says whether no restore or recovery has been in progress since this call. */
+  sameEra(): () => boolean {
+    const { losses, isLosing } = this;
+    return () => !isLosing && losses === this.losses;
   }
 
   /** Notes a fault that outlasts its procedure. */

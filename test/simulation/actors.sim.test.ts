@@ -15,7 +15,7 @@ const { save } = Step.prototype;
 const plants: [string, number, RegExp, () => unknown][] = [
   [
     "1: a drop is not recorded",
-    3,
+    5,
     /^(vanished|ledger):/,
     () => vi.spyOn(drops, "takeDrops").mockReturnValue({ drops: [], entries: [] }),
   ],
@@ -38,7 +38,7 @@ const plants: [string, number, RegExp, () => unknown][] = [
   ],
   [
     "4: an actor that ends in an error has no alert",
-    11,
+    34,
     /^silence:/,
     () =>
       vi.spyOn(Step.prototype, "save").mockImplementation(function (this: Step) {

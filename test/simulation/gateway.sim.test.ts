@@ -1,6 +1,8 @@
 /** The workloads `gateway` and `locks`, which compete for one lock, and the proof that their checkers find bugs. */
 import { afterEach, expect, it, vi } from "vitest";
+import { handlers } from "#gateway/calls";
 import { Dispatcher } from "#gateway/dispatcher";
+import type { CallName } from "#gateway/schema";
 import { LockOperations } from "#services/features/locks/lock-operations";
 import { LockSessions } from "#services/features/locks/lock-sessions";
 import { Locks } from "#services/features/locks/locks";
@@ -25,7 +27,22 @@ interface Bug {
 }
 
 const { answer } = Dispatcher.prototype;
+
+/** A bug in which one call of the gateway ignores a field of its request. */
+function ignoring(call: CallName, field: string, finding: RegExp): Bug {
+  const handle = handlers[call];
+  const plant = (): unknown =>
+    vi
+      .spyOn(handlers, call)
+      .mockImplementation((request: object, context) => handle({ ...request, [field]: undefined } as never, context));
+  return { workload: "gateway", options: { seed: 1, minutes: 0.1 }, finding, plant };
+}
+
 const bugs: Record<string, Bug> = {
+  "a commit ignores its guard": ignoring("commit", "guard", /^guard/),
+  "a commit ignores its checks": ignoring("commit", "checks", /^commit/),
+  "an addition ignores its idempotency key": ignoring("add", "once", /^addition/),
+  "an event ignores its idempotency key": ignoring("actor-send", "once", /^actor/),
   "a handover leaves out the live sessions": {
     workload: "locks",
     options: { seed: 2, minutes: 0.1, nemesis: ["handovers"] },

@@ -2,7 +2,7 @@
  * The application of the workload `actors`: an account that takes notes and payments, charges each payment at a bank,
  * sends a receipt, and closes when it has been idle. Its context records all that it has done.
  */
-import { assign, createMachine, forwardTo, fromPromise } from "quorate-xstate";
+import { assign, createMachine, forwardTo, fromPromise, sendParent, sendTo } from "quorate-xstate";
 import type { AnyStateMachine } from "xstate";
 
 export interface Payment {
@@ -23,6 +23,9 @@ export interface AccountContext {
   readonly name: string;
   /** The ids of the applied events. */
   readonly inputs: readonly string[];
+  /** The ids of the messages that the account has sent to its child `profile`, and of the answers that it has applied. */
+  readonly sent: readonly string[];
+  readonly answers: readonly string[];
   readonly note: string;
   readonly queue: readonly Payment[];
   readonly outcomes: Readonly<Record<string, PaymentOutcome>>;
@@ -76,6 +79,13 @@ const change = (next: (step: Step) => Partial<AccountContext>): unknown => assig
 const firstOf = ({ queue }: AccountContext): Payment => queue[0] as Payment;
 const noteInput = change(({ context, event }) => ({ inputs: [...context.inputs, event.id] }));
 const takeNote = change(({ event }) => ({ note: event.text.trim() }));
+const answerParent = sendParent(({ event }) => ({ type: "ANSWER", id: (event as Step["event"]).id }));
+/** Each forwarded note is followed by a copy, so that two messages are on their way at once, and their order shows. */
+const forwardTwice = [
+  forwardTo("profile"),
+  sendTo("profile", ({ event }) => ({ ...event, id: `${(event as Step["event"]).id}/copy` })),
+  change(({ context, event }) => ({ sent: [...context.sent, event.id, `${event.id}/copy`] })),
+];
 
 function settle(outcome: PaymentOutcome, ...before: unknown[]): object {
   const record = change(({ context }) => ({
@@ -110,7 +120,7 @@ function logicsOf(world: World): object {
     checkout,
     screen: fromPromise(() => Promise.resolve()),
     archive: fromPromise<unknown, string>(({ input }) => world.archive(input)),
-    profile: machineOf({ context: {}, on: { FORWARD: { actions: takeNote } } }),
+    profile: machineOf({ context: { inputs: [] }, on: { FORWARD: { actions: [takeNote, noteInput, answerParent] } } }),
     meter: machineOf({ initial: "on", states: { on: { after: { 4000: { target: "on", reenter: true } } } } }),
   };
 }
@@ -141,6 +151,8 @@ export function accountMachine(
     context: ({ input }: { input: string }): AccountContext => ({
       name: input,
       inputs: [],
+      sent: [],
+      answers: [],
       note: "",
       queue: [],
       outcomes: {},
@@ -155,7 +167,8 @@ export function accountMachine(
     }),
     on: {
       NOTE: { actions: [takeNote, noteInput] },
-      FORWARD: { actions: [noteInput, ...(hasFamily ? [forwardTo("profile")] : [])] },
+      FORWARD: { actions: [noteInput, ...(hasFamily ? forwardTwice : [])] },
+      ANSWER: { actions: change(({ context, event }) => ({ answers: [...context.answers, event.id] })) },
       PAY: {
         actions: [
           noteInput,

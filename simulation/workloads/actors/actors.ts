@@ -20,6 +20,7 @@ import type { Workload, WorkloadKind } from "../workload.ts";
 import { accountMachine, chargingStates, declinedStatus, type Edition } from "./account.ts";
 import { type Account, audit, type Evidence, unfinishedWork } from "./audit.ts";
 import { Customer, type Shop } from "./customer.ts";
+import { loseCommits } from "./lost-commits.ts";
 import { Outside } from "./outside.ts";
 
 export const actors: WorkloadKind = {
@@ -34,6 +35,7 @@ export const actors: WorkloadKind = {
     "effectIsLate",
     "eventThrows",
     "deploy",
+    "lostCommits",
   ],
   tolerates: allFaultKinds,
   plan: planApplicationFaults,
@@ -70,7 +72,7 @@ class Accounts implements Workload, Shop {
       state: "charging",
       screens: false,
       reviews: false,
-      hasFamily: drawn.chance(0.3),
+      hasFamily: drawn.chance(0.4),
     };
     const policy = { attempts: drawn.between(1, 3), timeoutMs: drawn.pick([1000, 5000]), retryIf: isPassing };
     this.#effects = drawn.chance(0.8) ? { "*": policy, receipt: { attempts: Infinity } } : {};
@@ -111,6 +113,9 @@ class Accounts implements Workload, Shop {
       };
       this.#edition = { ...this.#edition, ...edit, ...move };
       for (const fleet of [this.#workers, this.#customers]) fleet.roll(forMs, random);
+    } else if (kind === "lostCommits") {
+      const from = [...this.#workers.running, ...this.#customers.running].map(({ name }) => name);
+      loseCommits(this.stage, from, random, () => count(this.counts, "commits lost"));
     } else if (kind === "callerClock") {
       const clock = this.#customers.running[0]?.clock;
       if (this.outside.has(kind)) return;

@@ -53,6 +53,7 @@ export function* audit(account: Account, evidence: Evidence, orders: ReadonlyMap
   const drops = JSON.stringify(steps.filter(({ isDrop }) => isDrop));
   const isDropped = (id: string): boolean => drops.includes(JSON.stringify(id));
   if (details.status === "error" && !isFailing) yield `silence: ${name} has ended in an error without a report`;
+  if (!account.isRolledBack) yield* auditFamily(evidence, isDropped);
   for (const { event, state, isInTime } of account.inputs) {
     const { id, type } = event;
     const times = inputs.filter((one) => one === id).length;
@@ -75,5 +76,23 @@ export function* audit(account: Account, evidence: Evidence, orders: ReadonlyMap
     const unreported = [...order.charges].filter((effect) => !isDropped(effect) && !isDropped(childOf(effect))).length;
     if (unreported > (outcome === "paid" || (outcome === undefined && isFailing) ? 1 : 0))
       yield `ledger: ${id} is ${outcome ?? "open"}, and has ${unreported} charges without a report`;
+  }
+}
+
+/** Checks that the messages between an account and its child have arrived once and in order, in both directions (A7). */
+function* auditFamily({ details, isFailing }: Evidence, isDropped: (id: string) => boolean): Generator<string> {
+  const { name, sent, answers } = details.context as AccountContext;
+  const child = details.children.find(({ id }) => id === "profile");
+  // The record of a child that has ended may be gone. The answers then still show what it has applied.
+  const { inputs: received = answers } = (child?.context ?? {}) as Partial<AccountContext>;
+  const directions = [
+    { receiver: `the child of ${name}`, wanted: sent, applied: received },
+    { receiver: name, wanted: received, applied: answers },
+  ];
+  for (const { receiver, wanted, applied } of directions) {
+    if (applied.join() !== wanted.filter((id) => applied.includes(id)).join())
+      yield `messages: ${receiver} was sent [${wanted.join(", ")}], and has applied [${applied.join(", ")}]`;
+    const lost = wanted.find((id) => !applied.includes(id) && !isDropped(id));
+    if (lost !== undefined && !isFailing) yield `messages: ${receiver} has neither applied nor reported ${lost}`;
   }
 }

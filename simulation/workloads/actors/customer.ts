@@ -115,8 +115,10 @@ export class Customer {
   /** Repeats a call with the same `once` while its outcome is unknown. */
   async #deliver(id: string, event: AccountEvent, once: string): Promise<Input["state"]> {
     for (let attempt = 1; attempt <= attempts; attempt += 1) {
+      // Only a call without a timeout of its own has time left to find out whether a lost commit was stored.
+      const options = this.#random.chance(0.3) ? { once, timeoutMs: 1500 } : { once };
       const code = this.#random.chance(0.5)
-        ? await this.#actors.send(id, event, { once, timeoutMs: 1500 }).then(() => undefined, codeOf)
+        ? await this.#actors.send(id, event, options).then(() => undefined, codeOf)
         : (await answer(this.#dispatcher, "actor-send", { name: "account", id, event, once })).error?.code;
       if (code === undefined) return "acknowledged";
       if (code !== "UNKNOWN_OUTCOME") return attempt === 1 ? "refused" : "open";

@@ -1,11 +1,15 @@
-/** One process that speaks JSON: it reads and writes keys, follows their changes, takes the lock, and writes entries back. */
-import type { OperationOutcome, OpKind, RecordedOperation } from "../../checkers/history.ts";
+/** One process that speaks JSON: its programs together make every call of the gateway. */
+import type { CallName } from "#gateway/schema";
+import type { OperationOutcome, RecordedOperation } from "../../checkers/history.ts";
 import { rankOf } from "../../checkers/history.ts";
 import { homeTag, type SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
+import type { Add } from "../locks/additions.ts";
 import { lockName, lockTtlMs } from "../locks/turns.ts";
 import { count, pause, type Stage } from "../stage.ts";
 import type { Ask } from "./gateways.ts";
+import { useMailbox } from "./mailbox.ts";
+import { usePair } from "./pair.ts";
 
 export interface JsonEntry {
   readonly key: string;
@@ -34,7 +38,7 @@ export interface CallerRecords {
 }
 
 export const prefix = "j/";
-const kinds: readonly OpKind[] = ["get", "get", "put", "create", "update", "delete", "safeDelete"];
+const kinds = ["get", "get", "put", "create", "update", "delete", "safeDelete"] as const;
 const entryTtlMs = 3_600_000;
 /** An entry may outlive its TTL by the margin for clock drift, but by no more if it is written back. */
 const maxTtlMs = 1.03 * entryTtlMs;
@@ -66,8 +70,29 @@ export class Caller {
   }
 
   run(): Promise<unknown> {
-    const other = this.#random.chance(0.5) ? this.#follow() : this.#writeBack();
-    return Promise.all([this.#useKeys(), this.#takeTurns(), this.#useOldLocks(), other]);
+    const process = { stage: this.#stage, client: this.client, random: this.#random, ask: this.#ask };
+    const keys = this.#useKeys();
+    const turns = this.#takeTurns();
+    const pair = usePair(process);
+    const mailbox = useMailbox(process);
+    // The type demands a program for each call, so a new call of the gateway cannot be left out.
+    const programs: Record<CallName, Promise<void>> = {
+      get: keys,
+      put: keys,
+      create: keys,
+      update: keys,
+      delete: keys,
+      list: pair,
+      commit: pair,
+      changes: this.#random.chance(0.5) ? this.#follow() : this.#writeBack(),
+      acquire: turns,
+      renew: turns,
+      release: turns,
+      add: this.#useCounters(),
+      "actor-send": mailbox,
+      "actor-get": mailbox,
+    };
+    return Promise.all([...Object.values(programs), this.#useOldLocks()]);
   }
 
   #rest(meanMs: number): Promise<void> {
@@ -97,6 +122,14 @@ export class Caller {
       history[id] = { ...asked, returnedAt: stage.cluster.nowMs, outcome, found: entry?.value ?? "", version };
       if (version !== "") versions.set(key, version);
     }
+  }
+
+  async #useCounters(): Promise<void> {
+    const add: Add = async (name, amount, options) => {
+      const reply = await this.#ask<{ total: number }>("add", { name, amount, ...options });
+      return reply.error === undefined ? reply.total : reply.error.code;
+    };
+    for (; !this.#stage.isHealed; await this.#rest(3000)) await this.#stage.additions.perform(add, this.#random);
   }
 
   async #follow(): Promise<void> {
@@ -156,7 +189,27 @@ export class Caller {
   async #useOldLocks(): Promise<void> {
     const { grants } = this.#records;
     for (; !this.#stage.isHealed; await this.#rest(600))
-      if (grants.length > 0) await this.#putGuarded(this.#random.pick(grants.slice(-4)));
+      if (grants.length > 0) await this.#writeGuarded(this.#random.pick(grants.slice(-4)));
+  }
+
+  /** Makes any of the calls that take a guard. */
+  async #writeGuarded({ lock, token }: JsonLock): Promise<void> {
+    const call = this.#random.pick(["put", "create", "update", "delete", "commit"] as const);
+    const write = { key: lockName, value: token };
+    const requests = {
+      put: write,
+      create: write,
+      update: { ...write, version: call === "update" ? await this.#versionOf(lockName) : "" },
+      delete: { key: lockName },
+      commit: { writes: [write] },
+    };
+    const written = this.#stage.turns.guard(BigInt(token));
+    if ((await this.#ask(call, { ...requests[call], guard: lock })).error === undefined) written();
+  }
+
+  async #versionOf(key: string): Promise<string> {
+    const reply = await this.#ask<{ entry: JsonEntry | null }>("get", { key });
+    return (reply.error === undefined ? reply.entry?.version : undefined) ?? "0.0";
   }
 
   async #putGuarded({ lock, token }: JsonLock): Promise<string | undefined> {

@@ -1,6 +1,7 @@
 /** Two gateways in a queue group. The real dispatcher answers each request, and this file stands in for NATS. */
 import { Dispatcher } from "#gateway/dispatcher";
 import type { Reply } from "#gateway/replies";
+import type { CallName } from "#gateway/schema";
 import { anyUser } from "#machines/protocol/identifiers";
 import { ensembleName, type SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
@@ -10,7 +11,15 @@ import type { Stage } from "../stage.ts";
 /** A reply has the fields of its call, or an error. A caller that gets no reply sees UNKNOWN_OUTCOME. */
 export type Answer<Fields> = (Fields & { readonly error?: undefined }) | { readonly error: { readonly code: string } };
 export type Request = Readonly<Record<string, unknown>> & { readonly waitMs?: number };
-export type Ask = <Fields = object>(call: string, request: Request) => Promise<Answer<Fields>>;
+export type Ask = <Fields = object>(call: CallName, request: Request) => Promise<Answer<Fields>>;
+
+/** What a program of a JSON caller works with. */
+export interface JsonProcess {
+  readonly stage: Stage;
+  readonly client: SimulatedClient;
+  readonly random: SeededRandom;
+  readonly ask: Ask;
+}
 
 const maxPayload = 2 ** 20;
 const timeoutMs = 1500;
