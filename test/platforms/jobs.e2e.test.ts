@@ -91,11 +91,11 @@ it.each(rows)("installed with $installer, on $runtime", async (row) => {
 
   for (const file of ["door.mjs", "turnstile.ts"])
     expect(await run(quorate(`coverage ${file} --out test`), project)).toMatch(/test\.mjs: [2-9] tests passed/);
-  // This machine differs in the test runner's process, so the command must report a failed test.
+  // This machine differs in the test runner's process, so the command must learn which test has failed.
   const door = readFileSync(join(project.cwd, "door.mjs"), "utf8");
   const moody = door.replace('lock: "locked"', 'lock: process.argv.includes("coverage") ? "locked" : "shut"');
   writeFileSync(join(project.cwd, "moody.mjs"), moody);
-  await expect(run(quorate("coverage moody.mjs --out other"), project)).rejects.toThrow(/fails after lock/);
+  expect(await run(quorate("coverage moody.mjs --out other"), project)).toMatch(/"returns to shut .*" is skipped/);
 });
 
 it("npm 12 installs and builds a git URL with the page's command", async () => {
