@@ -7,7 +7,7 @@ import { withCommandFirst } from "./input/leading-options.ts";
 const unbundled = ["up", "inspect", "simulate", "completion", "actors"];
 
 const [name] = withCommandFirst(process.argv.slice(2));
-if (name === "coverage") await import("./coverage/main.ts");
+if (name === "coverage" || name === "check") await import("./coverage/main.ts");
 else if (name === "draw") await import("./draw-main.ts");
 else if (name === undefined || name.startsWith("-") || unbundled.includes(name)) await import("./command.ts");
 else await import("./bundled-command.ts");

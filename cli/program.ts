@@ -107,12 +107,14 @@ const withoutTools = new Set([
 ]);
 
 async function addTools(program: Command, terminal: Terminal, version: string): Promise<void> {
-  const [{ addSimulateCommand }, { addCoverageCommand }, { addDrawCommand }] = await Promise.all([
+  const [{ addSimulateCommand }, { addCoverageCommand }, { addCheckCommand }, { addDrawCommand }] = await Promise.all([
     import("./commands/simulate.ts"),
     import("./commands/coverage.ts"),
+    import("./commands/check.ts"),
     import("./commands/draw.ts"),
   ]);
   addSimulateCommand(program, terminal, version);
   addCoverageCommand(program, terminal);
+  addCheckCommand(program, terminal);
   addDrawCommand(program, terminal);
 }

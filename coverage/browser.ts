@@ -48,6 +48,7 @@ const others =
 const browser: Readonly<Record<string, unknown>> = {
   ...listeners,
   window: globalThis,
+  self: globalThis,
   document: withRest({ ...listeners, hidden: false, visibilityState: "visible", cookie: "", title: "" }),
   navigator: withRest({ onLine: true, language: "en", userAgent: "", ...listeners }),
   location: new URL("http://localhost/"),

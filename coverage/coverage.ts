@@ -15,6 +15,7 @@ export {
   type Reaction,
 } from "./model.ts";
 export { planTests } from "./plan/plan-tests.ts";
+export type { Finding, FindingKind } from "./check/finding.ts";
 export { childOf } from "./children.ts";
 export { testModel, times, untyped } from "./run/test-model.ts";
 export {

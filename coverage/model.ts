@@ -1,5 +1,6 @@
 /** The model: the data that is needed to explore a machine, such as example payloads, outcomes of invoked actors, and limits. */
 import type {
+  AnyEventObject,
   AnyMachineSnapshot,
   AnyStateMachine,
   ContextFrom,
@@ -60,6 +61,7 @@ export interface Limits {
 
 /** As the type of a method, it leaves the model of one machine assignable to `Model`. */
 type Invariant<Snapshot> = { holds(snapshot: Snapshot): boolean }["holds"];
+type StepInvariant<Snapshot> = { holds(before: Snapshot, event: AnyEventObject, after: Snapshot): boolean }["holds"];
 
 export interface ModelOptions<M extends AnyStateMachine> {
   /** The name of the model in file names and reports. Default: the machine's id. */
@@ -93,9 +95,19 @@ export interface ModelOptions<M extends AnyStateMachine> {
   readonly unreachable?: Readonly<Record<string, string>> | undefined;
   /**
    * Conditions by name. Each must return true in every snapshot at rest; one that throws has failed. A model with
-   * nothing else, apart from a `name`, keeps the inferred payloads.
+   * nothing but rules and a `name` keeps the inferred payloads.
    */
   readonly invariants?: Readonly<Record<string, Invariant<SnapshotFrom<M>>>> | undefined;
+  /**
+   * Conditions by name. Each must return true for every step from one snapshot at rest to the next, also for those of
+   * timers, of promises, and of events that the state ignores.
+   */
+  readonly stepInvariants?: Readonly<Record<string, StepInvariant<SnapshotFrom<M>>>> | undefined;
+  /**
+   * Goals by name. From every reachable snapshot whose status is not `done`, some sequence of inputs, possibly empty,
+   * must lead to a snapshot for which the goal returns true.
+   */
+  readonly alwaysReachable?: Readonly<Record<string, Invariant<SnapshotFrom<M>>>> | undefined;
 }
 
 export interface Model<M extends AnyStateMachine = AnyStateMachine> extends ModelOptions<M> {
@@ -118,7 +130,7 @@ type InputOf<M extends MachineLike> = Parameters<M["getInitialSnapshot"]>[1];
 
 /**
  * Combines a machine with the data that is needed to explore it.
- * @throws QuorateError INVALID_ARGUMENT for a machine of XState 4 or 6, and for an invariant that is no function.
+ * @throws QuorateError INVALID_ARGUMENT for a machine of XState 4 or 6, and for a rule that is no function.
  */
 export function defineModel<M extends AnyStateMachine>(machine: M, options?: ModelOptions<M>): Model<M>;
 /** Combines a machine of another version of XState 5 with the data that is needed to explore it. */
@@ -128,18 +140,20 @@ export function defineModel<M extends AnyStateMachine | MachineLike>(
 ): Model<OwnTypeOf<M>>;
 export function defineModel(machine: AnyStateMachine, options: ModelOptions<AnyStateMachine> = {}): Model {
   checkMajorVersion(machine);
-  const { invariants = {} } = options;
-  if (
-    typeof invariants !== "object" ||
-    invariants === null ||
-    // The entries of a Map or a Set are no properties, so none of them would be checked.
-    (Symbol.iterator in invariants && !Array.isArray(invariants)) ||
-    Object.values(invariants).some((one) => typeof one !== "function")
-  )
-    throw new QuorateError(
-      "INVALID_ARGUMENT",
-      "invariants must be functions by name, such as { solvent: ({ context }) => context.coins >= 0 }",
-    );
+  for (const name of ruleOptions) {
+    const { [name]: rules = {} } = options;
+    if (
+      typeof rules !== "object" ||
+      rules === null ||
+      // The entries of a Map or a Set are no properties, so none of them would be checked.
+      (Symbol.iterator in rules && !Array.isArray(rules)) ||
+      Object.values(rules).some((one) => typeof one !== "function")
+    )
+      throw new QuorateError(
+        "INVALID_ARGUMENT",
+        `${name} must be functions by name, such as { solvent: ({ context }) => context.coins >= 0 }`,
+      );
+  }
   return { ...options, kind: "quorate.coverage.model", machine, name: options.name ?? machine.id };
 }
 
@@ -160,8 +174,21 @@ const searchOptions = [
   "unreachable",
 ] as const;
 
-export function hasOnlyInvariants(model: AnyModel): boolean {
-  return model.invariants !== undefined && searchOptions.every((name) => model[name] === undefined);
+export const ruleOptions = ["invariants", "stepInvariants", "alwaysReachable"] as const;
+
+export type Rules = Pick<AnyModel, (typeof ruleOptions)[number]>;
+
+export function hasRules(model: Rules): boolean {
+  return ruleOptions.some((name) => model[name] !== undefined);
+}
+
+/** Returns only the rules of a model. */
+export function rulesOf(model: Rules): Rules {
+  return Object.fromEntries(ruleOptions.flatMap((name) => (model[name] === undefined ? [] : [[name, model[name]]])));
+}
+
+export function hasOnlyRules(model: AnyModel): boolean {
+  return hasRules(model) && searchOptions.every((name) => model[name] === undefined);
 }
 
 /** Returns a warning for each option of a model that does not exist. */
@@ -171,7 +198,7 @@ export function unknownOptions({ kind: _kind, machine: _machine, ...options }: A
       .filter((name) => !known.includes(name))
       .map((name) => `the model's ${what} "${name}" does not exist, and is ignored: there are ${known.join(", ")}`);
   return [
-    ...unknownIn(options, ["name", "invariants", ...searchOptions], "option"),
+    ...unknownIn(options, ["name", ...ruleOptions, ...searchOptions], "option"),
     ...unknownIn(options.limits ?? {}, ["states", "perConfiguration", "number", "steps"], "limit"),
   ];
 }
@@ -195,5 +222,15 @@ export function isModel(value: unknown): value is AnyModel {
     value !== null &&
     (value as { kind?: unknown }).kind === "quorate.coverage.model" &&
     isMachine((value as { machine?: unknown }).machine)
+  );
+}
+
+/** Whether a value is a model of something that is no machine, such as the stand-in of an import. */
+export function isLostModel(value: unknown): boolean {
+  return (
+    typeof value === "object" &&
+    value !== null &&
+    Object.getOwnPropertyDescriptor(value, "kind")?.value === "quorate.coverage.model" &&
+    !isModel(value)
   );
 }

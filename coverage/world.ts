@@ -16,6 +16,7 @@ import {
   type SendToParams,
   type SpawnParams,
 } from "#common/xstate-internals";
+import { isDeliveryExact } from "./delivery.ts";
 import { freeze, stored } from "./freeze.ts";
 import { isCheckName, stubChecks } from "./actions.ts";
 import { activePaths, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
@@ -40,6 +41,10 @@ export interface PendingTimer {
   readonly dueMs: number;
   /** Timers due at the same time fire in this order. */
   readonly order: number;
+  /** Whether `cancel` misses the timer. XState forgets an id when another timer with it starts or fires. */
+  readonly isDetached?: true;
+  /** Whether the timer belongs to one of the model's `reactions`. */
+  readonly isReaction?: true;
 }
 
 export interface World {
@@ -53,6 +58,14 @@ export interface World {
   readonly events: number;
   /** The items in the stubs of the browser's storage. */
   readonly storage?: typeof stored.items;
+  /** Whether the way here depends on exact delivery, for which a written test must ask. */
+  readonly needsExactDelivery?: true;
+}
+
+/** A snapshot that a subscriber sees, with the event that has led to it. */
+export interface Rest {
+  readonly event: AnyEvent;
+  readonly snapshot: AnyMachineSnapshot;
 }
 
 export interface Step {
@@ -67,7 +80,14 @@ export interface Step {
   readonly error: string | null;
   /** The containers that the step changed in place. They have their old contents again, and `world` has changed copies. */
   readonly mutated?: readonly object[];
+  /** The snapshot after each event of the step. Simultaneous timers and events to the machine itself give several. */
+  readonly rests?: readonly Rest[];
+  /** The exception behind `error`. */
+  readonly thrown?: unknown;
 }
+
+/** Timers without a delay may follow each other for ever in a real actor, but a step cannot. */
+export class EndlessTimers extends Error {}
 
 /** A step with more microsteps is treated as an infinite loop. */
 const maxMicrosteps = 1000;
@@ -84,11 +104,13 @@ interface WorldDraft extends Mutable<World> {
   readonly visited: Set<string>;
   /** The queue of events that the machine has sent to itself. */
   readonly own: AnyEvent[];
+  readonly rests: Rest[];
 }
 
 export class Stepper {
   readonly chart: Chart;
   readonly #model: AnyModel;
+  readonly #isExact: boolean;
   readonly #self: AnyActorRef;
   readonly #parent: AnyActorRef;
   readonly #scope: never;
@@ -102,7 +124,8 @@ export class Stepper {
   /** The number of steps taken so far. */
   count = 0;
 
-  constructor(chart: Chart, model: AnyModel) {
+  constructor(chart: Chart, model: AnyModel, isExact = isDeliveryExact()) {
+    this.#isExact = isExact;
     this.chart = chart;
     this.#model = model;
     if (model.outsideGuards?.some(isCheckName)) stubChecks(chart);
@@ -126,7 +149,14 @@ export class Stepper {
     for (const path of this.chart.initial) draft.visited.add(path);
     const initial = (): AnyMachineSnapshot => this.chart.machine.getInitialSnapshot(this.#scope, input);
     const { guards } = parseStubs(name, this.#model.outsideGuards);
-    return this.decided(guards, () => this.#run(draft, null, input, () => this.#macrostep(draft, initial)));
+    const run = (): void => {
+      this.#macrostep(draft, initial);
+      draft.rests.push({ event: { type: "xstate.init", input }, snapshot: draft.snapshot });
+      if (!this.#isExact || draft.own.length === 0) return;
+      draft.needsExactDelivery = true;
+      this.#receive(draft, draft.own.shift() as AnyEvent);
+    };
+    return this.decided(guards, () => this.#run(draft, null, input, run));
   }
 
   send(world: World, event: AnyEvent): Step {
@@ -156,10 +186,13 @@ export class Stepper {
       for (let fired = 0; ; fired += 1) {
         const timer = earliest(draft.timers.filter(({ dueMs }) => dueMs <= until));
         if (timer === undefined) break;
-        if (fired > maxOwnEvents)
-          throw new Error(`timers of no delay follow each other without end (${maxOwnEvents} so far)`);
+        if (fired > maxOwnEvents + world.timers.length)
+          throw new EndlessTimers(`timers of no delay follow each other without end (${maxOwnEvents} so far)`);
         draft.nowMs = Math.max(draft.nowMs, timer.dueMs);
-        draft.timers = draft.timers.filter((other) => other !== timer);
+        draft.timers = detached(
+          draft.timers.filter((other) => other !== timer),
+          timer.id,
+        );
         this.#receive(draft, timer.event);
       }
       draft.nowMs = until;
@@ -190,12 +223,15 @@ export class Stepper {
     this.count += 1;
     this.#draft = draft;
     let error: string | null = null;
+    let thrown: unknown;
     try {
       run();
+      thrown = draft.snapshot.error;
       if (draft.snapshot.status === "error")
         error = `the machine stopped with an error: ${messageOf(draft.snapshot.error)}`;
-    } catch (thrown) {
-      error = messageOf(thrown);
+    } catch (caught) {
+      thrown = caught;
+      error = messageOf(caught);
     } finally {
       this.#draft = null;
       this.chart.outcomes.length = 0;
@@ -204,12 +240,14 @@ export class Stepper {
       const { context, output } = (draft.snapshot ?? {}) as Partial<AnyMachineSnapshot>;
       const [values, effects] = copyPlain([{ context, output }, draft.effects] as const);
       Object.assign(draft, { effects, snapshot: { ...draft.snapshot, ...values } });
+      const last = draft.rests.pop();
+      if (last !== undefined) draft.rests.push({ event: last.event, snapshot: draft.snapshot });
     });
     // oxlint-disable-next-line no-unused-vars -- the queue is no part of the world
-    const { taken, outcomes, effects, visited, own: _, ...after } = draft;
+    const { taken, outcomes, effects, visited, rests, own: _, ...after } = draft;
     if (after.snapshot?.status !== "active") after.timers = [];
     const world = error !== null && before !== null ? before : after;
-    return { world, taken, outcomes, effects, visited, error, mutated };
+    return { world, taken, outcomes, effects, visited, error, mutated, rests, thrown };
   }
 
   #receive(draft: WorldDraft, event: AnyEvent): void {
@@ -228,6 +266,7 @@ export class Stepper {
     const { snapshot } = draft;
     this.#self.getSnapshot = () => snapshot;
     this.#macrostep(draft, () => this.chart.machine.transition(snapshot, event, this.#scope));
+    draft.rests.push({ event, snapshot: draft.snapshot });
     if (draft.taken.length > taken) draft.events += 1;
   }
 
@@ -279,7 +318,7 @@ export class Stepper {
       }
       case "xstate.cancel": {
         const { sendId } = params as { readonly sendId: string };
-        draft.timers = draft.timers.filter((timer) => timer.id !== sendId);
+        draft.timers = draft.timers.filter((timer) => timer.id !== sendId || timer.isDetached);
         return;
       }
       case "xstate.sendTo": {
@@ -321,7 +360,11 @@ export class Stepper {
   }
 
   #arm(draft: WorldDraft, id: string, event: AnyEvent, delayMs: number): void {
-    draft.timers = draft.timers.filter((timer) => timer.id !== id);
+    if (!this.#isExact) draft.timers = draft.timers.filter((timer) => timer.id !== id);
+    else if (draft.timers.some((timer) => timer.id === id)) {
+      draft.timers = detached(draft.timers, id);
+      draft.needsExactDelivery = true;
+    }
     draft.order += 1;
     draft.timers.push({ id, event, dueMs: draft.nowMs + Math.max(0, delayMs), order: draft.order });
   }
@@ -343,16 +386,21 @@ export class Stepper {
       event: event as AnyEvent,
       dueMs: keepLater === true ? Math.max(dueMs, waiting?.dueMs ?? 0) : dueMs,
       order: draft.order,
+      isReaction: true,
     });
   }
+}
+
+function detached(timers: readonly PendingTimer[], id: string): PendingTimer[] {
+  return timers.map((timer) => (timer.id === id ? { ...timer, isDetached: true } : timer));
 }
 
 function earliest(timers: readonly PendingTimer[]): PendingTimer | undefined {
   return [...timers].sort((a, b) => a.dueMs - b.dueMs || a.order - b.order)[0];
 }
 
-function emptyRecord(): Pick<WorldDraft, "taken" | "outcomes" | "effects" | "visited" | "own"> {
-  return { taken: [], outcomes: [], effects: [], visited: new Set(), own: [] };
+function emptyRecord(): Pick<WorldDraft, "taken" | "outcomes" | "effects" | "visited" | "own" | "rests"> {
+  return { taken: [], outcomes: [], effects: [], visited: new Set(), own: [], rests: [] };
 }
 
 export function messageOf(thrown: unknown): string {
@@ -377,4 +425,9 @@ export function liveChildren(world: World): { readonly id: string; readonly src:
     .filter(([, ref]) => ref !== undefined && !world.settled.has(ref))
     .map(([id, ref]) => ({ id, src: typeof ref?.src === "string" ? ref.src : "" }))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** Returns the logic of a child actor. */
+export function logicOf({ snapshot }: World, child: string): unknown {
+  return (snapshot.children as Readonly<Record<string, { readonly logic?: unknown } | undefined>>)[child]?.logic;
 }

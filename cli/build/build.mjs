@@ -24,7 +24,7 @@ const sources = [
   "cli",
   "bench",
 ];
-/** The coverage package gets copies of the last three. */
+/** The coverage package gets copies of the last four. */
 const otherInputs = [
   "package.json",
   "package-lock.json",
@@ -32,6 +32,7 @@ const otherInputs = [
   "tsconfig.build.json",
   "LICENSE",
   "docs/guides/COVERAGE.md",
+  "docs/guides/CHECK.md",
   "docs/reference/GENERATED_TESTS.md",
 ];
 const stamp = join(root, "dist/.sources");

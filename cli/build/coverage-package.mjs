@@ -94,5 +94,5 @@ const manifest = {
 };
 writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 writeFileSync(join(out, "LICENSE"), readFileSync(join(root, "LICENSE")));
-const pages = ["docs/guides/COVERAGE.md", "docs/reference/GENERATED_TESTS.md"];
+const pages = ["docs/guides/COVERAGE.md", "docs/guides/CHECK.md", "docs/reference/GENERATED_TESTS.md"];
 writeFileSync(join(out, "README.md"), pages.map((page) => readFileSync(join(root, page), "utf8")).join("\n"));

@@ -22,6 +22,7 @@ export async function withBlockedUserCode<T>(
   terminal: Terminal,
   work: () => Promise<T>,
 ): Promise<T> {
+  terminal.reserveOut?.();
   const unwatch = watchForStalls((reason) => {
     printError(terminal, new QuorateError("CONFIG", `${target}: ${reason}`), flags.json === true);
     isReported = true;

@@ -10,6 +10,7 @@ import { ifInstalled, type PlanOptions, reportKinds, reportPlans } from "../char
 import { loadModel } from "#coverage/project/load";
 import { isFolder } from "#coverage/project/targets";
 import { defaultSeconds } from "#coverage/project/written";
+import { effortOption } from "../charts/effort.ts";
 import { withBlockedUserCode } from "../charts/user-code.ts";
 import type { RecordingOptions } from "../charts/recording.ts";
 import type { Terminal } from "../terminal/output.ts";
@@ -22,8 +23,6 @@ import type { Model } from "#coverage/model";
 interface CoverageFlags extends Omit<RecordingOptions, "report">, PlanOptions {
   readonly json?: true;
 }
-
-const efforts: Readonly<Record<string, number>> = { low: 0.25, normal: 1, medium: 1, high: 4 };
 
 const examples = `
 FILE is JavaScript or TypeScript. It exports a machine or a model (defineModel of quorate/coverage); with several, name
@@ -42,7 +41,7 @@ Examples:
   QUORATE_COVERAGE=seen NODE_OPTIONS="--import quorate/record" npm test
   quorate coverage src/door.js --merge seen             what of the chart those tests went through
 
-Exit codes: 0 ok, 1 an invariant is violated, a threshold is not met, a file is stale, the machine does not start or cannot
+Exit codes: 0 ok, 1 a rule is violated, a threshold is not met, a file is stale, the machine does not start or cannot
 be loaded, 2 the command line is wrong (no such file, no machine in it, several) or a file was edited by hand. A limit
 that is met ends no run: what was found is reported.
 `;
@@ -65,12 +64,7 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
     .option("--force", "overwrite a test file that was edited by hand")
     .option("--allow-side-effects", "let your code write files, start processes and reach the network")
     .option("--strict", "written tests also check anonymous actions, and fail when the context gains a field")
-    .addOption(
-      new Option(
-        "--effort <level>",
-        "steps of the search: low, normal, high, or a factor (default: normal, which is 1)",
-      ).argParser(effortOf),
-    )
+    .addOption(effortOption())
     .option("--init", "print a model of the machine instead: payloads and outputs that were found, to be corrected")
     .option("--check", "write nothing; fail when what is in --out is stale")
     .addOption(new Option("--runner <name>", "test runner of written files (default: the project's)").choices(runners))
@@ -199,14 +193,6 @@ function criteriaOf(text: string): Criterion[] {
 
 function secondsOf(text: string): number {
   return wholeNumber(1, 86_400)(String(timeIn(1000, text)));
-}
-
-function effortOf(text: string): number {
-  const level = text.trim().toLowerCase();
-  const value = Object.hasOwn(efforts, level) ? efforts[level] : Number(text);
-  if (value === undefined || !(value >= 0.01 && value <= 1000))
-    throw new InvalidArgumentError("low, normal, high, or a factor from 0.01 to 1000 is wanted.");
-  return value;
 }
 
 function percentage(text: string): number {

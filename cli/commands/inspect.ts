@@ -1,5 +1,5 @@
 /** `quorate inspect`: its options; cli/inspect/inspect.ts does the work. */
-import { type Command, Option } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { QuorateError } from "#common/errors";
 import type { Terminal } from "../terminal/output.ts";
 import { listItems, name, wholeNumber } from "../input/parse.ts";
@@ -42,6 +42,7 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
     .option("--counts <file>", "show the counts of coverage --counts as heat on the charts")
     .option("--controls", "let the page write keys and step leaders down")
     .option("--show-values", "show the values of keys, not only their length")
+    .option("--finding <id>", "with FILE: play this finding of quorate check", findingId)
     .option("--out <dir>", "with FILE: where a saved path is written as a test (else: beside FILE)")
     .addOption(
       new Option("--runner <name>", "with FILE: the runner of saved tests (else: jest or vitest)").choices([
@@ -70,6 +71,7 @@ Prints the page's address, which carries its key. Ctrl-C ends it.
   command.action(async (file: string | undefined) => {
     if (inspect === undefined) throw new QuorateError("CONFIG", "this build cannot inspect");
     const options = command.opts<InspectOptions>();
+    if (file === undefined) refuseFlags(command, ["finding"], "without FILE");
     if (file === undefined)
       warnOfFlags(command, ["out", "runner", "conditions", "allowSideEffects"], "without FILE", terminal);
     else refuseFlags(command, ["app", "recording", "counts", "nats", "cluster"], "with FILE");
@@ -77,4 +79,10 @@ Prints the page's address, which carries its key. Ctrl-C ends it.
       warnOfFlags(command, ["config", "user", "data", "controls", "showValues"], "without a cluster", terminal);
     await inspect(file === undefined ? options : { ...options, file }, terminal);
   });
+}
+
+function findingId(text: string): string {
+  if (!/^[\da-f]{8}(@\d{1,4}(\.\d+)?)?$/.test(text))
+    throw new InvalidArgumentError("an id that quorate check has printed is wanted.");
+  return text;
 }

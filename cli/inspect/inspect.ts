@@ -70,8 +70,9 @@ async function openFile({
   runner = runnerAt(resolvePath(dirname(file))) === "jest" ? "jest" : "vitest",
   conditions = [],
   allowSideEffects,
+  finding,
 }: InspectOptions): Promise<OpenedInspector> {
-  const workbench = new Workbench({ target: file, out, runner, conditions, allowSideEffects });
+  const workbench = new Workbench({ target: file, out, runner, conditions, allowSideEffects, finding });
   try {
     await workbench.open();
     const inspector = await startInspector({

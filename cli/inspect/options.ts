@@ -4,6 +4,7 @@ import type { NatsFlags } from "../input/target.ts";
 export interface InspectOptions extends NatsFlags {
   /** `FILE` or `FILE#EXPORT`: a source file to simulate. */
   readonly file?: string;
+  readonly finding?: string;
   readonly out?: string;
   readonly runner?: "vitest" | "jest" | "node:test";
   readonly conditions?: readonly string[];

@@ -52,6 +52,7 @@ export async function runProcess(
     env: process.env,
     isInteractive: process.stderr.isTTY === true,
     outBytes: (bytes) => stdout.write(bytes),
+    reserveOut: () => stdout.reserve(),
     stdin: isatty(0) ? "terminal" : "redirected",
     ask: isatty(0) && isatty(2) ? askOnTerminal : undefined,
   };

@@ -15,6 +15,8 @@ export interface Terminal {
   readonly isInteractive?: boolean;
   /** Writes bytes to standard output. Without it, they are decoded and passed to `out`. */
   readonly outBytes?: ((bytes: Uint8Array) => void) | undefined;
+  /** From this call on, whatever other code writes to standard output is dropped. */
+  readonly reserveOut?: () => void;
   /** What standard input is connected to. With `shell`, it belongs to `quorate shell`, which runs the command. */
   readonly stdin?: "terminal" | "redirected" | "shell";
   /** Receives the code of each error that is printed. */

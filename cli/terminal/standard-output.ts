@@ -1,5 +1,6 @@
 /** Writes a command's standard output, and detects whether all of it was written. */
-import { fstatSync, writeFileSync } from "node:fs";
+import fs, { fstatSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import process from "node:process";
 
 export class StandardOutput {
@@ -9,6 +10,7 @@ export class StandardOutput {
    */
   readonly #isFile = fstatSync(1).isFile();
   #failure: NodeJS.ErrnoException | undefined;
+  #isWriting = false;
   #written: Promise<void> = Promise.resolve();
 
   /** @param onFailure is called once. Later output is dropped. */
@@ -17,7 +19,33 @@ export class StandardOutput {
     process.stdout.on("error", (error: Error) => this.#fail(error));
   }
 
+  /** Drops what other code writes to standard output, such as the logger of a user's file. */
+  reserve(): void {
+    const drop = (owner: object, name: string, hasDescriptor: boolean): void => {
+      const apply = (real: () => unknown, self: unknown, args: unknown[]): unknown => {
+        if (this.#isWriting || (hasDescriptor && args[0] !== 1)) return Reflect.apply(real, self, args);
+        const length = Buffer.byteLength(args[hasDescriptor ? 1 : 0] as string);
+        const callback = args.at(-1);
+        if (typeof callback === "function") process.nextTick(callback, null, length);
+        return hasDescriptor ? length : true;
+      };
+      Reflect.set(owner, name, new Proxy(Reflect.get(owner, name) as () => unknown, { apply }));
+    };
+    drop(process.stdout, "write", false);
+    for (const name of ["write", "writeSync", "writeFileSync"]) drop(fs, name, true);
+    syncBuiltinESMExports();
+  }
+
   write(text: string | Uint8Array): void {
+    this.#isWriting = true;
+    try {
+      this.#write(text);
+    } finally {
+      this.#isWriting = false;
+    }
+  }
+
+  #write(text: string | Uint8Array): void {
     if (this.#failure !== undefined) return;
     if (this.#isFile) {
       try {

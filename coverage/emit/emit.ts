@@ -5,7 +5,7 @@
 import { formatStubs } from "../chart.ts";
 import { startsOf } from "../plan/explore.ts";
 import { defaultCase } from "../plan/inputs.ts";
-import type { AnyModel } from "../model.ts";
+import { type AnyModel, rulesOf } from "../model.ts";
 import type { Plan, PlanStep, PlanTest, Violation } from "../plan/plan.ts";
 import { Assertions } from "./assertions.ts";
 import { importedNames, importsOf, loadsInHook, type Runner, type Source } from "./imports.ts";
@@ -50,10 +50,10 @@ export function emit(plan: Plan, options: EmitOptions): string {
 /** Returns the source text of a model file, which the user can correct and extend. */
 export function emitModel(model: AnyModel, { loader: _loader, ...from }: Source): string {
   const name = localName(from);
-  // A model with nothing but invariants is imported like a machine.
-  const invariants = model.invariants && new Expression(`${name}.invariants`);
-  const call = `defineModel(${name}${invariants && !from.isModel ? ".machine" : ""}`;
-  const more = { name: model.name === model.machine.id ? undefined : model.name, invariants };
+  // A model with nothing but rules is imported like a machine.
+  const rules = Object.keys(rulesOf(model)).map((option) => [option, new Expression(`${name}.${option}`)] as const);
+  const call = `defineModel(${name}${rules.length > 0 && !from.isModel ? ".machine" : ""}`;
+  const more = { name: model.name === model.machine.id ? undefined : model.name, ...Object.fromEntries(rules) };
   return [
     "// @ts-nocheck: found by `quorate coverage --init`. Names and values are guesses: correct them.",
     ...importsOf(from, name, ["defineModel"]),
@@ -128,6 +128,11 @@ export function writtenTests(plan: Plan): readonly WrittenTest[] {
   return new TestWriter(plan, { runner: "vitest", from: { path: "", name: "machine", isModel: false } }).tests();
 }
 
+/** No single test can show that a goal is out of reach, so such a violation is not written. */
+export function writtenViolations({ invariants }: Plan): Violation[] {
+  return invariants?.violations.filter(({ kind }) => kind !== "always-reachable") ?? [];
+}
+
 class TestWriter {
   readonly #plan: Plan;
   readonly #options: EmitOptions;
@@ -158,7 +163,7 @@ class TestWriter {
     const body = [
       ...startsOf(model).map(([start]) => this.#start(start)),
       ...parts.map((part, at) => this.#test(part, titles[at] ?? "", prefixes.lists[at] ?? [])),
-      ...(this.#plan.invariants?.violations ?? []).map((violation) => this.#violation(violation)),
+      ...writtenViolations(this.#plan).map((violation) => this.#violation(violation)),
     ]
       .filter((test) => test !== "")
       .join("\n\n");
@@ -202,6 +207,9 @@ class TestWriter {
   #checks(): string {
     const { strict, allowSideEffects } = this.#options;
     const checks = strict === true ? { strict } : { fields: this.#assertions.fields() };
+    const isExact =
+      this.#plan.tests.some((test) => test.needsExactDelivery) || writtenViolations(this.#plan).length > 0;
+    if (isExact) Object.assign(checks, { exactDelivery: true });
     return `const startChart = ${withObject("startChartWith(", { ...checks, blockSideEffects: allowSideEffects !== true })};`;
   }
 
@@ -247,7 +255,7 @@ class TestWriter {
     return [
       ...startsOf(model).flatMap(([start]) => whole(startTitle(start), start, [])),
       ...parts.flatMap(({ start, before, steps }, at) => whole(titles[at] ?? "", start, before, steps)),
-      ...(this.#plan.invariants?.violations ?? []).map(({ invariant, test: { start, first, steps } }) => ({
+      ...writtenViolations(this.#plan).map(({ invariant, test: { start, first, steps } }) => ({
         title: invariantTitle(invariant),
         start,
         first,

@@ -120,5 +120,7 @@ function withoutTypes({ made, name }: Source): string | undefined {
   if (made === undefined || made.includes(placeOfPath)) return made;
   const factory = name === "default" ? "make" : name;
   const call = new RegExp(String.raw`(new )?(?<![\w$])${factory.replaceAll(/\W/g, "\\$&")}(?=[([])`);
-  return made.replace(call, (_, isNew) => (isNew ? `new (untyped(${factory}))` : `untyped(${factory})`));
+  // With `noUncheckedIndexedAccess`, a method of the untyped result may be undefined.
+  const optional = made.replace(/(?<=\)\.[\w$]*(?:machine|chart)[\w$]*)\(/i, "?.(");
+  return optional.replace(call, (_, isNew) => (isNew ? `new (untyped(${factory}))` : `untyped(${factory})`));
 }

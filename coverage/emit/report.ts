@@ -1,5 +1,6 @@
 /** Builds the coverage report, and has the phrases that its formats share. */
 import { withAncestors } from "../chart.ts";
+import type { Finding } from "../check/finding.ts";
 import type { CoverageItem, CriterionCoverage } from "../plan/cover.ts";
 import type { MutationReport } from "../mutate/mutate.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -57,6 +58,8 @@ export interface Report {
   readonly stubbed?: readonly string[];
   /** The result of the search for violations, if the model has invariants. */
   readonly invariants?: InvariantReport;
+  /** The faults that a short run of the search of `quorate check` has found. Only the command sets them. */
+  readonly findings?: readonly Finding[];
 }
 
 /** @param parts `places` has the `file:line` of transitions, by their ids. */
@@ -122,8 +125,9 @@ export function report(
 }
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
-export const sizeOf = ({ tests, steps, transitions, explored }: Report): string =>
-  `${counted(tests, "test")}, ${counted(steps, "step")} for ${counted(transitions, "transition definition")} ` +
+/** A written file splits long tests and adds those of the start, so its count takes the place of the plan's. */
+export const sizeOf = ({ tests, steps, transitions, explored, written }: Report): string =>
+  `${counted(written?.passed === true ? written.tests : tests, "test")}, ${counted(steps, "step")} for ${counted(transitions, "transition definition")} ` +
   `(${counted(explored.states, "state")} explored in ${counted(explored.steps, "step")})`;
 
 /**

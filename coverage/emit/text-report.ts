@@ -2,6 +2,7 @@
 import type { MutationReport } from "../mutate/mutate.ts";
 import { counted, listed, listedStubbed, stubbedShare, percent, type Report, scoreText, sizeOf } from "./report.ts";
 import { withNames } from "./transition-names.ts";
+import { headline } from "../check/describe.ts";
 import { invariantLines } from "../invariants/describe.ts";
 
 const maxListed = 40;
@@ -27,8 +28,9 @@ export function toText(found: Report): string {
     ...sections("look at the chart", found.lint),
     ...sections("the model is wrong", found.wrongClaims),
     ...sections("what threw (the payload may be at fault)", thrownLines(found.failures)),
+    ...sections("findings (quorate check shows their sequences)", findingLines(found)),
     ...invariantLines(found.invariants),
-    ...(found.run === null
+    ...(found.run === null || (found.written?.passed === true && found.run.failed === 0)
       ? []
       : [
           `run: ${found.run.tests - found.run.failed} of ${counted(found.run.tests, "test")} passed, ${counted(found.run.steps, "step")}`,
@@ -52,6 +54,18 @@ function sections(title: string, lines: readonly string[]): string[] {
   if (lines.length === 0) return [];
   const more = lines.length > maxListed ? [`    and ${lines.length - maxListed} more (--report json shows all)`] : [];
   return [`  ${title}:`, ...lines.slice(0, maxListed).map((line) => `    ${oneLine(line)}`), ...more];
+}
+
+/** The report has the prover's findings and the violations in sections of their own. */
+function findingLines({ findings = [], invariants }: Report): string[] {
+  const isViolation = (message: string): boolean =>
+    invariants?.violations.some(({ invariant }) => message.startsWith(`the rule "${invariant}" is`)) === true;
+  return findings
+    .filter(
+      ({ kind, accepted, message }) =>
+        accepted === undefined && kind !== "unreachable" && kind !== "no-effect" && !isViolation(message),
+    )
+    .map(headline);
 }
 
 /** Formats the exceptions. Payloads of one event that throw the same message share one line. */

@@ -3,7 +3,7 @@ import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { stubChecks, type Check } from "../actions.ts";
 import { readChart, type Chart, type GuardRun, type TransitionInfo } from "../chart.ts";
 import { clockReads } from "../freeze.ts";
-import { defineModel } from "../model.ts";
+import { defineModel, type Rules } from "../model.ts";
 import { declaredFor, matches } from "../plan/declared.ts";
 import { sendable } from "../plan/inputs.ts";
 import { liveChildren, nextDueMs, outcomeEvent, Stepper, type AnyEvent, type Step, type World } from "../world.ts";
@@ -38,6 +38,14 @@ export interface Executed {
   readonly checks: readonly Check[];
 }
 
+export interface FurtherRules extends Omit<Rules, "invariants"> {
+  /**
+   * Whether the payloads serve a search for faults, and no written test. Rules then also steer the search behind stubs,
+   * and without rules it ends when the guards are covered.
+   */
+  readonly isForFaults?: boolean | undefined;
+}
+
 export function routeTo(reached: Reached): Reached[] {
   const route: Reached[] = [];
   for (let at: Reached | null = reached; at !== null; at = at.parent) route.unshift(at);
@@ -64,18 +72,37 @@ export class Executor {
   readonly #eventTypes: readonly string[];
   readonly #patterns = new Set<string>();
   readonly #literals: ReadonlySet<unknown>;
+  readonly #isForFaults: boolean;
+  /** The beginning of the latest step, which the step invariants read. */
+  readonly #latest: { before?: World["snapshot"] | undefined; event?: AnyEvent | undefined } = {};
   #guards: string[] = [];
   #checks: Check[] = [];
 
-  constructor(machine: AnyStateMachine, source: SourceFile | string, invariants: Invariants = {}) {
+  constructor(
+    machine: AnyStateMachine,
+    source: SourceFile | string,
+    invariants: Invariants = {},
+    more: FurtherRules = {},
+  ) {
     this.invariants = new Map(Object.entries(invariants).map(([name, one]) => [`invariant ${name}`, one]));
+    const { stepInvariants = {}, alwaysReachable = {}, isForFaults = false } = more;
+    const latest = this.#latest;
+    for (const [name, holds] of Object.entries(stepInvariants))
+      this.invariants.set(
+        `step ${name}`,
+        (after) => !latest.before || !latest.event || holds(latest.before, latest.event, after),
+      );
+    // The payloads that falsify the opposite of a goal are those that reach it.
+    for (const [name, isGoal] of Object.entries(alwaysReachable))
+      this.invariants.set(`goal ${name}`, (now) => !isGoal(now));
+    this.#isForFaults = isForFaults;
     this.chart = readChart(machine);
     this.#stepper = new Stepper(this.chart, { ...defineModel(machine), input: recordingProxy(new Map()) } as never);
     this.usage = new UsageAnalysis(
       this.chart,
       this.#stepper,
       typeof source === "string" ? { text: source } : source,
-      Object.values(invariants),
+      [invariants, stepInvariants, alwaysReachable].flatMap((rules) => Object.values<unknown>(rules)),
     );
     this.#literals = new Set(this.usage.literals);
     stubChecks(this.chart, (check) => this.#checks.push(check));
@@ -199,7 +226,10 @@ export class Executor {
   /** Traces the invariants after a step, and adds their results to those of its guards. */
   #withInvariants(step: Step, reached: Reached): Step {
     if (this.invariants.size === 0 || step.error !== null) return step;
-    if (routeTo(reached).some(({ action }) => action.stubs !== undefined)) return step;
+    const isStubbed = routeTo(reached).some(({ action }) => action.stubs !== undefined);
+    if (isStubbed && !this.#isForFaults) return step;
+    this.#latest.before = step.rests?.at(-2)?.snapshot ?? reached.parent?.world.snapshot;
+    this.#latest.event = step.rests?.at(-1)?.event;
     const { world } = step;
     const { comparisons } = this.tracer;
     for (const [id, invariant] of this.invariants) {
@@ -209,8 +239,9 @@ export class Executor {
       this.tracer.comparisons = [];
       observing(world, () => this.chart.observeGuard?.(id, run, value));
       comparisons.push(...this.tracer.comparisons);
-      this.chart.outcomes.push({ transition: id, condition: "", value });
-      if (!value) this.invariants.delete(id);
+      // A failure behind a stub may be impossible, so the search goes on to look for one without.
+      this.chart.outcomes.push({ transition: isStubbed ? `stubbed ${id}` : id, condition: "", value });
+      if (!value && !isStubbed) this.invariants.delete(id);
     }
     return { ...step, outcomes: [...step.outcomes, ...this.chart.outcomes.splice(0)] };
   }

@@ -7,7 +7,7 @@ import type { AnyStateMachine } from "xstate";
 import type { MachineLike } from "#common/xstate-versions";
 import { checkName } from "../actions.ts";
 import { formatStubs, guardNamesIn, outputThrows, type Decisions } from "../chart.ts";
-import { defineModel, type Model, type ModelOptions } from "../model.ts";
+import { defineModel, hasRules, type Model, type ModelOptions, rulesOf } from "../model.ts";
 import { sendable } from "../plan/inputs.ts";
 import { configurationOf, effectsOf, item, itemsOf } from "../plan/items.ts";
 import type { KeptTest } from "../plan/plan.ts";
@@ -16,7 +16,7 @@ import { RepeatableRandom } from "../random.ts";
 import { keyOf } from "../values.ts";
 import { startMove, type SearchMove } from "./analyze-usage.ts";
 import { approach, byProgress, progressOf, type Progress } from "./approach.ts";
-import { Executor, routeTo, yearMs, type Executed, type Reached } from "./executor.ts";
+import { Executor, routeTo, yearMs, type Executed, type FurtherRules, type Reached } from "./executor.ts";
 import { isPlaceholder, placeholderGuards } from "./functions.ts";
 import type { Action, Case } from "./inferred-cases.ts";
 import { attempt } from "./recording-proxy.ts";
@@ -86,14 +86,16 @@ export function findModelIn(
   machine: AnyStateMachine,
   options: FindOptions = {},
   invariants?: Invariants,
+  more: FurtherRules = {},
 ): Found {
-  const found = new Search(machine, file, options, invariants).run();
-  return invariants === undefined ? found : { ...found, model: { ...found.model, invariants } as Model };
+  const found = new Search(machine, file, options, invariants, more).run();
+  return { ...found, model: { ...found.model, ...rulesOf({ ...more, invariants } as Model) } };
 }
 
 class Search {
   readonly #machine: AnyStateMachine;
   readonly #options: FindOptions;
+  readonly #needsVariants: boolean;
   readonly #effort: number;
   readonly #executor: Executor;
   readonly #random = new RepeatableRandom(1);
@@ -132,11 +134,18 @@ class Search {
   #lastResult = 0;
   #paths = { count: -1, list: [] as readonly string[] };
 
-  constructor(machine: AnyStateMachine, file: SourceFile, options: FindOptions, invariants?: Invariants) {
+  constructor(
+    machine: AnyStateMachine,
+    file: SourceFile,
+    options: FindOptions,
+    invariants?: Invariants,
+    more?: FurtherRules,
+  ) {
     this.#machine = machine;
+    this.#needsVariants = more?.isForFaults !== true || hasRules(more);
     this.#options = options;
     this.#effort = options.effort ?? 1;
-    this.#executor = new Executor(machine, file, invariants);
+    this.#executor = new Executor(machine, file, invariants, more);
     for (const id of this.#executor.invariants.keys()) this.#goals.set(id, [item.guard(id, "", false)]);
     const { chart, tracer } = this.#executor;
     this.#isOutside = outsideTest(chart.machine, nodesAround(file));
@@ -159,6 +168,7 @@ class Search {
     if (typeof this.#machine.root.output === "function")
       for (const { parent, action } of [...this.#failed.values()])
         this.#take(parent, { ...action, stubs: { ...action.stubs, [outputThrows]: true } }, false);
+    if (!this.#needsVariants) return this.#result();
     // A test notices a lost assignment only if the field had another value before, so every field counts from here on.
     this.#isVarying = true;
     this.#gains.push(...this.#routes.filter(({ error }) => error === null));

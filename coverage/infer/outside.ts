@@ -57,8 +57,20 @@ function isExportOf(modules: readonly string[], run: unknown): boolean {
   );
 }
 
-/** Returns a function that says whether a guard reads the outside. `files` are the nodes of the machine's source files. */
-export function outsideTest(machine: AnyStateMachine, files: readonly Syntax[]): (guard: unknown) => boolean {
+const isNamespace = (value: unknown): boolean =>
+  types.isModuleNamespaceObject(value) || Object.hasOwn(Object(value) as object, "__esModule");
+
+/**
+ * Returns a function that says whether a guard reads the outside.
+ * @param files the nodes of the machine's source files
+ * @param knowsNamespaces whether a function of `import * as` counts as a plain one. The stubs in written tests depend
+ *   on its counting as a method.
+ */
+export function outsideTest(
+  machine: AnyStateMachine,
+  files: readonly Syntax[],
+  knowsNamespaces = false,
+): (guard: unknown) => boolean {
   const nodes = [...syntaxOfMachine(machine), ...files];
   const changes = nodes.map(changedBy);
   const local = new Set(nodes.flatMap(localChangesOf));
@@ -89,8 +101,9 @@ export function outsideTest(machine: AnyStateMachine, files: readonly Syntax[]):
       if (value === undefined) return depth === 0 || isAccessor || rest.length > 0;
       if (typeof value === "function" && hasText(value)) return true;
       if (typeof value === "function" && isExportOf(pureModules, value)) return false;
+      const isMember = rest.length > 0 && !(knowsNamespaces && isNamespace(values.at(-2)));
       if (parseFunction(value) !== null)
-        return isExportOf(systemModules, value) || reads(value, rest.length > 0, seen, depth + 1);
+        return isExportOf(systemModules, value) || reads(value, isMember, seen, depth + 1);
       if (typeof value === "function" && value.name.startsWith("bound ")) return true;
       return isAccessor && !constants.has(root) && !/^[A-Z]/.test(root);
     };

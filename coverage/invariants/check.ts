@@ -1,184 +1,254 @@
-/** Searches the sequences of a model's inputs for one that breaks an invariant, and shrinks it. */
+/** Searches the sequences of a model's inputs for crashes, dead ends and violations of its rules. */
 import { definedFields } from "#common/options";
+import type { Fault } from "../check/finding.ts";
+import { checkGoal } from "../check/goals.ts";
+import { Judge } from "../check/judge.ts";
+import { unknownStates } from "../check/state-names.ts";
+import { brokenRule, deadEnd, failedStep, isRejection, keyOfRule, reasonOf } from "../check/symptoms.ts";
+import { Witnesses } from "../check/witnesses.ts";
 import { frozenUses } from "../freeze.ts";
-import { nodesAround, type SourceFile } from "../infer/source-file.ts";
+import type { SourceFile } from "../infer/source-file.ts";
 import type { AnyModel } from "../model.ts";
-import { declaredFor } from "../plan/declared.ts";
 import { defaultLimits, Graph } from "../plan/explore.ts";
-import { type InvariantCheck, type KeptTest, type Violation, Walk } from "../plan/plan.ts";
-import { failureOf, type Invariant } from "./evaluate.ts";
+import { defaultCase, pauseAt } from "../plan/inputs.ts";
+import { configurationOf } from "../plan/items.ts";
+import type { InvariantCheck, KeptTest } from "../plan/plan.ts";
 import { Frontier, type Visit } from "./frontier.ts";
-import { outsideReads, startsRace } from "./unseen.ts";
+import { type Move, Moves, type Start } from "./moves.ts";
+import { endOf, isCrash, listRules, type Rule } from "./rules.ts";
+import type { Arrival } from "./trail.ts";
+import { hasGuesses, outsideReads, sharedStubs, startsRace, untaken } from "./unseen.ts";
 
 export interface CheckOptions {
   /** The sequences of the search for payloads. With any, the model counts as inferred. */
   readonly routes?: readonly KeptTest[] | undefined;
   readonly onProgress?: ((progress: { readonly steps: number }) => void) | undefined;
-  readonly isOver?: () => boolean;
+  readonly isOver?: (() => boolean) | undefined;
   /** The file that declares the machine. */
   readonly file?: SourceFile;
+  /** The steps to take if no rule is left to break. Default: 2,000. */
+  readonly plainSteps?: number;
+}
+
+export interface SearchResult {
+  readonly rules: InvariantCheck;
+  readonly faults: readonly Fault[];
 }
 
 /** The limits of an inferred model are meant for its coarse abstraction, and this search has none. */
 const inferredFactor = 10;
 const nearSteps = 1000;
-const maxShrinkSteps = 50_000;
-const maxReplays = 20;
+/** The second phase, with guessed stubs and late events, gets this share of the limits on top. */
+const laterShare = 0.5;
 
 /** @throws MachineFailure when the machine does not start. */
-export function checkInvariants(model: AnyModel, options: CheckOptions = {}): InvariantCheck {
+export function searchFaults(model: AnyModel, options: CheckOptions = {}): SearchResult {
   return new Checker(model, options).run();
 }
 
 class Checker {
+  readonly model: AnyModel;
+  readonly moves: Moves;
+  readonly frontier: Frontier;
+  readonly judge: Judge;
+  readonly witnesses: Witnesses;
   readonly #options: CheckOptions;
   readonly #graph: Graph;
-  readonly #frontier: Frontier;
   readonly #isInferred: boolean;
-  readonly #open: Map<string, Invariant>;
-  readonly #violations: Violation[] = [];
-  readonly #gaps = new Set<string>();
-  readonly #replays = new Map<string, number>();
+  readonly #rules: readonly Rule[];
+  readonly #taken = new Set<string>();
   readonly #usesBefore = frozenUses();
+  /** The work of the second phase. It waits, so that each state is first reached in its most convincing way. */
+  readonly #postponed: (() => void)[] = [];
+  #isSecondPhase = false;
+  #firstFailure: string | undefined;
 
   constructor(model: AnyModel, options: CheckOptions) {
+    this.model = model;
     this.#options = options;
     this.#isInferred = (options.routes?.length ?? 0) > 0;
     this.#graph = new Graph({ ...model, abstract: [] }, []);
-    this.#frontier = new Frontier(this.#graph, model);
-    this.#open = new Map(Object.entries(model.invariants ?? {}));
+    this.#rules = listRules(model);
+    this.moves = new Moves(this.#graph);
+    this.frontier = new Frontier(this.#graph, model);
+    this.judge = new Judge(this.#graph, options.file ?? { text: "" }, this.#isInferred);
+    this.witnesses = new Witnesses(this.moves, this.judge, this.#isInferred);
   }
 
-  run(): InvariantCheck {
-    const { routes = [], file = { text: "" } } = this.#options;
-    const { steps, states } = { ...defaultLimits, ...definedFields(this.#graph.model.limits) };
+  run(): SearchResult {
+    const { routes = [] } = this.#options;
+    const limits = { ...defaultLimits, ...definedFields(this.model.limits) };
     const factor = this.#isInferred ? inferredFactor : 1;
-    for (const { name } of this.#graph.starts) this.#follow({ start: name, labels: [] });
+    const steps = limits.steps * factor;
+    const states = limits.states * factor;
+    const starts = this.moves.starts();
+    const follow = (list: readonly KeptTest[]): void => {
+      for (const { start, labels } of list)
+        this.#follow(
+          starts.find(({ name }) => name === start),
+          labels,
+        );
+    };
+    const empty = starts.map(({ name }) => ({ start: name, labels: [] }));
+    follow(empty);
     // The states near the start come first, because a route may be a detour that no shrinking removes.
-    if (this.#isInferred) this.#explore(nearSteps, states * factor);
-    for (const route of routes) this.#follow(route);
-    this.#explore(steps * factor, states * factor);
-    if (this.#open.size > 0 && this.#frontier.take() !== undefined)
-      this.#gaps.add("it stopped at its limit, which --effort raises");
-    const gaps = this.#gaps;
-    const [failure] = this.#graph.failures.values();
-    if (failure !== undefined) gaps.add(`some steps throw, such as ${failure.input} (${failure.message})`);
-    if (frozenUses() > this.#usesBefore) gaps.add("the machine reads the clock or random numbers");
-    if (this.#frontier.hasHiddenState) gaps.add("the context holds functions or instances of classes");
+    if (this.#isInferred) this.#explore(nearSteps, states);
+    follow(routes);
+    this.#explore(steps, states);
+    const stubbed = [...empty, ...routes].filter(({ start, labels }) =>
+      [start, ...labels].some((label) => this.#mustWait(label)),
+    );
+    this.#isSecondPhase = true;
+    follow(stubbed);
+    if (stubbed.length + this.#postponed.length > 0) this.#explore(steps * laterShare, states * (1 + laterShare));
+    for (const rule of this.#rules)
+      if (rule.kind === "always-reachable") checkGoal(rule, this, steps, () => this.#isOver());
+    return this.#result();
+  }
+
+  #result(): SearchResult {
     const { model, chart } = this.#graph;
-    for (const gap of outsideReads(model, chart, nodesAround(file))) gaps.add(gap);
-    return {
-      violations: this.#violations,
-      unbroken: [...this.#open.keys()],
-      exhaustive: gaps.size === 0 && this.#open.size > 0,
-      states: this.#frontier.visits.size,
-      depth: this.#frontier.completeDepth(),
+    const { gaps } = this.moves;
+    const { faults, violations } = this.witnesses;
+    const worlds = new Map([...this.frontier.visits.values()].map(({ world }) => [configurationOf(world), world]));
+    const misnamed = this.#rules.flatMap((rule) => unknownStates(chart, rule, [...worlds.values()]));
+    const unbroken = this.#rules.filter((rule) => !violations.has(keyOfRule(rule)));
+    if (this.frontier.take() !== undefined || this.#postponed.length > 0)
+      gaps.add("it stopped at its limit, which --effort raises");
+    if (this.#firstFailure !== undefined) gaps.add(`some steps throw, such as ${this.#firstFailure}`);
+    if (frozenUses() > this.#usesBefore + this.witnesses.clockUses)
+      gaps.add("the machine reads the clock or random numbers");
+    if (this.frontier.hasHiddenState) gaps.add("the context holds functions or instances of classes");
+    if (this.#isInferred && hasGuesses(model, chart)) gaps.add("the payloads are guessed, and no others were tried");
+    const outside = outsideReads(model, chart, this.judge.isOutside);
+    for (const gap of [...(outside.length > 0 ? outside : untaken(model, chart, this.#taken)), ...sharedStubs(model)])
+      gaps.add(gap);
+    for (const { message } of misnamed) gaps.add(message);
+    for (const rule of unbroken) if (faults.has(keyOfRule(rule))) gaps.add(`"${rule.name}" has a possible violation`);
+    const rules = {
+      violations: [...violations.values()],
+      unbroken: unbroken.map(({ name }) => name),
+      exhaustive: gaps.size === 0 && unbroken.length > 0,
+      states: this.frontier.visits.size,
+      depth: this.frontier.completeDepth(),
       gaps: [...gaps],
       isInferred: this.#isInferred,
     };
+    return { rules, faults: [...faults.values(), ...misnamed] };
   }
 
-  /** A sequence with a stub may be impossible, so it counts only if the user has listed that guard in the model. */
-  #isGuessed(label: string): boolean {
-    if (!this.#isInferred || this.#graph.inputs.stubsOf(label).guards === undefined) return false;
-    this.#gaps.add("what lies behind stubbed guards is checked only with a model that lists them in outsideGuards");
-    return true;
+  #isOver(): boolean {
+    this.#options.onProgress?.({ steps: this.#graph.stepper.count });
+    return this.#options.isOver?.() ?? false;
   }
 
-  #follow({ start, labels }: KeptTest): void {
-    const first = this.#graph.starts.find(({ name }) => name === start);
-    if (first === undefined || this.#isGuessed(start)) return;
-    let visit: Visit = { world: first.step.world, parent: null, label: start };
-    this.#arrive(visit);
+  #hasStub(label: string): boolean {
+    return this.model.outsideGuards !== undefined && this.#graph.inputs.stubsOf(label).guards !== undefined;
+  }
+
+  /** A sequence with a stub may be impossible, unless the owner has listed that guard in the model. */
+  #mustWait(label: string): boolean {
+    return this.#isInferred && !this.#isSecondPhase && this.#hasStub(label);
+  }
+
+  #follow(start: Start | undefined, labels: readonly string[]): void {
+    if (start === undefined || this.#mustWait(start.name)) return;
+    const { name, step } = start;
+    const isVaried = name !== "" && name !== defaultCase;
+    let visit: Visit = { world: step.world, parent: null, label: name, isStubbed: this.#hasStub(name), isVaried };
+    this.#examine(visit, { step });
+    if (step.error !== null) return;
+    this.frontier.add(visit);
     for (const label of labels) {
-      const input = this.#isGuessed(label) ? undefined : this.#graph.inputs.named(visit.world, label);
-      const world = input && this.#graph.take(visit.world, input)?.step.world;
-      if (world === undefined) return;
-      visit = { world, parent: visit, label };
-      this.#arrive(visit);
+      const input = this.#mustWait(label) ? undefined : this.#graph.inputs.named(visit.world, label);
+      const move = input && this.moves.take(visit.world, input);
+      if (move === undefined) return;
+      visit = visitAfter(visit, move);
+      this.#examine(visit, move);
+      if (move.step.error !== null) return;
+      this.frontier.add(visit);
     }
   }
 
   #explore(maxSteps: number, maxStates: number): void {
-    const { stepper, inputs, chart } = this.#graph;
-    const { onProgress, isOver } = this.#options;
+    const { plainSteps = 2000 } = this.#options;
+    const isOpen = (rule: Rule): boolean => !this.witnesses.violations.has(keyOfRule(rule));
     let taken = 0;
-    while (taken < maxSteps && this.#frontier.visits.size < maxStates && this.#open.size > 0 && !isOver?.()) {
-      const from = this.#frontier.take();
-      if (from === undefined) return;
-      onProgress?.({ steps: stepper.count });
-      const next = new Set<Visit>();
-      for (const input of inputs.at(from.world)) {
-        const isIgnored = input.kind === "send" && declaredFor(chart, from.world, input.type).length === 0;
-        // XState also tries the eventless transitions after an event that no state handles.
-        if ((isIgnored && declaredFor(chart, from.world, "").length === 0) || this.#isGuessed(input.label)) continue;
-        taken += 1;
-        const world = this.#graph.take(from.world, input)?.step.world;
-        if (world === undefined) continue;
-        if (input.kind !== "advance" && startsRace(from.world, world))
-          this.#gaps.add(
-            "an event starts a timer while another one runs, and their order can depend on when it is sent",
-          );
-        next.add(this.#arrive({ world, parent: from, label: input.label }));
-      }
-      from.next = [...next];
+    while (taken < maxSteps && this.frontier.visits.size < maxStates && !this.#isOver()) {
+      if (taken >= plainSteps * (this.#isSecondPhase ? laterShare : 1) && !this.#rules.some(isOpen)) return;
+      const work = this.#isSecondPhase ? this.#postponed.shift() : undefined;
+      work?.();
+      const from = this.frontier.take();
+      if (from !== undefined) taken += this.#expand(from);
+      else if (work === undefined) return;
     }
   }
 
-  #arrive(visit: Visit): Visit {
-    for (const [name, invariant] of this.#open) {
-      const replays = this.#replays.get(name) ?? 0;
-      if (replays >= maxReplays || failureOf(invariant, visit.world) === undefined) continue;
-      this.#replays.set(name, replays + 1);
-      const route: string[] = [];
-      for (let at: Visit | null = visit; at !== null; at = at.parent) route.push(at.label);
-      const [start = "", ...labels] = route.reverse();
-      const found = this.#replay(name, start, labels);
-      if (found === undefined) this.#gaps.add(`"${name}" has failed, but not when the sequence was repeated`);
-      else {
-        this.#violations.push(this.#shrunk(found));
-        this.#open.delete(name);
-      }
+  /** Takes every move from a state, and returns their number. */
+  #expand(from: Visit): number {
+    const { chart } = this.#graph;
+    const all = this.moves.from(from.world, this.model.stepInvariants !== undefined);
+    from.next = [];
+    const waiting = all.filter(({ input }) => this.#mustWait(input.label));
+    for (const move of all) if (!waiting.includes(move)) this.#arrive(from, move);
+    const inputs = waiting.map(({ input }) => input);
+    if (all.some(({ input, step }) => input.kind !== "advance" && startsRace(from.world, step.world))) {
+      this.moves.gaps.add(
+        "an event starts a timer while another one runs, and their order can depend on when it is sent",
+      );
+      const pause = pauseAt(from.world);
+      if (pause !== undefined && from.isLate !== true) inputs.push(pause);
     }
-    return this.#frontier.add(visit);
+    from.postponed = inputs.length;
+    if (inputs.length > 0)
+      this.#postponed.push(() => {
+        for (const move of inputs.flatMap((input) => this.moves.take(from.world, input) ?? []))
+          this.#arrive(from, move);
+        from.postponed = 0;
+      });
+    const stuck = deadEnd(chart, from.world, all);
+    const isThere = ({ step }: Arrival): boolean =>
+      step.error === null && configurationOf(step.world) === configurationOf(from.world);
+    if (stuck !== undefined)
+      this.witnesses.offer(from, stuck, (arrival) =>
+        isThere(arrival) ? deadEnd(chart, arrival.step.world, this.moves.from(arrival.step.world)) : undefined,
+      );
+    return all.length - waiting.length;
   }
 
-  /** Starts the machine anew, and takes the steps that are possible until the invariant fails. */
-  #replay(invariant: string, name: string, labels: readonly string[]): Violation | undefined {
-    const start = this.#graph.starts.find((one) => one.name === name);
-    if (start === undefined) return undefined;
-    const step = this.#graph.stepper.start(start.input, name);
-    if (step.error !== null) return undefined;
-    const walk = new Walk(this.#graph, { ...start, step });
-    for (const label of [null, ...labels]) {
-      if (label !== null && !walk.takeNamed(label)) continue;
-      const message = failureOf(this.#open.get(invariant) as Invariant, walk.world);
-      if (message !== undefined) return { invariant, message, test: walk.test() };
-    }
-    return undefined;
+  #arrive(from: Visit, move: Move): void {
+    const { step, input } = move;
+    const visit = visitAfter(from, move);
+    this.#examine(visit, move);
+    if (input.kind === "advance" && (step.rests?.length ?? 0) > 1)
+      this.moves.gaps.add("several events fall due at one time, and no input was tried between them");
+    const isIgnored = input.kind === "send" && step.taken.length === 0 && step.mutated?.length === 0;
+    if (isCrash(step) || (step.error === null && !isIgnored)) from.next?.push(this.frontier.add(visit));
   }
 
-  /** Removes ever smaller groups of steps, and then prefers each event's default payload. */
-  #shrunk(found: Violation): Violation {
-    const { stepper, inputs } = this.#graph;
-    const limit = stepper.count + maxShrinkSteps;
-    let best = found;
-    const tryChange = (at: number, count: number, ...others: string[]): boolean => {
-      if (stepper.count >= limit) return false;
-      const labels = best.test.steps.map(({ label }) => label).toSpliced(at, count, ...others);
-      const again = this.#replay(found.invariant, found.test.start, labels);
-      best = again ?? best;
-      return again !== undefined;
-    };
-    for (let length = Infinity; best.test.steps.length < length;) {
-      length = best.test.steps.length;
-      for (let size = length - 1; size > 0; size = size > 8 ? Math.ceil(size / 2) : size - 1)
-        for (let at = 0; at + size <= best.test.steps.length;) if (!tryChange(at, size)) at += size > 8 ? size : 1;
-      for (const [at, step] of best.test.steps.entries()) {
-        const plain = step.kind === "send" ? step.event.type : inputs.stubsOf(step.label).base;
-        if (plain !== step.label) tryChange(at, 1, plain);
-      }
+  #examine(visit: Visit, arrival: Arrival): void {
+    const { chart } = this.#graph;
+    const { taken, error } = arrival.step;
+    for (const id of taken) this.#taken.add(id);
+    if (error !== null && !isRejection(arrival))
+      this.#firstFailure ??= `${visit.label || "the start"} (${reasonOf(arrival.step)})`;
+    const failed = failedStep(chart, arrival);
+    if (failed !== undefined) this.witnesses.offer(visit, failed, (other) => failedStep(chart, other));
+    for (const rule of this.#rules) {
+      const broken = this.witnesses.isConfirmed(keyOfRule(rule)) ? undefined : brokenRule(rule, arrival);
+      if (broken !== undefined) this.witnesses.offer(visit, broken, (other) => brokenRule(rule, other));
     }
-    return best;
   }
+}
+
+function visitAfter(parent: Visit, { input, step }: Move): Visit {
+  const isDefault = input.kind === "send" ? input.label === input.type : !/=\w+ /.test(input.label);
+  return {
+    world: endOf(step),
+    parent,
+    label: input.label,
+    isStubbed: parent.isStubbed === true || input.guards !== undefined,
+    isLate: parent.isLate === true || input.label === pauseAt(parent.world)?.label,
+    isVaried: parent.isVaried === true || !isDefault,
+  };
 }

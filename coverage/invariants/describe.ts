@@ -1,6 +1,6 @@
 /** Describes the result of a search for violations, for reports. */
 import { formatStubs } from "../chart.ts";
-import type { InvariantCheck, PlanStep } from "../plan/plan.ts";
+import type { InvariantCheck, PlanStep, PlanTest } from "../plan/plan.ts";
 import { isLong, isWritable, literal, loosened } from "../values.ts";
 import { isOutsideRead } from "./unseen.ts";
 
@@ -36,33 +36,33 @@ function stepText(step: PlanStep, actors: ReadonlyMap<string, string>): string {
   return `${actors.get(step.child) ?? step.child} ${verb} ${payloadCode(Object.values(step.outcome)[0])}`;
 }
 
+export type Sequence = Omit<InvariantReport["violations"][number], "invariant" | "message">;
+
+export function sequenceOf({ input, first, steps }: PlanTest, actors: ReadonlyMap<string, string>): Sequence {
+  const context: unknown = Object.assign({}, first.changes, ...steps.map(({ expect }) => expect.changes));
+  return {
+    input: input === undefined ? "" : payloadCode(input),
+    steps: steps.map((step) => stepText(step, actors) + formatStubs(step.guards)),
+    states: (steps.at(-1)?.expect ?? first).states,
+    context: code(loosened(context, (part) => !isLong(part) && isWritable(part))),
+  };
+}
+
 export function invariantReport(check: InvariantCheck, actors: ReadonlyMap<string, string>): InvariantReport {
-  const violations = check.violations.map(({ invariant, message, test: { input, first, steps } }) => {
-    const context: unknown = Object.assign({}, first.changes, ...steps.map(({ expect }) => expect.changes));
-    return {
-      invariant,
-      message,
-      input: input === undefined ? "" : payloadCode(input),
-      steps: steps.map((step) => stepText(step, actors) + formatStubs(step.guards)),
-      states: (steps.at(-1)?.expect ?? first).states,
-      context: code(loosened(context, (part) => !isLong(part) && isWritable(part))),
-    };
-  });
+  const violations = check.violations.map(({ invariant, message, test }) => ({
+    invariant,
+    message,
+    ...sequenceOf(test, actors),
+  }));
   return { ...check, violations };
 }
 
-export function violationLines({
-  invariant,
-  message,
-  input,
-  steps,
-  states,
-  context,
-}: InvariantReport["violations"][number]): string[] {
-  const lines = [
-    `invariant "${invariant}" is violated: it ${message}`,
-    `  start${input && ` with the input ${input}`}`,
-  ];
+export function violationLines(violation: InvariantReport["violations"][number]): string[] {
+  return [`invariant "${violation.invariant}" is violated: it ${violation.message}`, ...sequenceLines(violation)];
+}
+
+export function sequenceLines({ input, steps, states, context }: Sequence): string[] {
+  const lines = [`  start${input && ` with the input ${input}`}`];
   let count = 0;
   for (const [at, step] of steps.entries()) {
     count += 1;
@@ -84,7 +84,7 @@ export function invariantLines(found: InvariantReport | undefined): string[] {
     ...lines,
     `no violation found of the invariant${unbroken.length === 1 ? "" : "s"} ${unbroken.map((name) => `"${name}"`).join(", ")}`,
     exhaustive
-      ? `  the search was exhaustive for ${payloads}, and for no others: ${count}`
+      ? `  the search was exhaustive${isInferred ? "" : ` for ${payloads}, and for no others`}: ${count}`
       : `  the search was not exhaustive: ${count}, breadth-first to a depth of ${depth} with ${payloads}`,
     ...gaps.map((gap) => `  ${gap}`),
   ];

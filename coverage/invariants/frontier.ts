@@ -10,6 +10,7 @@ import { configurationOf } from "../plan/items.ts";
 import { isRecord, keyOf } from "../values.ts";
 import type { World } from "../world.ts";
 import { observing } from "./evaluate.ts";
+import { listRules, type Rule } from "./rules.ts";
 
 export interface Visit {
   readonly world: World;
@@ -17,7 +18,13 @@ export interface Visit {
   /** The label of the input that led here, or the name of the start. */
   readonly label: string;
   /** The successors, once the state is expanded. */
-  next?: readonly Visit[];
+  next?: Visit[];
+  /** The number of inputs that are put off until the second phase of the search. */
+  postponed?: number;
+  /** Whether the way here has a stub, a pause, or another payload than the default. */
+  readonly isStubbed?: boolean;
+  readonly isLate?: boolean;
+  readonly isVaried?: boolean;
 }
 
 export class Frontier {
@@ -26,6 +33,7 @@ export class Frontier {
   hasHiddenState = false;
   readonly #graph: Graph;
   readonly #model: AnyModel;
+  readonly #rules: readonly Rule[];
   readonly #read = new Set<string>();
   readonly #facts = new Set<string>();
   /** The states with a new value of a field that an invariant reads, with a new value of any field, with a new combination of the relevant ones, and all states. */
@@ -36,16 +44,34 @@ export class Frontier {
   constructor(graph: Graph, model: AnyModel) {
     this.#graph = graph;
     this.#model = model;
+    this.#rules = listRules(model);
+  }
+
+  /** Returns a text that is equal only for equal states. */
+  keyOf(world: World): string {
+    const { context, output } = world.snapshot;
+    const timers = world.timers.map(({ id, dueMs, event, isDetached }) => [
+      dueMs - world.nowMs,
+      event,
+      isDetached && id,
+    ]);
+    const notice = (_: string, what: string): void => void (this.hasHiddenState ||= !what.startsWith("actor"));
+    return (
+      this.#placeOf(world) + keyOf([context, output, timers, world.storage], { opaque: "name", isExact: true, notice })
+    );
+  }
+
+  /** A timer without an id is numbered, and its number makes no difference. */
+  #placeOf(world: World): string {
+    const timers = world.timers.map((timer) => ({ ...timer, id: timer.id.replace(/^(raise|send)\.\d+$/, "$1") }));
+    return this.#graph.keyOf({ ...world, timers });
   }
 
   /** Returns the visit that stands for the state, which is `visit` itself if the state is new. */
   add(visit: Visit): Visit {
     const { world } = visit;
-    const { context, output } = world.snapshot;
-    const timers = world.timers.map(({ dueMs, event }) => [dueMs - world.nowMs, event]);
-    const notice = (_: string, what: string): void => void (this.hasHiddenState ||= !what.startsWith("actor"));
-    const place = this.#graph.keyOf(world);
-    const key = place + keyOf([context, output, timers, world.storage], { opaque: "name", isExact: true, notice });
+    const { context } = world.snapshot;
+    const key = this.keyOf(world);
     const known = this.visits.get(key);
     if (known !== undefined) return known;
     this.visits.set(key, visit);
@@ -65,7 +91,7 @@ export class Frontier {
     const ranks = [
       isNew(configuration) || news.some(isRead),
       news.length > 0,
-      isNew(place, abstractOf(this.#model, world.snapshot), fields.filter(isRead)),
+      isNew(this.#placeOf(world), abstractOf(this.#model, world.snapshot), fields.filter(isRead)),
       true,
     ];
     for (const [rank, queue] of this.#queues.entries()) if (ranks[rank]) queue.push(visit);
@@ -93,13 +119,14 @@ export class Frontier {
   }
 
   #noteReads(world: World): void {
+    if (this.#rules.length === 0) return;
     const get = (fields: object, name: string | symbol): unknown => {
       this.#read.add(String(name));
       return Reflect.get(fields, name);
     };
     const snapshot = { ...world.snapshot, context: new Proxy({ ...world.snapshot.context }, { get }) };
     observing(world, () => {
-      for (const invariant of Object.values(this.#model.invariants ?? {})) attempt(() => invariant(snapshot));
+      for (const invariant of this.#rules) attempt(() => invariant.holds(snapshot, { type: "" }, snapshot));
     });
   }
 }

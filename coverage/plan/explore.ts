@@ -6,7 +6,7 @@ import type { AnyMachineSnapshot } from "xstate";
 import { type Defined, definedFields } from "#common/options";
 import { usualCriteria, type Criterion } from "../criteria.ts";
 import type { Chart } from "../chart.ts";
-import { readChart } from "../chart.ts";
+import { parseStubs, readChart } from "../chart.ts";
 import { Inputs, type Input } from "./inputs.ts";
 import { configurationOf, itemsOf } from "./items.ts";
 import type { AnyModel, Limits } from "../model.ts";
@@ -202,7 +202,9 @@ export class Graph {
           }
         : { opaque: "refuse" },
     );
-    const timers = [...world.timers].sort((a, b) => a.dueMs - b.dueMs || a.order - b.order).map(({ id }) => id);
+    const ids = [...world.timers].sort((a, b) => a.dueMs - b.dueMs || a.order - b.order).map(({ id }) => id);
+    // Timers with one id can pile up without end, so only the first and the last of them count.
+    const timers = ids.filter((id, at) => at === ids.indexOf(id) || at === ids.lastIndexOf(id));
     const history = Object.entries(
       snapshot.historyValue as Readonly<Record<string, readonly { readonly id: string }[]>>,
     ).map(([id, nodes]) => `${id}:${nodes.map((node) => node.id).join("+")}`);
@@ -283,4 +285,10 @@ export function abstractOf({ abstract, limits }: AnyModel, snapshot: AnyMachineS
 
 export function startsOf(model: AnyModel): [name: string, input: unknown][] {
   return model.inputs === undefined ? [["", model.input]] : Object.entries(model.inputs);
+}
+
+/** Returns the machine's input for the name of a start, to which stubs may have been added. */
+export function inputOf(model: AnyModel, name: string): unknown {
+  const inputs = new Map(startsOf(model));
+  return inputs.get(inputs.has(name) ? name : parseStubs(name, model.outsideGuards).base);
 }

@@ -1,11 +1,21 @@
 /** The inputs that a test can apply to a chart: send an event with a payload case, advance the clock, or complete an invoked actor. */
+import { isPromiseLogic } from "#common/xstate-internals";
 import { isCheckName } from "../actions.ts";
 import { activePaths, formatStubs, parseStubs, type Chart, type Decisions, type TransitionInfo } from "../chart.ts";
 import { actionsAround, builtinOf } from "../infer/functions.ts";
-import { matches } from "./declared.ts";
+import { declaredFor, matches } from "./declared.ts";
 import { routeCases, routeEvent } from "./routes.ts";
 import type { AnyModel, Outcome } from "../model.ts";
-import { liveChildren, nextDueMs, outcomeEvent, type AnyEvent, type Step, type Stepper, type World } from "../world.ts";
+import {
+  liveChildren,
+  logicOf,
+  nextDueMs,
+  outcomeEvent,
+  type AnyEvent,
+  type Step,
+  type Stepper,
+  type World,
+} from "../world.ts";
 
 /** One input of a test. Its label is stable across runs: `commit:newer`, `advance`, `fetchUser=done`. */
 export type Input = { readonly label: string; readonly guards?: Decisions } & (
@@ -61,7 +71,7 @@ export class Inputs {
 
   /** Lists the inputs that are possible in a world. The planner breaks ties in this order. */
   at(world: World): Input[] {
-    const all = this.#plainAt(world);
+    const all = this.plainAt(world);
     const inputs = this.#canDo === undefined ? all : all.filter(this.#canDo);
     if (this.#outside.length === 0) return inputs;
     const active = new Set(["", ...activePaths(world.snapshot.value)]);
@@ -93,7 +103,8 @@ export class Inputs {
     return world.timers.filter(({ dueMs }) => dueMs === next).map(({ event }) => event.type);
   }
 
-  #plainAt(world: World): Input[] {
+  /** Lists the inputs that are possible in a world, without stubs. */
+  plainAt(world: World): Input[] {
     if (world.snapshot.status !== "active") return [...this.sends];
     const inputs: Input[] = [...this.sends];
     if (nextDueMs(world) !== null) inputs.push({ kind: "advance", label: this.#advanceLabel });
@@ -108,9 +119,30 @@ export class Inputs {
     return inputs;
   }
 
+  /** Lists the ends of running promises for which neither `listed` has an outcome nor the chart a handler. */
+  unlisted(world: World, listed: readonly Input[]): Input[] {
+    if (world.snapshot.status !== "active") return [];
+    return liveChildren(world).flatMap(({ id }) => {
+      if (!isPromiseLogic(logicOf(world, id))) return [];
+      const lacks = (end: string): boolean =>
+        !listed.some((input) => input.kind === "settle" && input.child === id && end in input.outcome) &&
+        !declaredFor(this.#chart, world, `xstate.${end}.actor.${id}`).some(({ event }) => !event.endsWith("*"));
+      const settle = (name: string, outcome: Outcome): Input => ({
+        kind: "settle",
+        label: `${id}=${name}`,
+        child: id,
+        outcome,
+      });
+      return [
+        ...(lacks("done") ? [settle("resolves", { done: undefined })] : []),
+        ...(lacks("error") ? [settle("rejects", { error: new Error("failed") })] : []),
+      ];
+    });
+  }
+
   /** Finds an input by its label. The label of an actor outcome may use the actor's display name in place of its id. */
   named(world: World, label: string): Input | undefined {
-    const inputs = this.#plainAt(world).filter((input) => this.#canDo?.(input) ?? true);
+    const inputs = this.plainAt(world).filter((input) => this.#canDo?.(input) ?? true);
     const exact = inputs.find((input) => input.label === label);
     if (exact !== undefined) return exact;
     const { base, guards } = this.stubsOf(label);
@@ -119,7 +151,10 @@ export class Inputs {
     // A generated test always states a duration, so `wait N` also has to match an advance to the next timer.
     const timed = base.replace(/^wait [\d.]+$/, this.#advanceLabel);
     const found =
-      inputs.find((input) => input.label === base) ?? inputs.find((input) => input.label === timed || isCalled(input));
+      inputs.find((input) => input.label === base) ??
+      inputs.find((input) => input.label === timed || isCalled(input)) ??
+      this.unlisted(world, inputs).find((input) => input.label === base || isCalled(input)) ??
+      [pauseAt(world)].find((input) => input?.label === base);
     return found === undefined || guards === undefined
       ? found
       : { ...found, label: found.label + formatStubs(guards), guards };
@@ -177,6 +212,12 @@ export class Inputs {
       ...(has("error") ? { error: { error: new Error("failed") } } : {}),
     };
   }
+}
+
+/** Returns the input that lets time pass until just before the next timer, if there is that much time. */
+export function pauseAt(world: World): Input | undefined {
+  const ms = (nextDueMs(world) ?? 0) - world.nowMs - 1;
+  return ms > 0 ? { kind: "advance", label: "wait until just before the timer", ms } : undefined;
 }
 
 /** Lists the results to try for stubbed guards in priority order: each guard as the first true one, and then all false. */

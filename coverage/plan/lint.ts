@@ -4,28 +4,41 @@ import type { Chart, TransitionInfo } from "../chart.ts";
 import { matches } from "./declared.ts";
 import type { Proofs } from "./proofs.ts";
 
-export function lint({ transitions, states }: Chart, proofs: Proofs): string[] {
-  const found: string[] = [];
+export interface Defect {
+  readonly kind: "unreachable" | "no-effect";
+  readonly message: string;
+  readonly subject: { readonly state: string } | { readonly transition: string };
+}
+
+export function lint(chart: Chart, proofs: Proofs): string[] {
+  return defectsOf(chart, proofs).map(({ message }) => message);
+}
+
+export function defectsOf({ transitions, states }: Chart, proofs: Proofs): Defect[] {
+  const found: Defect[] = [];
   for (const transition of transitions) {
     const { id, source, event, definition } = transition;
     // An unreachable state is reported once, without its transitions.
     if (proofs.neverEntered(definition.source) !== undefined) continue;
     const proof = proofs.neverTaken(transition);
-    if (proof !== undefined) found.push(`${id} is never taken: ${proof}`);
+    if (proof !== undefined)
+      found.push({ kind: "unreachable", message: `${id} is never taken: ${proof}`, subject: { transition: id } });
     else if (lacksReenter(transition, transitions)) {
       const effect = event.startsWith("xstate.after.")
         ? "the timer does not restart"
         : "the state is not entered again";
-      found.push(`${id} leads from "${source}" to itself and does nothing: ${effect}. Did you mean \`reenter: true\`?`);
+      const message = `${id} leads from "${source}" to itself and does nothing: ${effect}. Did you mean \`reenter: true\`?`;
+      found.push({ kind: "no-effect", message, subject: { transition: id } });
     }
   }
   for (const { path, node, type } of states) {
     const proof = proofs.neverEntered(node);
     if (proof === undefined || type === "history" || proofs.neverEntered(node.parent as AnyStateNode) !== undefined)
       continue;
-    found.push(
-      proof.startsWith("no transition") ? `no transition leads to "${path}"` : `"${path}" is unreachable: ${proof}`,
-    );
+    const message = proof.startsWith("no transition")
+      ? `no transition leads to "${path}"`
+      : `"${path}" is unreachable: ${proof}`;
+    found.push({ kind: "unreachable", message, subject: { state: path } });
   }
   return found;
 }

@@ -58,12 +58,16 @@ export interface PlanTest {
   readonly first: Expectation;
   readonly steps: readonly PlanStep[];
   readonly covers: readonly string[];
+  /** Whether the test needs `Checks.exactDelivery`. */
+  readonly needsExactDelivery?: true;
 }
 
 /** A sequence of inputs that breaks an invariant. */
 export interface Violation {
   /** The name of the invariant. */
   readonly invariant: string;
+  /** The kind of the rule, unless it is one of `invariants`. */
+  readonly kind?: "step-invariant" | "always-reachable";
   /** How it fails: `returned false`, or `threw: …`. */
   readonly message: string;
   /** The shrunk sequence. The invariant fails after its last step, and not before. */
@@ -98,7 +102,7 @@ export interface Plan {
   readonly graph: Graph;
   /** Set by `steadyPlan` if steps read a clock or draw random numbers. A generated file then imports through `seeded`. */
   readonly needsSeed?: boolean;
-  /** The result of the search for violations, if the model has invariants. */
+  /** The result of the search for violations, if the model has rules. */
   readonly invariants?: InvariantCheck;
 }
 
@@ -218,7 +222,8 @@ export class Walk {
     const first = expectationOf(this.#graph.model, null, start.step);
     const id = shortHash(`${start.name}|${steps.map(({ label }) => label).join("|")}`);
     const name = nameOf(start.name, [first, ...steps.map(({ expect }) => expect)]);
-    return { id, name, start: start.name, input: start.input, first, steps, covers: [...covers] };
+    const test = { id, name, start: start.name, input: start.input, first, steps, covers: [...covers] };
+    return this.world.needsExactDelivery ? { ...test, needsExactDelivery: true } : test;
   }
 }
 

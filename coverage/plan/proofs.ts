@@ -9,13 +9,18 @@ export class Proofs {
   /** The states that may become active if every guard can give either result. */
   readonly #entered = new Set<AnyStateNode>();
 
-  constructor(chart: Chart) {
+  /** @param active the states from which to start, in place of the initial ones */
+  constructor(chart: Chart, active?: readonly AnyStateNode[]) {
     this.#chart = chart;
-    this.#enter(chart.machine.root as AnyStateNode);
+    if (active === undefined) this.#enter(chart.machine.root as AnyStateNode);
+    for (const node of active ?? []) this.#enter(node, false);
     const live = chart.transitions.filter((transition) => this.#blocked(transition) === undefined);
     for (let size = -1; size !== this.#entered.size;) {
       size = this.#entered.size;
-      for (const { definition } of live.filter((one) => this.#entered.has(one.definition.source)))
+      // A trap often hides the transitions of its ancestors. A machine that is done takes none of them either.
+      const running = new Set([...this.#entered].filter(({ type, path }) => type !== "final" || path.length > 1));
+      const open = active === undefined ? live : live.filter((one) => this.#blocked(one, running) === undefined);
+      for (const { definition } of open.filter((one) => this.#entered.has(one.definition.source)))
         for (const target of definition.target ?? []) this.#enter(target);
       for (const node of this.#entered) if (node.type === "history") this.#restore(node);
     }

@@ -17,6 +17,13 @@ export class BlockedCalls {
   readonly #places = new Map<string, Set<string>>();
   readonly #stacks = new Set<string>();
 
+  /** Whether a file has loaded only because its blocked calls had made-up results. */
+  hasInertResults = false;
+
+  readonly noteInert = (): void => {
+    this.hasInertResults = true;
+  };
+
   readonly add: OnBlocked = (name, stack) => {
     if (this.#stacks.has(stack)) return;
     this.#stacks.add(stack);
@@ -25,9 +32,11 @@ export class BlockedCalls {
 
   /** One sentence for each function that was blocked. */
   get notices(): string[] {
-    return [...this.#places].map(([name, places]) => {
+    const lines = [...this.#places].map(([name, places]) => {
       const list = [...places].filter((place) => place !== "").join(", ");
       return `blocked the side effect ${name}${list && ` (${list})`}: --allow-side-effects lets it run`;
     });
+    const warning = "warning: the file loads only if its blocked calls get inert results, so the chart may differ";
+    return this.hasInertResults ? [...lines, warning] : lines;
   }
 }

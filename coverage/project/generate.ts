@@ -3,7 +3,6 @@ import { existsSync } from "node:fs";
 import { Server } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import { basename, dirname, relative, resolve } from "node:path";
-import { definedFields } from "#common/options";
 import { toCodedError, UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import {
@@ -18,27 +17,28 @@ import {
   usualCriteria,
   type CoverageItem,
   type Found,
-  type Model,
   type Plan,
   type Report,
 } from "../coverage.ts";
 import { inlineNotices } from "../emit/inline-actions.ts";
 import { percent } from "../emit/report.ts";
 import { printable } from "../emit/text-report.ts";
-import { defaultLimits } from "../plan/explore.ts";
 import type { GenerateOptions, GivenOptions, Job } from "./job.ts";
 import { adoptEnvironmentOf, type LoadOptions } from "./load.ts";
 import { locateMachine } from "./locate.ts";
 import { testPathOf } from "./placement.ts";
 import { runnerAt, setupOf } from "./runners.ts";
-import { homeOf, searchModel, throttled } from "./search.ts";
+import { homeOf, progressOfEach, searchModel, withEffort } from "./search.ts";
 import { withoutSkipped } from "./skipped.ts";
 import { findTargets, isFolder } from "./targets.ts";
 import { commandOf, readExisting, reproduciblePlan, writeTests } from "./test-file.ts";
 import { childOf } from "../children.ts";
 import { attempt } from "../infer/recording-proxy.ts";
-import { checkInvariants } from "../invariants/check.ts";
-import { unknownOptions } from "../model.ts";
+import { findFaults } from "../check/faults.ts";
+import type { Fault } from "../check/finding.ts";
+import { withSimpleDelivery } from "../delivery.ts";
+import { findingsOf } from "./findings.ts";
+import { hasRules, unknownOptions } from "../model.ts";
 import { planCoverage } from "../plan/plan.ts";
 import { watchBlocked } from "../side-effects/block.ts";
 import { BlockedCalls } from "./blocked-calls.ts";
@@ -56,6 +56,8 @@ export interface Result {
 
 /** Short tests are easier to read. */
 const defaultMaxSteps = 10;
+/** The report only mentions faults, so it searches them for fewer steps than `quorate check`. */
+const faultSteps = 1000;
 
 export function loadOptions({ conditions }: GivenOptions): LoadOptions {
   return { cwd: process.cwd(), willRun: true, ...(conditions === undefined ? {} : { conditions }) };
@@ -88,9 +90,19 @@ export async function openProject(names: readonly string[], given: GivenOptions,
   const isLoadImpure = (): boolean => blocked.notices.length > 0;
   for (const warning of loaded.flatMap(({ model }) => unknownOptions(model))) note(`warning: ${warning}`);
   const targets = withChildren(loaded);
+  const progressOf = progressOfEach(targets, note);
   const jobs = targets.map((target) => {
     const path = options.out === undefined ? null : testPathOf(target, targets, options.out, options.runner);
-    return { target, path, command: commandOf(names, options), options, note, closeServers, isLoadImpure };
+    return {
+      target,
+      path,
+      command: commandOf(names, options),
+      options,
+      note,
+      progress: progressOf(target),
+      closeServers,
+      isLoadImpure,
+    };
   });
   return { jobs, faults, isSeveral: names.length > 1 || names.some(isFolder) };
 }
@@ -118,7 +130,7 @@ export async function generateTests(
         continue;
       }
       const blocked = new BlockedCalls();
-      const result = await watchBlocked(blocked.add, () => cover(job, blocked));
+      const result = await watchBlocked(blocked.add, () => coverAsWritten(job, blocked));
       const child = job.target.parent === undefined ? "" : `${job.target.model.name}: `;
       faults.push(...result.faults.map((fault) => prefix + child + fault));
       onResult(result, prefix);
@@ -151,32 +163,27 @@ function isNewChild({ target, path, options }: Job, { jobs }: Project): boolean 
 }
 
 /** Returns the user's model or infers one, with the limits and criteria of the command. */
-function modelOf({ target, options: { effort = 1 }, note }: Job): Pick<Found, "model" | "routes"> {
+function modelOf({ target, options: { effort = 1 }, progress }: Job): Pick<Found, "model" | "routes"> {
   const { model, from } = target;
-  if (!from.isModel) return searchModel(target, { effort, progress: progressOf(model, note) });
-  const given = { ...defaultLimits, ...definedFields(model.limits) };
-  const scaled = (name: keyof typeof defaultLimits): number => Math.ceil(given[name] * effort);
-  const limits = {
-    ...given,
-    states: scaled("states"),
-    steps: scaled("steps"),
-    perConfiguration: scaled("perConfiguration"),
+  if (!from.isModel) return searchModel(target, { effort, progress });
+  return {
+    model: { ...withEffort(model, effort), cover: model.cover ?? [...usualCriteria, "conditions"] },
+    routes: [],
   };
-  return { model: { ...model, limits, cover: model.cover ?? [...usualCriteria, "conditions"] }, routes: [] };
 }
 
-function progressOf({ name }: Model, note: Job["note"]): ReturnType<typeof throttled> {
-  return throttled((message) => note(`${name}: ${message}`));
+interface Planned extends ReturnType<typeof steadyPlan> {
+  /** Without rules, the search for faults runs last, so that what it changes in the user's modules changes no test. */
+  readonly faultsOf: () => readonly Fault[];
 }
 
 /** Plans the tests of a machine, and keeps those of the file `old` where it can. */
-async function planOf(job: Job, old: string | null): Promise<ReturnType<typeof steadyPlan>> {
-  const { target, options, note } = job;
-  const { criterion, maxSteps = defaultMaxSteps, seed } = options;
+async function planOf(job: Job, old: string | null): Promise<Planned> {
+  const { target, options, progress } = job;
+  const { criterion, maxSteps = defaultMaxSteps, seed, effort = 1 } = options;
   // Without a model, the tests still follow the routes of the search. A model has no such routes.
   if (maxSteps === 0 && target.from.isModel) throw new UsageError("--max-steps must be at least 1 for a model");
   const { model, routes } = modelOf(job);
-  const progress = progressOf(model, note);
   // A second load reveals the values that a module takes from a source that `seeded` does not replace, such as
   // a generated key.
   const mayVary =
@@ -185,9 +192,10 @@ async function planOf(job: Job, old: string | null): Promise<ReturnType<typeof s
   const reloaded = mayVary ? (await target.reload())?.model.machine : undefined;
   const again = reloaded && attempt(() => childOf(reloaded, ...(target.from.child ?? [])));
   const onProgress = ({ steps }: { readonly steps: number }): void => progress(() => `exploring: ${steps} steps`);
-  const checked = model.invariants && {
-    invariants: checkInvariants(model, { routes, onProgress, file: openSource(homeOf(target)) }),
-  };
+  const search = () =>
+    findFaults(model, { routes, onProgress, file: openSource(homeOf(target)), plainSteps: faultSteps * effort });
+  const searched = hasRules(model) ? search() : undefined;
+  const checked = searched && { invariants: searched.rules };
   // The timers that the machine's files have started may be due by now, and try side effects.
   await setTimeout(1);
   return reproduciblePlan(job, old, (earlier) => {
@@ -201,8 +209,23 @@ async function planOf(job: Job, old: string | null): Promise<ReturnType<typeof s
     });
     const own = withoutLibraryFields({ ...first, ...checked }, target.files);
     const { plan, notices } = steadyPlan(own.plan, again);
-    return { plan, notices: [...own.notices, ...notices] };
+    return { plan, notices: [...own.notices, ...notices], faultsOf: () => (searched ?? attempt(search))?.faults ?? [] };
   });
+}
+
+/** A file that does not ask for exact delivery is also current if the simpler delivery gives its tests. */
+async function coverAsWritten(job: Job, blocked: BlockedCalls): Promise<Result> {
+  const exact = await cover(job, blocked);
+  if (job.options.check !== true || exact.faults.length === 0 || exact.plan.invariants?.violations.length) return exact;
+  const isAffected =
+    [...exact.plan.graph.nodes.values()].some(({ world }) => world.needsExactDelivery) ||
+    exact.plan.tests.some((test) => test.needsExactDelivery);
+  if (!isAffected || readExisting(job)?.includes("exactDelivery") !== false) return exact;
+  const simple = await withSimpleDelivery(() => cover(job, blocked));
+  if (simple.faults.length > 0) return exact;
+  job.note(`warning: ${job.path} leaves out events that XState delivers: write it again without --check`);
+  const { invariants, findings = [] } = exact.report;
+  return { ...simple, report: { ...simple.report, findings, ...(invariants && { invariants }) } };
 }
 
 async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
@@ -226,10 +249,11 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
     : ["the search for payloads stopped when coverage no longer rose. --effort high searches longer"];
   const all = {
     ...found,
+    findings: findingsOf(target, steady.faultsOf(), options.effort ?? 1),
     cuts: target.from.isModel ? found.cuts : searchCuts,
     notices: [
       ...(target.parent === undefined ? [target.notice ?? [], target.replacements, target.blocked.notices].flat() : []),
-      ...blocked.notices,
+      ...blocked.notices.filter((line) => target.parent !== undefined || !target.blocked.notices.includes(line)),
       ...(isComplete && found.failures.length === 0 ? [] : unsetVariables(target.path, target.files)),
       ...untestedChildren(plan),
       ...found.notices,

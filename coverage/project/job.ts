@@ -1,5 +1,6 @@
 /** The options of `quorate coverage FILE...`, and the work on one of its machines. */
 import type { Criterion, EmitOptions } from "../coverage.ts";
+import type { Progress } from "./search.ts";
 import type { Target } from "./targets.ts";
 
 export interface GenerateOptions {
@@ -37,6 +38,7 @@ export interface Job {
   readonly options: GenerateOptions;
   /** Receives one line of progress, or a notice. It may hold control characters of the user's names. */
   readonly note: (line: string) => void;
+  readonly progress: Progress;
   /** Closes the servers that the user's files have opened. */
   readonly closeServers: () => void;
 }

@@ -9,7 +9,7 @@ import { nodesBelow } from "../chart.ts";
 import { placeOfPath, type Runner, type Source } from "../emit/imports.ts";
 import { seeded } from "../freeze.ts";
 import { guessArguments, machinesMade, madeIn } from "../infer/machine-factories.ts";
-import { defineModel, hasOnlyInvariants, isMachine, isModel, type Model } from "../model.ts";
+import { defineModel, hasOnlyRules, hasRules, isLostModel, isMachine, isModel, type Model } from "../model.ts";
 import { literal } from "../values.ts";
 import { messageOf } from "../world.ts";
 import { QuorateError } from "#common/errors";
@@ -52,6 +52,8 @@ export interface LoadOptions {
    * Whether the machine is going to run. The arguments of a factory then include what its guards and assignments read.
    */
   readonly willRun?: boolean;
+  /** Whether several models of one machine all count. By default the last one replaces the others. */
+  readonly withEveryModel?: boolean;
   /** Receives the absolute path of each source file that the load reads, also if it fails. */
   readonly files?: Set<string>;
 }
@@ -64,7 +66,7 @@ interface Attempt {
   readonly replaced: Map<string, string>;
   isCompiled: boolean;
 }
-type FactoryOptions = Pick<LoadOptions, "willRun"> & { readonly path: string };
+type FactoryOptions = Pick<LoadOptions, "willRun" | "withEveryModel"> & { readonly path: string };
 type FoundModel = Pick<LoadedModel, "model" | "from" | "notice" | "title">;
 
 /**
@@ -78,6 +80,11 @@ const javascript = new Set([".js", ".mjs", ".cjs", ".jsx"]);
 const typescript = new Set([".ts", ".mts", ".cts", ".tsx"]);
 const browserNames =
   "window|document|navigator|localStorage|sessionStorage|matchMedia|location|HTMLElement|Audio|Image|Notification|chrome";
+/** XState has a `self` too, so only the members of the global one count. */
+const globalSelf =
+  /(?<![\w$.])self\??\.(addEventListener|location|navigator|crypto|performance|(local|session)Storage|innerWidth)\b/;
+/** The stubs of the browser stay, so a second load would not notice that these files need them. */
+const browserFiles = new Set<string>();
 
 /**
  * `FILE` or `FILE#NAME`: an export, or the id of a machine that is not exported. A file with one model, or without a
@@ -110,14 +117,16 @@ export function safeFileName(name: string): string {
   return safe.replace(/^(.{50}).+/su, "$1") || "machine";
 }
 
-/** Whether the user has written a model. One with nothing but invariants is otherwise treated like a bare machine. */
+/** Whether the user has written a model. One with nothing but rules is otherwise treated like a bare machine. */
 export function hasOwnModel({ from, model }: LoadedModel): boolean {
-  return from.isModel || model.invariants !== undefined;
+  return from.isModel || hasRules(model);
 }
 
 async function loadWith(target: string, given: LoadOptions, select: typeof pickAll): Promise<LoadedModel[]> {
   const blocked = new BlockedCalls();
-  const found = await watchBlocked(blocked.add, () => whileLoading(() => loadFile(target, given, select)));
+  const found = await watchBlocked(blocked.add, () =>
+    whileLoading(() => loadFile(target, given, select), blocked.noteInert),
+  );
   return found.map((one) => ({ ...one, blocked }));
 }
 
@@ -140,10 +149,13 @@ async function loadFile(
   Error.stackTraceLimit = Math.max(Error.stackTraceLimit, 100);
   const onSeed = (name: string): void => void seededFiles.add(name).add(path);
   const load = async (needsBrowser: boolean): Promise<Attempt & Awaited<ReturnType<typeof machinesMade>>> => {
-    if (needsBrowser) await import("../browser.ts");
+    if (needsBrowser) {
+      await import("../browser.ts");
+      browserFiles.add(path);
+    }
     const attempt: Attempt = { needsBrowser, replaced: new Map(), isCompiled: false };
     const missesBrowser = (error: unknown): boolean =>
-      !needsBrowser && new RegExp(`(${browserNames}) is not defined`).test(String(error));
+      !needsBrowser && new RegExp(`(${browserNames}|\\bself) is not defined`).test(String(error));
     try {
       const made = await machinesMade(
         () => seeded(() => loadedInTime(file, importFile(path, file, options, attempt)), onSeed),
@@ -156,8 +168,9 @@ async function loadFile(
     return load(true);
   };
   const { machines, result, needsBrowser, replaced, isCompiled } = await load(
-    new RegExp(`\\b(${browserNames})\\??[.[]`).test(text),
+    new RegExp(`\\b(${browserNames})\\??[.[]`).test(text) || globalSelf.test(text) || browserFiles.has(path),
   );
+  checkModelsLoaded(result as Exports, wanted, file, replaced);
   const own = madeIn(path, machines);
   // A file that declares a machine but has made none yet has a factory, so the machines of its imports are not meant.
   const hasFactory = wanted === "" && /\bcreateMachine\s*[(<]/.test(readFileSync(path, "utf8"));
@@ -185,6 +198,17 @@ async function loadFile(
     files: [...options.files],
     from: { ...one.from, ...needs, ...loader },
   }));
+}
+
+/** Without this check, another machine of the file would pass in the place of one whose rules were never checked. */
+function checkModelsLoaded(found: Exports, wanted: string, file: string, replaced: Attempt["replaced"]): void {
+  for (const [name, value] of Object.entries(found)) {
+    if ((wanted === "" || name === wanted) && isLostModel(value))
+      throw new QuorateError(
+        "CONFIG",
+        `the machine of the model ${name} in ${file} did not load${replacedIn(replaced)}`,
+      );
+  }
 }
 
 /**
@@ -248,7 +272,9 @@ async function pickAll(
     ...entries.filter(([, value]) => isMachine(value)).map(([name, value]) => use(name, value, file)),
     ...entries.filter(([, value]) => isModel(value)).map(([name, value]) => use(name, value, file)),
   ];
-  if (exported.length > 0) return [...new Map(exported.map((one) => [one.model.machine, one])).values()];
+  const keyOf = ({ model, from }: FoundModel): unknown =>
+    options.withEveryModel === true && isModel(found[from.name]) ? found[from.name] : model.machine;
+  if (exported.length > 0) return [...new Map(exported.map((one) => [keyOf(one), one])).values()];
   const hidden = wanted === "" ? [...rootMachines(made).values()] : [];
   if (hidden.length > 0) return hidden.map((machine) => useHidden(machine, file));
   const fromFactories: FoundModel[] = [];
@@ -443,7 +469,7 @@ function useHidden(machine: AnyStateMachine, file: string): FoundModel {
 function use(name: string, value: unknown, file: string): FoundModel {
   const called = (id: string): string => (id === anonymous ? titleOf(name, file) : id);
   if (isModel(value))
-    return { model: { ...value, name: called(value.name) }, from: { name, isModel: !hasOnlyInvariants(value) } };
+    return { model: { ...value, name: called(value.name) }, from: { name, isModel: !hasOnlyRules(value) } };
   if (isMachine(value))
     return { model: defineModel(value, { name: called(value.id) }), from: { name, isModel: false } };
   throw new UsageError(`${name} in ${file} is neither an XState 5 machine nor a model of one`);

@@ -23,6 +23,9 @@ function canonical(value: unknown, withSkips: boolean): string {
   if (node.type === "Property" && !node.computed) return `${inner(nameOf(node.key))}:${inner(node.value)}`;
   if (node.type === "MemberExpression" && !withSkips && namesAlong(node).join() === "it,skip")
     return inner(node.object);
+  // Files up to 0.4.0 call a factory's method without `?.`.
+  if (node.type === "ChainExpression" && node.expression.type === "CallExpression" && !withSkips)
+    return inner({ ...node.expression, optional: false });
   const parts = Object.entries(node).filter(([key, part]) => !layout.has(key) && part);
   return `{${parts
     .map(([key, part]) => `${key}:${inner(part)}`)

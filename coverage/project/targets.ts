@@ -66,14 +66,19 @@ export async function findTargets(
     }
     if (all.length + faults.length === before) throw new UsageError(`there is no XState 5 machine in ${name}`);
   }
+  return { targets: withoutDuplicates(all), faults };
+}
+
+/** Drops the machines that several files export, and those for which there is a model. */
+export function withoutDuplicates<T extends LoadedModel>(all: readonly T[]): T[] {
   // A bundler loads each file separately, so two copies of one machine are not the same object.
-  const shapeOf = ({ model: { machine } }: Target): string => `${machine.id} ${Object.keys(machine.states).join()}`;
-  const isReplaced = (one: Target, at: number): boolean =>
+  const shapeOf = ({ model: { machine } }: T): string => `${machine.id} ${Object.keys(machine.states).join()}`;
+  const isReplaced = (one: T, at: number): boolean =>
     all.some((other, n) => {
       if (hasOwnModel(other) && !hasOwnModel(one)) return shapeOf(other) === shapeOf(one);
       const isSameExport =
         other.path === one.path && other.from.name === one.from.name && other.from.made === one.from.made;
       return n < at && (isSameExport || (!hasOwnModel(one) && other.model.machine === one.model.machine));
     });
-  return { targets: all.filter((one, at) => !isReplaced(one, at)), faults };
+  return all.filter((one, at) => !isReplaced(one, at));
 }

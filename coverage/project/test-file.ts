@@ -14,18 +14,19 @@ import { type Outcome, runWritten } from "./written.ts";
 import { hasForeignTests, skippedIn } from "../emit/read-test-file.ts";
 import { hasOwnModel } from "./load.ts";
 import { hasSameTests, isEdited, withChecksum } from "./meaning.ts";
-import { writtenTests } from "../emit/emit.ts";
+import { writtenTests, writtenViolations } from "../emit/emit.ts";
 import { unblocked } from "../side-effects/block.ts";
 
 /** How a test file gets its machine: by a plain import, through `importSource`, or through that in CommonJS. */
 type Form = "plain" | "loader" | "commonJs";
 
+export const shellWord = (word: string): string =>
+  /^[\w@%+=:,./#-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+
 export function commandOf(
   names: readonly string[],
   { runner, out = ".", conditions, strict, effort = 1, criterion, maxSteps, seed, allowSideEffects }: GenerateOptions,
 ): string {
-  const quoted = (word: string): string =>
-    /^[\w@%+=:,./#-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
   return [
     ...["quorate", "coverage", ...names, "--out", ...(out === true ? [] : [out])],
     ...(runner === "vitest" ? [] : ["--runner", runner]),
@@ -37,7 +38,7 @@ export function commandOf(
     ...(maxSteps === undefined ? [] : ["--max-steps", String(maxSteps)]),
     ...(seed === undefined ? [] : ["--seed", String(seed)]),
   ]
-    .map(quoted)
+    .map(shellWord)
     .join(" ");
 }
 
@@ -212,7 +213,7 @@ function save(path: string, tests: string): void {
 
 /** Returns the positions of the failed tests, without those of violated invariants, which must fail. */
 function wronglyFailed({ failed = [] }: Outcome, plan: Plan): readonly number[] {
-  const violations = plan.invariants?.violations.length ?? 0;
+  const violations = writtenViolations(plan).length;
   const firstViolation = violations === 0 ? Infinity : writtenTests(plan).length - violations;
   return failed.filter((at) => at < firstViolation);
 }

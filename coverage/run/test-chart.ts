@@ -3,7 +3,7 @@ import { AssertionError } from "node:assert";
 import { inspect } from "node:util";
 import { leafPaths, readChart } from "../chart.ts";
 import { Checkpoint } from "../in-place.ts";
-import { startsOf } from "../plan/explore.ts";
+import { inputOf } from "../plan/explore.ts";
 import { Inputs, type Input } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
 import { changesBetween, observed, tagsOf, withRemovals } from "../plan/plan.ts";
@@ -12,7 +12,7 @@ import { firstMismatch } from "./changes.ts";
 import { knownPart, readFields, withoutAdded, type Fields, type Shape } from "./known-fields.ts";
 import { addedFields, isAnonymous, isNoise, without } from "./known-behaviour.ts";
 import { messageOf, Stepper, type Effect, type Step, type World } from "../world.ts";
-import { failureOf } from "../invariants/evaluate.ts";
+import { failureIn, listRules } from "../invariants/rules.ts";
 import { blocked, blockVariable } from "../side-effects/block.ts";
 
 /** The assertions of `TestChart.is`, in addition to the states. */
@@ -52,6 +52,11 @@ export interface Checks {
   readonly strict?: boolean | undefined;
   /** If true, guards and assignments cannot write files, start processes or reach the network. Default false. */
   readonly blockSideEffects?: boolean | undefined;
+  /**
+   * If true, two delayed events with one id both arrive, and so does an event that the machine sends to itself while it
+   * starts, as in XState. Default false: the later event replaces the earlier one, and that of the start is dropped.
+   */
+  readonly exactDelivery?: boolean | undefined;
 }
 
 interface Engine {
@@ -59,13 +64,15 @@ interface Engine {
   readonly inputs: Inputs;
 }
 
-const engines = new WeakMap<AnyModel, Engine>();
+const exactEngines = new WeakMap<AnyModel, Engine>();
+const simpleEngines = new WeakMap<AnyModel, Engine>();
 
-function engineOf(model: AnyModel): Engine {
+function engineOf(model: AnyModel, isExact: boolean): Engine {
+  const engines = isExact ? exactEngines : simpleEngines;
   let engine = engines.get(model);
   if (engine === undefined) {
     const chart = readChart(model.machine);
-    engines.set(model, (engine = { stepper: new Stepper(chart, model), inputs: new Inputs(chart, model) }));
+    engines.set(model, (engine = { stepper: new Stepper(chart, model, isExact), inputs: new Inputs(chart, model) }));
   }
   return engine;
 }
@@ -83,6 +90,7 @@ export function startChartWith(checks: Checks): typeof startChart {
 export class TestChart {
   readonly #model: AnyModel;
   readonly #engine: Engine;
+  readonly #isExact: boolean;
   /** Runs the machine's code, with or without side effects. */
   readonly #run: <T>(work: () => T) => T;
   #world: World;
@@ -95,6 +103,7 @@ export class TestChart {
   readonly #added = new Set<string>();
   /** The fields whose maps or sets changed in place. Files of earlier releases do not list such changes. */
   readonly #optional = new Set<string>();
+  #lastStep: { readonly before: World | null; readonly step: Step };
   #isStarting = true;
   /** Undefined if every action and every context field is checked. */
   readonly #checks: Checks | undefined;
@@ -107,11 +116,13 @@ export class TestChart {
     this.#run = (checks?.blockSideEffects ?? process.env[blockVariable] === "1") ? blocked : (work) => work();
     this.#shape = checks?.fields === undefined ? undefined : readFields(checks.fields);
     this.#model = model;
-    this.#engine = this.#run(() => engineOf(model));
-    const input = Object.fromEntries(startsOf(model))[start];
+    this.#isExact = checks?.exactDelivery === true;
+    this.#engine = this.#run(() => engineOf(model, this.#isExact));
+    const input = inputOf(model, start);
     const step = this.#run(() => this.#engine.stepper.start(input, start));
     if (step.error !== null) throw new Error(`the chart does not start: ${step.error}`);
     this.#world = this.#lastChecked = step.world;
+    this.#lastStep = { before: null, step };
     this.#initialContext = step.world.snapshot.context;
     this.#effects = step.effects;
   }
@@ -192,11 +203,18 @@ export class TestChart {
     this.#endAssertion(seen);
   }
 
-  /** Asserts that an invariant of the model holds in the current snapshot. */
+  /**
+   * Asserts that an invariant of the model holds in the current snapshot, or a step invariant in the latest step. With
+   * `exactDelivery`, an invariant must hold in every snapshot of that step.
+   */
   holds(name: string): void {
-    const invariant = new Map(Object.entries(this.#model.invariants ?? {})).get(name);
-    if (invariant === undefined) throw new Error(`the model has no invariant "${name}"`);
-    const failure = this.#run(() => failureOf(invariant, this.#world));
+    const rules = listRules(this.#model).filter((rule) => rule.name === name && rule.kind !== "always-reachable");
+    if (rules.length === 0) throw new Error(`the model has no invariant "${name}"`);
+    const { before, step } = this.#lastStep;
+    const [failure] = rules.flatMap((rule) => {
+      const seen = this.#isExact || rule.kind === "step-invariant" ? step : { ...step, rests: [] };
+      return this.#run(() => failureIn(rule, before, seen))?.message ?? [];
+    });
     if (failure !== undefined)
       throw new AssertionError({ message: `${this.#position}: the invariant "${name}" ${failure}` });
   }
@@ -254,6 +272,7 @@ export class TestChart {
       if (this.#checks === undefined && (isMap(one) || isSet(one)))
         for (const [name, value] of Object.entries(this.#observed(this.#world)))
           if (new Checkpoint(value).contents.has(one)) this.#optional.add(name);
+    this.#lastStep = { before: this.#world, step };
     this.#world = step.world;
     // The effects of the initial step are asserted only by a test that calls `is` before its first step.
     this.#effects = [...(this.#isStarting ? [] : this.#effects), ...step.effects];

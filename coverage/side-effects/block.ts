@@ -13,6 +13,10 @@ export type OnBlocked = (name: string, stack: string) => void;
 interface Scope {
   readonly onBlocked: OnBlocked;
   readonly isLoading: () => boolean;
+  /** Is asked when a blocked call must have a result. If it returns true, the call gets an inert one and does not throw. */
+  readonly allowsInert?: () => boolean;
+  /** Whether the scope is that of a second load, with inert results. */
+  readonly isInert?: boolean;
 }
 
 /** The command sets this variable for the test runner, because the files of earlier releases ask for no block. */
@@ -40,7 +44,7 @@ export function wrapSideEffects(): void {
           // oxlint-disable-next-line no-restricted-globals -- a load that waits for nothing ends before any real timer
           if (state.isLoading()) setTimeout(() => state.isLoading() && fail(error));
         };
-        return instead({ self, args, error, ifAwaited });
+        return instead({ self, args, error, ifAwaited, allowsInert: state.allowsInert });
       },
       applies,
     );
@@ -51,8 +55,11 @@ export function wrapSideEffects(): void {
       current,
       process,
       method,
-      ({ args: [event, listener], real }) =>
-        real([event, Object.assign(AsyncResource.bind(listener as () => void), { listener })]),
+      ({ state, args: [event, listener], real }) =>
+        // A logger would wait at the exit for its thread, which has never started.
+        state.isInert === true
+          ? process
+          : real([event, Object.assign(AsyncResource.bind(listener as () => void), { listener })]),
       ([event]) => /^(exit|beforeExit|SIG\w+)$/.test(String(event)),
     );
   syncBuiltinESMExports();
@@ -80,12 +87,30 @@ export function watchBlocked<T>(listener: OnBlocked, work: () => T): T {
   return scopes.run({ ...outer, onBlocked }, work);
 }
 
-/** Loads a module. A blocked call that it waits for fails, where in a step it would stay pending. */
-export async function whileLoading<T>(load: () => Promise<T>): Promise<T> {
+/**
+ * Loads a module. A blocked call that it waits for fails, where in a step it would stay pending. If the load fails
+ * after a blocked call has thrown, it is repeated with inert results for such calls, and `onInert` is told.
+ */
+export async function whileLoading<T>(load: () => Promise<T>, onInert?: () => void): Promise<T> {
   const outer = current();
+  if (outer === null) return load();
   let isLoading = true;
+  let wasRefused = false;
+  const attempt = (isInert: boolean): Promise<T> => {
+    const allowsInert = (): boolean => {
+      wasRefused = true;
+      return isInert && isLoading;
+    };
+    return scopes.run({ ...outer, isLoading: () => isLoading, allowsInert, isInert }, load);
+  };
   try {
-    return await (outer === null ? load() : scopes.run({ ...outer, isLoading: () => isLoading }, load));
+    return await attempt(false);
+  } catch (error) {
+    if (!wasRefused) throw error;
+    // The first error names the blocked call, and the second may only follow from a made-up result.
+    const result = await attempt(true).catch(() => Promise.reject(error as Error));
+    onInert?.();
+    return result;
   } finally {
     isLoading = false;
   }

@@ -7,6 +7,8 @@ export interface BlockedCall {
   readonly error: Error;
   /** Calls `fail` later if a module is still loading then, because its top-level `await` may wait for this call. */
   readonly ifAwaited: (fail: (error: Error) => void) => void;
+  /** Whether a call that must have a result may return an inert one. */
+  readonly allowsInert: (() => boolean) | undefined;
 }
 
 export interface SideEffect {
@@ -39,8 +41,27 @@ const resolved: Substitute = () => Promise.resolve();
 const pending: Substitute = ({ ifAwaited }) => new Promise((_, reject) => ifAwaited(reject));
 
 /** A made-up result would end in the assertions of a test, so a call that must return one throws. */
-const refused: Substitute = ({ error }) => {
-  throw error;
+function refused(inert: Substitute): Substitute {
+  return (call) => {
+    if (call.allowsInert?.() === true) return inert(call);
+    throw call.error;
+  };
+}
+
+const noOutput: Substitute = ({ args }) => {
+  const { encoding } = Object(args.at(-1)) as { readonly encoding?: string | null };
+  return (encoding ?? "buffer") === "buffer" ? Buffer.alloc(0) : "";
+};
+
+/** The descriptor is open only for reading, so nothing can be written through it. */
+const nullDevice: Substitute = () => (builtinAt("fs.openSync") as (path: unknown) => number)(builtinAt("os.devNull"));
+
+const allWritten: Substitute = ({ args: [, data] }) =>
+  [data].flat().reduce<number>((sum, part) => sum + Buffer.byteLength(part as string), 0);
+
+const idleThread: Substitute = () => {
+  const Events = builtinAt("events") as new () => object;
+  return Object.assign(new Events(), { postMessage: nothing, ref: nothing, unref: nothing, terminate: resolved });
 };
 
 const unanswered: Substitute = ({ args, ifAwaited }) => {
@@ -90,19 +111,24 @@ export function sideEffects(): SideEffect[] {
   const unsent: Substitute = (call) => idle({ ...call, self: call.args[0] });
   return [
     ...calls("fs", fileChanges.replaceAll(/\w+/g, "$&Sync"), nothing, isNoStandardStream),
-    ...calls("fs", "mkdtempSync writeSync writevSync", refused, isNoStandardStream),
+    ...calls(
+      "fs",
+      "mkdtempSync",
+      refused(({ args: [prefix] }) => `${String(prefix)}inert`),
+    ),
+    ...calls("fs", "writeSync writevSync", refused(allWritten), isNoStandardStream),
     ...calls("fs", `${fileChanges} mkdtemp write writev`, unanswered, isNoStandardStream),
-    ...calls("fs", "openSync", refused, opensForWriting),
+    ...calls("fs", "openSync", refused(nullDevice), opensForWriting),
     ...calls("fs", "open", unanswered, opensForWriting),
     ...calls("fs.promises", fileChanges, resolved),
     ...calls("fs.promises", "mkdtemp", pending),
     ...calls("fs.promises", "open", pending, opensForWriting),
-    ...calls("child_process", "execSync execFileSync", refused),
+    ...calls("child_process", "execSync execFileSync", refused(noOutput)),
     ...calls("child_process", "spawnSync", failedRun),
     ...calls("child_process.ChildProcess.prototype", "spawn", unstarted),
     ...calls("process", "kill", nothing, ([, signal]) => signal !== 0),
     // A thread has modules of its own, in which nothing is blocked.
-    ...calls("worker_threads", "Worker", refused),
+    ...calls("worker_threads", "Worker", refused(idleThread)),
     ...calls("net.Socket.prototype", "connect", connecting),
     ...calls("net.Server.prototype", "listen", idle),
     // An agent can reuse a connection that is already open.

@@ -9,6 +9,8 @@ import { QuorateError } from "#common/errors";
 import { freeName } from "../history/active-state.ts";
 import { chartDefinition } from "../chart/definition.ts";
 import { adoptEnvironmentOf, type LoadedModel, loadModels } from "#coverage/project/load";
+import { idPrefixOf } from "#coverage/project/findings";
+import { fixLocale } from "#coverage/freeze";
 import { locateMachine } from "#coverage/project/locate";
 import type { MachineCall, MachineReply, WorkbenchOptions } from "./messages.ts";
 import { saveTest } from "./save-test.ts";
@@ -28,17 +30,21 @@ let opened: { readonly loaded: LoadedModel; readonly options: WorkbenchOptions }
 let simulation: Simulation | undefined;
 
 async function load(options: WorkbenchOptions, wanted: string): Promise<Result> {
-  adoptEnvironmentOf(options.runner);
+  // A finding shows again only in the environment of `quorate check`.
+  if (options.finding === undefined) adoptEnvironmentOf(options.runner);
+  else fixLocale();
   const all = new Map<string, LoadedModel>();
   const found = await loadModels(options.target, {
     cwd: process.cwd(),
     conditions: options.conditions,
     files,
     willRun: true,
+    withEveryModel: options.finding !== undefined,
   });
   for (const one of withChildren(found)) all.set(freeName(all, one.model.name), one);
   const names = [...all.keys()];
-  const name = all.has(wanted) ? wanted : (names[0] ?? "");
+  const [ofFinding] = [...all].find(([, one]) => options.finding?.startsWith(idPrefixOf(one))) ?? [];
+  const name = all.has(wanted) ? wanted : (ofFinding ?? names[0] ?? "");
   const loaded = all.get(name) as LoadedModel;
   opened = { loaded, options };
   const { machine } = loaded.model;
@@ -54,7 +60,8 @@ async function load(options: WorkbenchOptions, wanted: string): Promise<Result> 
 
 async function handle(call: MachineCall): Promise<Result> {
   if (call.type === "load") return load(call.options, call.machine);
-  if (opened !== undefined && call.type === "start") simulation = openSimulation(opened.loaded, call.saved);
+  if (opened !== undefined && call.type === "start")
+    simulation = openSimulation(opened.loaded, call.saved, opened.options.finding);
   if (opened === undefined || simulation === undefined) throw new QuorateError("UNAVAILABLE", "no machine is loaded");
   if (call.type === "save") return { written: saveTest(simulation, opened.loaded, opened.options) };
   if (call.type === "transition") simulation.takeTransition(call.ids);

@@ -6,6 +6,8 @@ import type { SavedSimulation } from "./simulation.ts";
 
 export interface WorkbenchOptions extends SaveOptions {
   readonly conditions: readonly string[];
+  /** The id of the finding of `quorate check` on whose sequence the simulation opens. */
+  readonly finding?: string | undefined;
 }
 
 /** `load` comes first, then `start`. The process answers each message with one `MachineReply`. */

@@ -1,0 +1,30 @@
+/** Formats findings for a terminal and for GitHub Actions. */
+import { sequenceLines } from "../invariants/describe.ts";
+import type { Finding } from "./finding.ts";
+
+const maxLineLength = 240;
+
+export function headline({ file, line, certainty, kind, message, accepted }: Finding): string {
+  return `${file}:${line}: ${accepted === undefined ? certainty : "accepted"} ${kind}: ${message}`;
+}
+
+export function detailLines({ sequence, doubts, accepted }: Finding): string[] {
+  if (accepted !== undefined) return [`  because ${accepted}`];
+  const steps = sequence === undefined ? [] : sequenceLines(sequence);
+  return [
+    ...steps.map((line) => (line.length > maxLineLength ? `${line.slice(0, maxLineLength)}…` : line)),
+    ...doubts.map((doubt) => `  not confirmed: ${doubt}`),
+  ];
+}
+
+/** Returns a workflow command, with which GitHub shows a message beside a line of a pull request. */
+export function annotation(
+  level: "error" | "warning",
+  properties: Readonly<Record<string, string | number>>,
+  text: string,
+): string {
+  const list = Object.entries(properties).map(
+    ([name, value]) => `${name}=${String(value).replaceAll(/[%\r\n:,]/g, encodeURIComponent)}`,
+  );
+  return `::${level} ${list.join(",")}::${text.replaceAll(/[%\r\n]/g, encodeURIComponent)}`;
+}

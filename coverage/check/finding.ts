@@ -1,0 +1,56 @@
+/** The faults that `quorate check` reports. */
+import type { Sequence } from "../invariants/describe.ts";
+import type { PlanTest } from "../plan/plan.ts";
+
+export type FindingKind =
+  | "crash"
+  | "endless-loop"
+  | "rejection"
+  | "dead-end"
+  | "discarded-action"
+  | "unreachable"
+  | "no-effect"
+  | "invariant"
+  | "step-invariant"
+  | "always-reachable"
+  | "unknown-state";
+
+/** What a finding points to. The first of these parts that has a place in the source gives its file and line. */
+export interface Subject {
+  readonly stack?: string | undefined;
+  /** A call, by the name of its function and the words in its arguments. */
+  readonly call?: { readonly name: string; readonly words: readonly string[] };
+  readonly rule?: string;
+  readonly transition?: string | undefined;
+  readonly state?: string | undefined;
+}
+
+/** A fault as the search or a proof gives it, without its place in the source. */
+export interface Fault {
+  readonly kind: FindingKind;
+  /** Tells the fault from the others of its machine, whichever sequence shows it. */
+  readonly key: string;
+  readonly message: string;
+  readonly subject: Subject;
+  /** The reasons why a real run may not have the fault. Without any, it is confirmed. */
+  readonly doubts: readonly string[];
+  readonly test?: PlanTest;
+}
+
+/** A fault of a statechart, as reports give it. */
+export interface Finding {
+  /** The argument of `quorate inspect --finding`. */
+  readonly id: string;
+  readonly kind: FindingKind;
+  readonly certainty: "confirmed" | "possible";
+  /** The file's path, relative to the working directory. */
+  readonly file: string;
+  readonly line: number;
+  readonly message: string;
+  /** The reasons why the finding is only possible. */
+  readonly doubts: readonly string[];
+  /** The shrunk sequence of inputs. A finding that follows from the source alone has none. */
+  readonly sequence?: Sequence;
+  /** The owner's reason for accepting the finding. */
+  readonly accepted?: string;
+}

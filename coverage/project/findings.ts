@@ -1,0 +1,154 @@
+/** Turns faults into findings: it gives each its file and line, and reads the comment with which an owner accepts it. */
+import { readFileSync } from "node:fs";
+import { relative } from "node:path";
+import { readChart } from "../chart.ts";
+import { unusedCalls, wordsOf } from "../check/discarded.ts";
+import type { Fault, Finding, Subject } from "../check/finding.ts";
+import { nameOf, namesAlong, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
+import { attempt } from "../infer/recording-proxy.ts";
+import { sequenceOf } from "../invariants/describe.ts";
+import { type AnyModel, ruleOptions } from "../model.ts";
+import { shortHash } from "../values.ts";
+import type { LoadedModel } from "./load.ts";
+import { scriptFile } from "./loader/assets.ts";
+import { locateMachine, type Places } from "./locate.ts";
+import { framesIn } from "./user-frames.ts";
+
+/** The id of a finding begins with this text, by which the inspector selects the machine in a file. */
+export function idPrefixOf({ model, from }: LoadedModel): string {
+  return shortHash(
+    [
+      model.machine.id,
+      Object.keys(model.machine.states),
+      from.child,
+      ruleOptions.map((name) => Object.keys(model[name] ?? {})),
+    ].join(),
+  ).slice(0, 4);
+}
+
+/** A finding may need its effort to be found again, so its id ends with any unusual one. */
+export function idOf(loaded: LoadedModel, { key }: Fault, effort: number): string {
+  return `${idPrefixOf(loaded)}${shortHash(key).slice(0, 4)}${effort === 1 ? "" : `@${effort}`}`;
+}
+
+export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort: number): Finding[] {
+  if (faults.length === 0) return [];
+  const { actors } = readChart(loaded.model.machine);
+  const locator = new Locator(loaded);
+  const findings = new Map<string, Finding>();
+  for (const fault of faults.toSorted((a, b) => a.doubts.length - b.doubts.length)) {
+    const { kind, message, test } = fault;
+    const [, file = "", line = "1"] = /^(.*):(\d+)$/s.exec(locator.placeOf(fault.subject)) ?? [];
+    const doubts = [...fault.doubts, ...doubtsOnLoad(loaded, fault)];
+    const accepted = acceptance(file, Number(line), kind) ?? claimOf(loaded.model, fault);
+    // Several events often reach one line that throws.
+    const key = `${file}:${line} ${kind === "crash" ? message.replace(/^.*?: /, "") : message}`;
+    if (findings.has(key)) continue;
+    findings.set(key, {
+      id: idOf(loaded, fault, effort),
+      kind,
+      certainty: doubts.length === 0 ? "confirmed" : "possible",
+      file,
+      line: Number(line),
+      message,
+      doubts,
+      ...(test && { sequence: sequenceOf(test, actors) }),
+      ...(accepted !== undefined && { accepted }),
+    });
+  }
+  return [...findings.values()].sort(
+    (a, b) => Math.sign(a.doubts.length) - Math.sign(b.doubts.length) || a.line - b.line,
+  );
+}
+
+function doubtsOnLoad({ notice, blocked, from }: LoadedModel, { kind }: Fault): string[] {
+  if (kind === "discarded-action") return [];
+  const file = from.loader?.replace?.find((name) => scriptFile.test(name));
+  return [
+    ...(notice === undefined ? [] : ["the arguments of the machine's factory are guessed"]),
+    ...(blocked.hasInertResults ? ["a blocked call had a made-up result while the file loaded"] : []),
+    ...(file !== undefined && /unreachable|unknown-state|dead-end/.test(kind)
+      ? [`${file} did not load, and may hold a part of the chart`]
+      : []),
+  ];
+}
+
+const textOf = (file: string): string => attempt(() => readFileSync(file, "utf8")) ?? "";
+
+/** Returns the reason in a comment `quorate-accept KIND: REASON`, on a line or among the comments directly above it. */
+function acceptance(file: string, line: number, kind: string): string | undefined {
+  const lines = textOf(file).split(/\r?\n/).slice(0, line);
+  const code = lines.slice(0, -1).findLastIndex((text) => !/^\s*(\/\/|\/?\*)/.test(text));
+  const pattern = new RegExp(String.raw`(?://|\*)\s*quorate-accept\s+${kind}\s*:(.*?)(?:\*/|$)`);
+  return lines
+    .slice(code + 1)
+    .map((text) => pattern.exec(text)?.[1]?.trim())
+    .find(Boolean);
+}
+
+/** A model's `unreachable` gives reasons too. */
+function claimOf({ unreachable = {} }: AnyModel, { kind, subject }: Fault): string | undefined {
+  const item = subject.transition === undefined ? `state ${subject.state}` : `transition ${subject.transition}`;
+  const isNamed = (claim: string): boolean =>
+    claim.endsWith("*") ? item.startsWith(claim.slice(0, -1)) : claim === item;
+  return kind === "unreachable" ? Object.entries(unreachable).find(([claim]) => isNamed(claim))?.[1] : undefined;
+}
+
+class Locator {
+  readonly #loaded: LoadedModel;
+  readonly #places: Places;
+  readonly #nodes = new Map<string, Syntax[]>();
+  /** Equal calls get their lines in the order of the source. */
+  readonly #usedCalls = new Set<Syntax>();
+
+  constructor(loaded: LoadedModel) {
+    this.#loaded = loaded;
+    this.#places = locateMachine(loaded.model.machine, loaded.files, process.cwd());
+  }
+
+  /** Returns `file:line`. */
+  placeOf({ stack, call, rule, transition = "", state = "" }: Subject): string {
+    const { states, transitions } = this.#places;
+    const thrower = framesIn(String(stack)).find(({ place, isOwn }) => isOwn || place !== undefined)?.place;
+    const written = call ? this.#callPlace(call) : rule === undefined ? undefined : this.#rulePlace(rule);
+    return (
+      thrower ?? written ?? transitions.get(transition) ?? states.get(state) ?? `${relative(".", this.#loaded.path)}:1`
+    );
+  }
+
+  /** Lists what `select` finds in the files that contain a word. */
+  #search<T extends Syntax>(word: string, select: (node: Syntax) => readonly T[]): { node: T; place: string }[] {
+    return this.#loaded.files
+      .filter((file) => scriptFile.test(file) && textOf(file).includes(word))
+      .flatMap((file) => {
+        const nodes = this.#nodes.get(file) ?? nodesIn(parseFile(textOf(file)));
+        this.#nodes.set(file, nodes);
+        return nodes.flatMap(select).map((node) => ({ node, place: `${relative(".", file)}:${node.loc?.start.line}` }));
+      });
+  }
+
+  #rulePlace(name: string): string | undefined {
+    const [word = ""] = /\w+/.exec(name) ?? [];
+    const isNamed = (node: Syntax): boolean => node.type === "Property" && nameOf(node.key) === name;
+    const isOption = (node: Syntax): boolean =>
+      node.type === "Property" && ruleOptions.some((one) => one === nameOf(node.key));
+    const [inModel] = this.#search(word, (node) => (isOption(node) ? nodesIn(node).filter(isNamed) : []));
+    return (inModel ?? this.#search(word, (node) => [node].filter(isNamed))[0])?.place;
+  }
+
+  /** The compiler changes a function's text, so the call with the most similar words is taken. */
+  #callPlace({ name, words }: NonNullable<Subject["call"]>): string | undefined {
+    const [best] = this.#search(name, (node) =>
+      /^(Arrow)?Function(Expression|Declaration)$/.test(node.type) && "params" in node ? unusedCalls(node.body) : [],
+    )
+      .filter(({ node }) => namesAlong(node.callee).at(-1) === name)
+      .map((one) => {
+        const own = new Set(wordsOf(one.node));
+        const distance = 2 * new Set([...own, ...words]).size - own.size - new Set(words).size;
+        return { ...one, distance: distance + (this.#usedCalls.has(one.node) ? 0.5 : 0) };
+      })
+      .sort((a, b) => a.distance - b.distance);
+    if (best !== undefined) this.#usedCalls.add(best.node);
+    return best?.place;
+  }
+}

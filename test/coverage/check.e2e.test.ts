@@ -1,0 +1,168 @@
+/** docs/guides/CHECK.md, through the command; and the files of ordinary projects, in all commands that load charts. */
+import { readdirSync } from "node:fs";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { MachineProcess } from "#visualizer/workbench/machine-process";
+import { useProject } from "./project.ts";
+
+const { path, write, read, node, quorate, generate } = useProject();
+const save = (name: string, text: string): void =>
+  write(
+    name,
+    `import { assign, createMachine, raise } from "xstate"; import { defineModel } from "quorate/coverage";\n${text}`,
+  );
+const ends = (code: number, text: string | RegExp = "") => ({ code, text: expect.stringMatching(text) });
+const check = (...args: string[]) => quorate("check", ...args, "--effort", "0.1");
+const lamp =
+  'export const lamp = createMachine({ id: "lamp", initial: "off", states: { off: { on: { press: "on" } }, on: {} } });';
+const basket = `export const basket = createMachine({ id: "basket", context: { list: [] }, on: {
+  clear: { actions: assign({ list: null }) },
+  size: { actions: assign({
+    n: ({ context }) => context.list.length }) },
+  reset: { actions: () => {
+    assign({ list: [] }); } } } });`;
+
+it("gives each finding its line, writes nothing, and plays a sequence in the inspector", async () => {
+  save("src/shop/basket.ts", `${lamp} ${basket}`);
+  save("src/old/broken.ts", "createMachine({");
+  const { code, text } = await check("src/**/*.{ts,js}", "!src/old", "--json");
+  const { findings } = JSON.parse(text).machines.find(({ machine }: { machine: string }) => machine === "basket");
+  expect(code).toBe(1);
+  expect(findings).toMatchObject([
+    { kind: "crash", certainty: "confirmed", file: "src/shop/basket.ts", line: 5, sequence: { steps: { length: 2 } } },
+    { kind: "discarded-action", line: 7 },
+  ]);
+  expect(readdirSync(path("src/shop"))).toEqual(["basket.ts"]);
+  const target = path("src/shop/basket.ts");
+  const process = new MachineProcess(target);
+  onTestFinished(() => process.end());
+  await process.call({
+    type: "load",
+    machine: "",
+    options: { target, runner: "vitest", conditions: [], finding: findings[0].id },
+  });
+  expect((await process.call({ type: "start", saved: null })).simulation?.view).toMatchObject({
+    context: { list: null },
+    violations: [expect.stringMatching(/size crashes.*next step/)],
+  });
+  expect(await check("src/old")).toEqual(ends(1, "1 not checked"));
+  expect(await check("none/*.ts")).toEqual(ends(2, "matches none"));
+});
+
+it("accepts a finding only with its kind and a reason, and coverage only mentions findings", async () => {
+  const accept = (first: string, second: string): void =>
+    save("basket.js", basket.replace("    n:", `// quorate-accept ${first}\nn:`) + ` // quorate-accept ${second}`);
+  accept("crash:", "crash: wrong kind");
+  expect(await check("basket.js")).toEqual(ends(1, "2 confirmed"));
+  expect(await quorate("coverage", "basket.js", "--effort", "0.1")).toEqual(ends(0, "basket.js:6: confirmed crash"));
+  accept("crash: never cleared", "discarded-action: unused");
+  expect(await check("basket.js", "--strict")).toEqual(ends(0, /because never cleared.*2 accepted/s));
+});
+
+it("fails for a possible finding only with --strict, and keeps names from forging annotations", async () => {
+  save("a,b.js", 'export default createMachine({ invoke: { src: "x\\n::error::100%" } });');
+  vi.stubEnv("GITHUB_ACTIONS", "true").stubEnv("GITHUB_WORKSPACE", ".");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { code, text } = await check("a,b.js");
+  expect(code).toBe(0);
+  expect(text.match(/^\s*::.*/gm)).toEqual([
+    expect.stringMatching(/^::warning file=a%2Cb.js,line=\d,title=possible rejection::if x%0A::error::100%25/),
+  ]);
+  expect(await check("a,b.js", "--strict")).toEqual(ends(1, "::error file="));
+});
+
+it("never drops rules: those of a machine that does not load, of a second model, or of one that is not exported", async () => {
+  save("lamp.js", lamp);
+  save(
+    "lost.js",
+    'import "./lamp.js"; export const lost = createMachine({ id: process.env.NO_SUCH_VARIABLE.trim() });',
+  );
+  save("rules.js", 'import { lost } from "./lost.js"; export const rules = defineModel(lost, { invariants: {} });');
+  for (const command of ["check", "coverage"])
+    expect(await quorate(command, "rules.js")).toEqual(ends(1, "did not load"));
+  const dark = 'defineModel(lamp, {\nalwaysReachable: { dark: (now) => now.matches("off") } })';
+  save("two.js", `${lamp} export const a = ${dark}, b = defineModel(lamp, { invariants: {} });`);
+  save("hidden.js", `${lamp} ${dark};`);
+  expect(await check("two.js", "hidden.js")).toEqual(
+    ends(1, /two.js:3: confirmed always-reachable.*does not export its model/s),
+  );
+  expect(await quorate("coverage", "two.js#a")).toEqual(ends(1, '"dark" is violated'));
+});
+
+it("reports a start that never ends", async () => {
+  save(
+    "spin.js",
+    'export const spin = createMachine({ initial: "a", states: { a: { always: "b" }, b: { always: "a" } } });',
+  );
+  expect(await check("spin.js")).toEqual(ends(1, "confirmed endless-loop"));
+});
+
+it("writes a test for a step invariant, which passes once the chart is corrected", async () => {
+  save(
+    "step.js",
+    `${lamp} export const rules = defineModel(lamp, { stepInvariants: { toggles: (a, _, b) => a.value !== b.value } });`,
+  );
+  expect(await generate("step.js")).toEqual(ends(1, '"toggles" is violated'));
+  expect(await node("lamp.coverage.test.js")).toEqual(ends(1, '"toggles" returned false'));
+  write("step.js", read("step.js").replace("on: {}", 'on: { on: { press: "off" } }'));
+  expect(await node("lamp.coverage.test.js")).toEqual(ends(0));
+});
+
+it("keeps a file of 0.4.0 with two timers of one id current, and corrects it when it is written again", async () => {
+  for (const name of ["bell.js", "bell.coverage.test.js"])
+    write(name, read(`node_modules/quorate/test/fixtures/timer-ids/${name}.txt`));
+  expect(await generate("bell.js", "--check")).toEqual(ends(0, "leaves out events"));
+  const { code, text } = await generate("bell.js");
+  expect(code).toBe(0);
+  expect(read("bell.coverage.test.js")).toContain("exactDelivery: true");
+  expect(new Set(text.match(/\d+ tests?\b/g)).size).toBe(1);
+});
+
+it("loads a file with loggers, a subprocess and `self`, and keeps the output clean", async () => {
+  save(
+    "noisy.js",
+    `import pino from "pino"; import { execSync } from "node:child_process";
+    pino().info("noise"); process.stdout.write("noise"); self.addEventListener("message", () => {});
+    pino({ transport: { target: "pino/file", options: { destination: "made.log" } } }).info("noise");
+    export const version = execSync("echo > made.txt").toString().trim();
+    ${lamp.replaceAll("lamp", "noisy")}`,
+  );
+  for (const result of [await quorate("draw", "noisy.js", "--format", "mermaid"), await generate("noisy.js")]) {
+    expect(result).toEqual(ends(0, "the chart may differ"));
+    expect(result.text).not.toContain("noise");
+  }
+  expect(readdirSync(path(".")).filter((name) => name.startsWith("made"))).toEqual([]);
+});
+
+it("writes the call of a method so that it passes noUncheckedIndexedAccess", async () => {
+  write(
+    "typed/till.ts",
+    `import { createMachine } from "xstate";
+    export class Till { private toMachine() { return createMachine({ id: "till", on: { ring: {} } }); } }`,
+  );
+  const compilerOptions = {
+    strict: true,
+    noUncheckedIndexedAccess: true,
+    module: "nodenext",
+    noEmit: true,
+    skipLibCheck: true,
+    types: [],
+  };
+  write("typed/tsconfig.json", JSON.stringify({ compilerOptions }));
+  expect(await quorate("coverage", "typed/till.ts", "--out", "typed", "--runner", "vitest")).toEqual(ends(0));
+  expect(await node("node_modules/typescript/bin/tsc", "-p", "typed")).toEqual({ code: 0, text: "" });
+});
+
+it("prints the reports that the README and the guide show", async () => {
+  for (const [page, file] of [
+    ["README.md", "cart.mjs"],
+    ["docs/guides/CHECK.md", "call.mjs"],
+  ] as const) {
+    const text = read(`node_modules/quorate/${page}`);
+    for (const [, name = "", code = ""] of text.matchAll(/^```js (\S+)\n(.*?)^```/gms)) write(name, code);
+    const [, report = "no report"] = /^```text report\n(.*?)^```/ms.exec(text) ?? [];
+    expect(await quorate("check", file)).toEqual({ code: 1, text: expect.stringContaining(report) });
+  }
+  expect(await check("call.rules.mjs")).toEqual(
+    ends(1, /confirmed step-invariant.*confirmed always-reachable.*3 confirmed/s),
+  );
+});
