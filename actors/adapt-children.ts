@@ -8,6 +8,7 @@ import { formatArgument } from "#services/rpc/arguments";
 import { encodeValue } from "#services/rpc/values/values";
 import { childMigration, migrateEvent, type Restoring } from "./code.ts";
 import { stopChild } from "./endings.ts";
+import { bundlingAdvice } from "./errors.ts";
 import { childAddress } from "./keys.ts";
 import { fingerprintsOf, inputPrintOf, isMachine, positionIn } from "./logic.ts";
 import type { Child, JobOf } from "./record.ts";
@@ -113,7 +114,7 @@ class Matching {
         const what = isInlineSource(child.src)
           ? `the same inline logic as ${formatArgument(child.id)}`
           : formatArgument(child.src);
-        throw new Error(`it does not invoke ${what} now`);
+        throw new Error(`it does not invoke ${what} now${isInlineSource(child.src) ? bundlingAdvice : ""}`);
       }
       // A new start of what may be the same logic would repeat its effects under other ids.
       const hasBegun = child.isMachine || this.#jobOf(child)?.attempts !== undefined;

@@ -4,7 +4,10 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { activeNodes } from "#common/xstate-internals";
+import { formatArgument } from "#services/rpc/arguments";
+import { isDated, stepTime } from "./at.ts";
 import { migrateEvent, type Restoring } from "./code.ts";
+import { latestTime } from "./keys.ts";
 import { nodesOf } from "./logic.ts";
 import { type ActorRecord, addJob, isAfterTimer, type JobOf } from "./record.ts";
 
@@ -44,12 +47,35 @@ function forget(record: ActorRecord, id: string): void {
   record.jobs = record.jobs.filter((job) => job.kind !== "timer" || job.id !== id);
 }
 
+function delayNamed(machine: AnyStateMachine, delay: unknown): unknown {
+  return typeof delay === "string" ? machine.implementations.delays[delay] : delay;
+}
+
+/** Returns the deadline of a timer that the actor lacks. For a delay that is no number, XState sets no timer. */
+function deadlineOf(restoring: Restoring, snapshot: AnyMachineSnapshot, delay: unknown): number | undefined {
+  const { machine, record, refs, now } = restoring;
+  const named = delayNamed(machine, delay);
+  const from = isDated(named) ? now : record.at;
+  const system = { ...refs.system, [stepTime]: from };
+  const args = { context: snapshot.context as unknown, event: migrateEvent, self: refs.self, system };
+  const ms: unknown = typeof named === "function" ? named(args) : named;
+  if (Number.isNaN(ms)) throw new Error(`the delay ${formatArgument(delay)} is NaN, as from an invalid date`);
+  if (typeof ms !== "number") return undefined;
+  return Math.min(Math.ceil(Math.max(from + ms, isDated(named) ? record.at : 0)), latestTime);
+}
+
+function describeGuess(delay: unknown, { id }: AnyStateNode): string {
+  const timer = `the added timer ${formatArgument(delay)} of the state ${formatArgument(id)}`;
+  return `${timer}, whose delay is a plain function and counts from the actor's last step: if it is the time until a date, it fires early, so write it with at()`;
+}
+
 /**
  * The id of an `after` timer names its delay and its state, so a change of either would orphan the stored timer. It
  * keeps its deadline under the new id if one of the two is unchanged. Any other new timer counts from the last step.
+ * A new delay from `at` has its own time in both cases.
  */
 export function adaptTimers(restoring: Restoring, snapshot: AnyMachineSnapshot, isOlder: boolean): void {
-  const { machine, record, refs, now } = restoring;
+  const { machine, record, now } = restoring;
   const nodes = activeNodes(snapshot);
   const wanted = new Map<string, { readonly delay: unknown; readonly node: AnyStateNode }>();
   for (const node of nodes) for (const { eventType, delay } of node.after) wanted.set(eventType, { delay, node });
@@ -61,8 +87,13 @@ export function adaptTimers(restoring: Restoring, snapshot: AnyMachineSnapshot, 
     if (former === undefined) return false;
     orphans.delete(former);
     record.spent = record.spent.map((spent) => (spent === former ? id : spent));
-    for (const job of timers)
-      if (job.id === former) Object.assign(job, { id, event: { type: id } }, describeTimer(machine, id));
+    const delay = wanted.get(id)?.delay;
+    const hasNewDate = isDated(delayNamed(machine, delay)) && !former.startsWith(`xstate.after.${String(delay)}.`);
+    for (const job of timers) {
+      if (job.id !== former) continue;
+      Object.assign(job, { id, event: { type: id } }, describeTimer(machine, id));
+      if (hasNewDate) Object.assign(job, { due: deadlineOf(restoring, snapshot, delay) });
+    }
     return true;
   };
   const missing = [...wanted].filter(([id, { node }]) => {
@@ -76,12 +107,11 @@ export function adaptTimers(restoring: Restoring, snapshot: AnyMachineSnapshot, 
     if (isOlder && rename(id, (orphan) => stateOf(orphan, nodes) === node)) continue;
     const hasSameDelay = (orphan: string): boolean => orphan.startsWith(`xstate.after.${String(delay)}.`);
     if (rename(id, (orphan) => hasSameDelay(orphan) && (isOlder || stateOf(orphan, nodes) === undefined))) continue;
-    const named: unknown = typeof delay === "string" ? machine.implementations.delays[delay] : delay;
-    const args = { context: snapshot.context as unknown, event: migrateEvent, self: refs.self, system: refs.system };
-    const ms: unknown = typeof named === "function" ? named(args) : named;
-    // XState raises the event at once if a delay is no number, and stores no timer for it.
-    if (typeof ms === "number")
-      addJob(record, record.at + (ms || 0), { kind: "timer", id, event: { type: id }, ...describeTimer(machine, id) });
+    const due = deadlineOf(restoring, snapshot, delay);
+    if (due === undefined) continue;
+    addJob(record, due, { kind: "timer", id, event: { type: id }, ...describeTimer(machine, id) });
+    const named = delayNamed(machine, delay);
+    if (typeof named === "function" && !isDated(named)) restoring.guessedTimers.push(describeGuess(delay, node));
   }
   if (isOlder) for (const id of orphans) forget(record, id);
   for (const job of timers) {

@@ -1,15 +1,16 @@
 /** Runs the user's code for one attempt of an effect, until it ends, times out or is aborted. */
-import { AsyncLocalStorage } from "node:async_hooks";
 import type { AnyEventObject, AnyStateMachine } from "xstate";
 import { invariant, QuorateError } from "#common/errors";
 import { isBuiltInAction, isPromiseLogic, logicNamed, withParent } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import { within, workerTimeoutMs } from "./call.ts";
 import { childMigration, originOf } from "./code.ts";
+import { runAs } from "./current-effect.ts";
 import { type Drop, drop, droppedError, nameOf } from "./drops.ts";
 import { describeActor, hasCode, isTransient, mismatch, textOf } from "./errors.ts";
 import { type Address, childAddress, effectId, idOf } from "./keys.ts";
 import { checkEvent } from "./operations.ts";
+import type { Turn } from "./pacer.ts";
 import { type Policy, policyOf } from "./policy.ts";
 import { type ActionPayload, type ActorRecord, addJob, type JobOf, type Outcome, type Packed } from "./record.ts";
 import { type Decision, ofJob } from "./records.ts";
@@ -17,22 +18,11 @@ import { Refs } from "./refs.ts";
 import { machineOf } from "./restore.ts";
 import type { Runtime } from "./runtime.ts";
 import { type EffectJob, wakeTime } from "./schedule.ts";
+import { compareSent, noteSent, printOf } from "./sent-events.ts";
 import { checkJobs, countJobs } from "./step.ts";
 import type { Deadlines } from "./supervision.ts";
 import type { Effect } from "./types.ts";
 import { pack, packOrOmit } from "./values.ts";
-
-/** The storage is global, because a machine and its worker may load different copies of this module. */
-const storageKey = Symbol.for("quorate.currentEffect");
-const storage = ((globalThis as { [storageKey]?: AsyncLocalStorage<Effect> })[storageKey] ??= new AsyncLocalStorage());
-
-/**
- * Inside an invoked promise or a named action of a durable actor, returns that effect. Its `id` is the same in every
- * attempt, so pass it to other systems as an idempotency key. Elsewhere the result is undefined.
- */
-export function currentEffect(): Effect | undefined {
-  return storage.getStore();
-}
 
 /** Most effects end sooner than this, and need no watch that tells them that their state was left. */
 const watchAfterMs = 25;
@@ -41,7 +31,10 @@ const hungAfterMs = 60_000;
 const retryPauseMs = 200;
 
 /** The user's code, with its arguments. */
-type Work = (signal: AbortSignal) => unknown;
+interface Work {
+  readonly self: object;
+  readonly call: (signal: AbortSignal) => unknown;
+}
 type Action = (args: object, params: unknown) => unknown;
 
 /** A job whose claim is stored, with the record of that commit. */
@@ -76,6 +69,7 @@ export class Attempt {
   readonly policy: Policy;
   /** The span of the attempt. */
   trace: string | undefined;
+  hasBegun = false;
   hasTimedOut = false;
   /** The attempt was short and has sent nothing, so its actor has probably not changed. */
   isBrief = true;
@@ -102,10 +96,10 @@ export class Attempt {
   }
 
   /** Returns the outcome with its live value, or undefined if the attempt was aborted. */
-  async run(deadlines: Deadlines): Promise<Outcome | undefined> {
+  async run(deadlines: Deadlines, turn?: Turn): Promise<Outcome | undefined> {
     const { job } = this.#claimed;
     const work = job.kind === "action" ? await this.#action(job) : this.#promise(job);
-    if (this.#givenUp.aborted) return undefined;
+    if (this.#givenUp.aborted || turn?.isValid() === false) return undefined;
     const call = this.#runtime.workerCall();
     const span = {
       operation: "attempt",
@@ -116,7 +110,10 @@ export class Attempt {
     } as const;
     const execute = (): Promise<Outcome | undefined> => {
       this.trace = call.trace;
-      return this.#execute(work, deadlines);
+      this.hasBegun = true;
+      const ended = this.#execute(work, deadlines);
+      turn?.use();
+      return ended;
     };
     const outcome = await this.#runtime
       .traced(span, call, execute)
@@ -195,7 +192,14 @@ export class Attempt {
         controller.abort(error);
       });
       this.#givenUp.addEventListener("abort", abort);
-      new Promise((settle) => settle(storage.run(effect, work, signal))).finally(end).then((value) => {
+      const running = {
+        effect,
+        owner: this.#runtime.effectOwner,
+        address: this.#address,
+        describe: () => this.#describe(),
+      };
+      const settled = runAs(running, work.self, () => work.call(signal));
+      settled.finally(end).then((value) => {
         // A worker that has given up leaves the job to another, which repeats it under the same id.
         if (signal.aborted && !this.#givenUp.aborted) void this.recordLate(value);
         return resolve({ status: "done", value });
@@ -261,15 +265,19 @@ export class Attempt {
       effect: this.#id,
       value: packed,
     });
-    const wasSent = ({ sent }: EffectJob): boolean =>
-      sent?.some(([one, count]) => one === stream && count >= number) === true;
-    if (wasSent(this.#claimed.job)) return;
+    const sent = { stream, number, print: printOf(packed) };
+    if (compareSent(this.#claimed.job, sent) === "same") return;
+    const leftOut = (how: string): Drop =>
+      dropped(`it ${how} from the event that another attempt has sent in its place`);
     const store = async (): Promise<void> => {
+      let comparison = compareSent(this.#claimed.job, sent);
+      if (comparison !== "new") return this.#record(leftOut(comparison));
       let hasJob = false;
       const decide = ofJob(this.#claimed.record.life, this.#claimed.job, (record, job): Decision => {
         hasJob = true;
-        if (wasSent(job)) return undefined;
-        job.sent = [...(job.sent ?? []).filter(([one]) => one !== stream), [stream, number]];
+        comparison = compareSent(job, sent);
+        if (comparison !== "new") return undefined;
+        noteSent(job, sent);
         if (to === this.#address && record.status !== "active") drop(record, dropped("the actor has finished"));
         else this.#enqueue(record, to, event.type, packed);
         return { record };
@@ -286,6 +294,7 @@ export class Attempt {
             throw error;
           }),
       );
+      if (!["new", "same"].includes(comparison)) return this.#record(leftOut(comparison));
       if (hasJob) return;
       if (mayBeStored || this.hasTimedOut || this.#givenUp.aborted)
         await this.#record(dropped("its effect has ended, and may have sent it before"));
@@ -325,7 +334,7 @@ export class Attempt {
       this.#claimed.payload ??
       ((await persist(this.#runtime, this.#givenUp, read))?.value as ActionPayload | undefined);
     const refs = this.#refs();
-    return () => {
+    const call = (): unknown => {
       if (payload === undefined) throw mismatch(address, record, "the arguments of its action were deleted");
       const child = record.src.at(-1);
       const migrate = child === undefined ? code.migrate : childMigration(code, child);
@@ -338,6 +347,7 @@ export class Attempt {
       const args = { context, event: refs.unpack(payload.event), self: refs.self, system: refs.system };
       return action(args, refs.unpack(payload.params));
     };
+    return { self: refs.self, call };
   }
 
   #promise(job: JobOf<"promise">): Work {
@@ -349,6 +359,8 @@ export class Attempt {
     const { config } = logic;
     const refs = this.#refs();
     const self = withParent(refs.of(childAddress(address, record.life, child), child.id), refs.self);
-    return (signal) => config({ input: refs.unpack(job.input), signal, self, system: refs.system, emit: () => {} });
+    const call = (signal: AbortSignal): unknown =>
+      config({ input: refs.unpack(job.input), signal, self, system: refs.system, emit: () => {} });
+    return { self, call };
   }
 }

@@ -17,6 +17,7 @@ const nowhere = {
   post: ignore,
   runInline: ignore,
   log: ignore,
+  warnOnce: ignore,
   report: ignore,
   random: { below: () => 0 },
   isKeyspace: false,
@@ -50,11 +51,15 @@ export async function* checkActors(
         continue;
       }
       try {
-        const { actions } = open(address, record).machine.implementations;
+        const { machine, guessedTimers } = open(address, record);
+        const { actions } = machine.implementations;
         for (const job of record.jobs)
           if (job.kind === "action" && job.isOptional !== true && actions[job.name] === undefined)
             throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);
-        yield { id, doubts: doubtsOf(record, records.isKeyspace) };
+        yield {
+          id,
+          doubts: [...doubtsOf(record, records.isKeyspace), ...guessedTimers.map((timer) => `get ${timer}`)],
+        };
       } catch (error) {
         if (!hasCode(error, "ACTOR_MISMATCH")) throw error;
         yield { id, problem: error.message };

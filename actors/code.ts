@@ -14,6 +14,7 @@ export interface Code {
   readonly migrateChildren?: DurableOptions["migrateChildren"];
   readonly effects?: DurableOptions["effects"];
   readonly keepMs: number;
+  readonly keepDropsMs?: number | undefined;
 }
 
 export interface Restoring {
@@ -23,6 +24,8 @@ export interface Restoring {
   readonly record: ActorRecord;
   readonly refs: Refs;
   readonly now: number;
+  /** Collects a description of each added timer whose deadline is a guess. */
+  readonly guessedTimers: string[];
   /** Starts a promise or a machine that a migrated state invokes. */
   readonly invoke: (id: string, src: string, input: unknown) => void;
 }

@@ -1,6 +1,6 @@
 /**
  * Records the inputs and jobs that an actor gives up. A decision notes them on its record. The commit that stores the
- * record also writes them to the history and the metric, and `onError` gets them afterwards.
+ * record also writes them to the list of drops, the history and the metric, and `onError` gets them afterwards.
  */
 import { QuorateError } from "#common/errors";
 import { formatArgument } from "#services/rpc/arguments";
@@ -10,13 +10,16 @@ import { type ActorRecord, type HistoryRecord, type Job, type Packed, removeJob,
 import type { Dropped } from "./types.ts";
 import { plain, salvage } from "./values.ts";
 
+/** Ignored events and counted drops have lists of their own, so that they take no room from the others. */
+export type DropListName = "work" | "ignored" | "counted";
+
 /** Its `value` is packed. */
-export type Drop = Dropped;
+export type Drop = Dropped & { readonly list?: DropListName };
 
 export const droppedType = "quorate.dropped";
 /** The drops of one commit take at most this many entries of the history, and this many bytes for their values. */
 const maxEntries = 50;
-const maxValueBytes = 16_384;
+export const maxValueBytes = 16_384;
 
 const noted = new WeakMap<ActorRecord, Drop[]>();
 
@@ -58,6 +61,16 @@ export function dropJob(record: ActorRecord, address: Address, job: Job, reason:
   removeJob(record, job);
 }
 
+/** Returns the public fields of a drop, cut down to what is stored. */
+export function storedForm({ value, list: _, ...rest }: Drop, valueBytes: number): Dropped {
+  return {
+    ...rest,
+    name: shortened(rest.name),
+    reason: shortened(rest.reason),
+    ...(value !== undefined && { value: salvage(value, valueBytes) }),
+  };
+}
+
 const none = { drops: [], entries: [] };
 
 /** Returns the drops that were noted on a record with their entries of the history, and counts them in the record. */
@@ -69,25 +82,26 @@ export function takeDrops(
   if (record === null || drops === undefined) return none;
   noted.delete(record);
   const kept = drops.slice(0, maxEntries);
-  const entries = kept.map(({ value, ...rest }, index): HistoryRecord => {
+  const entries = kept.map((dropped, index): HistoryRecord => {
     const event = {
       type: droppedType,
-      ...rest,
-      name: shortened(rest.name),
-      reason: shortened(rest.reason),
-      ...(value !== undefined && { value: salvage(value, Math.floor(maxValueBytes / kept.length)) }),
+      ...storedForm(dropped, Math.floor(maxValueBytes / kept.length)),
       ...(index === maxEntries - 1 && { more: drops.length - maxEntries }),
     };
     return { life: record.life, step: (record.steps += 1), at, event, value: record.value, isDrop: true };
   });
   record.dropEntries = (record.dropEntries ?? 0) + entries.length;
-  record.dropped = (record.dropped ?? 0) + drops.length;
+  record.dropped = drops.reduce((sum, { count = 1 }) => sum + count, record.dropped ?? 0);
   return { drops, entries };
 }
 
-export function droppedError(address: Address, dropped: Drop): QuorateError {
-  const { kind, name, reason, effect, value } = dropped;
+export function droppedError(address: Address, { list: _, ...dropped }: Drop): QuorateError {
+  const { kind, name, reason, effect, value, count = 1 } = dropped;
+  const times = count > 1 ? ` ${count} times` : "";
   const what = `${kind === "result" ? "result of" : kind} ${formatArgument(name)}${effect === undefined ? "" : ` (effect ${effect})`}`;
-  const error = new QuorateError("INPUT_DROPPED", `${describeActor(address)} has dropped the ${what}: ${reason}`);
+  const error = new QuorateError(
+    "INPUT_DROPPED",
+    `${describeActor(address)} has dropped the ${what}${times}: ${reason}`,
+  );
   return Object.assign(error, { dropped: { ...dropped, value: plain(salvage(value, maxValueBytes)) } });
 }

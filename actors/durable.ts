@@ -1,10 +1,11 @@
 /** Builds the object that `durable()` returns. It checks the arguments of each call. */
 import type { AnyStateMachine } from "xstate";
+import { QuorateError } from "#common/errors";
 import type { Clock, Random } from "#machines/protocol/ports";
 import { checkOptions, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import type { CallOptions } from "#services/types/public-types";
 import { Call, within } from "./call.ts";
-import { hasCode, isFatal, isJobFailure, isTransient, NewerActorError } from "./errors.ts";
+import { describeActor, hasCode, isFatal, isJobFailure, isTransient, NewerActorError } from "./errors.ts";
 import { waitFor, watchSnapshots } from "./follow.ts";
 import { type Address, idOf } from "./keys.ts";
 import { checkMachine, childLogicOf, familyOf, isMachine } from "./logic.ts";
@@ -17,10 +18,11 @@ import { Records } from "./records.ts";
 import { Refs } from "./refs.ts";
 import { type Reporter, Runtime } from "./runtime.ts";
 import type { Tracer } from "./tracing.ts";
-import type { DurableActors, DurableOptions, WorkOptions } from "./types.ts";
+import type { DurableKind, DurableOptions, WorkOptions } from "./types.ts";
 import { unpack } from "./values.ts";
 import { Worker } from "./worker.ts";
-import { type ChildCharts, childChartsOf } from "./child-charts.ts";
+import { writeChart } from "./chart.ts";
+import { childChartsOf } from "./child-charts.ts";
 
 export interface Ports {
   readonly clock: Clock;
@@ -33,14 +35,7 @@ export interface Ports {
   readonly workers: Set<Pick<Worker, "hold" | "catchUp" | "release">> | undefined;
 }
 
-/** The value of the key `chart`. */
-export interface StoredChart {
-  readonly version: number;
-  readonly definition: unknown;
-  readonly children?: ChildCharts;
-}
-
-type Actors = DurableActors<AnyStateMachine>;
+type Actors = DurableKind<AnyStateMachine>;
 
 const defaultKeepMs = 7 * 86_400_000;
 const defaultConcurrency = 64;
@@ -68,9 +63,10 @@ export function checkDurable(machine: unknown, options: DurableOptions): void {
     "migrateChildren",
     "effects",
     "keepMs",
+    "keepDropsMs",
     "onError",
   ]);
-  const { store, name = machine.id, version = 1, keepMs = 0 } = options;
+  const { store, name = machine.id, version = 1 } = options;
   if (typeof (store as Partial<typeof store> | null)?.atomic !== "function")
     throw invalid('the option store must be an ensemble, such as client.ensemble("orders")');
   if (options.name === undefined && machine.config.id === undefined)
@@ -80,8 +76,11 @@ export function checkDurable(machine: unknown, options: DurableOptions): void {
   checkKindName(name);
   if (!Number.isSafeInteger(version) || version < 1)
     throw invalid(`version must be a whole number from 1 on, not ${formatNumber(version)}`);
-  if (typeof keepMs !== "number" || !(keepMs >= 0))
-    throw invalid(`keepMs must be a number of milliseconds from 0 on, not ${formatNumber(keepMs)}`);
+  for (const option of ["keepMs", "keepDropsMs"] as const) {
+    const ms = options[option];
+    if (ms !== undefined && !(typeof ms === "number" && ms >= 0))
+      throw invalid(`${option} must be a number of milliseconds from 0 on, not ${formatNumber(ms)}`);
+  }
   for (const option of ["migrate", "onError"] as const)
     if (options[option] !== undefined && typeof options[option] !== "function")
       throw invalid(`the option ${option} must be a function`);
@@ -104,7 +103,7 @@ export function checkChildMigrations(
 export function createDurable(machine: AnyStateMachine, options: DurableOptions, ports: Ports): Actors {
   const { store, name = machine.id, version = 1, migrate, migrateChildren, effects, keepMs = defaultKeepMs } = options;
   const records = new Records(store, name, ports.clock, ports.random);
-  const code = { machine, version, migrate, migrateChildren, effects, keepMs };
+  const code = { machine, version, migrate, migrateChildren, effects, keepMs, keepDropsMs: options.keepDropsMs };
   const runtime = new Runtime(code, records, ports.reporter, ports.tracer);
   const callOf = (given: CallOptions | undefined, ...others: string[]): Call => {
     checkOptions(given, 1, others, []);
@@ -136,8 +135,7 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
       const [address, call] = [checkedAddress(id), callOf(given, "once", "strict")];
       checkEvent(event);
       checkOnce(given?.once);
-      if (given?.strict !== undefined && typeof given.strict !== "boolean")
-        throw invalid(`strict must be true or false, not ${formatArgument(given.strict)}`);
+      checkStrict(given?.strict);
       const span = { operation: "step", name: event.type, actor: id } as const;
       return runtime.traced(span, call, () => runtime.send(address, event, given ?? {}, call));
     },
@@ -154,25 +152,28 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
     migrateAll: async (given = {}) => migrateAll(runtime, checkedSignal("migrateAll", given)),
     list: (selector = {}) => {
       checkSelector(machine, selector);
-      return list(runtime, selector, (error, address) => ports.reporter.error(error, idOf(address)));
+      return list(runtime, selector, (error, address) => {
+        if (selector.strict === true) throw error;
+        ports.reporter.error(error, idOf(address));
+      });
     },
     history: (id) => history(runtime, checkedAddress(id)),
+    drops: () => records.drops.all(),
+    acknowledgeDrop: async (id) => void (await records.drops.acknowledge(id, new Call(ports.clock))),
     delete: async (id, given) => void (await deleteActor(records, checkedAddress(id), callOf(given))),
     work: async (given) => {
       const worker = new Worker(runtime, checkedWork(given));
-      if (!given.signal.aborted) void storeChart(new Call(ports.clock, { signal: given.signal }));
+      const stored = given.signal.aborted ? undefined : storeChart(new Call(ports.clock));
       ports.workers?.add(worker);
-      await worker.run().finally(() => ports.workers?.delete(worker));
+      await worker.run(stored).finally(() => ports.workers?.delete(worker));
     },
     metrics: async (given) => metricsText(store.name, new Map([[name, await measureJobs(records, callOf(given))]])),
   };
 }
 
-async function writeChart({ store, keys }: Records, chart: StoredChart, call: Call): Promise<void> {
-  const entry = await store.get(keys.chart, call.next());
-  const stored = entry?.value as StoredChart | undefined;
-  if ((stored?.version ?? 0) > chart.version || JSON.stringify(stored) === JSON.stringify(chart)) return;
-  await store.atomic().check(keys.chart, entry?.version).put(keys.chart, chart).commit(call.next());
+function checkStrict(strict: unknown): void {
+  if (strict !== undefined && typeof strict !== "boolean")
+    throw invalid(`strict must be true or false, not ${formatArgument(strict)}`);
 }
 
 function checkedSignal(what: string, options: Pick<CallOptions, "signal">): AbortSignal | undefined {
@@ -194,7 +195,8 @@ function checkedWork(options: WorkOptions): ConstructorParameters<typeof Worker>
 type Selector = NonNullable<Parameters<Actors["list"]>[0]>;
 
 function checkSelector(machine: AnyStateMachine, selector: Selector): void {
-  checkNames("list", selector, ["state", "status"]);
+  checkNames("list", selector, ["state", "status", "strict"]);
+  checkStrict(selector.strict);
   const { state, status } = selector;
   if (status !== undefined && !["active", "done", "error"].includes(status))
     throw invalid(`status must be "active", "done" or "error", not ${formatArgument(status)}`);
@@ -205,7 +207,7 @@ function checkSelector(machine: AnyStateMachine, selector: Selector): void {
 
 async function* list(
   runtime: Runtime,
-  { state, status }: Selector,
+  { state, status, strict }: Selector,
   onNewer: (error: unknown, address: Address) => void,
 ): ReturnType<Actors["list"]> {
   const isSelected = (value: unknown): boolean =>
@@ -216,8 +218,8 @@ async function* list(
     others += 1;
     if (unlessExpired(record, runtime.now) === undefined || (status !== undefined && record.status !== status))
       continue;
-    // Only `migrate` can put an actor into another state than the stored one.
-    if (record.version >= runtime.code.version && !isSelected(record.value)) continue;
+    // Only `migrate` can put an actor into another state than the stored one. But that one may have been renamed.
+    if (strict !== true && record.version >= runtime.code.version && !isSelected(record.value)) continue;
     try {
       const { snapshot } = runtime.open(address, record);
       if (isSelected(snapshot.value)) yield { id: idOf(address), snapshot };
@@ -261,11 +263,15 @@ async function migrateAll(runtime: Runtime, signal: AbortSignal | undefined): Re
     records
       .update(address, new Call(records.clock, signal && { signal }), (record: ActorRecord | undefined) => {
         if (record?.status !== "active") return undefined;
-        const { version, seq } = record;
-        runtime.open(address, record).save();
-        return record.version === version && record.seq === seq
-          ? undefined
-          : { record, committed: () => (result.migrated += 1) };
+        const standing = (): string => [record.version, record.seq, ...record.jobs.map(({ due }) => due)].join();
+        const before = standing();
+        const { guessedTimers } = runtime.open(address, record).save();
+        const committed = (): void => {
+          result.migrated += 1;
+          for (const timer of guessedTimers)
+            runtime.report(new QuorateError("CONFIG", `${describeActor(address)} has got ${timer}`), address);
+        };
+        return standing() === before ? undefined : { record, committed };
       })
       .catch((error: unknown) => fail(error, address));
   for (const prefix of [records.keys.roots, records.keys.children]) {

@@ -8,19 +8,21 @@ import { decodeValue, encodeValue } from "#services/rpc/values/values";
 import type { Session } from "#services/types/public-types";
 import { actionNamed, Attempt, type Claimed, persist } from "./attempt.ts";
 import { type Call, workerTimeoutMs } from "./call.ts";
-import { dropJob, nameOf } from "./drops.ts";
+import { drop, dropJob, dropOf, nameOf } from "./drops.ts";
 import { checkedVerdict, describeActor, hasCode, isJobFailure, mismatch, NewerActorError } from "./errors.ts";
 import { type Address, claimOf, idOf, latestTime, type Wake } from "./keys.ts";
+import type { Turn } from "./pacer.ts";
+import { laneOf, rateOf, requestedPause } from "./policy.ts";
 import { type ActionPayload, type ActorRecord, type JobOf, type Outcome, pauseAfter, removeJob } from "./record.ts";
 import { type Change, type Decision, type Known, ofJob } from "./records.ts";
 import { checkNotNewer, machineOf } from "./restore.ts";
 import { changeOf, storeResult } from "./results.ts";
 import type { Runtime } from "./runtime.ts";
-import { type EffectJob, firstInput, runnableEffects, wakeTime } from "./schedule.ts";
+import { type EffectJob, firstInput, runnableEffects, wakeKeyOf } from "./schedule.ts";
 import type { Deadlines } from "./supervision.ts";
 import { packOrOmit, salvage } from "./values.ts";
 
-export { currentEffect } from "./attempt.ts";
+export { currentEffect } from "./current-effect.ts";
 
 /** After this many deaths of its workers, a job is failing, and runs alone. */
 const maxDeaths = 3;
@@ -43,6 +45,8 @@ export interface Slot {
   readonly lease: Lease;
   readonly deadlines: Deadlines;
   readonly isAlone: boolean;
+  /** Permits the first attempt in the slot, if its effect has a rate. */
+  readonly turn: Turn | undefined;
   /** Whether the slot may take a further effect. */
   readonly mayGoOn: () => boolean;
 }
@@ -66,7 +70,8 @@ export class EffectRun {
   /** The claims that may be stored. */
   readonly #claims = new Set<string>();
   #next: Held | undefined;
-  #turns = 0;
+  #performed = 0;
+  #hasMissedTurn = false;
   /** A commit of an outcome may have been stored although it has failed. */
   #isUncertain = false;
 
@@ -84,10 +89,11 @@ export class EffectRun {
       const result = await this.#take();
       for (let held = this.#next; held !== undefined; held = this.#next) {
         this.#next = undefined;
-        this.#turns += 1;
+        this.#performed += 1;
         await this.#perform(held);
       }
-      return result;
+      // A job whose turn was void keeps its wake key, so no change of a key offers it again.
+      return this.#hasMissedTurn ? "again" : result;
     } finally {
       // A claim that stayed behind would block the job for as long as the session lives.
       for (const claim of this.#claims)
@@ -101,7 +107,7 @@ export class EffectRun {
     const call = runtime.workerCall();
     const known = await records.fetch(address, call);
     const job = known.record && runnableEffects(known.record).find(({ seq }) => seq === wake.seq);
-    if (known.record === undefined || job === undefined || wakeTime(job) !== wake.due) {
+    if (known.record === undefined || job === undefined || !this.#isWoken(job)) {
       await runtime.dropStray(wake, call);
       return "done";
     }
@@ -118,7 +124,7 @@ export class EffectRun {
     const ifUnclaimed = (decide: (record: ActorRecord, own: EffectJob) => Decision) =>
       ofJob(life, job, (record, own) => {
         const hasEnded = own.kind === "promise" && own.outcome !== undefined;
-        return own.attempts === attempts && wakeTime(own) === wake.due && !hasEnded ? decide(record, own) : undefined;
+        return own.attempts === attempts && this.#isWoken(own) && !hasEnded ? decide(record, own) : undefined;
       });
     try {
       if (job.kind === "promise") await runtime.messages.settleAncestors(address, time, call);
@@ -139,6 +145,10 @@ export class EffectRun {
     return "done";
   }
 
+  #isWoken(job: EffectJob): boolean {
+    return wakeKeyOf(this.#runtime.records.keys, this.#address, job) === this.#wake.key;
+  }
+
   /** Claims a job, unless something else must be stored first. */
   #begin(record: ActorRecord, job: EffectJob, time: number): Decision {
     const [runtime, address] = [this.#runtime, this.#address];
@@ -151,9 +161,19 @@ export class EffectRun {
     } else if (actionNamed(machineOf(runtime.code, address, record), job.name) === undefined) {
       if (job.isOptional !== true || job.attempts !== undefined)
         throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);
-      dropJob(record, address, job, "neither its sender nor the worker has a function for it");
+      const reason = "neither its sender nor the worker has a function for it";
+      drop(record, { ...dropOf(record, address, job, reason), list: "counted" });
+      removeJob(record, job);
       return { record };
     }
+    // The sender has not known the rate, or a migration has given the job another name.
+    const { lane = job.lane } = laneOf(runtime.code, nameOf(job, record)) ?? {};
+    if (lane !== undefined && lane !== job.lane) {
+      job.lane = lane;
+      return { record };
+    }
+    this.#hasMissedTurn = this.#slot.turn?.isValid() === false;
+    if (this.#hasMissedTurn) return undefined;
     if (job.running !== undefined && job.running === job.attempts) {
       delete job.running;
       job.deaths = (job.deaths ?? 0) + 1;
@@ -161,7 +181,7 @@ export class EffectRun {
         const what = `the ${job.kind} ${formatArgument(nameOf(job, record))} of ${describeActor(address)}`;
         const error = new QuorateError(
           "EFFECT_STUCK",
-          `${job.deaths} workers have died during ${what}: it is retried alone`,
+          `${job.deaths} workers have died during ${what}, or lost their session, as when an effect blocks the thread for sessionTtlMs: it is retried alone`,
         );
         return runtime.failure(
           address,
@@ -177,7 +197,7 @@ export class EffectRun {
 
   #withClaim(change: Change, record: ActorRecord, job: EffectJob): Change {
     const address = this.#address;
-    const wakeKey = this.#runtime.records.keys.wake("effects", wakeTime(job), address, job.seq);
+    const wakeKey = wakeKeyOf(this.#runtime.records.keys, address, job);
     job.running = job.attempts = (job.attempts ?? 0) + 1;
     if (job.isHung === true) delete job.isHung;
     let bytes: Uint8Array;
@@ -210,10 +230,10 @@ export class EffectRun {
     const { record } = change;
     const { code, now } = this.#runtime;
     const mayGoOn =
-      this.#turns < effectsPerTurn && !this.#isUncertain && !this.#givenUp.aborted && this.#slot.mayGoOn();
+      this.#performed < effectsPerTurn && !this.#isUncertain && !this.#givenUp.aborted && this.#slot.mayGoOn();
     if (!mayGoOn || record === null || record.src.length > 0 || record.version > code.version) return change;
     const next = runnableEffects(record).find((job) => !before.includes(job));
-    if (next === undefined) return change;
+    if (next === undefined || rateOf(code, nameOf(next, record)) !== undefined) return change;
     const isReady =
       next.kind === "action"
         ? actionNamed(code.machine, next.name) !== undefined
@@ -224,7 +244,11 @@ export class EffectRun {
   async #perform(held: Held): Promise<void> {
     const [runtime, { job }] = [this.#runtime, held];
     const attempt = new Attempt(runtime, held, this.#givenUp);
-    const outcome = this.#slot.lease.session.signal.aborted ? undefined : await attempt.run(this.#slot.deadlines);
+    const { lease, deadlines } = this.#slot;
+    const turn = this.#performed === 1 ? this.#slot.turn : undefined;
+    const outcome = lease.session.signal.aborted ? undefined : await attempt.run(deadlines, turn);
+    // The attempt may be why the session was lost. It is left without an end, so it counts like a death.
+    if (outcome === undefined && attempt.hasBegun && lease.session.signal.aborted) return;
     if (!attempt.isBrief) held.known = undefined;
     const call = runtime.workerCall(attempt.trace);
     // If another worker has taken the job over, only the end of its attempt counts.
@@ -236,11 +260,12 @@ export class EffectRun {
     if (outcome.status === "error") {
       const failed = (job.failed ?? 0) + 1;
       const isRepeated = failed < attempt.policy.attempts && this.#mayRetry(attempt, outcome.value);
+      const pauseMs = isRepeated ? this.#pauseAfter(attempt, failed, outcome.value) : 0;
       if (isRepeated || job.kind === "action")
         return void (await ifOwn((record, own) => {
           own.failed = failed;
           delete own.deaths;
-          const retryAt = isRepeated ? runtime.now + pauseAfter(failed, attempt.policy) : latestTime;
+          const retryAt = isRepeated ? runtime.now + pauseMs : latestTime;
           return runtime.failure(this.#address, record, own, outcome.value, retryAt);
         }));
     }
@@ -254,6 +279,15 @@ export class EffectRun {
     } as const;
     const isTaken = await runtime.traced(span, call, () => this.#deliver(held, job, outcome, attempt, call));
     if (!isTaken && outcome.status === "done" && !this.#isUncertain) await attempt.recordLate(outcome.value);
+  }
+
+  #pauseAfter({ policy }: Attempt, failed: number, error: unknown): number {
+    try {
+      return requestedPause(policy, error) ?? pauseAfter(failed, policy);
+    } catch (thrown) {
+      this.#runtime.report(thrown, this.#address);
+      return pauseAfter(failed, policy);
+    }
   }
 
   #mayRetry({ policy }: Attempt, error: unknown): boolean {

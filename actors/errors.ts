@@ -18,6 +18,10 @@ export function actorFinished(address: Address, { status, value }: ActorRecord):
   return new QuorateError("ACTOR_FINISHED", `${describeActor(address)} has finished ${where}`);
 }
 
+/** Continues a mismatch of inline logic, which needs no change of the source. */
+export const bundlingAdvice =
+  "; bundling or minifying changes inline logic too, so run the same build in all processes, or name the logic in setup({ actors })";
+
 export function mismatch(address: Address, { value }: ActorRecord, why: string, cause?: unknown): QuorateError {
   const message = `${describeActor(address)} in the state ${formatArgument(stateText(value))} does not fit the machine`;
   return new QuorateError("ACTOR_MISMATCH", `${message}: ${why}`, cause === undefined ? undefined : { cause });

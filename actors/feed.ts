@@ -121,7 +121,7 @@ export class Feed {
     const now = Math.floor(clock.wall());
     const until = now + horizonMs;
     // An effect that a fast clock has stored is far ahead, but due at once.
-    const end = keys.dueAt(name, name === "effects" ? latestTime : until);
+    const end = keys.dueAt(name, name === "steps" ? until : latestTime);
     const isBacklog = start !== keys.startOf(name);
     let count = 0;
     for await (const { key, value } of this.shard.list({ start, end }, { signal, timeoutMs: workerTimeoutMs })) {

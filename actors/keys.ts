@@ -8,7 +8,14 @@ import { createHash } from "node:crypto";
 export type Address = string;
 
 /** Workers take timers and events from the lane `steps`, and promises and named actions from the lane `effects`. */
-export type LaneName = "steps" | "effects";
+export type LaneName = "steps" | "effects" | PacedLane;
+/** An effect with a rate has a lane of its own, so that its backlog hides no other job. */
+export type PacedLane = `paced/${string}`;
+
+/** The lane has a hash of the effect's name, because a key with the longest id has no room for more. */
+export function pacedLane(effect: string): PacedLane {
+  return `paced/${createHash("sha256").update(effect, "utf16le").digest("base64url").slice(0, 10)}`;
+}
 
 export const keyPrefix = "actors/";
 const timeDigits = 15;
@@ -112,6 +119,8 @@ export class Keys {
   readonly failures: string;
   readonly alerts: string;
   readonly drops: string;
+  readonly dropLists: string;
+  readonly paced: string;
 
   constructor(name: string) {
     this.prefix = `${keyPrefix}${escapeName(name)}/`;
@@ -121,6 +130,8 @@ export class Keys {
     this.failures = `${this.prefix}failing/`;
     this.alerts = `${this.prefix}failed/`;
     this.drops = `${this.prefix}dropped/`;
+    this.dropLists = `${this.prefix}drops/`;
+    this.paced = `${this.prefix}paced/`;
   }
 
   actor(address: Address): string {
@@ -143,7 +154,23 @@ export class Keys {
 
   receipt(address: Address, once: string): string {
     const hash = createHash("sha256").update(once, "utf16le").digest("base64url");
-    return `${this.prefix}once/${tagged(address)}/${hash}`;
+    return this.receipts(address) + hash;
+  }
+
+  receipts(address: Address): string {
+    return `${this.prefix}once/${tagged(address)}/`;
+  }
+
+  doneLife(address: Address, life: string): string {
+    return `${this.prefix}done/${tagged(address)}/${life}`;
+  }
+
+  dropList(address: Address, list: string): string {
+    return `${this.dropLists}${tagged(address)}/${list}`;
+  }
+
+  rate(lane: PacedLane): string {
+    return `${this.prefix}rate/${lane}`;
   }
 
   failing(address: Address): string {

@@ -14,12 +14,14 @@ const maxWindow = 25_000;
  */
 const choicePerSlot = 128;
 
+/** Resolves with true if the key has more work that is due. */
+type Serve = (wake: Wake, shard: string) => Promise<boolean>;
+
 export interface LaneOptions {
   readonly records: Records;
   readonly name: LaneName;
-  readonly concurrency: number;
-  /** Resolves with true if the key has more work that is due. */
-  readonly serve: (wake: Wake, shard: string) => Promise<boolean>;
+  /** Is called when keys may be ready, and when one was served. */
+  readonly onReady: (lane: Lane) => void;
   /** Gets the errors of `serve` with their key, and those of lists and watches without one. */
   readonly onError: (error: unknown, wake?: Wake) => void;
 }
@@ -39,6 +41,14 @@ export class Lane {
   constructor(options: LaneOptions) {
     this.#options = options;
     this.#records = options.records;
+  }
+
+  /** Returns a lane that serves its keys as they fall due, up to `concurrency` at a time. */
+  static serving(options: Omit<LaneOptions, "onReady">, concurrency: number, serve: Serve): Lane {
+    const onReady = (lane: Lane): void => {
+      while (lane.#running.size < concurrency) if (!lane.serveNext(choicePerSlot * concurrency, serve)) return;
+    };
+    return new Lane({ ...options, onReady });
   }
 
   start(): void {
@@ -88,28 +98,42 @@ export class Lane {
     // The draw waits for the other keys of this turn, or all workers would begin with the same ones.
     this.#records.clock.defer(() => {
       this.#isPumpDue = false;
-      this.#pump();
+      this.#options.onReady(this);
     });
   };
 
-  #pump(): void {
-    const { concurrency } = this.#options;
+  /** Returns the number of keys that wait to be served, up to `max`. */
+  countReady(max: number): number {
+    let count = 0;
+    for (let index = this.#head; index < this.#queue.length && count < max; index += 1) {
+      const [feed, key] = this.#queue[index] as readonly [Feed, string];
+      if (feed.isReady(key)) count += 1;
+      else if (index === this.#head) this.#head += 1;
+    }
+    return count;
+  }
+
+  /** Serves a key that it draws from the oldest `choice` ones. Returns false if none is ready. */
+  serveNext(choice: number, serve: Serve): boolean {
     const queue = this.#queue;
-    while (this.#following !== undefined && this.#running.size < concurrency && this.#head < queue.length) {
-      const index =
-        this.#head + this.#records.random.below(Math.min(queue.length - this.#head, choicePerSlot * concurrency));
+    while (this.#following !== undefined && this.#head < queue.length) {
+      const index = this.#head + this.#records.random.below(Math.min(queue.length - this.#head, choice));
       const [feed, key] = queue[index] as readonly [Feed, string];
       queue[index] = queue[this.#head] as readonly [Feed, string];
       this.#head += 1;
       if (!feed.take(key)) continue;
       if (this.#running.has(key)) this.#again.set(key, feed);
-      else this.#running.set(key, this.#serve(feed, key));
+      else {
+        this.#running.set(key, this.#serve(feed, key, serve));
+        return true;
+      }
     }
     if (this.#head === queue.length) this.#head = queue.length = 0;
+    return false;
   }
 
-  async #serve(feed: Feed, key: string): Promise<void> {
-    const { serve, onError } = this.#options;
+  async #serve(feed: Feed, key: string, serve: Serve): Promise<void> {
+    const { onError } = this.#options;
     const wake = readWake(key);
     try {
       if (await serve(wake, feed.shard.name)) feed.consider(key);
@@ -123,6 +147,6 @@ export class Lane {
     this.#running.delete(key);
     this.#again.get(key)?.consider(key);
     this.#again.delete(key);
-    this.#pump();
+    this.#options.onReady(this);
   }
 }

@@ -4,7 +4,13 @@
  */
 import { createHash } from "node:crypto";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
-import { type ChildOptions, isInlineSource, isPromiseLogic, logicNamed } from "#common/xstate-internals";
+import {
+  type ChildOptions,
+  isBuiltInAction,
+  isInlineSource,
+  isPromiseLogic,
+  logicNamed,
+} from "#common/xstate-internals";
 import { checkMajorVersion } from "#common/xstate-versions";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { notDurable } from "./errors.ts";
@@ -102,6 +108,25 @@ export function actionNamesOf(machine: AnyStateMachine): string[] {
     .filter((action) => typeof action !== "function");
   const names = used.map((action) => (typeof action === "string" ? action : (action as { type: string }).type));
   return [...Object.keys(machine.implementations.actions), ...names];
+}
+
+/** Returns the names of the actions for which a machine or one of its descendants has a function. */
+export function implementedActionsOf(root: AnyStateMachine): string[] {
+  return [...familyOf(root)]
+    .flatMap((machine) => Object.entries<unknown>(machine.implementations.actions))
+    .flatMap(([name, action]) => (typeof action === "function" && !isBuiltInAction(action) ? [name] : []));
+}
+
+/** Returns the ids of the states, also of descendants, that invoke logic which is known only by its text. */
+export function statesWithInlineLogic(root: AnyStateMachine): string[] {
+  return [...familyOf(root)].flatMap((machine) => {
+    const isKnownByText = ({ src }: { readonly src: unknown }): boolean => {
+      if (typeof src !== "string" || !isInlineSource(src)) return false;
+      const logic = logicNamed(machine, src);
+      return !isMachine(logic) || logic.config.id === undefined;
+    };
+    return nodesOf(machine.root).flatMap((node) => (node.invoke.some(isKnownByText) ? [node.id] : []));
+  });
 }
 
 export function nodesOf(node: AnyStateNode): AnyStateNode[] {

@@ -170,9 +170,38 @@ export class Messages {
       drop(record, dropOf(record, from, job, "the actor has finished"));
       return { record };
     }
+    const sender = wasRunning ? undefined : await this.#stoppedSender(delivery, record);
+    if (sender === "replaced") {
+      drop(record, dropOf(record, from, job, "its sender was stopped, and another child has taken its id"));
+      return step.save();
+    }
     step.receive(job, message.event, due, from);
+    // The step itself records a message that was failing.
+    if (sender === "stopped" && !step.hasTakenTransition && job.failure === undefined)
+      drop(record, dropOf(record, from, job, "its sender was stopped, and no transition takes it"));
     if (wasRunning && child.state !== "running") child.hasCausedStop = true;
     return step;
+  }
+
+  /** Says whether a message is from a child that the receiver has stopped, and whether another input has replaced it. */
+  async #stoppedSender(
+    { from, job, call }: Delivery,
+    record: ActorRecord,
+  ): Promise<"stopped" | "replaced" | undefined> {
+    if (parentOf(from) !== job.to) return undefined;
+    const child = childAt(record, job.to, from);
+    if (child?.isReplaced === true) return "replaced";
+    if (child?.hasCausedStop === true) return "stopped";
+    let id = child?.id;
+    if (child?.state !== "stopping") {
+      // A named action can send after the parent has forgotten the child.
+      const sender = await this.#runtime.records.read(from, call);
+      if (sender?.status !== "stopped") return undefined;
+      id = sender.id;
+    }
+    // Neither a forgotten child nor one that an earlier release has replaced has the mark.
+    const isSuccessor = (one: Child): boolean => one.id === id && one.seq > (child?.seq ?? 0) && one.startedBy !== from;
+    return record.children.some(isSuccessor) ? "replaced" : "stopped";
   }
 
   async #isNew(delivery: Delivery, record: ActorRecord): Promise<boolean> {

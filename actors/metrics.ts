@@ -8,7 +8,7 @@ import type { Records, Shard } from "./records.ts";
 const maxCounted = 10_000;
 
 export interface JobFigures {
-  /** The jobs that are due, and wait for a worker. The timers, events and messages of one actor count as one. */
+  /** The jobs that are due, and wait for a worker or a turn. The timers, events and messages of one actor count as one. */
   readonly due: number;
   readonly oldestDueMs: number;
   /** The number of actors that have a failing job or an alert. */
@@ -26,15 +26,20 @@ async function measureShard(
 ): Promise<JobFigures> {
   const now = Math.ceil(clock.wall());
   const read = (selector: Parameters<Shard["list"]>[0]) => shard.list(selector, options).toArray();
-  const [steps, effects, failures, alerts, drops] = await Promise.all([
+  const [steps, effects, paced, failures, alerts, drops] = await Promise.all([
     read({ start: keys.dueAt("steps", 0), end: keys.dueAt("steps", now + 1) }),
     read({ start: keys.dueAt("effects", 0), end: keys.dueAt("effects", latestTime) }),
+    read({ prefix: keys.paced }),
     read({ prefix: keys.failures }),
     read({ prefix: keys.alerts }),
     read({ prefix: keys.drops }),
   ]);
   const waiting = new Map<string, number>();
-  for (const { key, value } of [...steps.filter((one) => readWake(one.key).seq !== unknownTimerSeq), ...effects]) {
+  for (const { key, value } of [
+    ...steps.filter((one) => readWake(one.key).seq !== unknownTimerSeq),
+    ...effects,
+    ...paced,
+  ]) {
     const [claimed, { due }] = [claimedBy(key), readWake(key)];
     if (claimed !== undefined) waiting.delete(claimed);
     else if (due <= now || value === true) waiting.set(key, due);

@@ -1,13 +1,13 @@
 /** The changes of an actor that need no machine, so that the command line can make them too. */
 import type { AnyEventObject } from "xstate";
 import { formatArgument, invalid } from "#services/rpc/arguments";
-import type { Atomic } from "#services/types/public-types";
 import { Call } from "./call.ts";
 import { drop, dropJob, dropOf, droppedError } from "./drops.ts";
 import { endActor } from "./endings.ts";
 import { actorFinished, hasCode, noSuchActor } from "./errors.ts";
 import { type Address, escapeName } from "./keys.ts";
-import { type ActorRecord, addJob, isTracked, type Job, numberOf, unlessExpired } from "./record.ts";
+import { forgetReceipts, Receipt } from "./receipts.ts";
+import { type ActorRecord, addJob, type Job, numberOf, unlessExpired } from "./record.ts";
 import type { Change, Records } from "./records.ts";
 import { checkJobs, countJobs } from "./step.ts";
 import { pack } from "./values.ts";
@@ -15,7 +15,6 @@ import { pack } from "./values.ts";
 const maxIdBytes = 256;
 const maxNameBytes = 64;
 const maxOnceLength = 256;
-const receiptTtlMs = 24 * 3600 * 1000;
 
 function checkText(what: string, text: unknown, maxBytes: number): asserts text is string {
   if (typeof text !== "string" || text === "" || Buffer.byteLength(text) > maxBytes)
@@ -46,29 +45,6 @@ export function checkOnce(once: unknown): asserts once is string | undefined {
     throw invalid(`once must be a string of 1 to ${maxOnceLength} characters, not ${formatArgument(once)}`);
 }
 
-/** The receipt of an idempotency key. Read it after the actor: the actor's version then guards its absence too. */
-export class Receipt {
-  readonly #records: Records;
-  readonly #key: string;
-
-  constructor(records: Records, address: Address, once: string) {
-    this.#records = records;
-    this.#key = records.keys.receipt(address, once);
-  }
-
-  /** A receipt outlasts its actor, but does not count for a later one with that id. */
-  async exists(record: ActorRecord | undefined, call: Call): Promise<boolean> {
-    const entry = await this.#records.store.get(this.#key, call.next());
-    if (entry === undefined || record === undefined) return entry !== undefined;
-    // A receipt of release 0.3 names no life. It cannot belong to an actor that 0.3 has never written.
-    return entry.value === null ? !isTracked(record) : entry.value === record.life;
-  }
-
-  writer({ life }: ActorRecord): (commit: Atomic) => void {
-    return (commit) => void commit.put(this.#key, life, { ttlMs: receiptTtlMs });
-  }
-}
-
 /** @throws QuorateError NO_SUCH_ACTOR */
 export function existing(records: Records, address: Address, record: ActorRecord | undefined): ActorRecord {
   const kept = unlessExpired(record, records.clock.wall());
@@ -78,7 +54,7 @@ export function existing(records: Records, address: Address, record: ActorRecord
 
 /**
  * Stores an event as a job, which a worker applies.
- * @param life refuses an actor that has taken the id since.
+ * @param life refuses an actor that has taken the id since. Without it, the event comes from outside of the family.
  * @returns false if `once` was used before.
  * @throws QuorateError NO_SUCH_ACTOR, ACTOR_FINISHED.
  */
@@ -95,11 +71,12 @@ export async function post(
   let isNew = true;
   await records.update(address, call, async (stored) => {
     isNew = (await receipt?.exists(stored, call)) !== true;
-    if (!isNew) return undefined;
+    if (!isNew) return receipt?.suppress(stored, event);
     const record = existing(records, address, life === undefined || stored?.life === life ? stored : undefined);
     if (record.status !== "active") throw actorFinished(address, record);
     const before = countJobs(record);
-    addJob(record, records.clock.wall(), { kind: "event", event: pack(event), ...origin });
+    const source = life === undefined && { isExternal: true as const };
+    addJob(record, records.clock.wall(), { kind: "event", event: pack(event), ...origin, ...source });
     checkJobs(address, record, before);
     return { record, also: receipt?.writer(record) };
   });
@@ -197,11 +174,13 @@ export async function deleteActor(records: Records, address: Address, call: Call
     if (!isFull) throw error;
     return root;
   });
-  if (root === undefined) return false;
-  await eraseDescendants(records, address, root, call);
-  if (stopped !== undefined) await erase(records, address, root.life, call);
-  if (isFull) await eraseDescendants(records, address, root, call);
-  await forgetDrops(records, address, call);
+  if (root !== undefined) {
+    await eraseDescendants(records, address, root, call);
+    if (stopped !== undefined) await erase(records, address, root.life, call);
+    if (isFull) await eraseDescendants(records, address, root, call);
+    await forgetDrops(records, address, call);
+  }
+  await forgetReceipts(records, address, call);
   return existed;
 }
 

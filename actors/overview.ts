@@ -5,6 +5,7 @@ import { type Address, addressIn, idOf, keyPrefix, parentOf, unescapeName } from
 import { existing } from "./operations.ts";
 import {
   type ActorRecord,
+  type Failure,
   type HistoryRecord,
   type Job,
   numberOf,
@@ -53,7 +54,7 @@ export interface JobSummary {
   /** The type of the event, or the name of the action or promise. */
   readonly name: string;
   readonly due: string;
-  readonly failure?: { readonly message: string; readonly count: number; readonly retryAt: string };
+  readonly failure?: Omit<Failure, "retryAt"> & { readonly retryAt: string };
 }
 
 export interface ActorDetails extends Omit<ActorSummary, "jobs"> {

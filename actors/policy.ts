@@ -4,12 +4,18 @@ import { suggestionFor } from "#common/nearest-name";
 import { isBuiltInAction, isPromiseLogic } from "#common/xstate-internals";
 import { formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import type { Code } from "./code.ts";
+import { checkedVerdict } from "./errors.ts";
+import { pacedLane } from "./keys.ts";
 import { actionNamesOf, childLogicOf, familyOf } from "./logic.ts";
-import { defaultBackoff } from "./record.ts";
+import { defaultBackoff, type Job } from "./record.ts";
 import type { EffectPolicy } from "./types.ts";
 
 /** This is the longest delay of a timer in Node.js. */
 const maxTimeoutMs = 2 ** 31 - 1;
+const maxRateLimit = 1_000_000;
+const policyFields = ["attempts", "delayMs", "maxDelayMs", "timeoutMs", "retryIf", "retryAfterMs", "rate"];
+
+export type Rate = NonNullable<EffectPolicy["rate"]>;
 
 export interface Policy {
   readonly attempts: number;
@@ -17,6 +23,7 @@ export interface Policy {
   readonly maxDelayMs: number;
   readonly timeoutMs: number | undefined;
   readonly retryIf: EffectPolicy["retryIf"];
+  readonly retryAfterMs: EffectPolicy["retryAfterMs"];
 }
 
 /** A field that the effect's own policy lacks comes from that of "*". */
@@ -31,7 +38,29 @@ export function policyOf({ effects = {} }: Code, kind: "action" | "promise", nam
     maxDelayMs: field("maxDelayMs") ?? Math.max(delayMs, defaultBackoff.maxDelayMs),
     timeoutMs: field("timeoutMs"),
     retryIf: field("retryIf"),
+    retryAfterMs: field("retryAfterMs"),
   };
+}
+
+export function rateOf({ effects }: Code, name: string): Rate | undefined {
+  return effects && ((Object.hasOwn(effects, name) ? effects[name]?.rate : undefined) ?? effects["*"]?.rate);
+}
+
+/** Returns what a job of this effect stores, so that it waits in the lane of its rate. */
+export function laneOf(code: Code, name: string): Pick<Job, "lane"> | undefined {
+  return rateOf(code, name) && { lane: pacedLane(name) };
+}
+
+/**
+ * Returns the pause that `retryAfterMs` asks for. A negative one, as from a date in the past, is none.
+ * @throws QuorateError INVALID_ARGUMENT for a result that is no such pause; what the function throws.
+ */
+export function requestedPause({ retryAfterMs }: Policy, error: unknown): number | undefined {
+  const ms: unknown = retryAfterMs?.(error);
+  if (ms === undefined || ms === null) return undefined;
+  if (typeof ms === "number" && ms <= maxTimeoutMs) return Math.max(0, ms);
+  checkedVerdict("retryAfterMs", ms);
+  throw invalid(`retryAfterMs must return undefined or up to ${maxTimeoutMs} milliseconds, not ${formatNumber(ms)}`);
 }
 
 /** @throws QuorateError INVALID_ARGUMENT unless `table` is a plain object with no other names than `known`. */
@@ -45,17 +74,30 @@ export function checkTable(what: string, table: unknown, noun: string, known: re
     throw invalid(`${what} names ${formatArgument(unknown)}, which is no ${noun}${suggestionFor(unknown, known)}`);
 }
 
-/** @throws QuorateError INVALID_ARGUMENT */
-export function checkEffects(root: AnyStateMachine, effects: Readonly<Record<string, EffectPolicy>>): void {
-  const names = [...familyOf(root)].flatMap((machine) => [
+/** Returns the names of the promises and named actions of a machine and its descendants. */
+export function effectNamesOf(root: AnyStateMachine): string[] {
+  return [...familyOf(root)].flatMap((machine) => [
     ...actionNamesOf(machine).filter((name) => !isBuiltInAction(machine.implementations.actions[name] ?? {})),
     ...childLogicOf(machine).flatMap(([src, logic]) => (isPromiseLogic(logic) ? [src] : [])),
   ]);
-  checkTable("effects", effects, "promise or action of the machine or its children", ["*", ...names]);
+}
+
+function checkRate(what: string, rate: Rate): void {
+  checkTable(what, rate, "field of a rate", ["limit", "perMs"]);
+  const { limit, perMs } = rate;
+  if (!Number.isInteger(limit) || limit < 1 || limit > maxRateLimit)
+    throw invalid(`${what}.limit must be a whole number from 1 to ${maxRateLimit}, not ${formatNumber(limit)}`);
+  if (!(typeof perMs === "number" && perMs >= 1 && perMs <= maxTimeoutMs))
+    throw invalid(`${what}.perMs must be from 1 to ${maxTimeoutMs} milliseconds, not ${formatNumber(perMs)}`);
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function checkEffects(root: AnyStateMachine, effects: Readonly<Record<string, EffectPolicy>>): void {
+  checkTable("effects", effects, "promise or action of the machine or its children", ["*", ...effectNamesOf(root)]);
   for (const [name, policy] of Object.entries(effects)) {
     const what = `effects[${formatArgument(name)}]`;
-    checkTable(what, policy, "field of a policy", ["attempts", "delayMs", "maxDelayMs", "timeoutMs", "retryIf"]);
-    const { attempts = 1, delayMs = 0, maxDelayMs = Infinity, retryIf } = policy;
+    checkTable(what, policy, "field of a policy", policyFields);
+    const { attempts = 1, delayMs = 0, maxDelayMs = Infinity, rate } = policy;
     if (!(Number.isSafeInteger(attempts) || attempts === Infinity) || attempts < 1)
       throw invalid(`${what}.attempts must be a whole number from 1 on, or Infinity, not ${formatNumber(attempts)}`);
     for (const field of ["delayMs", "maxDelayMs", "timeoutMs"] as const) {
@@ -64,7 +106,11 @@ export function checkEffects(root: AnyStateMachine, effects: Readonly<Record<str
         throw invalid(`${what}.${field} must be from ${min} to ${maxTimeoutMs} milliseconds, not ${formatNumber(ms)}`);
     }
     if (maxDelayMs < delayMs) throw invalid(`${what}.maxDelayMs must not be below its delayMs`);
-    if (retryIf !== undefined && typeof retryIf !== "function") throw invalid(`${what}.retryIf must be a function`);
-    if (retryIf?.constructor.name === "AsyncFunction") throw invalid(`${what}.retryIf cannot be async`);
+    for (const field of ["retryIf", "retryAfterMs"] as const) {
+      const given = policy[field];
+      if (given !== undefined && typeof given !== "function") throw invalid(`${what}.${field} must be a function`);
+      if (given?.constructor.name === "AsyncFunction") throw invalid(`${what}.${field} cannot be async`);
+    }
+    if (rate !== undefined) checkRate(`${what}.rate`, rate);
   }
 }

@@ -3,7 +3,7 @@
  * but do not rename or remove any.
  */
 import type { Random } from "#machines/protocol/ports";
-import { type Address, latestTime } from "./keys.ts";
+import { type Address, latestTime, type PacedLane } from "./keys.ts";
 
 /** The number of steps that an actor's history keeps. */
 export const historyLength = 100;
@@ -65,7 +65,13 @@ interface TimerBody {
 type JobBody =
   | TimerBody
   /** An effect or a sender without the machine has stored this event. It is set aside if its step has failed. */
-  | { readonly kind: "event"; readonly event: Packed; isSetAside?: true }
+  | {
+      readonly kind: "event";
+      readonly event: Packed;
+      isSetAside?: true;
+      /** The gateway, the command line or the page has acknowledged it to a caller who does not see its step. */
+      readonly isExternal?: true;
+    }
   /** `isAfterEnd` marks a message that an action has sent after its actor had finished. */
   | { readonly kind: "message"; readonly to: Address; readonly message: Message; readonly isAfterEnd?: true }
   /**
@@ -75,6 +81,15 @@ type JobBody =
   | { readonly kind: "action"; readonly name: string; readonly isOptional?: true }
   /** `outcome` is stored only if the worker that has it cannot make the step that takes it. */
   | { readonly kind: "promise"; readonly child: number; input: Packed; outcome?: Outcome; endedAt?: number };
+
+export interface Failure {
+  readonly message: string;
+  readonly count: number;
+  retryAt: number;
+  /** The messages of the error's causes, outermost first. */
+  causes?: readonly string[];
+  stack?: string;
+}
 
 export type Job = JobBody & {
   readonly seq: number;
@@ -90,15 +105,17 @@ export type Job = JobBody & {
   deaths?: number;
   /** The running attempt was reported as hung. */
   isHung?: true;
-  /** How many events the effect has sent, for each receiver and type. */
-  sent?: [string, number][];
+  /** How many events the effect has sent, for each receiver and type, with their fingerprints. */
+  sent?: [stream: string, count: number, prints?: string][];
+  /** The effect has a rate, and waits for its turns in this lane. */
+  lane?: PacedLane;
   /** Its outcome, or the event of its action, lacks parts that could not be stored. */
   isPartial?: true;
   /** The `version` of the code that has sent the event, if one of its machines has a transition for it. */
   knownIn?: number;
   /** The span that has caused the job, as a W3C `traceparent`. */
   trace?: string;
-  failure?: { readonly message: string; readonly count: number; retryAt: number };
+  failure?: Failure;
 };
 export type JobOf<Kind extends Job["kind"]> = Extract<Job, { readonly kind: Kind }>;
 
@@ -124,6 +141,10 @@ export interface Child {
   inputPrint?: string;
   /** One of its own events has made the parent stop it. */
   hasCausedStop?: true;
+  /** It was stopped, and an input other than its own events has started another child under its id. */
+  isReplaced?: true;
+  /** The former child under its id, if an event of that child has started this one. */
+  startedBy?: Address;
   /** Its name in the snapshot's `children`. */
   key?: string | undefined;
   isInvoked: boolean;
@@ -144,6 +165,7 @@ export interface ActorRecord {
   fingerprints?: Fingerprints;
   version: number;
   keepMs: number;
+  keepDropsMs?: number | undefined;
   /** The number of commits. */
   rev: number;
   /** The last commit of each recent writer, as writer, its number for the commit, and `rev`. Oldest first. */
@@ -214,7 +236,7 @@ export function addJob(record: ActorRecord, due: number, body: JobBody & Pick<Jo
  * Adds a promise or an action. Its `seq` is part of its id, and a restore takes the actor's counter back. So the `seq`
  * has random bits too. Effects are ordered by their position in `jobs`.
  */
-export function addEffect(record: ActorRecord, due: number, body: JobBody, random: Random): number {
+export function addEffect(record: ActorRecord, due: number, body: JobBody & Pick<Job, "lane">, random: Random): number {
   record.seq += 1;
   const seq = effectSeqBase + random.below(2 ** 32) * effectNumbers + (record.seq % effectNumbers);
   record.jobs.push({ ...body, seq, due: Math.ceil(due) });

@@ -8,8 +8,10 @@ import { internalsOf } from "#services/cluster/client-internals";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { Atomic, EnsembleClient, Entry } from "#services/types/public-types";
 import { type Call, within } from "./call.ts";
+import { forgetDiagnoses, isDiagnosed } from "./diagnosis.ts";
+import { DropList, type Room } from "./drop-list.ts";
 import { type Drop, takeDrops } from "./drops.ts";
-import { describeActor, hasCode, isTransient, NewerActorError } from "./errors.ts";
+import { BacklogError, describeActor, hasCode, isTransient, NewerActorError } from "./errors.ts";
 import { formatOf, latestFormat, stepsWakeTime } from "./format.ts";
 import { type Address, addressIn, Keys, unknownTimerSeq } from "./keys.ts";
 import {
@@ -21,7 +23,8 @@ import {
   type Job,
   startExpiry,
 } from "./record.ts";
-import { earliestTimer, immediateJob, runnableEffects, wakeTime } from "./schedule.ts";
+import { earliestTimer, immediateJob, runnableEffects, wakeKeyOf } from "./schedule.ts";
+import { dropUnimplemented } from "./unimplemented.ts";
 
 /** The calls of an ensemble that durable actors use. */
 export type ActorStore = Pick<
@@ -82,6 +85,11 @@ export class Records {
   readonly random: Random;
   /** Receives each drop that this process has stored. */
   onDropped: ((address: Address, drop: Drop) => void) | undefined;
+  /** The named actions for which this process has a function. */
+  ownActions: readonly string[] = [];
+  /** Without it, a drop is kept for as long as the last step of its actor has said. */
+  keepDropsMs: number | undefined;
+  readonly drops: DropList = new DropList(this);
   readonly #writer: string;
   #commits = 0;
   /** The end of the queue of each actor that this process is changing. */
@@ -170,12 +178,25 @@ export class Records {
     try {
       if (before !== undefined) await call.wait(before);
       return await this.#update(address, call, decide, before === undefined ? known : undefined);
+    } catch (error) {
+      if (!(error instanceof BacklogError) || !(await this.#makeRoom(address, call))) throw error;
+      return await this.#update(address, call, decide);
     } finally {
       leave();
     }
   }
 
+  /** Gives up the actions that nobody implements. Returns whether another try of a step may find room. */
+  async #makeRoom(address: Address, call: Call): Promise<boolean> {
+    const record = await this.#update(address, call, async (stored) =>
+      stored !== undefined && (await dropUnimplemented(this, stored, call)) ? { record: stored } : undefined,
+    );
+    // Another process may have given them up first.
+    return record?.dropped !== undefined;
+  }
+
   async #update(address: Address, call: Call, decide: Decide, known?: Known): Promise<ActorRecord | undefined> {
+    let room: Room = "values";
     for (let pauseMs = 1, guess = known; ; guess = undefined) {
       const { record, version } = guess ?? (await this.fetch(address, call));
       const owned = this.keysOf(address, record);
@@ -197,11 +218,23 @@ export class Records {
       if (call.trace !== undefined)
         for (const job of change.record?.jobs ?? []) if (olderJobs?.has(job) === false) job.trace = call.trace;
       const commit = this.store.atomic().check(this.keys.actor(address), version);
+      if (room !== "values" && change.record !== null) forgetDiagnoses(change.record);
       const drops = this.#write(commit, address, owned, change, change.record?.life === life ? 0 : steps);
-      const stored = await this.#commit(commit, address, version, change, call);
+      const keepMs = this.keepDropsMs ?? change.record?.keepDropsMs;
+      const overflows = drops.length === 0 ? [] : await this.drops.add(commit, { address, drops, keepMs, room }, call);
+      let stored: string | boolean;
+      try {
+        stored = await this.#commit(commit, address, version, change, call);
+      } catch (error) {
+        // Neither the list of drops nor a stack may keep a step from being stored.
+        const canShrink = drops.length > 0 || change.record?.jobs.some(isDiagnosed) === true;
+        if (!hasCode(error, "INVALID_ARGUMENT") || !canShrink || room === "count") throw error;
+        room = room === "values" ? "drops" : "count";
+        continue;
+      }
       if (stored !== false) {
         change.committed?.(stored === true ? undefined : stored);
-        for (const drop of drops) this.onDropped?.(address, drop);
+        for (const drop of [...drops, ...overflows]) this.onDropped?.(address, drop);
         if (change.again !== true) return change.record ?? undefined;
         continue;
       }
@@ -227,7 +260,7 @@ export class Records {
     if (immediateJob(record) !== undefined) owned.set(keys.inbox(address), null);
     if (record.alert !== undefined) owned.set(keys.alert(address), null);
     for (const job of runnableEffects(record))
-      owned.set(keys.wake("effects", wakeTime(job), address, job.seq), job.failure === undefined || null);
+      owned.set(wakeKeyOf(keys, address, job), job.failure === undefined || null);
     for (const job of record.jobs) {
       if (job.kind === "action") owned.set(keys.action(address, job.seq), null);
       if (job.failure !== undefined) owned.set(keys.failing(address), null);

@@ -6,7 +6,7 @@ import { formatArgument } from "#services/rpc/arguments";
 import { adaptChildren } from "./adapt-children.ts";
 import { adaptTimers } from "./adapt-timers.ts";
 import { childMigration, type Code, type Restoring } from "./code.ts";
-import { mismatch, NewerActorError } from "./errors.ts";
+import { bundlingAdvice, mismatch, NewerActorError } from "./errors.ts";
 import { type Address, childAddress } from "./keys.ts";
 import { fingerprintsOf, isMachine } from "./logic.ts";
 import { type ActorRecord, statePaths, type StateValue } from "./record.ts";
@@ -36,7 +36,7 @@ export function machineOf(code: Code, address: Address, record: ActorRecord): An
       throw mismatch(
         address,
         record,
-        `there is no child machine ${formatArgument(record.src.join(" > "))} like the one that was started`,
+        `there is no child machine ${formatArgument(record.src.join(" > "))} like the one that was started${wanted === undefined ? "" : bundlingAdvice}`,
       );
     if (!isInPlace) {
       record.src = record.src.with(depth, src);

@@ -6,6 +6,8 @@ import type { Random } from "#machines/protocol/ports";
 import { formatArgument } from "#services/rpc/arguments";
 import { Call, workerTimeoutMs } from "./call.ts";
 import type { Code } from "./code.ts";
+import { EffectOwner } from "./current-effect.ts";
+import { diagnose } from "./diagnosis.ts";
 import { type Drop, drop, dropJob, droppedError, nameOf } from "./drops.ts";
 import {
   actorFinished,
@@ -17,9 +19,10 @@ import {
   textOf,
 } from "./errors.ts";
 import { type Address, idOf, unknownTimerSeq, type Wake } from "./keys.ts";
-import { stateOfAction } from "./logic.ts";
+import { implementedActionsOf, stateOfAction } from "./logic.ts";
 import { Messages } from "./messages.ts";
-import { erase, existing, Receipt } from "./operations.ts";
+import { existing } from "./operations.ts";
+import { keepReceipts, Receipt } from "./receipts.ts";
 import {
   type ActorRecord,
   addJob,
@@ -42,6 +45,8 @@ import type { Tracer } from "./tracing.ts";
 export interface Reporter {
   error(error: unknown, actor: string): void;
   warn(message: string): void;
+  /** Returns the stack of an error. The simulator stores none, because its paths differ between machines. */
+  framesOf?(error: unknown): string;
   log(...values: unknown[]): void;
 }
 
@@ -58,12 +63,13 @@ export class Runtime implements Surroundings {
   readonly records: Records;
   readonly random: Random;
   readonly messages: Messages = new Messages(this);
+  readonly effectOwner = new EffectOwner((error, address) => this.report(error, address));
   readonly #reporter: Reporter;
   readonly #tracer: Tracer | undefined;
   /** The wake keys of timers that this machine lacks too, whose actors need not be read again. */
   readonly #declined = new Set<string>();
   readonly #warnedActions = new WeakSet<object>();
-  readonly #warnedStates = new Set<string>();
+  readonly #warnings = new Set<string>();
 
   constructor(code: Code, records: Records, reporter: Reporter, tracer?: Tracer) {
     this.code = code;
@@ -71,6 +77,8 @@ export class Runtime implements Surroundings {
     this.random = records.random;
     this.#reporter = reporter;
     this.#tracer = tracer;
+    records.ownActions = implementedActionsOf(code.machine);
+    records.keepDropsMs = code.keepDropsMs;
     records.onDropped = (address, dropped) => this.report(droppedError(address, dropped), address);
   }
 
@@ -101,10 +109,14 @@ export class Runtime implements Surroundings {
 
   async start(address: Address, input: unknown, call: Call): Promise<AnyMachineSnapshot> {
     let step!: Step;
-    await this.records.update(address, call, (stored) => {
+    await this.records.update(address, call, async (stored) => {
       const record = (stored?.freeAt ?? Infinity) <= this.now ? undefined : unlessExpired(stored, this.now);
       step = this.open(address, record ?? newRecord(this.records.drawName(), idOf(address).toWellFormed(), []));
-      return record === undefined ? step.begin(input, this.now) : undefined;
+      if (record !== undefined) return undefined;
+      const change = changeOf(step.begin(input, this.now));
+      return stored === undefined
+        ? change
+        : { ...change, also: await keepReceipts(this.records, address, stored, call) };
     });
     return step.snapshot;
   }
@@ -129,7 +141,7 @@ export class Runtime implements Surroundings {
         invariant(first !== undefined, "a waiting event is an input at its own time");
         return first;
       }
-      if (receipt !== undefined && (await receipt.exists(stored, call))) return undefined;
+      if (receipt !== undefined && (await receipt.exists(stored, call))) return receipt.suppress(stored, event);
       const record = existing(this.records, address, stored);
       if (record.status !== "active") throw actorFinished(address, record);
       sentAt ??= this.now;
@@ -308,6 +320,7 @@ export class Runtime implements Surroundings {
   /** Returns the change that shows a job as failing, and repeats it later (A5, A8). */
   failure(address: Address, record: ActorRecord, job: Job, error: unknown, retryAt?: number): Change {
     markFailing(job, textOf(error), retryAt ?? this.now + pauseAfter((job.failure?.count ?? 0) + 1));
+    diagnose(record, job, error, this.#reporter.framesOf?.(error));
     return { record, committed: () => this.report(error, address) };
   }
 
@@ -317,19 +330,26 @@ export class Runtime implements Surroundings {
     await store.put(keys.unserved(address), null, { ttlMs: unservedTtlMs, timeoutMs: workerTimeoutMs });
   }
 
-  /** Records a drop in a commit of its own. If the actor is gone, only `onError` gets it. */
+  /** Records a drop in a commit of its own. It is listed also if its actor is gone. */
   async recordDrop(address: Address, life: string, dropped: Drop): Promise<void> {
     const stored = await this.records.update(address, this.workerCall(), (record) => {
       if (record?.life !== life) return undefined;
       drop(record, dropped);
       return { record };
     });
-    if (stored?.life !== life) this.report(droppedError(address, dropped), address);
+    if (stored?.life === life) return;
+    const overflows = await this.records.drops.addAlone(address, dropped, this.code.keepDropsMs, this.workerCall());
+    for (const one of [dropped, ...overflows]) this.report(droppedError(address, one), address);
   }
 
   async #expire(address: Address, { life }: ActorRecord, call: Call): Promise<boolean> {
     // A start that is delivered again would revive a deleted child, so the child then waits for another `keepMs`.
-    if ((await this.messages.pendingStart(address, call)) === undefined) await erase(this.records, address, life, call);
+    if ((await this.messages.pendingStart(address, call)) === undefined)
+      await this.records.update(address, call, async (record) =>
+        record?.life === life
+          ? { record: null, also: await keepReceipts(this.records, address, record, call) }
+          : undefined,
+      );
     else
       await this.records.update(address, call, (record) => {
         delete record?.expiresAt;
@@ -355,10 +375,14 @@ export class Runtime implements Surroundings {
     new Promise((resolve) => resolve(exec?.(info, params))).catch((error: unknown) => this.report(error, address));
   }
 
+  warnOnce(message: string): void {
+    if (this.#warnings.has(message)) return;
+    this.#warnings.add(message);
+    this.#reporter.warn(message);
+  }
+
   #warnOfInline(state: string): void {
-    if (this.#warnedStates.has(state)) return;
-    this.#warnedStates.add(state);
-    this.#reporter.warn(
+    this.warnOnce(
       `the state ${formatArgument(state)} has an inline action, which a crash can lose: name it in setup({ actions })`,
     );
   }

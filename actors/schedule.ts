@@ -1,5 +1,5 @@
 /** Decides which job of an actor is next, and which jobs wait for others. All functions only read the record. */
-import type { Address } from "./keys.ts";
+import type { Address, Keys } from "./keys.ts";
 import type { ActorRecord, Job, JobOf } from "./record.ts";
 
 export type StepJob = JobOf<"message" | "timer" | "event">;
@@ -9,6 +9,12 @@ export type Input = JobOf<"timer" | "event" | "promise">;
 
 export function wakeTime(job: Job): number {
   return job.failure?.retryAt ?? job.due;
+}
+
+/** A promise that has ended needs no turn for its step, so it leaves the lane of its rate. */
+export function wakeKeyOf(keys: Keys, address: Address, job: EffectJob): string {
+  const lane = job.kind === "promise" && job.outcome !== undefined ? undefined : job.lane;
+  return keys.wake(lane ?? "effects", wakeTime(job), address, job.seq);
 }
 
 /** Returns the time that orders an input among the others. */

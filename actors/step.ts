@@ -22,12 +22,14 @@ import {
 import type { Random } from "#machines/protocol/ports";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { describeTimer, endUnknownTimers } from "./adapt-timers.ts";
+import { stepTime } from "./at.ts";
 import { type Code, originOf } from "./code.ts";
-import { drop, dropOf } from "./drops.ts";
+import { drop, dropOf, nameOf } from "./drops.ts";
 import { endActor, stopChild } from "./endings.ts";
 import { BacklogError, describeActor, hasCode, mismatch, notDurable, stepFailed, textOf } from "./errors.ts";
 import { type Address, childAddress } from "./keys.ts";
 import { checkChild, fingerprintsOf, inputPrintOf, isEventOf, isMachine, positionIn } from "./logic.ts";
+import { laneOf } from "./policy.ts";
 import {
   type ActionPayload,
   type ActorRecord,
@@ -61,6 +63,7 @@ export interface Surroundings {
   /** Runs an action that has no name, after the commit. */
   runInline(machine: AnyStateMachine, address: Address, action: ExecutableAction, state: string): void;
   log(...values: unknown[]): void;
+  warnOnce(message: string): void;
 }
 
 export class Step {
@@ -72,6 +75,8 @@ export class Step {
   readonly payloads = new Map<number, ActionPayload>();
   /** The time of the step, by the wall clock of this process. */
   readonly now: number;
+  /** Describes each timer that the machine has added to the stored actor, and whose deadline is a guess. */
+  readonly guessedTimers: string[] = [];
   history: HistoryRecord | undefined;
   snapshot!: AnyMachineSnapshot;
   hasTakenTransition = false;
@@ -93,6 +98,10 @@ export class Step {
   readonly #actions: ExecutableAction[] = [];
   /** Names the children that were spawned since the last microstep, once the state that they belong to is known. */
   readonly #spawned: ChildOptions[] = [];
+  /** The numbers of the timers whose delay is NaN. */
+  readonly #invalidTimers: number[] = [];
+  /** The actor whose job has the event of this step. */
+  #sender: Address | undefined;
   #value: StateValue;
   #microsteps = 0;
   #isComputing = false;
@@ -111,13 +120,15 @@ export class Step {
     this.#value = record.value;
     this.machine = machineOf(code, address, record);
     this.refs = new Refs(address, record, this.#send, () => this.snapshot);
+    Object.assign(this.refs.system, { [stepTime]: now });
     if (record.steps === 0) return;
     const invoke = (id: string, src: string, input: unknown): void => {
       const child = this.#addChild(id, src, input);
       child.key = id;
       this.#startChild(child);
     };
-    this.snapshot = restore({ code, machine: this.machine, address, record, refs: this.refs, now, invoke });
+    const { machine, refs, guessedTimers } = this;
+    this.snapshot = restore({ code, machine, address, record, refs, now, invoke, guessedTimers });
     this.#value = this.snapshot.value as StateValue;
   }
 
@@ -146,8 +157,15 @@ export class Step {
     if ((job.knownIn ?? 0) >= this.#code.version && !isEventOf(this.#code.machine, event.type))
       throw mismatch(this.address, record, `only the code of its sender has the event ${formatArgument(event.type)}`);
     const { steps, at } = record;
+    this.#sender = from;
     this.apply(event, causedAt);
-    if (job.failure === undefined || job.kind === "timer" || this.hasTakenTransition) return this;
+    if (job.kind === "timer" || this.hasTakenTransition) return this;
+    if (job.failure === undefined) {
+      if (job.kind !== "event" || job.isExternal !== true) return this;
+      const reason = `no transition takes it in the state ${formatArgument(stateText(record.value))}`;
+      drop(record, { ...dropOf(record, from, job, reason), list: "ignored" });
+      return this;
+    }
     // The state that would have taken the event may have been left while the job was failing.
     drop(record, dropOf(record, from, job, `no transition takes it now; it had failed: ${job.failure.message}`));
     Object.assign(record, { steps, at });
@@ -179,6 +197,7 @@ export class Step {
     invariant(record.version <= this.#code.version, "the version of an actor never falls");
     record.version = this.#code.version;
     record.keepMs = this.#code.keepMs;
+    if ((this.#code.keepDropsMs ?? record.keepDropsMs) !== undefined) record.keepDropsMs = this.#code.keepDropsMs;
     record.value = snapshot.value as StateValue;
     record.context = pack(snapshot.context);
     record.remembered = remembered.map(([history, states]) => [history, states.map(({ id }) => id)]);
@@ -198,6 +217,7 @@ export class Step {
   /** Runs the inline actions and `log`. Only the process that has stored the step calls it (A6). */
   readonly committed = (): void => {
     for (const run of this.#afterCommit) run();
+    for (const timer of this.guessedTimers) this.#around.warnOnce(`stored actors get ${timer}`);
   };
 
   #raiseAlert(cause: unknown): void {
@@ -235,6 +255,7 @@ export class Step {
       // XState takes the events that an actor sends to itself before any other, so they belong to this step.
       for (const next of this.#mailbox)
         if (this.snapshot.status === "active") this.#settle(this.machine.transition(this.snapshot, next, scope));
+      this.#checkTimers();
     } catch (cause) {
       if (hasCode(cause, "INVALID_ARGUMENT")) throw cause;
       throw stepFailed(this.address, stateText(this.#value), event.type, cause);
@@ -246,6 +267,16 @@ export class Step {
     const value = this.snapshot.value as StateValue;
     this.history = { life: record.life, step: record.steps, at: this.now, event: this.#packEvent(event), value };
     return this.save();
+  }
+
+  /** An invalid delay does no harm if the same step has cancelled its timer, as by leaving a state through `always`. */
+  #checkTimers(): void {
+    if (this.#invalidTimers.length === 0 || this.snapshot.status !== "active") return;
+    const timer = this.record.jobs.find(({ seq }) => this.#invalidTimers.includes(seq));
+    if (timer !== undefined)
+      throw new RangeError(
+        `the delay of ${formatArgument(nameOf(timer, this.record))} is NaN, as from an invalid date`,
+      );
   }
 
   #settle(snapshot: AnyMachineSnapshot): void {
@@ -267,7 +298,7 @@ export class Step {
       }
       const packed = { context: pack(info.context), event: this.#packEvent(info.event), params: pack(params) };
       const body = { kind: "action", name, ...(exec === undefined && { isOptional: true as const }) } as const;
-      const seq = addEffect(this.record, this.now, body, this.#around.random);
+      const seq = addEffect(this.record, this.now, { ...body, ...laneOf(this.#code, name) }, this.#around.random);
       this.payloads.set(seq, { version: this.#code.version, value, ...packed });
     }
   }
@@ -347,11 +378,23 @@ export class Step {
     const { record } = this;
     const input = pack(this.#unstarted.get(child));
     if (!this.#unstarted.delete(child)) return;
-    if (!child.isMachine)
-      return void addEffect(record, this.now, { kind: "promise", child: child.seq, input }, this.#around.random);
+    this.#replaceFormer(child);
+    if (!child.isMachine) {
+      const body = { kind: "promise", child: child.seq, input, ...laneOf(this.#code, child.src) } as const;
+      return void addEffect(record, this.now, body, this.#around.random);
+    }
     const fingerprints = [...(record.fingerprints ?? record.src.map(() => null)), child.fingerprint ?? null];
     const message = { type: "start", src: [...record.src, child.src], fingerprints, id: child.id, input } as const;
     addJob(record, this.#causedAt, { kind: "message", to: this.#addressOf(child), message });
+  }
+
+  /** Marks the stopped children with the id of a new one, whose late events the machine would take for the new one's. */
+  #replaceFormer(child: Child): void {
+    for (const former of this.record.children) {
+      if (former.id !== child.id || former.state !== "stopping") continue;
+      if (this.#addressOf(former) === this.#sender) child.startedBy = this.#sender;
+      else former.isReplaced = true;
+    }
   }
 
   readonly #stop = (ref: Ref): void => {
@@ -387,7 +430,8 @@ export class Step {
       event: pack(event),
       ...(to === this.address ? describeTimer(this.machine, event.type) : { to, ...originOf(this.#code, event.type) }),
     } as const;
-    addJob(this.record, this.now + (delayMs > 0 ? delayMs : 0), timer);
+    const seq = addJob(this.record, this.now + (delayMs > 0 ? delayMs : 0), timer);
+    if (Number.isNaN(delayMs)) this.#invalidTimers.push(seq);
   };
 
   readonly #cancel = (id: string): void => {

@@ -1,6 +1,44 @@
-/** What a worker provides to its running effects: deadlines, and the isolation of an effect that may kill it. */
+/** What a worker provides to its running effects: slots, deadlines, and the isolation of an effect that may kill it. */
 import type { Clock } from "#machines/protocol/ports";
 import { within } from "./call.ts";
+
+/** Bounds the number of running effects. A slot that becomes free goes to the lane that has waited longest. */
+export class Slots {
+  readonly #clock: Clock;
+  readonly #waiting = new Set<() => void>();
+  #free: number;
+
+  constructor(clock: Clock, count: number) {
+    this.#clock = clock;
+    this.#free = count;
+  }
+
+  get free(): number {
+    return this.#free;
+  }
+
+  async take(): Promise<void> {
+    if (this.#free > 0) this.#free -= 1;
+    else await new Promise<void>((resolve) => this.#waiting.add(resolve));
+  }
+
+  /** Returns false if it has got no slot in time, or before `signal` has aborted. */
+  async takeWithin(ms: number, signal: AbortSignal): Promise<boolean> {
+    if (this.#free > 0) return this.take().then(() => true);
+    let give!: () => void;
+    const given = new Promise<void>((resolve) => (give = resolve));
+    this.#waiting.add(give);
+    await within(this.#clock, ms, signal, given);
+    return !this.#waiting.delete(give);
+  }
+
+  release(): void {
+    const [give] = this.#waiting;
+    if (give === undefined) return void (this.#free += 1);
+    this.#waiting.delete(give);
+    give();
+  }
+}
 
 /** These timers also follow the jumps of a test cluster's time. */
 export class Deadlines {

@@ -20,7 +20,7 @@ export type Migrate = (
 /** How a promise or a named action is repeated. All times are in milliseconds, up to 2,147,483,647. */
 export interface EffectPolicy {
   /**
-   * Attempts in all, under one `currentEffect().id`. Default: 1 for a promise, and no limit for a named action. Attempts
+   * Attempts in all, under one `currentEffect(args).id`. Default: 1 for a promise, and no limit for a named action. Attempts
    * that a dead or stopping worker has cut short do not count.
    */
   attempts?: number | undefined;
@@ -32,6 +32,16 @@ export interface EffectPolicy {
   timeoutMs?: number | undefined;
   /** Returns false for an error that no further attempt can fix. */
   retryIf?: ((error: unknown) => boolean) | undefined;
+  /**
+   * Returns the pause before the next attempt, as from a Retry-After header, or undefined for the usual backoff.
+   * `maxDelayMs` does not shorten it.
+   */
+  retryAfterMs?: ((error: unknown) => number | undefined) | undefined;
+  /**
+   * At most `limit` attempts of this effect begin within any `perMs`, over all actors of the kind and all workers, also
+   * after an outage. A job that waits for its turn holds no slot, uses no attempt or timeout, and is not failing.
+   */
+  rate?: { limit: number; perMs: number } | undefined;
 }
 
 /** What an actor has given up: the field `dropped` of an INPUT_DROPPED, and the fields of a `quorate.dropped` event. */
@@ -41,13 +51,18 @@ export interface Dropped {
   /** The type of the event, or the name of the promise, the child machine or the action. */
   readonly name: string;
   readonly reason: string;
-  /** The `currentEffect().id` of the effect. */
+  /** The `currentEffect(args).id` of the effect. */
   readonly effect?: string;
   /** For the result of a child machine: what the ids of all effects of that child begin with. */
   readonly effectPrefix?: string;
   /** The event, the result or the promise's input. A text replaces each part that is too large or cannot be stored. */
   readonly value?: unknown;
+  /** The number of drops that this one stands for: actions that nobody implements, or those of an overflow. */
+  readonly count?: number;
 }
+
+/** A drop that is not acknowledged. `actor` is the id of its actor, or of that actor's first ancestor. */
+export type ListedDrop = Dropped & { id: string; actor: string; at: Date };
 
 // oxlint-disable-next-line no-unused-vars
 export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
@@ -70,6 +85,11 @@ export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
    * has ended in an error is kept for at least a day, unless `start` uses its id again after this time.
    */
   readonly keepMs?: number | undefined;
+  /**
+   * How long a drop that nobody acknowledges is kept, in milliseconds, also after its actor has expired or was deleted.
+   * Default: 7 days.
+   */
+  readonly keepDropsMs?: number | undefined;
   /**
    * Receives each error that no call can reject with, such as a failed attempt of a job. `actor` is the id of the actor
    * or of its first ancestor, and is empty if the error concerns none. Default: a process warning.
@@ -143,18 +163,21 @@ export interface DurableActors<M extends AnyStateMachine> {
   /**
    * Stores every active actor and child as this machine and version have it. A sleeping actor otherwise gets its new
    * timers and invokes only with its next step. Resolves with the number of changed actors, and those that do not fit.
+   * `onError` gets a CONFIG for each added timer whose delay is a plain function, because it may fire early.
    */
   migrateAll(options?: {
     signal?: AbortSignal | undefined;
   }): Promise<{ migrated: number; failed: { id: string; error: Error }[] }>;
   /**
    * Reads all actors but children, and yields the selected ones. `state` is a path such as `paid.packing`. An actor that
-   * newer code may have stored is left out, and reported to `onError`.
-   * @throws QuorateError ACTOR_MISMATCH if `migrate` fails, or if no actor of this `version` fits the machine.
+   * does not fit the machine, as after a state was added or renamed, is left out and reported to `onError`.
+   * @throws QuorateError ACTOR_MISMATCH if `migrate` fails, if no actor of this `version` fits the machine, and with
+   *   `strict` instead of leaving an actor out.
    */
   list(selector?: {
     state?: string | undefined;
     status?: "active" | "done" | "error" | undefined;
+    strict?: boolean | undefined;
   }): AsyncIterable<{ id: string; snapshot: SnapshotFrom<M> }>;
   /**
    * Yields the last 100 steps, oldest first, each with its event and the state value that it has led to. What the
@@ -172,4 +195,20 @@ export interface DurableActors<M extends AnyStateMachine> {
   work(options: WorkOptions): Promise<void>;
   /** Reads the due and the failing jobs of this kind from the store, and returns them in the Prometheus text format. */
   metrics(options?: CallOptions): Promise<string>;
+}
+
+/** The actors of one machine with their drops, as `durable` returns them. */
+export interface DurableKind<M extends AnyStateMachine> extends DurableActors<M> {
+  /**
+   * Yields the drops of the kind that are not acknowledged, those of children too. If an actor has more than its list
+   * takes, a drop with the name `quorate.overflow` counts the rest.
+   * @example
+   * for await (const drop of orders.drops()) if (await reconcile(drop)) await orders.acknowledgeDrop(drop.id);
+   */
+  drops(): AsyncIterable<ListedDrop>;
+  /**
+   * Removes a drop from the list. It also succeeds if the drop is not listed any more, so it is safe to repeat.
+   * @throws QuorateError INVALID_ARGUMENT unless `id` has the form of a drop's id.
+   */
+  acknowledgeDrop(id: string): Promise<void>;
 }

@@ -1,15 +1,18 @@
-/** Carries out the statechart of a worker (machines/worker): its session, and its two lanes of jobs. */
+/** Carries out the statechart of a worker (machines/worker): its session, and its lanes of jobs. */
 import { setMaxListeners } from "node:events";
 import { type Actor, createActor } from "quorate-xstate";
 import type { TimerHandle } from "#machines/protocol/ports";
 import { workerMachine } from "#machines/worker/machine";
 import { within, workerTimeoutMs } from "./call.ts";
+import { writeChart } from "./chart.ts";
+import { EffectLanes } from "./effect-lanes.ts";
 import { EffectRun, type Lease } from "./effects.ts";
 import { hasCode, isFatal, isTransient } from "./errors.ts";
 import { reportTornFamilies } from "./families.ts";
 import { addressIn, readWake, unknownTimerSeq, type Wake } from "./keys.ts";
 import { Lane } from "./lane.ts";
 import { familyOf } from "./logic.ts";
+import type { Turn } from "./pacer.ts";
 import type { Runtime } from "./runtime.ts";
 import { Deadlines, Isolation } from "./supervision.ts";
 
@@ -20,6 +23,7 @@ const maxCatchUpTurns = 1000;
 /** Jobs can erase the evidence of a torn family, so they wait this long for the search. */
 const auditWaitMs = 2000;
 const auditRetryMs = 30_000;
+const publishPauseMs = 30_000;
 const maxAuditedAlerts = 1000;
 /** A stopping worker has this long to note that it has aborted its effects, and has not died of them. */
 const abortWaitMs = 1000;
@@ -34,7 +38,7 @@ export class Worker {
   readonly #runtime: Runtime;
   readonly #options: WorkerOptions;
   readonly #steps: Lane;
-  readonly #effects: Lane;
+  readonly #effects: EffectLanes;
   readonly #chart: Actor<typeof workerMachine>;
   readonly #stopped = new AbortController();
   readonly #deadlines: Deadlines;
@@ -53,10 +57,10 @@ export class Worker {
     const { records } = runtime;
     this.#deadlines = new Deadlines(records.clock);
     this.#isolation = new Isolation(records.clock);
-    const common = { records, onError: this.#onError };
+    const onError = this.#onError;
     const serveSteps = (wake: Wake): Promise<boolean> => runtime.serve(wake, runtime.now);
-    this.#steps = new Lane({ ...common, name: "steps", concurrency: stepConcurrency, serve: serveSteps });
-    this.#effects = new Lane({ ...common, name: "effects", concurrency: options.concurrency, serve: this.#runEffect });
+    this.#steps = Lane.serving({ records, name: "steps", onError }, stepConcurrency, serveSteps);
+    this.#effects = new EffectLanes(runtime, { concurrency: options.concurrency, serve: this.#runEffect, onError });
     const stopLanes = (): Promise<unknown> => Promise.all([this.#steps.stop(), this.#effects.stop()]);
     const actions = {
       openSession: () => void this.#openSession(),
@@ -72,12 +76,16 @@ export class Worker {
     this.#chart = createActor(workerMachine.provide({ actions }), { clock });
   }
 
-  /** Resolves when the worker has stopped. A closed client stops it like its signal, because that is no fault. */
-  async run(): Promise<void> {
+  /**
+   * Resolves when the worker has stopped. A closed client stops it like its signal, because that is no fault.
+   * @param chartStored resolves when the process has tried to store its chart.
+   */
+  async run(chartStored?: Promise<void>): Promise<void> {
     const { signal } = this.#options;
     if (signal.aborted) return;
     const stop = (): void => this.#tell("stop");
     signal.addEventListener("abort", stop);
+    const published = Promise.resolve(chartStored).then(() => this.#publishActions());
     await new Promise<void>((complete) => {
       this.#chart.subscribe({ complete });
       this.#chart.start();
@@ -85,7 +93,7 @@ export class Worker {
     signal.removeEventListener("abort", stop);
     this.#stopped.abort();
     void this.#steps.stop();
-    await within(this.#runtime.records.clock, abortWaitMs, undefined, this.#effects.stop());
+    await within(this.#runtime.records.clock, abortWaitMs, undefined, Promise.all([this.#effects.stop(), published]));
     await this.#forEachLease(({ session }) => session.end());
     if (this.#fatal !== undefined && !hasCode(this.#fatal, "CLOSED")) throw this.#fatal as Error;
   }
@@ -93,8 +101,7 @@ export class Worker {
   /** Takes no job until `release`, so that a test cluster can move the time. */
   async hold(): Promise<void> {
     this.#holds += 1;
-    void this.#effects.stop();
-    await this.#steps.stop();
+    await Promise.all([this.#effects.hold(), this.#steps.stop()]);
   }
 
   release(): void {
@@ -129,6 +136,16 @@ export class Worker {
       }
     } catch (error) {
       if (!signal.aborted && !isFatal(error)) throw error;
+    }
+  }
+
+  /** The first write of the chart can fail, and a process of an earlier release writes it without the actions. */
+  async #publishActions(): Promise<void> {
+    const { records } = this.#runtime;
+    const { signal } = this.#stopped;
+    while (records.ownActions.length > 0 && !signal.aborted) {
+      await writeChart(records, undefined, this.#runtime.workerCall()).catch(this.#onError);
+      await within(records.clock, publishPauseMs, signal);
     }
   }
 
@@ -210,7 +227,7 @@ export class Worker {
     }
   }
 
-  readonly #runEffect = async (wake: Wake, shard: string): Promise<boolean> => {
+  readonly #runEffect = async (wake: Wake, shard: string, turn?: Turn): Promise<boolean> => {
     const lease = this.#runtime.isKeyspace ? await this.#leaseIn(shard) : this.#lease;
     if (lease === undefined) return false;
     const isolation = this.#isolation;
@@ -218,7 +235,7 @@ export class Worker {
     const run = async (isAlone: boolean) =>
       this.#isStopping
         ? "done"
-        : new EffectRun(this.#runtime, wake, { lease, deadlines: this.#deadlines, isAlone, mayGoOn }).run();
+        : new EffectRun(this.#runtime, wake, { lease, deadlines: this.#deadlines, isAlone, mayGoOn, turn }).run();
     let result = await isolation.together(() => run(false));
     if (result === "alone") result = await isolation.alone(lease.givenUp.signal, () => run(true));
     return result === "again";

@@ -2,10 +2,13 @@
 import "./wiring/text-globals.ts";
 import process from "node:process";
 import type { AnyStateMachine } from "xstate";
+import { delayUntil } from "#actors/at";
+import { framesOf } from "#actors/diagnosis";
 import { checkDurable, createDurable } from "#actors/durable";
+import { statesWithInlineLogic } from "#actors/logic";
 import { mergeMetrics } from "#actors/metrics";
 import type { Reporter } from "#actors/runtime";
-import type { DurableActors, DurableOptions } from "#actors/types";
+import type { DurableActors, DurableKind, DurableOptions } from "#actors/types";
 import { isError } from "#common/realms";
 import { redact } from "#common/secrets";
 import { formatArgument, invalid } from "#services/rpc/arguments";
@@ -15,13 +18,15 @@ import { actorTracer } from "./wiring/actor-spans.ts";
 import { systemClock, systemRandom } from "./wiring/system-ports.ts";
 import { testTimeOf } from "./wiring/test-time.ts";
 
-export { currentEffect } from "#actors/effects";
+export { currentEffect } from "#actors/current-effect";
 export type {
   Dropped,
   DurableActors,
+  DurableKind,
   DurableOptions,
   Effect,
   EffectPolicy,
+  ListedDrop,
   Migrate,
   SendOptions,
   WorkOptions,
@@ -37,17 +42,33 @@ export type {
  * await orders.start("4711", { input: { total: 30 } });
  * await orders.send("4711", { type: "PAY" }, { once: paymentId });
  */
-export function durable<M extends AnyStateMachine>(machine: M, options: DurableOptions<M>): DurableActors<M> {
+export function durable<M extends AnyStateMachine>(machine: M, options: DurableOptions<M>): DurableKind<M> {
   checkDurable(machine, options);
+  const reporter = reporterOf(options);
+  warnOfInlineLogic(machine, reporter);
   const time = testTimeOf(options.store);
   return createDurable(machine, options, {
     clock: time?.clock ?? systemClock,
     random: systemRandom,
-    reporter: reporterOf(options),
+    reporter,
     tracer: actorTracer(options.name ?? machine.id),
     describe: chartDefinition,
     workers: time?.workers,
-  }) as unknown as DurableActors<M>;
+  }) as unknown as DurableKind<M>;
+}
+
+/**
+ * Makes an XState delay from a point in time, which is a `Date` or milliseconds since 1970. A durable actor stores that
+ * time, and `now` follows `cluster.advance`. A past time is due at once, and an invalid one fails the step. In
+ * `createActor` it is an ordinary delay.
+ * @throws QuorateError INVALID_ARGUMENT unless `time` is a function.
+ * @example
+ * setup({ delays: { renewal: at(({ context }) => context.paidUntil) } });
+ */
+export function at<Args>(time: (args: Args & { now: number }) => Date | number): (args: Args) => number {
+  if (typeof time !== "function")
+    throw invalid(`at takes a function, such as ({ context }) => context.paidUntil, not ${formatArgument(time)}`);
+  return delayUntil(time, systemClock);
 }
 
 /**
@@ -65,6 +86,18 @@ export async function metricsOf(
   return mergeMetrics(await Promise.all(kinds.map((kind) => kind.metrics(options))));
 }
 
+const examined = new WeakSet<AnyStateMachine>();
+
+function warnOfInlineLogic(machine: AnyStateMachine, reporter: Reporter): void {
+  if (examined.has(machine)) return;
+  examined.add(machine);
+  const states = statesWithInlineLogic(machine).map((state) => formatArgument(state));
+  if (states.length > 0)
+    reporter.warn(
+      `the inline logic of ${states.join(", ")} is known only by its text, so a process that is bundled or minified differently cannot continue its actors: name it in setup({ actors })`,
+    );
+}
+
 function reporterOf({ onError }: DurableOptions): Reporter {
   const warn = (message: string): void => process.emitWarning(redact(message), "QuorateWarning");
   const warnOf = (error: unknown, actor: string): void => {
@@ -73,6 +106,7 @@ function reporterOf({ onError }: DurableOptions): Reporter {
   };
   return {
     warn,
+    framesOf,
     error: (error, actor) => {
       if (onError === undefined) return warnOf(error, actor);
       // An exception or a rejection of the application's handler must not stop the worker.

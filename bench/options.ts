@@ -70,7 +70,7 @@ sizes, with the parts that use them:
   --data-keys N         start, lists, ring: stored keys, default ${flags["data-keys"].default}
   --idle-ensembles L    ensembles: default ${flags["idle-ensembles"].default}
   --timers N            workers: timers that are due at once, default ${flags.timers.default}
-  --effects N           workers: effects that are due at once, default ${flags.effects.default}
+  --effects N           workers: effects that are due at once (rate: half as many), default ${flags.effects.default}
   --quiet S             quiet: its duration, default ${flags.quiet.default}
   --nodes L             scale: default ${flags.nodes.default}
   --ensembles L         scale: default ${flags.ensembles.default}

@@ -1,6 +1,7 @@
 /** The parts of the benchmark, in the order in which they run. */
 import type { Part } from "../part.ts";
 import { actors } from "./actors/actors.ts";
+import { rate } from "./actors/rate.ts";
 import { workers } from "./actors/workers.ts";
 import { ensembles } from "./ensembles.ts";
 import { gateway } from "./gateway.ts";
@@ -28,6 +29,7 @@ export const defaultParts: readonly Part[] = [
   failover,
   actors,
   workers,
+  rate,
   imports,
   sizes,
   stop,

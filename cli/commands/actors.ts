@@ -1,11 +1,13 @@
-/** `quorate actors`: shows durable actors, sends them events, and resolves their failing jobs. */
+/** `quorate actors`: shows durable actors, sends them events, and resolves their failing jobs and drops. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { AnyStateMachine } from "xstate";
 import { Call } from "#actors/call";
+import type { StoredChart } from "#actors/chart";
 import { checkActors, unhandledInvokes } from "#actors/check";
-import { checkChildMigrations, type StoredChart } from "#actors/durable";
+import { diagnosisLines } from "#actors/diagnosis";
+import { checkChildMigrations } from "#actors/durable";
 import { noSuchActor } from "#actors/errors";
 import { type Address, escapeName, idOf, latestTime } from "#actors/keys";
 import { checkMachine, isMachine } from "#actors/logic";
@@ -68,6 +70,8 @@ const examples: Readonly<Record<string, readonly string[]>> = {
   retry: [" order 4711"],
   skip: [" order 4711 --yes"],
   delete: [" order 4711 --yes"],
+  drops: [" order"],
+  acknowledge: [" order 5k0c7q1tb2m9e4hd.1.NDcxMQ"],
   check: [" src/order.ts"],
   metrics: [""],
 };
@@ -121,6 +125,12 @@ export function addActorsCommand(program: Command, terminal: Terminal, connect: 
     add("skip <kind> <id>", "drop the failing jobs and the alerts of an actor and its children", resolver("skip")),
   ).option(...jobFlag);
   withYesFlag(add("delete <kind> <id>", "delete an actor with its jobs, history and children", remove));
+  add("drops <kind> [id]", "list the drops that are not acknowledged, of a kind or of one actor", drops).option(
+    "--limit <count>",
+    "at most this many",
+    wholeNumber(1, Number.MAX_SAFE_INTEGER),
+  );
+  add("acknowledge <kind> <drop...>", "remove drops from that list, by their ids", acknowledge);
   add(
     "check <file>",
     "name the stored actors that the machine of FILE or FILE#EXPORT could not continue",
@@ -231,9 +241,12 @@ async function list(context: Context, kind?: string): Promise<void> {
 
 function detailsText(title: string, actor: Omit<ActorDetails, "children">): string {
   const { id, status, state, version, at, context, result, jobs, alert, dropped } = actor;
-  const jobRows = jobs.map(({ number, kind, name, due, failure }) => [
-    `job ${number}`,
-    `${kind} ${showText(name)}, due ${due}${failure === undefined ? "" : `, failed ${failure.count}×${Date.parse(failure.retryAt) === latestTime ? " and waits for retry or skip" : ""}: ${showText(failure.message)}`}`,
+  const jobRows = jobs.flatMap(({ number, kind, name, due, failure }) => [
+    [
+      `job ${number}`,
+      `${kind} ${showText(name)}, due ${due}${failure === undefined ? "" : `, failed ${failure.count}×${Date.parse(failure.retryAt) === latestTime ? " and waits for retry or skip" : ""}: ${showText(failure.message)}`}`,
+    ],
+    ...diagnosisLines(failure ?? {}).map((line) => ["", showText(line)]),
   ]);
   return table([
     [title, showText(id)],
@@ -241,7 +254,7 @@ function detailsText(title: string, actor: Omit<ActorDetails, "children">): stri
     ["context", showValue(context ?? null)],
     ...(result === undefined ? [] : [[status === "error" ? "error" : "output", showValue(result)]]),
     ...(alert === undefined ? [] : [["alert", showText(alert)]]),
-    ...(dropped === undefined ? [] : [["dropped", `${dropped}: see quorate actors history`]]),
+    ...(dropped === undefined ? [] : [["dropped", `${dropped}: see quorate actors history and drops`]]),
     ...jobRows,
   ]);
 }
@@ -266,6 +279,43 @@ async function history(context: Context, kind?: string, id?: string): Promise<vo
     ]);
     context.terminal.out(table([["STEP", "AT", "STATE", "EVENT"], ...rows]));
   }
+}
+
+async function drops(context: Context, kind = "", id?: string): Promise<void> {
+  const { flags, terminal } = context;
+  const records = recordsOf(context, kind);
+  if (id !== undefined) checkedAddress(id);
+  await requireKind(context, records, kind);
+  let listed = 0;
+  for await (const drop of records.drops.all()) {
+    if (id !== undefined && drop.actor !== id) continue;
+    const at = drop.at.toISOString();
+    const effect = drop.effect ?? drop.effectPrefix;
+    const rows = [
+      ["drop", showText(drop.id)],
+      ["actor", showText(drop.actor)],
+      [drop.kind, `${showText(drop.name)}, ${drop.count === undefined ? "at" : `${drop.count}× since`} ${at}`],
+      ["reason", showText(drop.reason)],
+      ...(effect === undefined ? [] : [["effect", showText(effect)]]),
+      ...(drop.value === undefined ? [] : [["value", showValue(drop.value)]]),
+    ];
+    print(context, { ...drop, at }, (listed === 0 ? "" : "\n") + table(rows));
+    if ((listed += 1) === flags.limit) break;
+  }
+  if (listed === 0 && flags.json !== true) terminal.err("no drop waits to be acknowledged\n");
+}
+
+async function acknowledge(context: Context, kind?: string, ...ids: string[]): Promise<void> {
+  const records = recordsOf(context, kind);
+  const unlisted: string[] = [];
+  for (const id of ids) if (!(await records.drops.acknowledge(id, callOf(context)))) unlisted.push(id);
+  const acknowledged = ids.length - unlisted.length;
+  if (unlisted.length > 0)
+    throw new QuorateError(
+      "PRECONDITION_FAILED",
+      `${acknowledged} of ${ids.length} drops were acknowledged; the list does not have ${unlisted.join(", ")}`,
+    );
+  print(context, { acknowledged }, `acknowledged: ${acknowledged} ${acknowledged === 1 ? "drop" : "drops"}\n`);
 }
 
 async function send(context: Context, kind?: string, id?: string, text = ""): Promise<void> {

@@ -1,6 +1,6 @@
 /** What the inspector's tab "Actors" may ask for. All of it is read from the store, so it needs no application's code. */
 import { Call } from "#actors/call";
-import type { StoredChart } from "#actors/durable";
+import type { StoredChart } from "#actors/chart";
 import { noSuchActor } from "#actors/errors";
 import { measureJobs } from "#actors/metrics";
 import { checkedAddress, checkKindName, deleteActor, post, resolveFailing } from "#actors/operations";
@@ -19,7 +19,7 @@ import type { ChartDefinition } from "#visualizer/chart/definition";
 import { LayoutThread } from "#visualizer/chart/layout-thread";
 import { type CommandArgs, type CommandPort, readChartView } from "#visualizer/server/commands";
 import { type ActorQuery, Census } from "./actor-census.ts";
-import { actorView, familyAt, isFailing } from "./actor-view.ts";
+import { actorView, dropsView, familyAt, isFailing } from "./actor-view.ts";
 import { failingActors } from "./failing-actors.ts";
 
 /** The inspector keeps the lists of this many kinds. */
@@ -92,6 +92,8 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
     "actors.get": reading(["kind", "id", "member"], async (args, call) =>
       actorView(await recordsOf(args), checkedAddress(args["id"]), args["member"], call),
     ),
+    "actors.drops": reading(["kind"], async (args) => dropsView(await recordsOf(args))),
+    "actors.acknowledge": changing(["drop"], (records, _, call, { drop }) => records.drops.acknowledge(drop, call)),
     "actors.send": changing(["typed"], (records, address, call, args) =>
       post(records, address, eventOf(args), call, {}),
     ),

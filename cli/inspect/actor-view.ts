@@ -1,5 +1,6 @@
-/** Reads one actor for the page, with the user's data apart from the rest. */
+/** Reads one actor, or the drops of a kind, for the page, with the user's data apart from the rest. */
 import type { Call } from "#actors/call";
+import { diagnosisLines } from "#actors/diagnosis";
 import { nameOf } from "#actors/drops";
 import { type Address, idOf, latestTime } from "#actors/keys";
 import { existing } from "#actors/operations";
@@ -8,10 +9,19 @@ import { type ActorRecord, type HistoryRecord, type Job, numberOf, statePaths, s
 import type { Listed, Records } from "#actors/records";
 import { plain } from "#actors/values";
 import { valueJson } from "#services/rpc/values/value-text";
-import type { ActorView, JobView, MemberView, StepView, ValueIndex } from "#visualizer/cluster/actor-views";
+import type {
+  ActorView,
+  DropsView,
+  DropView,
+  JobView,
+  MemberView,
+  StepView,
+  ValueIndex,
+} from "#visualizer/cluster/actor-views";
 import { shorten } from "#visualizer/chart/text";
 
 const maxChildren = 100;
+const maxDrops = 100;
 const maxContextLength = 20_000;
 const maxValueLength = 2000;
 
@@ -46,6 +56,28 @@ export async function actorView(records: Records, address: Address, member: unkn
   };
 }
 
+export async function dropsView(records: Records): Promise<DropsView> {
+  const texts: string[] = [];
+  const keep: Keep = (value) => texts.push(shorten(textOf(value), maxValueLength)) - 1;
+  const drops: DropView[] = [];
+  for await (const drop of records.drops.all()) {
+    if (drops.length === maxDrops) return { drops, isCut: true, value: texts };
+    const { id, actor, at, kind, name, count = 1, effect = drop.effectPrefix, reason, value } = drop;
+    drops.push({
+      id,
+      actor,
+      atMs: at.getTime(),
+      kind,
+      name,
+      count,
+      reason: keep(reason),
+      ...(effect !== undefined && { effect }),
+      ...(value !== undefined && { payload: keep(value) }),
+    });
+  }
+  return { drops, isCut: false, value: texts };
+}
+
 function textOf(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(JSON.parse(valueJson(value ?? null)), null, 2);
 }
@@ -71,6 +103,7 @@ function memberView({ address, record }: Listed, keep: Keep, isChosen: boolean):
 }
 
 function jobView(job: Job, record: ActorRecord, keep: Keep): JobView {
+  const diagnosis = diagnosisLines(job.failure ?? {}).join("\n");
   const nextMs = job.failure?.retryAt ?? job.due;
   return {
     number: numberOf(job),
@@ -80,6 +113,7 @@ function jobView(job: Job, record: ActorRecord, keep: Keep): JobView {
     phase: job.running === undefined ? "waiting" : job.isHung === true ? "hung" : "running",
     nextMs: nextMs === latestTime ? null : nextMs,
     ...(job.failure !== undefined && { error: keep(job.failure.message) }),
+    ...(diagnosis !== "" && { diagnosis: keep(diagnosis, maxContextLength) }),
   };
 }
 

@@ -1,6 +1,7 @@
 /**
  * Sends seeded events, times and results of promises to `createActor` on a simulated clock, and to a durable actor that
- * each step rebuilds from the store. Whenever both are at rest, they must be equal.
+ * each step rebuilds from the store. Whenever both are at rest, they must be equal. Some events come in bursts, while
+ * the messages between the durable actors are still under way.
  */
 import { expect, vi } from "vitest";
 import {
@@ -12,13 +13,16 @@ import {
 } from "xstate";
 import type { ActorRecord } from "#actors/record";
 import { hasCode } from "#actors/errors";
-import { durable } from "#api/actors";
+import { type Dropped, durable } from "#api/actors";
 import type { TestCluster } from "#api/testing";
+import { testTimeOf } from "#api/wiring/test-time";
 import { patience } from "#test/support/test-cluster";
 import { minute, numbers, type World } from "./generated-machine.ts";
-import { processOf } from "./support.ts";
+import { all, operatorOf, processOf } from "./support.ts";
 
 const moves = 40;
+/** The time jumps by months. */
+const keepDropsMs = Infinity;
 
 type Below = ReturnType<typeof numbers>;
 
@@ -32,10 +36,16 @@ export interface Subject {
   jumpMs?(below: Below): number;
   /** Whether the machine's code may throw. That ends a plain actor, but only fails the step of a durable one (A8). */
   readonly mayThrow?: boolean;
+  /** The type of a child's event that leads to the same snapshot if it comes later. It lets events come in bursts. */
+  readonly commuting?: string;
+  /** Returns the context that a durable actor would have with the late events of children that it has dropped. */
+  withDropped?(snapshot: AnyMachineSnapshot, drops: readonly Dropped[]): unknown;
 }
 
 export interface Run {
   readonly events: number;
+  /** The number of events that were sent while a message was under way. */
+  readonly overtaking: number;
   readonly times: number;
   readonly promises: number;
   readonly actions: number;
@@ -86,14 +96,19 @@ export async function compareWithXstate(cluster: TestCluster, subject: Subject, 
   const { input, mayThrow = false, jumpMs = (below) => (1 + below(100_000)) * minute } = subject;
   const [plainWorld, durableWorld] = [new HeldWorld(), new HeldWorld()];
   const clock = new SimulatedClock();
+  const heard: string[] = [];
   const plain = createActor(subject.machineIn(plainWorld), { clock, input });
+  plain.system.inspect((seen) => {
+    if (seen.type === "@xstate.event" && seen.actorRef === plain && (seen.sourceRef ?? plain) !== plain)
+      heard.push(seen.event.type);
+  });
   plain.subscribe({ error: () => undefined });
   const errors: unknown[] = [];
   // XState drops the same inputs without a word, and the status of the snapshot shows an error.
   const onError = (error: unknown): void =>
     void (hasCode(error, "INPUT_DROPPED", "ACTOR_FAILED", "EFFECT_STUCK") || errors.push(error));
-  const { store, name, work } = await processOf(cluster, subject.machineIn(durableWorld), { onError });
-  const rebuilt = () => durable(subject.machineIn(durableWorld), { store, name, onError });
+  const { store, name, work } = await processOf(cluster, subject.machineIn(durableWorld), { onError, keepDropsMs });
+  const rebuilt = () => durable(subject.machineIn(durableWorld), { store, name, onError, keepDropsMs });
   const failure = (): string | undefined => messageOf((errors[0] as Error | undefined)?.cause);
   /** At rest, only the timers and the promises that XState has too are left. */
   const expectRest = async (): Promise<void> => {
@@ -110,7 +125,25 @@ export async function compareWithXstate(cluster: TestCluster, subject: Subject, 
   plain.start();
   await rebuilt().start("a", { input });
   const below = numbers(seed + 1_000_000);
-  const made = { events: 0, times: 0, promises: 0, snapshots: [] as AnyMachineSnapshot[] };
+  const made = { events: 0, overtaking: 0, times: 0, promises: 0, snapshots: [] as AnyMachineSnapshot[] };
+  const sendEvents = async (count: number): Promise<void> => {
+    const held = count > 1 ? [...testTimeOf(store)!.workers] : [];
+    await Promise.all(held.map((worker) => worker.hold()));
+    heard.length = 0;
+    for (let sent = 0; sent < count && heard.every((type) => type === subject.commuting); sent += 1) {
+      const snapshot = plain.getSnapshot() as AnyMachineSnapshot;
+      if (snapshot.status !== "active") break;
+      const event = subject.eventFor(snapshot, below);
+      if (sent > 0 && (await operatorOf({ store, name }).read()).jobs.some(({ kind }) => kind === "message"))
+        made.overtaking += 1;
+      plain.send(event);
+      await rebuilt()
+        .send("a", event)
+        .catch((error: unknown) => errors.push(error));
+      made.events += 1;
+    }
+    for (const worker of held) worker.release();
+  };
   for (let move = 0; move <= moves; move += 1) {
     await vi.waitFor(expectRest, { ...patience, interval: 2 });
     const snapshot = plain.getSnapshot() as AnyMachineSnapshot;
@@ -119,7 +152,9 @@ export async function compareWithXstate(cluster: TestCluster, subject: Subject, 
       expect([snapshot.status, messageOf(snapshot.error)]).toEqual(["error", thrown]);
       return { ...made, actions: plainWorld.actions.length, thrown };
     }
-    expect(visible((await rebuilt().get("a")) as AnyMachineSnapshot), `after ${move} moves`).toEqual(visible(snapshot));
+    const stored = (await rebuilt().get("a")) as AnyMachineSnapshot;
+    const context: unknown = subject.withDropped?.(stored, await all(rebuilt().drops())) ?? stored.context;
+    expect({ ...visible(stored), context }, `after ${move} moves`).toEqual(visible(snapshot));
     expect([durableWorld.actions, errors]).toEqual([plainWorld.actions, []]);
     made.snapshots.push(snapshot);
     if (snapshot.status !== "active" || move === moves) break;
@@ -135,14 +170,7 @@ export async function compareWithXstate(cluster: TestCluster, subject: Subject, 
       for (const world of [plainWorld, durableWorld]) world.end(token, outcome);
       await new Promise(setImmediate);
       made.promises += 1;
-    } else {
-      const event = subject.eventFor(snapshot, below);
-      plain.send(event);
-      await rebuilt()
-        .send("a", event)
-        .catch((error: unknown) => errors.push(error));
-      made.events += 1;
-    }
+    } else await sendEvents(subject.commuting !== undefined && choice >= 8 ? 4 : 1);
   }
   return { ...made, actions: plainWorld.actions.length };
 }

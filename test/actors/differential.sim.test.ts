@@ -16,16 +16,24 @@ const eventFor: Subject["eventFor"] = ({ children }, below) => {
   return { type: types[below(types.length)] ?? "" };
 };
 
-const made = { events: 0, times: 0, promises: 0, actions: 0, replies: 0, ended: 0 };
+/** A reply that XState has taken is applied or listed: neither both, nor none. */
+const withDropped: NonNullable<Subject["withDropped"]> = ({ context }, drops) => {
+  const late = drops.flatMap(({ name, value }) => (name === "REPLY" ? (value as { n: number }).n : []));
+  return { ...context, replies: late.reduce((sum, n) => sum + n, context.replies) };
+};
+
+const made = { events: 0, overtaking: 0, times: 0, promises: 0, actions: 0, replies: 0, ended: 0 };
 
 it.each(seeds)("the machine of seed %i", async (seed) => {
   const subject: Subject = {
     machineIn: (world) => generateMachine(seed, world),
     eventFor,
     resultFor: (token) => token,
+    commuting: "REPLY",
+    withDropped,
   };
   const run = await compareWithXstate(cluster(), subject, seed);
-  for (const kind of ["events", "times", "promises", "actions"] as const) made[kind] += run[kind];
+  for (const kind of ["events", "overtaking", "times", "promises", "actions"] as const) made[kind] += run[kind];
   made.replies += Number(run.snapshots.at(-1)?.context.replies > 0);
   made.ended += Number(run.snapshots.at(-1)?.status !== "active");
 });

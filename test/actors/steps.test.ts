@@ -391,7 +391,7 @@ describe("A10: space is bounded", () => {
     await cluster().advance(3_000_000);
     expect((await one.actors.get("a"))?.status).toBe("done");
     await cluster().advance(600_000);
-    expect(await one.keys()).toEqual([expect.stringMatching(/^once\//)]);
+    expect(await one.keys()).toEqual([expect.stringMatching(/^done\//), expect.stringMatching(/^once\//)]);
     await cluster().advance(day);
     expect(await one.keys()).toEqual([]);
   });

@@ -5,7 +5,14 @@ import { type AnyStateMachine, createMachine, fromPromise } from "xstate";
 import { Call } from "#actors/call";
 import { post, resolveFailing } from "#actors/operations";
 import { Records } from "#actors/records";
-import { type Dropped, durable, type DurableActors, type DurableOptions, type WorkOptions } from "#api/actors";
+import {
+  type Dropped,
+  durable,
+  type DurableActors,
+  type DurableKind,
+  type DurableOptions,
+  type WorkOptions,
+} from "#api/actors";
 import type { TestCluster } from "#api/testing";
 import { systemRandom } from "#api/wiring/system-ports";
 import { testTimeOf } from "#api/wiring/test-time";
@@ -20,7 +27,7 @@ export type Interceptor = (send: () => Promise<unknown>, keys: readonly string[]
 
 /** A process of an application: a client of its own, with the actors of one machine. */
 export interface Process<M extends AnyStateMachine> {
-  readonly actors: DurableActors<M>;
+  readonly actors: DurableKind<M>;
   readonly client: QuorateClient;
   readonly store: EnsembleClient;
   readonly name: string;

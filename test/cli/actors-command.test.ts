@@ -176,3 +176,23 @@ it.each([
 ])("%j fails with %i", async (args, code, text) => {
   expect(await actors(...args)).toEqual({ code, out: "", err: expect.stringContaining(text) });
 });
+
+it("lists and acknowledges drops, and shows the causes and the stack of a failure", async () => {
+  const refused = Object.assign(new Error("no\u001b[2J"), { code: "ECONNREFUSED" });
+  const mail = (): never => {
+    throw new TypeError("fetch failed", { cause: new AggregateError([refused], "all addresses") });
+  };
+  const one = await processOf(cluster(), order(mail));
+  await one.actors.start("a/b");
+  for (const event of ["PAY", "PAY", "\u001b[2J"]) await json("send", one.name, "a/b", event);
+  await until(() => one.errors.some((error) => error instanceof TypeError)).then(one.work());
+  await one.actors.send("a/b", { type: "LOOK" });
+  const shown = (await actors("get", one.name, "a/b")).out + (await actors("drops", one.name, "a/b")).out;
+  expect(shown).toMatch(/caused by: ECONNREFUSED: no.*at .*actors-command\.test\.ts.*no transition takes it/s);
+  expect(shown).not.toContain("\u001b");
+  expect(await json("drops", one.name, "other")).toEqual([]);
+  expect(await json("drops", one.name, "--limit", "1")).toMatchObject([{ actor: "a/b", value: { type: "PAY" } }]);
+  const ids = (await json("drops", one.name)).map(({ id }) => id as string);
+  expect(await json("acknowledge", one.name, ...ids)).toEqual([{ acknowledged: 2 }]);
+  expect([await json("drops", one.name), (await actors("acknowledge", one.name, ...ids)).code]).toEqual([[], 1]);
+});

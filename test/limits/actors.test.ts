@@ -2,6 +2,10 @@
 /* oxlint-disable vitest/no-standalone-expect -- `limit` defines a test. */
 import { expect } from "vitest";
 import { assign, createMachine, enqueueActions } from "xstate";
+import { diagnose } from "#actors/diagnosis";
+import { type Drop, drop } from "#actors/drops";
+import { addJob, type Job, markFailing, newRecord } from "#actors/record";
+import { compareSent, noteSent, printOf } from "#actors/sent-events";
 import { all, day, dropsOf, ensemble, machineOf, operatorOf, processOf, started } from "#test/actors/support";
 import { useTestCluster } from "#test/support/test-cluster";
 import { limit } from "./rows.ts";
@@ -92,4 +96,78 @@ limit("failing stored events of an actor", async (probe) => {
   expect((await dropsOf(one.actors)).slice(probe.figure(1))).toMatchObject([
     { more: probe.figure() - probe.figure(1) },
   ]);
+});
+
+/** Returns an actor, and a function that records drops for it in one commit and resolves with all listed ones. */
+async function dropping() {
+  const one = await started(cluster(), machineOf({}));
+  const { records, call } = operatorOf(one);
+  const reported: string[] = [];
+  records.onDropped = (_, { name }) => reported.push(name);
+  const add = async (count: number, fields: Partial<Drop> = {}) => {
+    await records.update("a", call(), (record) => {
+      for (let n = 0; n < count; n += 1) drop(record!, { kind: "event", name: `E${n}`, reason: "", ...fields });
+      return { record: record! };
+    });
+    return all(one.actors.drops());
+  };
+  return { actors: one.actors, add, reported };
+}
+
+limit("listed drops of an actor", async (probe) => {
+  const { actors, add, reported } = await dropping();
+  await add(probe.figure(1) + 1, { list: "ignored" });
+  await add(probe.figure(2), { list: "counted" });
+  await probe.at(add(probe.figure()));
+  const full = await add(1);
+  expect(full).toHaveLength(probe.figure() + probe.figure(1) + probe.figure(2));
+  expect(full.filter(({ name }) => name === "quorate.overflow")).toMatchObject([{ count: 3 }]);
+  expect(reported).toContain("quorate.overflow");
+  await actors.acknowledgeDrop(full.at(-1)!.id);
+  expect((await add(1, { name: "NEXT" })).at(-1)?.name).toBe("NEXT");
+  const long = await (await dropping()).add(probe.figure(), { reason: "r".repeat(500) });
+  expect(long.length).toBeLessThan(probe.figure(3) / 500);
+});
+
+limit("value of a listed drop", async (probe) => {
+  const { add } = await dropping();
+  const value = "x".repeat(probe.figure() - 16);
+  await probe.at(add(probe.figure(1) / probe.figure(), { value }));
+  const drops = await add(1, { value: "x".repeat(probe.figure() + 1) });
+  expect(drops.slice(-2)).toMatchObject([{ value }, { value: "[not stored: it is too large]" }]);
+});
+
+limit("causes and stack of a failing job", async (probe) => {
+  const record = newRecord("life", "a", []);
+  let error = new Error("first");
+  for (let n = 0; n <= probe.figure(); n += 1) error = new Error("m".repeat(probe.figure(1) + 1), { cause: error });
+  for (let n = 0; n <= probe.figure(3); n += 1) addJob(record, 0, { kind: "event", event: {} });
+  for (const job of record.jobs) {
+    markFailing(job, "", 0);
+    await probe.at(() => diagnose(record, job, error, "s".repeat(probe.figure(2) + 1)));
+  }
+  const causes = Array.from({ length: probe.figure() }, () => "m".repeat(probe.figure(1)));
+  const bare = { message: "", count: 1, retryAt: 0 };
+  expect(record.jobs.slice(-2).map(({ failure }) => failure)).toEqual([
+    { ...bare, causes, stack: "s".repeat(probe.figure(2)) },
+    bare,
+  ]);
+});
+
+limit("events of an effect that a retry compares", async (probe) => {
+  const job: Job = { kind: "action", name: "collect", seq: 1, due: 0 };
+  const events = Array.from({ length: probe.figure() + 1 }, (_, n) => ({
+    stream: "a ITEM",
+    number: n + 1,
+    print: printOf({ n }),
+  }));
+  await probe.at(() => events.map((event) => noteSent(job, event)));
+  expect(events.slice(-2).map((event) => compareSent(job, event))).toEqual(["same", "may differ"]);
+});
+
+limit("`limit` of an effect's rate", async (probe) => {
+  const withLimit = (count: number) =>
+    processOf(cluster(), machine, { effects: { "*": { rate: { limit: count, perMs: 1 } } } });
+  await probe.at(withLimit(probe.figure()));
+  await probe.past(withLimit(probe.figure() + 1));
 });

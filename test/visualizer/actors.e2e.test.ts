@@ -88,9 +88,18 @@ it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one
   await page.locator('.on[data-state="paid.packing"]').waitFor();
   await page.locator('[data-step="2"] button').click();
   await page.locator('.on[data-state="charging"]').waitFor();
+  await page.getByLabel("Event", { exact: true }).fill(markup);
+  await page.locator('[data-action="send"]').click();
+  await page.getByText("Drops to reconcile: 1").click();
+  await page.locator("[data-drop] pre", { hasText: markup }).waitFor();
+  await page.getByText("Causes and stack").click();
+  await page.locator("[data-diagnosis] pre", { hasText: "actors.e2e.test.ts" }).waitFor();
   for (const colorScheme of ["light", "dark"] as const) {
     await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
     expect(await faultsOf(page)).toEqual([]);
   }
   expect([await page.locator("img").count(), problems]).toEqual([0, []]);
+  await page.locator('[data-action="acknowledge"]').click();
+  await page.locator("[data-drop] [data-confirm]").click();
+  await page.getByText("Drops to reconcile: 0").waitFor();
 });

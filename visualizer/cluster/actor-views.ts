@@ -66,6 +66,8 @@ export interface JobView {
   /** Null if the job waits for an operator. */
   readonly nextMs: number | null;
   readonly error?: ValueIndex;
+  /** The causes and the stack of that error. */
+  readonly diagnosis?: ValueIndex;
 }
 
 /** An actor, or one of its descendants. */
@@ -104,4 +106,23 @@ export interface ActorView {
   readonly steps: readonly StepView[];
   /** All data of the user. Without `--show-values`, the server removes it. */
   readonly value?: readonly string[];
+}
+
+export interface DropView {
+  readonly id: string;
+  readonly actor: string;
+  readonly atMs: number;
+  readonly kind: string;
+  readonly name: string;
+  readonly count: number;
+  /** The id of the effect, or what the ids of a child's effects begin with. */
+  readonly effect?: string;
+  readonly reason: ValueIndex;
+  readonly payload?: ValueIndex;
+}
+
+/** The first drops of a kind that are not acknowledged. */
+export interface DropsView extends Pick<ActorView, "value"> {
+  readonly drops: readonly DropView[];
+  readonly isCut: boolean;
 }

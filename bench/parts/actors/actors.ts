@@ -33,7 +33,8 @@ export const actors: Part = {
       if (type === "steps") await caller.ask({ type: "start", input: type, count: callers });
       await run();
       const [called, worked] = await run();
-      const perCall = (field: keyof Answer): number => (called[field] + worked[field]) / called.calls;
+      const perCall = (field: Exclude<keyof Answer, "chargedAt">): number =>
+        (called[field] + worked[field]) / called.calls;
       turn.record("actors", `${type} per second`, (1000 * called.calls) / called.ms);
       turn.record("actors", `commits per ${unit}`, perCall("commits"));
       turn.record("actors", `reads per ${unit}`, perCall("reads"));

@@ -8,7 +8,7 @@ import { untilItWorks } from "../../systems/system.ts";
 export type Command =
   | { readonly type: "work" | "count" }
   | { readonly type: "steps" | "orders"; readonly callers: number; readonly ms: number }
-  | { readonly type: "start"; readonly input: "steps" | "timers" | "effects"; readonly count: number }
+  | { readonly type: "start"; readonly input: "steps" | "timers" | "effects" | "charges"; readonly count: number }
   | { readonly type: "verify"; readonly count: number };
 
 /** The counts are those since the last answer. */
@@ -19,24 +19,27 @@ export interface Answer {
   commits: number;
   reads: number;
   watches: number;
+  /** The times at which charges have begun. */
+  chargedAt: number[];
 }
 
-const [root = "", servers = "", cluster = "", ensemble = "", name = ""] = process.argv.slice(2);
+const [root = "", servers = "", cluster = "", ensemble = "", name = "", options = "{}"] = process.argv.slice(2);
 process.on("disconnect", () => process.exit());
 const checkout = new Checkout(root);
 const { connect } = await checkout.load<typeof import("#api/client")>("./client");
 const { durable } = await checkout.load<typeof import("#api/actors")>("./actors");
 const { assign, fromPromise, setup } = createRequire(join(root, "package.json"))("xstate") as typeof import("xstate");
 
+const chargedAt: number[] = [];
 const machine = setup({
   types: { input: {} as string, context: {} as { kind: string; count: number } },
-  actors: { effect: fromPromise(async () => 1) },
+  actors: { effect: fromPromise(async () => 1), charge: fromPromise(async () => chargedAt.push(Date.now())) },
 }).createMachine({
   context: ({ input }) => ({ kind: input, count: 0 }),
   initial: "new",
   states: {
     new: {
-      always: ["steps", "orders", "timers", "effects"].map((target) => ({
+      always: ["steps", "orders", "timers", "effects", "charges"].map((target) => ({
         target,
         guard: ({ context }: { context: { kind: string } }) => context.kind === target,
       })),
@@ -46,6 +49,7 @@ const machine = setup({
     orders: { invoke: { src: "effect", onDone: "reserved" } },
     reserved: { invoke: { src: "effect", onDone: "effects" } },
     effects: { invoke: { src: "effect", onDone: "done" } },
+    charges: { invoke: { src: "charge", onDone: "done" } },
     done: { type: "final" },
   },
 });
@@ -62,7 +66,7 @@ const store: typeof real = {
   get: (key, options) => ((counts.reads += 1), real.get(key, options)),
   watch: (selector, options) => ((counts.watches += 1), real.watch(selector, options)),
 };
-const actors = durable(machine, { store, name });
+const actors = durable(machine, { store, name, ...(JSON.parse(options) as object) });
 
 async function placeOrder(): Promise<void> {
   const id = `order${(orders += 1)}`;
@@ -94,7 +98,12 @@ async function obey(command: Command): Promise<void> {
       } while (performance.now() - began < command.ms);
     });
   const { user, system } = process.cpuUsage(cpu);
-  process.send?.({ ...counts, ms: performance.now() - began, cpuMs: (user + system) / 1000 } satisfies Answer);
+  process.send?.({
+    ...counts,
+    ms: performance.now() - began,
+    cpuMs: (user + system) / 1000,
+    chargedAt: chargedAt.splice(0),
+  } satisfies Answer);
   [counts, cpu] = [{ ...zero }, process.cpuUsage()];
 }
 

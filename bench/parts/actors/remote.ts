@@ -2,6 +2,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
+import type { DurableOptions } from "#api/actors";
 import type { Checkout } from "../../checkout.ts";
 import { profileFlags } from "../../systems/member.ts";
 import { clusterName, type RunningQuorate } from "../../systems/quorate.ts";
@@ -18,8 +19,9 @@ export async function startRemote(
   { url, names }: RunningQuorate,
   kind: string,
   role: "caller" | "worker",
+  effects?: DurableOptions["effects"],
 ): Promise<Remote> {
-  const args = [checkout.root, url, clusterName, names[0] ?? "", kind];
+  const args = [checkout.root, url, clusterName, names[0] ?? "", kind, JSON.stringify({ effects })];
   const child = fork(join(import.meta.dirname, "process.js"), args, { execArgv: profileFlags(`${kind}-${role}`) });
   const exited = once(child, "exit").then(() => []);
   const nextAnswer = async (): Promise<Answer> => {

@@ -6,4 +6,11 @@
  * - "wording": only a message, a page or the version number differs.
  * - "internal": the test reads internal keys, records or modules.
  */
-export const differences = [];
+export const differences = [
+  {
+    file: "test/actors/steps.test.ts",
+    test: "A10: space is bounded > keepMs starts after the last job, and receipts outlast it",
+    kind: "internal",
+    reason: "A further key lets the receipts of an expired actor count for the next one with its id.",
+  },
+];

@@ -142,6 +142,12 @@ function Job({ job, member, operator, textOf }: MemberProps & { readonly job: Jo
       {error !== undefined && (
         <>
           <pre class="problem">{textOf(error)}</pre>
+          {job.diagnosis !== undefined && (
+            <details data-diagnosis>
+              <summary>Causes and stack</summary>
+              <pre>{textOf(job.diagnosis)}</pre>
+            </details>
+          )}
           <div class="buttons">
             <Action operator={operator} verb="retry" label="Retry now" args={args} />
             <Action

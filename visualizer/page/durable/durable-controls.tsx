@@ -12,6 +12,7 @@ const doneTexts = {
   retry: "the job was handed to the workers again",
   skip: "skipped",
   delete: "deleted",
+  acknowledge: "acknowledged",
 };
 type Verb = keyof typeof doneTexts;
 type Args = Readonly<Record<string, Json>>;

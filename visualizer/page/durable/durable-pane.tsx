@@ -5,6 +5,7 @@ import type { ActorCensus, ActorView, KindChart } from "../../cluster/actor-view
 import { follow } from "../chart/camera.ts";
 import { ChartPane } from "../chart/chart-pane.tsx";
 import { DurableActor } from "./durable-actor.tsx";
+import { DurableDrops } from "./durable-drops.tsx";
 import { DurableList, type ListQuery } from "./durable-list.tsx";
 import { durableActor, durableChart, type KindName, listedState, tallies } from "./durable-state.ts";
 import { FailingList } from "./failing-list.tsx";
@@ -56,6 +57,7 @@ export function DurablePane() {
           </p>
         )}
         <Problem reply={kinds} />
+        {canRead && kind !== undefined && <DurableDrops key={`${ensemble}/${kind}`} ensemble={ensemble} kind={kind} />}
         {canRead && ensemble !== "" && (kinds.result ?? kinds.problem ?? kind) === undefined && (
           <p class="empty">Reading …</p>
         )}

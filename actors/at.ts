@@ -1,0 +1,32 @@
+/** Makes delays from points in time. The symbols are the same in all copies of the package. */
+import type { Clock } from "#machines/protocol/ports";
+import { formatArgument } from "#services/rpc/arguments";
+
+/** Under this key, the actor system of a step has the time from which its delays count. */
+export const stepTime = Symbol.for("quorate.stepTime");
+const dated = Symbol.for("quorate.at");
+
+/** Whether `at` has made this delay. */
+export function isDated(delay: unknown): boolean {
+  return typeof delay === "function" && dated in delay;
+}
+
+/** Implements `at`. The clock is read only outside of a durable actor. */
+export function delayUntil<Args>(
+  time: (args: Args & { now: number }) => Date | number,
+  clock: Pick<Clock, "wall">,
+): (args: Args) => number {
+  const delay = (args: Args): number => {
+    const { system } = Object(args) as { readonly system?: { readonly [stepTime]?: number } };
+    const now = system?.[stepTime] ?? clock.wall();
+    const result: unknown = time({ ...args, now });
+    const ms = Object.prototype.toString.call(result) === "[object Date]" ? Number(result) : result;
+    if (typeof ms !== "number" || Number.isNaN(ms)) {
+      const what = typeof ms === "number" ? "an invalid date" : formatArgument(result);
+      throw new RangeError(`the function of at() must return a Date or milliseconds since 1970, not ${what}`);
+    }
+    // Node.js warns of a negative timeout, while a durable actor orders an added timer by its past time.
+    return system?.[stepTime] === undefined ? Math.max(0, ms - now) : ms - now;
+  };
+  return Object.assign(delay, { [dated]: true });
+}

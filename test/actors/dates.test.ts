@@ -1,0 +1,80 @@
+/** "Dates" in docs/guides/ACTORS.md. */
+import { expect, it } from "vitest";
+import { createActor, raise, SimulatedClock } from "xstate";
+import { checkActors } from "#actors/check";
+import { at } from "#api/actors";
+import { codeOf, useTestCluster } from "#test/support/test-cluster";
+import { all, day, ensemble, machineOf, operatorOf, processOf, started } from "./support.ts";
+
+const cluster = useTestCluster(ensemble);
+const endsAt = Date.now() + 1000 * day;
+const trial = (end: unknown, free: object = { after: { end: "billed" } }) =>
+  machineOf({ initial: "free", states: { free, billed: {} } }, { delays: { end } });
+
+it.each([undefined, { entry: raise({ type: "END" }, { delay: "end" }) }])("a timer stores its date", async (free) => {
+  await cluster().advance(day);
+  const one = await started(
+    cluster(),
+    trial(
+      at(() => new Date(endsAt)),
+      free,
+    ),
+  );
+  expect((await operatorOf(one).read()).jobs).toMatchObject([{ due: endsAt }]);
+});
+
+it("now is the time of the step, and in createActor the delay is an ordinary one", async () => {
+  await cluster().advance(day);
+  const machine = trial(at(({ now }) => now + day));
+  const record = await operatorOf(await started(cluster(), machine)).read();
+  expect(record.jobs).toMatchObject([{ due: Math.ceil(record.at + day) }]);
+  const clock = new SimulatedClock();
+  const plain = createActor(machine, { clock }).start();
+  expect([day - 1, 1].map((ms) => (clock.increment(ms), plain.getSnapshot().value))).toEqual(["free", "billed"]);
+});
+
+it.each([
+  ["a past date", at(() => 0), "billed"],
+  ["a negative delay", () => -5, "billed"],
+  ["an infinite delay", () => Infinity, "free"],
+])("%s is no error", async (_, delay, state) => {
+  const { actors } = await started(cluster(), trial(delay));
+  await cluster().advance(1);
+  expect((await actors.send("a", { type: "LOOK" })).value).toBe(state);
+});
+
+it.each([at(() => new Date("soon")), at(() => null as never), at(() => "2030-01-01" as never), () => Number.NaN])(
+  "an invalid date fails its step, and a migration: %#",
+  async (delay) => {
+    const { name } = await started(cluster(), trial(1, {}));
+    const { actors } = await processOf(cluster(), trial(delay), { name });
+    expect([await codeOf(actors.start("b")), await actors.get("b")]).toEqual(["STEP_FAILED", undefined]);
+    expect(await actors.migrateAll()).toMatchObject({ migrated: 0, failed: [{ id: "a" }] });
+  },
+);
+
+it("an invalid delay of a state that the same step leaves does no harm", async () => {
+  const { actors } = await started(
+    cluster(),
+    trial(() => Number.NaN, { after: { end: "billed" }, always: "billed" }),
+  );
+  expect((await actors.get("a"))?.value).toBe("billed");
+});
+
+it.each([{}, { after: { [30 * day]: "billed" } }])("a sleeping actor in %j gets a deployed date", async (before) => {
+  const { name } = await started(cluster(), trial(1, before));
+  await cluster().advance(day);
+  const next = await processOf(cluster(), trial(at(() => endsAt)), { name });
+  expect([await next.actors.migrateAll(), next.errors]).toEqual([{ migrated: 1, failed: [] }, []]);
+  expect((await operatorOf(next).read()).jobs).toMatchObject([{ due: endsAt }]);
+});
+
+it("check and migrateAll name an added timer whose delay is a plain function", async () => {
+  const { name } = await started(cluster(), trial(1, {}));
+  const machine = trial(() => endsAt - Date.now());
+  const next = await processOf(cluster(), machine, { name });
+  const message = expect.stringContaining('the added timer "end" of the state "m.free"');
+  const checked = await all(checkActors(operatorOf(next).records, { machine, version: 1, migrate: undefined }));
+  expect(checked).toEqual([{ id: "a", doubts: [message] }]);
+  expect([await next.actors.migrateAll(), next.errors]).toMatchObject([{ migrated: 1 }, [{ code: "CONFIG", message }]]);
+});
