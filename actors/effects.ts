@@ -22,8 +22,6 @@ import { type EffectJob, firstInput, runnableEffects, wakeKeyOf } from "./schedu
 import type { Deadlines } from "./supervision.ts";
 import { packOrOmit, salvage } from "./values.ts";
 
-export { currentEffect } from "./current-effect.ts";
-
 /** After this many deaths of its workers, a job is failing, and runs alone. */
 const maxDeaths = 3;
 const deathBackoff = { delayMs: 2000, maxDelayMs: 3_600_000 };

@@ -1,9 +1,12 @@
-/** The workload `actors` catches a planted bug in each of the five rules of docs/guides/ACTORS.md. */
+/** The workload `actors` catches a planted bug in each of the five rules of docs/guides/ACTORS.md, and in dates, rates and drops. */
 import { expect, it, vi } from "vitest";
 import * as children from "#actors/adapt-children";
+import * as dates from "#actors/at";
+import { DropList } from "#actors/drop-list";
 import * as drops from "#actors/drops";
 import * as endings from "#actors/endings";
 import * as keys from "#actors/keys";
+import { RateWindow } from "#actors/rate";
 import { Step } from "#actors/step";
 import { activeNodes } from "#common/xstate-internals";
 import { runAlone } from "./alone.ts";
@@ -55,6 +58,48 @@ const plants: [string, number, RegExp, () => unknown][] = [
       vi.spyOn(endings, "stopChild").mockImplementation((record, address, child, at) => {
         if (child.isMachine) child.state = "stopping";
         else stopChild(record, address, child, at);
+      });
+    },
+  ],
+  [
+    "of dates: a date counts from the clock of another process",
+    1,
+    /^date:/,
+    () => {
+      const { delayUntil } = dates;
+      vi.spyOn(dates, "delayUntil").mockImplementation(
+        (time, clock) => (args) =>
+          delayUntil(time, { wall: () => clock.wall() + 500 })({ ...(args as object), system: undefined }),
+      );
+    },
+  ],
+  [
+    "of rates: a turn counts from its grant, however late it begins",
+    1,
+    /^rate:/,
+    () => {
+      const { reserve } = RateWindow.prototype;
+      vi.spyOn(RateWindow.prototype, "reserve").mockImplementation(async function (this: RateWindow, ...args) {
+        const grant = await reserve.apply(this, args);
+        return typeof grant === "number"
+          ? grant
+          : Object.defineProperty(grant, "lastBegunAt", { get: () => grant.from, set: () => undefined });
+      });
+    },
+  ],
+  [
+    "of drops: an ignored event is only in the history",
+    1,
+    /^drop:/,
+    () => {
+      const { add } = DropList.prototype;
+      vi.spyOn(DropList.prototype, "add").mockImplementation(function (this: DropList, commit, addition, call) {
+        return add.call(
+          this,
+          commit,
+          { ...addition, drops: addition.drops.filter(({ list }) => list !== "ignored") },
+          call,
+        );
       });
     },
   ],

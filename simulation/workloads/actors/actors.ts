@@ -1,6 +1,7 @@
 /**
  * The workload `actors`: accounts pay through a bank, while workers and callers die, effects fail, and changed code is
  * rolled out. In the end all work has finished, and the bank's ledger equals what the accounts say or report.
+ * In half of the runs, the same processes also bill subscriptions: see billing.ts.
  */
 import type { AnyStateMachine } from "xstate";
 import { Call } from "#actors/call";
@@ -19,6 +20,7 @@ import { codeOf, count, type Loss, pause, type Stage } from "../stage.ts";
 import type { Workload, WorkloadKind } from "../workload.ts";
 import { accountMachine, chargingStates, declinedStatus, type Edition } from "./account.ts";
 import { type Account, audit, type Evidence, unfinishedWork } from "./audit.ts";
+import { Billing } from "./billing.ts";
 import { Customer, type Shop } from "./customer.ts";
 import { loseCommits } from "./lost-commits.ts";
 import { Outside } from "./outside.ts";
@@ -55,6 +57,7 @@ class Accounts implements Workload, Shop {
   readonly counts: Record<string, number> = {};
   readonly accounts = new Map<string, Account>();
   readonly outside: Outside;
+  readonly #billing: Billing | undefined;
   readonly #workers: Fleet;
   readonly #customers: Fleet;
   readonly #effects: NonNullable<DurableOptions["effects"]>;
@@ -76,19 +79,26 @@ class Accounts implements Workload, Shop {
     };
     const policy = { attempts: drawn.between(1, 3), timeoutMs: drawn.pick([1000, 5000]), retryIf: isPassing };
     this.#effects = drawn.chance(0.8) ? { "*": policy, receipt: { attempts: Infinity } } : {};
+    this.#billing = stage.random("billing").chance(0.5) ? new Billing(this) : undefined;
     this.#workers = new Fleet(stage, {
       role: "worker",
       name: "worker",
       size: 2,
       main: (client, random) =>
-        this.#open(client, random, true).work({ signal: new AbortController().signal, sessionTtlMs: 3000 }),
+        Promise.all([
+          this.#open(client, random, true).work({ signal: new AbortController().signal, sessionTtlMs: 3000 }),
+          this.#billing?.work(client, random),
+        ]),
     });
     this.#customers = new Fleet(stage, {
       role: "caller",
       name: "customer",
       size: 2,
       main: (client, random) =>
-        new Customer(this, client, this.#open(client, random, haveCallersActions), random).run(),
+        Promise.all([
+          new Customer(this, client, this.#open(client, random, haveCallersActions), random).run(),
+          this.#billing?.sell(client, random),
+        ]),
     });
     stage.lossListeners.push({ ended: (loss) => this.#excuse(loss) });
   }
@@ -147,7 +157,16 @@ class Accounts implements Workload, Shop {
           else waiting.set(account, left);
         }
     });
-    await cluster.runUntil(cluster.nowMs + finishWithinMs, () => waiting.size === 0);
+    let unbilled = "progress: the subscriptions are never read";
+    stage.run(auditor, async () => {
+      for (let pauseMs = 1000; unbilled !== ""; await pause(auditor, (pauseMs *= 1.2)))
+        unbilled =
+          (await this.#billing
+            ?.audit(auditor)
+            .catch((error: unknown) => `vanished: the subscriptions cannot be read: ${codeOf(error)}`)) ?? "";
+    });
+    await cluster.runUntil(cluster.nowMs + finishWithinMs, () => waiting.size === 0 && unbilled === "");
+    if (unbilled !== "") stage.found("actors", unbilled);
     for (const left of waiting.values()) stage.found("actors", left);
     auditor.clock.kill();
     this.#workers.stop();

@@ -2,7 +2,7 @@
  * The bank, the mailer and the archive that the accounts call. Each takes an effect's id as an idempotency key, and
  * keeps a ledger. No restore reaches them. They check that each effect has its own id and its own input.
  */
-import { currentEffect } from "#actors/effects";
+import { currentEffect } from "#actors/current-effect";
 import type { SimulatedClient } from "../../cluster.ts";
 import type { FaultKind } from "../../faults.ts";
 import type { SeededRandom } from "../../random.ts";
