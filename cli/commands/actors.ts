@@ -71,7 +71,7 @@ const examples: Readonly<Record<string, readonly string[]>> = {
   skip: [" order 4711 --yes"],
   delete: [" order 4711 --yes"],
   drops: [" order"],
-  acknowledge: [" order 5k0c7q1tb2m9e4hd.1.NDcxMQ"],
+  acknowledge: [" order DROP"],
   check: [" src/order.ts"],
   metrics: [""],
 };

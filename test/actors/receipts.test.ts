@@ -1,7 +1,10 @@
-/** `once` in docs/guides/ACTORS.md, for an id that is started again. */
+/** `once` in docs/guides/ACTORS.md, for an id that is started again, and in an effect. */
+import { readFileSync } from "node:fs";
+import { runInNewContext } from "node:vm";
 import { expect, it } from "vitest";
 import { fromPromise } from "xstate";
 import { post } from "#actors/operations";
+import { currentEffect } from "#api/actors";
 import { useTestCluster } from "#test/support/test-cluster";
 import { all, day, ensemble, machineOf, operatorOf, started, untilIdle } from "./support.ts";
 
@@ -46,4 +49,26 @@ it.each(["delete", "an error", "a day"])("after %s the id starts afresh", async 
   if (how === "a day") await cluster().advance(day);
   await one.actors.start("a");
   expect((await one.actors.send("a", { type: "PAY" }, { once: "k" })).value).toBe("paid");
+});
+
+it("the effect that docs/operations/UPGRADING.md shows delivers each item once over two attempts", async () => {
+  const page = readFileSync(new URL("../../docs/operations/UPGRADING.md", import.meta.url), "utf8");
+  const queue = new Set<object>();
+  let acknowledgements = 0;
+  for (const id of ["1", "2", "3"]) {
+    const acknowledge = async (): Promise<void> => {
+      if ((acknowledgements += 1) === 2) throw new Error("connection reset");
+      queue.delete(item);
+    };
+    const item = { id, body: id, acknowledge };
+    queue.add(item);
+  }
+  const scope = { queue, currentEffect, inboxes: {} };
+  const collect: unknown = runInNewContext(`(${/async function collect[^`]+/.exec(page)?.[0]})`, scope);
+  const one = await started(cluster(), machineOf({ entry: "collect" }, { actions: { collect } }));
+  scope.inboxes = one.actors;
+  await untilIdle(one).then(one.work());
+  expect((await all(one.actors.history("a"))).slice(1)).toMatchObject(
+    ["1", "2", "3"].map((body) => ({ event: { body } })),
+  );
 });

@@ -83,6 +83,7 @@ async function adapted(example: string): Promise<string> {
   const version = example.includes("VERSION") ? (await demo.ensemble("demo").put("alice", 1)).version : "";
   return example
     .replace("VERSION", version)
+    .replace("DROP", example.includes("DROP") ? await newDrop() : "")
     .replace(/nats:\/\/\S+/, nats.url)
     .replace("--cluster prod", "--cluster demo")
     .replace("/tmp/five", "five")
@@ -207,6 +208,13 @@ async function startFailingOrder(): Promise<void> {
   await worker;
 }
 
+/** Skips the failing action of that actor, and returns the id of its drop. */
+async function newDrop(): Promise<string> {
+  await run("quorate actors skip order 4711 --yes", top, "demo");
+  for await (const { id } of durable(createMachine(order), { store: demo.ensemble("demo") }).drops()) return id;
+  throw new Error("the skipped action is not listed");
+}
+
 /** The cluster has chosen three of its four nodes for `accounts`, and the example assumes the first three. */
 async function leaveN4Out(): Promise<void> {
   const call = { timeoutMs: patience.timeout };
@@ -270,7 +278,8 @@ it.skipIf(process.platform === "win32").each(commands)("the examples of quorate 
   if (command in preparations) await run(preparations[command]!, cwd, "demo");
   for (const [index, example] of examples.slice(0, isFull || !slow.includes(command) ? undefined : 1).entries()) {
     for (const [name, line] of Object.entries(recorded)) if (example.includes(name)) await run(line, cwd, "demo");
-    await run(await adapted(example), cwd, await clusterFor(command, index));
+    const cluster = await clusterFor(command, index);
+    await run(await adapted(example), cwd, cluster);
   }
   if (command === "cluster access") await demo.admin.setAccess("alice", null);
 });

@@ -50,7 +50,9 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   [upgrading]: {
     Upgrading: { reference: "It leads from each release to its section." },
     "Durable actors of 0.4.0": { reference: "It lists what old processes do differently." },
-    "Effects that send events": { reference: "It shows a change of a program." },
+    "Effects that send events": {
+      exempt: "Its block is a part of a program, which test/actors/receipts.test.ts runs.",
+    },
     "Until finalize": { reference: "It lists the features that an upgrade holds back." },
     "While releases are mixed": { reference: "It lists what old nodes and clients lack." },
     "From 0.4.0": {

@@ -83,7 +83,7 @@ const plants: [string, number, RegExp, () => unknown][] = [
         const grant = await reserve.apply(this, args);
         return typeof grant === "number"
           ? grant
-          : Object.defineProperty(grant, "lastBegunAt", { get: () => grant.from, set: () => undefined });
+          : Object.defineProperty(grant, "lastBegunAt", { get: () => grant.from, set: () => {} });
       });
     },
   ],

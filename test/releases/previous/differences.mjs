@@ -8,6 +8,12 @@
  */
 export const differences = [
   {
+    file: "test/cli/help-examples.e2e.test.ts",
+    test: "the examples of quorate actors acknowledge run",
+    kind: "wording",
+    reason: "The test runs the examples of the current help, and does not know this new command's placeholder.",
+  },
+  {
     file: "test/actors/steps.test.ts",
     test: "A10: space is bounded > keepMs starts after the last job, and receipts outlast it",
     kind: "internal",
