@@ -16,8 +16,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not serve. Its page /ready says why."
+      # The second part is for a cluster whose nodes are all down, and so report no value.
       - alert: QuorateNoLeader
-        expr: sum by (job, namespace) (quorate_ensembles_leading) == 0
+        expr: sum by (job, namespace) (quorate_ensembles_leading or (up == 0 and on (job, instance) max_over_time(quorate_ready[1w]))) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -27,7 +28,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.instance }} will be full within a day."
+          summary: "The disk of {{ $labels.instance }} will reach its reserve within a day, and then refuse writes."
       - alert: QuorateReplicasMissing
         expr: max by (job, namespace) (quorate_replicas_missing) > 0
         for: 30m

@@ -167,8 +167,9 @@ async function converse(
     }
     ask();
   }
+  if (isClosed) input.echo.write("\n");
   editor?.close();
-  if (!session.isOpen || input.isTerminal) return failures;
+  if (!session.isOpen) return failures;
   complain("* the input ends inside a statement, which was not run: a statement ends with a dot\n");
   return [...failures, "INVALID_ARGUMENT"];
 }

@@ -85,7 +85,10 @@ export interface Address {
  */
 export function address(text: string): Address {
   const [, host = "127.0.0.1", port = ""] = /^(?:([\w.-]+|\[[\da-fA-F:.]+\]):)?(\d{1,5})$/.exec(text) ?? [];
-  if (port === "" || Number(port) > 65_535) throw new InvalidArgumentError("It takes PORT or HOST:PORT, like 9464.");
+  if (port === "" || Number(port) > 65_535)
+    throw new InvalidArgumentError(
+      "It takes PORT or HOST:PORT, like 9464. An IPv6 address needs brackets, like [::1]:9464.",
+    );
   return { host: host.replaceAll(/[[\]]/g, ""), port: Number(port) };
 }
 

@@ -53,7 +53,7 @@ function tokensOf(text: string): ShellToken[] {
     const match = tokenPattern.exec(text);
     if (match === null) {
       if (/^["'][^]*$/.test(text.slice(at))) throw new Unfinished("a text is not closed");
-      throw new SyntaxFault(`what is ${JSON.stringify(text.slice(at, at + 20))}?`);
+      throw new SyntaxFault(`what is ${JSON.stringify(text.slice(at, at + 20).trimEnd())}?`);
     }
     at = tokenPattern.lastIndex;
     const { number, variable, atom, quoted, string, sign } = match.groups ?? {};

@@ -29,7 +29,7 @@ function plainReporter({ out, err }: Terminal): UpReporter {
     nodeEnded: ({ name }, how, command, restarts) =>
       err(`${name} ended (${how}); ${restarts ? "it is started again" : `start it again with: ${command}`}\n`),
     natsEnded: (how) =>
-      err(`nats-server ended (${how}); the nodes wait for it to come back, or stop and start "quorate up"\n`),
+      err(`nats-server ended (${how}), and is not restarted; stop and start "quorate up", which keeps the data\n`),
     inspector: (url) => line("inspector", url),
     waiting: (names) => err(`still waiting for ${names.length === 0 ? "the ensemble to serve" : names.join(", ")}\n`),
     ready: ({ cluster }, ensemble) => {

@@ -1,5 +1,5 @@
 /** Makes `quorate up` the only user of its directory, and of the data directories of the nodes in it. */
-import { existsSync, mkdirSync, readdirSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { QuorateError } from "#common/errors";
@@ -16,6 +16,8 @@ const pauseMs = 100;
  * @throws QuorateError LOCKED when another `up` runs there, or a node or command uses one of the nodes' directories.
  */
 export async function ownUpDirectory(directory: string): Promise<() => Promise<void>> {
+  if (existsSync(directory) && !statSync(directory).isDirectory())
+    throw new QuorateError("CONFIG", `--data must name a directory, and ${directory} is a file`);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // The host lock decides between starts at the same moment. `up.lock` names the winner, and is known to every version.
   const hostLock = await lockOnHost(directory);

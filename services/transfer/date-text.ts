@@ -12,7 +12,7 @@ const time = String.raw`(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,]
 const offset = String.raw`(?<zoneHour>[+-]\d\d?)(?::?(?<zoneMinute>\d\d))?`;
 const zoneName = String.raw`(?: ?(?:GMT|UTC?|(?<zoneName>Z|${[...namedZones.keys()].join("|")})(?! ?[+-])))?`;
 /** Go and JavaScript print the name of the zone after its offset. */
-const zone = String.raw`${zoneName}(?: ?${offset}(?: [a-z]{3,5})?)?(?: \([^()]*\))?`;
+const zone = String.raw`${zoneName}(?: ?${offset}(?: [a-z]{3,5})?)?(?: \((?<comment>[^()]*)\))?`;
 const thenTime = String.raw`(?:(?:T|,? )${time}${zone}|Z| GMT| UTC?)?`;
 const yearDigits = String.raw`(?<year>\d{4}|\d\d)`;
 const dayDigits = String.raw`(?<day>\d\d?)`;
@@ -45,7 +45,8 @@ export const cutDateWarning =
 
 /**
  * Returns undefined unless the text names a date. Without a zone it means UTC.
- * @param warn is called if digits below a millisecond are cut. They are no error, because releases have accepted them.
+ * @param warn is called if digits below a millisecond are cut, or if only a comment could name the zone. Neither is an
+ * error, because releases have accepted both.
  */
 export function dateOf(given: string, warn: (text: string) => void): Date | undefined {
   const text = given.trim().replaceAll(/\s+/g, " ");
@@ -59,6 +60,10 @@ export function dateOf(given: string, warn: (text: string) => void): Date | unde
   const date = new Date(`${isoDay}T${isoTime}${offsetIn(parts)}`);
   if (Number.isNaN(date.getTime())) return undefined;
   if (/[1-9]/.test(fraction.slice(3))) warn(cutDateWarning);
+  if (parts["comment"] !== undefined && !(parts["zoneHour"] ?? parts["zoneName"]) && !/GMT|\bUTC?\b/i.test(text))
+    warn(
+      'a "$date" was read as UTC, because text in parentheses is a comment: give its zone as an offset, such as +01:00',
+    );
   return date;
 }
 

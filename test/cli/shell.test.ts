@@ -260,10 +260,10 @@ describe("quorate shell and quorate ring", () => {
   });
 
   it("finishes the typed lines after Ctrl-D, without a prompt, and takes it as a no to their questions", async () => {
-    const typed = "kv put demo a 1\rkv clear demo a\rkv get demo a\r\u0004";
+    const typed = "kv put demo a 1\rkv clear demo a\rkv get demo a\rring:put(a,\r\u0004";
     const { code, out, echoed } = await run(["shell"], typed, { isTerminal: true });
     expect(code).toBe(0);
-    expect(out).toMatch(/the answer was not yes[^]*^value +1$/m);
+    expect(out).toMatch(/the answer was not yes[^]*^value +1$[^]*was not run/m);
     expect(echoed).not.toContain("2> ");
   });
 

@@ -251,6 +251,7 @@ describe("quorate up without NATS", () => {
 
   it("does not hide a directory from git that has files of the user", async () => {
     writeFileSync(join(directory, "service.js"), "");
+    expect((await run("up", "--data", join(directory, "service.js"))).err).toContain("must name a directory");
     await untilReady(startUp("--embedded", "--nodes", "1"));
     expect(readdirSync(directory)).not.toContain(".gitignore");
   });

@@ -166,6 +166,10 @@ it.each([
   await expect(putDate(text)).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
 });
 
+it("a date warns if only a comment names its zone", async () => {
+  expect(await putDate("Mar 1 2026 14:30 (CET)")).toMatchObject({ warnings: [expect.stringContaining("read as UTC")] });
+});
+
 it("each kind of write warns once if a date loses its microseconds", async () => {
   const value = { $set: [1, 2].map((day) => ({ $date: `2026-03-0${day}T00:00:00.123456+00:00` })) };
   const write = { key: "micro", type: "tagged", value };

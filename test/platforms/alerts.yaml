@@ -6,6 +6,7 @@ tests:
     input_series:
       - { series: 'up{job="pods", instance="n1"}', values: 1x10 0x200 }
       - { series: 'quorate_ready{job="pods", instance="n1"}', values: 1x10 stale }
+      - { series: 'quorate_ensembles_leading{job="pods", instance="n2"}', values: 1x210 }
       - { series: 'up{job="pods", instance="another service"}', values: 0x210 }
     promql_expr_test:
       - expr: &firing count by (alertname) (ALERTS{alertstate="firing"})
@@ -116,3 +117,15 @@ tests:
       - expr: *firing
         eval_time: 7m
         exp_samples: [{ labels: '{alertname="QuorateDiskDamage"}', value: 1 }]
+  - name: all nodes are down
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", instance="n1"}', values: 1x10 0x10 }
+      - { series: 'quorate_ready{job="pods", instance="n1"}', values: 1x10 stale }
+      - { series: 'quorate_ensembles_leading{job="pods", instance="n1"}', values: 2x10 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: *firing
+        eval_time: 13m
+        exp_samples: [{ labels: '{alertname="QuorateNoLeader"}', value: 1 }]

@@ -49,7 +49,7 @@ try {
   if (complaints.length > 0)
     throw new Error(`mend these, or correct test/releases/previous/differences.mjs:\n${complaints.join("\n")}`);
   const passed = results.filter(({ state }) => state === "passed").length;
-  console.log(`${passed} tests of ${values.release} pass, and ${results.length - passed} differ as listed`);
+  console.log(`${passed} tests of ${String(values.release)} pass, and ${results.length - passed} differ as listed`);
 } catch (error) {
   console.error(`the tests of the previous release have failed: ${error.message}`);
   process.exitCode = 1;
