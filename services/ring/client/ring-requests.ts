@@ -42,7 +42,8 @@ const usualReplicas = 3;
 export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs">;
 
 /** A response with all its parts merged, or null if none arrived before the caller's timeout. */
-export type RingResult = Omit<RingResponse, "type" | "id" | "part" | "parts"> | null;
+export type RingResult =
+  (Omit<RingResponse, "type" | "id" | "part" | "parts"> & Pick<PendingRingCall, "hasUnansweredAttempt">) | null;
 
 export interface RingRequestPorts {
   readonly bus: Bus;
@@ -70,6 +71,8 @@ interface PendingRingCall {
   /** All nodes that the request was sent to. `sent` describes the latest attempt. */
   readonly sentTo: Set<NodeName>;
   sent: SentRingRequest | undefined;
+  /** Whether a silent node was given up. It may have executed the request, whatever the next node answers. */
+  hasUnansweredAttempt: boolean;
   /** The bytes that this call counts against the limit of bytes in flight. */
   chargedBytes: number;
   /** The parts of a multi-part response that have arrived, by part number. */
@@ -113,6 +116,7 @@ export class RingRequests {
       sentTo: new Set(),
       silenceTimer: undefined,
       sent: undefined,
+      hasUnansweredAttempt: false,
       parts: undefined,
       chargedBytes: 0,
     };
@@ -201,6 +205,7 @@ export class RingRequests {
         return;
       }
       this.#nodes.delete(sent.node);
+      call.hasUnansweredAttempt = true;
       this.#enqueue(id);
     });
   }
@@ -218,12 +223,13 @@ export class RingRequests {
 
   #complete(id: number, response: RingResponse, replies: readonly RingReply[]): void {
     const { end, partitions, missing, message, noSpace } = response;
-    if (this.#pending.get(id)?.command.op === "get")
+    const { command, hasUnansweredAttempt = false } = this.#pending.get(id) ?? {};
+    if (command?.op === "get")
       this.#readBytes = nextReadBytes(
         this.#readBytes,
         Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0))),
       );
-    this.#pending.resolve(id, { end, partitions, missing, message, replies, noSpace });
+    this.#pending.resolve(id, { end, partitions, missing, message, replies, noSpace, hasUnansweredAttempt });
   }
 
   #setDeadline(id: number, call: PendingRingCall): void {

@@ -196,6 +196,9 @@ async function request(
       if (stamp !== null) stamps.saw(target, stamp);
       return result;
     }
+    // Every node refuses a bad argument, so the silent one has not applied such a write either.
+    const isValidWrite = isWrite && result?.end !== "INVALID_ARGUMENT" && result?.end !== "N_VAL_VIOLATION";
+    mayBeApplied ||= isValidWrite && result?.hasUnansweredAttempt === true;
     const isTakenBack = stamp !== null && hasRefusal(result, "clock") && stamps.refused(target, stamp);
     const hasBetterStamp = isTakenBack || hasRefusal(result, "stale");
     if (!hasBetterStamp || result?.end !== "outOfReach" || attempt === maxAttempts || clock.now() >= deadlineMs()) {
