@@ -39,6 +39,7 @@ export interface SeedRun {
   readonly nodes: number;
   readonly traceHash: string;
   readonly violations: readonly Violation[];
+  readonly expectedFailures: SimulationResult["expectedFailures"];
   readonly stats: SimulationStats;
 }
 
@@ -80,7 +81,7 @@ function pickBySeed(seed: Seed, list: readonly number[]): number | undefined {
 
 /**
  * Returns the options for a seed. The same seed and flags always give the same options.
- * @param mayDraw whether the seed may draw its workloads. A given schedule or given settings are made for those of the core.
+ * @param mayDraw whether the seed may draw its workloads and its world. A given schedule or given settings are made for those of the core.
  */
 export function optionsOf(seed: Seed, flags: SeedFlags, mayDraw = true): SimulateOptions {
   const { members, sharers, fixed, nemesis, store } = flags;
@@ -110,13 +111,14 @@ export function optionsOf(seed: Seed, flags: SeedFlags, mayDraw = true): Simulat
     ...(nemesis === undefined ? {} : { nemesis }),
     ...(profile === undefined ? {} : { theme: profile }),
     ...(fsyncMs === undefined ? {} : { fsyncMs }),
+    ...(mayDraw && nemesis === undefined && { drawsWorld: true }),
     ...(isRecoded ? { recode } : {}),
   };
 }
 
 export function toRun(seed: Seed, flags: SeedFlags, result: SimulationResult): SeedRun {
-  const { traceHash, violations, stats } = result;
-  return { seed, nodes: nodesOf(seed, flags), traceHash, violations, stats };
+  const { traceHash, violations, expectedFailures, stats } = result;
+  return { seed, nodes: nodesOf(seed, flags), traceHash, violations, expectedFailures, stats };
 }
 
 export async function runSeed(seed: Seed, flags: SeedFlags): Promise<SeedRun> {

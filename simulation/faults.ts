@@ -51,6 +51,11 @@ export const faultKinds = [
   ...lossKinds,
   ...operatorKinds,
 ] as const;
+/**
+ * Further faults of the nemesis, which world-plan.ts adds. They are not in `faultKinds`, so that a program which passes
+ * that list as `nemesis` keeps its faults.
+ */
+export const worldKinds = ["hungDisk", "slowLink", "blip", "crashRemoving"] as const;
 /** The faults of an application's processes and code. */
 export const applicationKinds = [
   "callerDies",
@@ -76,16 +81,34 @@ export const procedures = {
   handoff: ["ringJoin", "ringRemove", "ringRemoveDead", "ringOutage", "ringCut", "lostDisk", "lostRing", "blackout"],
   wipes: ["wipe"],
   expiry: ["leaderStepsDown", "leaderStops", "leaderCrashes", "leaderIsCut", "leaderSleeps", "allCrash", "allStop"],
-  placement: ["grow", "flap", "outage", "rootLeaderOutage", "outageInMove", "death", "diskFills"],
+  placement: [
+    "grow",
+    "flap",
+    "outage",
+    "rootLeaderOutage",
+    "outageInMove",
+    "death",
+    "diskFills",
+    "tightRepair",
+    "leaveInOutage",
+  ],
+  load: ["surge", "crowd", "hotKey", "fullLink", "shortOutage", "longHang", "laggard"],
   operator: ["join", "decommission", "backup", "restore", "recover", "lostShard"],
 } as const;
 export const procedureKinds: readonly FaultKind[] = Object.values(procedures).flat();
 export type FaultKind =
   | (typeof faultKinds)[number]
+  | (typeof worldKinds)[number]
   | (typeof applicationKinds)[number]
   | (typeof procedures)[keyof typeof procedures][number]
   | "handovers";
-export const allFaultKinds: readonly FaultKind[] = [...faultKinds, ...applicationKinds, "handovers", ...procedureKinds];
+export const allFaultKinds: readonly FaultKind[] = [
+  ...faultKinds,
+  ...worldKinds,
+  ...applicationKinds,
+  "handovers",
+  ...procedureKinds,
+];
 /** The faults under which every acknowledged write must survive. */
 export const losslessKinds = allFaultKinds.filter((kind) => !["restore", "recover", "lostShard"].includes(kind));
 
@@ -172,7 +195,11 @@ export interface ScenarioDraw {
 }
 
 export function isCoreKind(kind: FaultKind): boolean {
-  return (faultKinds as readonly FaultKind[]).includes(kind);
+  return (faultKinds as readonly FaultKind[]).includes(kind) || isWorldKind(kind);
+}
+
+export function isWorldKind(kind: FaultKind): boolean {
+  return (worldKinds as readonly FaultKind[]).includes(kind);
 }
 
 export function isLoss(kind: FaultKind): boolean {
@@ -289,6 +316,10 @@ function lastingMs(kind: FaultKind, random: SeededRandom): number {
     case "emptyDisk":
     case "settings":
       return random.between(10, 1000);
+    case "blip":
+      return random.between(5, 250);
+    case "hungDisk":
+    case "crashRemoving":
     case "oldCopy":
       return random.between(50, 6000);
     default:
@@ -305,6 +336,8 @@ function amountOf(kind: FaultKind, clockDrift: number, random: SeededRandom): nu
       return random.between(-5000, 5000);
     case "slowDisk":
       return random.between(2, 400);
+    case "slowLink":
+      return random.pick([0.02, 0.1, 1]);
     case "failingDisk":
       return random.pick([0.02, 0.2, 1]);
     case "rot":

@@ -162,6 +162,8 @@ export class Nemesis {
       const { disk } = this.#cluster.host(name);
       disk.conditions = calmDisk;
       disk.onceWriting(() => {});
+      disk.whenRemoving = undefined;
+      disk.endHang();
       this.#cluster.endTwin(name);
       this.#cluster.setRate(name, 1);
       this.#cluster.resume(name);
@@ -234,6 +236,7 @@ export class Nemesis {
     if (frames !== undefined && (kind === "lose" || kind === "hold" || kind === "again"))
       this.#rules.set(fault, network.rules.add({ pick: frames, act: kind }));
     if (fault.settings !== undefined) for (const name of nodes) this.#configure(name, fault.settings);
+    if (kind === "slowLink") for (const name of nodes) this.#cluster.setBandwidth(name, amount, hit.forMs);
     if (this.#operate(kind, nodes)) return;
     for (const name of nodes) {
       if (!spared.includes(name)) this.#inflict(kind, name, amount);
@@ -271,6 +274,11 @@ export class Nemesis {
         return this.#hold(`down ${name}`, () => cluster.crash(name, amount));
       case "crashWriting":
         return disk.onceWriting(() => cluster.crash(name, amount));
+      case "crashRemoving":
+        disk.whenRemoving = () => cluster.crash(name);
+        return undefined;
+      case "hungDisk":
+        return this.#hold(`hung ${name}`, () => disk.hang());
       case "depose":
         return this.#restartOthers(name);
       case "restart":
@@ -299,6 +307,7 @@ export class Nemesis {
       case "standstill":
         return this.#hold(`paused ${name}`, () => cluster.pause(name, kind));
       case "disconnect":
+      case "blip":
         return this.#hold(`offline ${name}`, () => cluster.setConnected(name, false));
       case "clockRate":
         return cluster.setRate(name, amount);
@@ -410,7 +419,13 @@ export class Nemesis {
       case "suspend":
       case "standstill":
         return this.#release(`paused ${name}`, () => cluster.resume(name));
+      case "crashRemoving":
+        disk.whenRemoving = undefined;
+        return this.#startUnlessHeld(name);
+      case "hungDisk":
+        return this.#release(`hung ${name}`, () => disk.endHang());
       case "disconnect":
+      case "blip":
         return this.#release(`offline ${name}`, () => cluster.setConnected(name, true));
       case "clockRate":
         return cluster.setRate(name, 1);

@@ -7,6 +7,7 @@ import { anyUser, type NodeName } from "#machines/protocol/identifiers";
 import type { Message } from "#machines/protocol/messages";
 import type { Batch, Bus, BusEvents, BusStatus, Channel, Inbox, Subscription } from "#machines/protocol/ports";
 import type { ProcessClock, VirtualTime } from "./clock.ts";
+import { Connection, type ConnectionLimits, unlimited } from "./connection.ts";
 import { FrameRules } from "./frame-rules.ts";
 import type { SeededRandom } from "./random.ts";
 
@@ -92,6 +93,8 @@ export class Network {
     falseOffline: 0,
   };
   conditions: LinkConditions = calmNetwork;
+  /** The limits of each node's connection, and under `clients` those of every other one. By default there are none. */
+  limits: Readonly<Record<string, ConnectionLimits>> | undefined;
   /** The rules for selected kinds of frames, which apply in addition to the conditions. */
   readonly rules = new FrameRules();
   /** The subscribers, by kind of channel and then by its node or client. */
@@ -120,6 +123,7 @@ export class Network {
     for (const links of this.#links.values()) for (const link of links.values()) link.isCut = false;
     this.rules.clear();
     this.conditions = calmNetwork;
+    this.limits = undefined;
   }
 
   healLink(from: NodeName, to: NodeName): void {
@@ -139,6 +143,13 @@ export class Network {
     if (freeze) deepFreeze(batch);
     this.counts.published += 1;
     observer.published(from.sender, channel, batch);
+    const { connection } = from;
+    if (connection === undefined) this.#forward(from, channel, batch);
+    else connection.send(batch, () => from.isSending && this.#forward(from, channel, batch));
+  }
+
+  /** Passes on a frame that has reached the server. */
+  #forward(from: SimulatedBus, channel: Channel, batch: Batch): void {
     const { rules } = this;
     if (!rules.isEmpty && rules.take(from.sender, channel, batch, () => this.#arriveLate(from, channel, batch))) return;
     const { random } = this.#link(from.sender, noReceiver);
@@ -224,7 +235,7 @@ export class Network {
 
   #deliver(from: SimulatedBus, to: Subscriber, batch: Batch, atUs: number): void {
     const { time, observer, recode } = this.options;
-    time.at(atUs, () => {
+    const arrive = (): void => {
       if (!to.bus.isConnected) return;
       to.bus.clock.enter(() => {
         if (!to.bus.isConnected) return;
@@ -232,7 +243,9 @@ export class Network {
         observer.delivered(from.sender, to.bus.sender, batch);
         to.onBatch(recode === undefined ? batch : recode(batch));
       });
-    });
+    };
+    const { connection } = to.bus;
+    time.at(atUs, connection === undefined ? arrive : () => connection.receive(batch, arrive));
   }
 
   #undelivered(from: SimulatedBus, channel: Channel, batch: Batch): void {
@@ -287,6 +300,7 @@ export class SimulatedBus implements Bus {
   readonly #statuses: BusStatus[] = [];
   #connected = true;
   #closed = false;
+  #connection: Connection | undefined;
 
   constructor(network: Network, sender: string, boot: string, clock: ProcessClock, user: string) {
     this.#network = network;
@@ -299,6 +313,25 @@ export class SimulatedBus implements Bus {
 
   get isConnected(): boolean {
     return this.#connected && !this.#closed;
+  }
+
+  /** Whether queued frames still reach the server. Those of a process that has closed its connection do. */
+  get isSending(): boolean {
+    return this.#connected && (this.#closed || this.clock.isAlive);
+  }
+
+  /** The queues of the connection. A process that has never had a limit has none. */
+  get connection(): Connection | undefined {
+    const { limits: all, options } = this.#network;
+    const limits = all?.[this.sender] ?? all?.["clients"];
+    if (this.#connection !== undefined) this.#connection.limits = limits ?? unlimited;
+    else if (limits !== undefined) this.#connection = new Connection(options.time, limits);
+    return this.#connection;
+  }
+
+  setBandwidth(mbit: number, forMs: number): void {
+    this.#connection ??= new Connection(this.#network.options.time, unlimited);
+    this.#connection.setBandwidth(mbit, forMs);
   }
 
   subscribe(channel: Channel, onBatch: (batch: Batch) => void): Inbox {
@@ -340,7 +373,10 @@ export class SimulatedBus implements Bus {
   }
 
   flush(): Promise<void> {
-    return Promise.resolve();
+    const { connection, clock } = this;
+    if (connection === undefined) return Promise.resolve();
+    const { time } = this.#network.options;
+    return new Promise((resolve) => connection.flush(() => clock.enter(() => resolve(time.settled()))));
   }
 
   close(): Promise<void> {

@@ -3,6 +3,7 @@
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
+import type { ConnectionLimits } from "./connection.ts";
 import { calmDisk, type DiskConditions } from "./disk.ts";
 import {
   olderStates,
@@ -73,6 +74,12 @@ export interface Setup {
   readonly nodeSettings: Readonly<Record<NodeName, Partial<Settings>>>;
   /** The network's conditions while no fault changes them. */
   readonly network: LinkConditions;
+  /** The limits of each node's connection until the faults end, and under `clients` those of every other one. */
+  readonly connections?: Readonly<Record<string, ConnectionLimits>>;
+  /** Whether a monitor writes keys that nobody reads, and compares health with the members' disks. */
+  readonly checksReplicas?: boolean;
+  /** Whether the workload `locks` sets access rules, and has a user with few rights. */
+  readonly hasAccessRules?: boolean;
   readonly disk: DiskConditions;
   /**
    * Whether each start of a node draws how often its store takes checkpoints, and which values count as large. By
@@ -118,6 +125,8 @@ export interface RunPlanOptions {
   readonly theme?: Profile;
   /** The kinds of faults that may occur. The default is those of the profile. */
   readonly nemesis?: readonly FaultKind[];
+  /** Whether the seed also draws the connections, faults and checks of world-plan.ts. */
+  readonly drawsWorld?: boolean;
   /** The mean time between two faults. */
   readonly faultEveryMs?: number;
   readonly settings?: Partial<Settings>;

@@ -9,6 +9,9 @@ import { loadTransactions } from "#services/features/transactions/client/calls";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import { watchService } from "./availability.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
+import type { ExpectedFailure } from "./checkers/known-faults.ts";
+import { watchQueues } from "./checkers/queues.ts";
+import { ReplicaChecker } from "./checkers/replicas.ts";
 import type { Violation } from "./checkers/verdict.ts";
 import { Cluster, ensembleName, spareEnsemble, type LogLine } from "./cluster.ts";
 import { type Fault, type FaultKind, isCoreKind, procedureKinds, warmUpMs } from "./faults.ts";
@@ -63,6 +66,8 @@ export interface SimulationStats {
   readonly bank: Readonly<Record<string, number>>;
   /** The number of keys whose history was too complex for a checker to decide. The keys of the bank count as one. */
   readonly undecidedKeys: number;
+  /** The number of waits of procedures that ended only after a minute, when the network was made calm for them. */
+  readonly calmedWaits: number;
   /** The longest time that an ensemble with a quorum had no leader that served. */
   readonly longestOutageMs: number;
   /** The time from the healing until a get and a put succeeded on every key, or null if they did not in time. */
@@ -72,6 +77,8 @@ export interface SimulationStats {
 export interface SimulationResult {
   readonly seed: string | number;
   readonly violations: readonly Violation[];
+  /** The broken rules that a known fault of the product explains (docs/internals/RELIABILITY.md). */
+  readonly expectedFailures: readonly ExpectedFailure[];
   readonly traceHash: string;
   readonly stats: SimulationStats;
   readonly schedule: Schedule;
@@ -101,6 +108,9 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   if (options.fixed === true) for (const name of cluster.nodeNames) cluster.start(name);
   else await form(stage, all);
   nemesis.begin();
+  cluster.network.limits = setup.connections;
+  watchQueues(stage);
+  const replicas = setup.checksReplicas === true ? new ReplicaChecker(stage) : undefined;
   for (const [name, ms] of Object.entries(setup.fsyncMs ?? {})) cluster.host(name).disk.fsyncUs = ms * 1000;
   for (const workload of all) workload.begin();
   scheduleFaults(stage, workloads);
@@ -112,10 +122,13 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   if (!isOver()) nemesis.healAll();
   stage.isHealed = true;
   for (const workload of all) if (!isOver()) await workload.finish();
+  if (!isOver()) await replicas?.finish();
+  await Promise.all(cluster.nodeNames.map((name) => cluster.host(name).checker.examined));
   const undecidedKeys = [...all].reverse().reduce((sum, workload) => sum + (workload.judge?.() ?? 0), 0);
   return {
     seed: options.seed,
     violations: cluster.violations,
+    expectedFailures: stage.expectedFailures,
     traceHash: cluster.hash.digest,
     stats: {
       ...statsOf(stage, workloads),
@@ -222,6 +235,7 @@ function statsOf(
     simulatedMs: cluster.time.nowUs / 1000,
     zeroMs: cluster.time.nowUs / 1000 - cluster.nowMs,
     events: cluster.time.executed,
+    calmedWaits: cluster.calmedWaits,
     epochs: cluster.ledger.epochsLed,
     network: cluster.network.counts,
     workload: keys.counts,

@@ -5,6 +5,7 @@
 import { sameBallot } from "#machines/protocol/consensus/ballot";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { OpenReport, ReadResult, StorageWatcher, WriteBatch } from "#machines/protocol/ports";
+import { isPlaceholder } from "#services/consensus/placeholder";
 import type { AttachedDisk } from "#services/storage/disk/memory-disk";
 import { DiskSpace, type VolumeSize } from "#services/storage/space/disk-space";
 import { spaceTickMs } from "#services/storage/space/space-keeper";
@@ -38,7 +39,17 @@ export function spaceOf(disk: SimulatedDisk, totalBytes: number, clock: ProcessC
   return space;
 }
 
+function nameOf(write: WriteBatch["objects" | "removed"][number]): string {
+  return `${write.ensemble}/${"key" in write ? write.key : write.object.key}`;
+}
+
 export class SimulatedStorage extends Store {
+  /** The objects that the store has acknowledged since it was opened, and is not replacing, by `ENSEMBLE/KEY`. */
+  readonly acknowledged = new Map<string, WriteBatch["objects"][number]>();
+  /** The number of the disk's syncs that had failed when the store was opened. */
+  #earlierFailures = 0;
+  /** The newest write of each key, durable or not. */
+  readonly #newest = new Map<string, unknown>();
   readonly #disk: SimulatedDisk;
   readonly #attached: AttachedDisk;
   readonly #process: NonNullable<SimulatedDisk["process"]>;
@@ -52,7 +63,12 @@ export class SimulatedStorage extends Store {
       return { db: { ...db, pause: () => disk.pause() } };
     };
     const cold = readMs > 0 ? coldDisk(attached.files, clock, () => readMs) : { files: attached.files, clock };
-    super({ ...attached, openDatabase, files: cold.files }, { ...options, clock: cold.clock });
+    const remove = (path: string): Promise<void> => {
+      const removal = cold.files.remove(path);
+      disk.removed(path);
+      return removal;
+    };
+    super({ ...attached, openDatabase, files: { ...cold.files, remove } }, { ...options, clock: cold.clock });
     [this.#disk, this.#attached, this.#onEvent] = [disk, attached, options.onEvent];
     this.#process = { clock, isPrompt: options.tuning?.checkpointBytes === 0, isServing: false };
     if (options.space !== undefined) this.#keep(options.space);
@@ -73,6 +89,11 @@ export class SimulatedStorage extends Store {
     tick();
   }
 
+  /** Whether a sync has failed, after which the store promises nothing until it is opened again. */
+  get hasFailed(): boolean {
+    return this.#disk.counts.failed > this.#earlierFailures;
+  }
+
   override async open(watcher?: StorageWatcher): Promise<OpenReport> {
     const disk = this.#disk;
     if (this.#process.clock.isAlive) disk.process = this.#process;
@@ -82,6 +103,8 @@ export class SimulatedStorage extends Store {
     disk.plantedRecords = undefined;
     if (records !== undefined) await super.persist({ records, objects: [], removed: [] });
     this.#process.isServing = true;
+    this.#earlierFailures = disk.counts.failed;
+    this.acknowledged.clear();
     disk.reload();
     for (const { ensemble, object } of disk.unsure.splice(0).flatMap(({ objects }) => objects)) {
       const found = this.leaf(ensemble, object.key);
@@ -101,7 +124,17 @@ export class SimulatedStorage extends Store {
   override async persist(batch: WriteBatch): Promise<void> {
     const { unsure, counts, options } = this.#disk;
     unsure.push(batch);
+    for (const write of [...batch.removed, ...batch.objects]) {
+      const name = nameOf(write);
+      this.acknowledged.delete(name);
+      this.#newest.set(name, write);
+      if ("object" in write && isPlaceholder(write.object)) this.#disk.placeholders += 1;
+    }
     await super.persist(batch);
+    for (const write of batch.objects) {
+      const name = nameOf(write);
+      if (this.#newest.get(name) === write) this.acknowledged.set(name, write);
+    }
     unsure.splice(unsure.indexOf(batch), 1);
     counts.commits += 1;
     for (const { ensemble, object } of batch.objects) options.observer.object(options.node, ensemble, object);

@@ -1,21 +1,22 @@
 /** Draws the workloads of a seed, and adds their needs and their faults to the plan of the consensus core. */
 import { QuorateError } from "#common/errors";
-import { defaultSettings } from "#machines/protocol/settings";
 import { calmDisk } from "./disk.ts";
-import { type Fault, type FaultKind, isCoreKind, isLoss, planFaults, warmUpMs } from "./faults.ts";
+import { type Fault, type FaultKind, isCoreKind, isLoss, isWorldKind } from "./faults.ts";
 import { calmNetwork } from "./network.ts";
-import { planOperator } from "./operator-plan.ts";
 import { planOf, type RunPlanOptions, type Schedule, type Setup, simulationSettings, type StoreKind } from "./plan.ts";
 import { type SeededRandom, streamOf } from "./random.ts";
 import { canMeet, catalogue, faultsOf, shapesCluster } from "./workloads/catalogue.ts";
-import { nodeNamesOf } from "./workloads/draws.ts";
+import { nodeNamesOf, planSingle } from "./workloads/draws.ts";
 import { ensembleOf } from "./workloads/keys/operations.ts";
 import { type WorkloadName, workloadNames } from "./workloads/names.ts";
 import type { DrawnFault } from "./workloads/workload.ts";
+import { withWorld } from "./world-plan.ts";
 import { ensembleName } from "./cluster.ts";
 
 /** The share of seeds that attack the consensus core alone, with its themes and with nodes of two versions. */
 const coreShare = 0.25;
+/** Of the seeds that draw none of the `shapers`, this share runs the workload `load`. */
+const loadShare = 0.25;
 const applications: readonly WorkloadName[] = ["sharers", "bank", "locks", "actors", "gateway"];
 /** The workloads that shape the cluster, with their relative frequencies. */
 const shapers: readonly (readonly [readonly WorkloadName[], number])[] = [
@@ -36,6 +37,8 @@ export function drawWorkloads(seed: string | number, nodes: number, store?: Stor
   const random = streamOf(seed, "workloads");
   if (random.chance(coreShare)) return undefined;
   const shaping = random.pick(shapers.flatMap(([names, weight]) => Array.from({ length: weight }, () => names)));
+  const mayLoad = shaping.length === 0 && nodes >= minShapedNodes && (store ?? "pinned") === "pinned";
+  if (mayLoad && streamOf(seed, "load").chance(loadShare)) return ["keys", "load"];
   // Without this, most seeds with an operator would have a workload that forbids restores and recoveries.
   const mayLose = shaping.includes("operator") && random.chance(0.6);
   const eligible = applications.filter((name) => !mayLose || catalogue[name].tolerates.includes("restore"));
@@ -67,6 +70,7 @@ export function checkWorkloads({ workloads, nemesis = [], nodes = 5, fixed, stor
     if (workloads?.includes(name) === false && (rest[option] ?? 0) > 0)
       refuse(`${option} are clients of the workload ${name}: add it`);
   if (store !== undefined && store !== "pinned" && fixed === true) refuse("fixed members need the store pinned");
+  if (store !== undefined && store !== "pinned" && names.includes("load")) refuse("load needs the store pinned");
   if (store === "pinned" && names.some(needsPlacement))
     refuse("placement and operator need a placed store or a keyspace");
   const allowed = faultsOf(names).filter((kind) => fitsStore(kind, store ?? "pinned"));
@@ -85,6 +89,11 @@ function fitsStore(kind: FaultKind, store: StoreKind): boolean {
 }
 
 export function planRun(options: RunPlanOptions): Required<Schedule> {
+  const plan = planWorkloads(options);
+  return options.drawsWorld === true && options.schedule === undefined ? withWorld(plan, options) : plan;
+}
+
+function planWorkloads(options: RunPlanOptions): Required<Schedule> {
   const { seed, nemesis, schedule } = options;
   // The order in which the workloads are named does not change the run.
   const workloads = options.workloads && workloadNames.filter((name) => options.workloads?.includes(name));
@@ -103,7 +112,7 @@ export function planRun(options: RunPlanOptions): Required<Schedule> {
   });
   const setup = setupOf(options, workloads, core.setup, random);
   const allowed = faultsOf(workloads).filter(
-    (kind) => fitsStore(kind, setup.store ?? "pinned") && nemesis?.includes(kind) !== false,
+    (kind) => fitsStore(kind, setup.store ?? "pinned") && (nemesis?.includes(kind) ?? !isWorldKind(kind)),
   );
   const brought = workloads.flatMap((name) => catalogue[name].brings);
   const general = allowed.filter((kind) => !brought.includes(kind));
@@ -138,7 +147,10 @@ function setupOf(
   core: Setup,
   random: SeededRandom,
 ): Setup {
-  const isPinned = options.fixed === true || options.nemesis?.some((kind) => !fitsStore(kind, "placed")) === true;
+  const isPinned =
+    options.fixed === true ||
+    workloads.includes("load") ||
+    options.nemesis?.some((kind) => !fitsStore(kind, "placed")) === true;
   const stores: StoreKind[] = workloads.some(needsPlacement) ? [] : ["pinned", "pinned", "pinned"];
   const drawnStore = random.pick<StoreKind>([...stores, "placed", "keyspace", "keyspace"]);
   const store = options.store ?? (isPinned ? "pinned" : drawnStore);
@@ -172,20 +184,4 @@ function setupOf(
 function onOneDisk(faults: readonly Fault[], others: readonly Fault[]): Fault[] {
   const [first] = [...others, ...faults].filter(({ kind }) => isLoss(kind)).sort((a, b) => a.atMs - b.atMs);
   return faults.map((fault) => (first && isLoss(fault.kind) ? { ...fault, nodes: first.nodes } : fault));
-}
-
-/** Plans one fault of a kind, so that workloads also meet the kinds that few themes have. */
-function planSingle(seed: string, kind: FaultKind, setup: Setup): Fault[] {
-  const { nodes, endMs, nodeSettings, settings } = setup;
-  const options = {
-    seed,
-    kinds: [kind],
-    nodes: nodeNamesOf(nodes),
-    fromMs: warmUpMs,
-    untilMs: endMs,
-    meanPauseMs: (endMs - warmUpMs) / 2,
-    clockDrift: settings.clockDrift ?? defaultSettings.clockDrift,
-    machines: Object.keys(nodeSettings),
-  };
-  return [...planFaults(options), ...planOperator(options)].slice(0, 1);
 }

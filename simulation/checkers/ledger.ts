@@ -60,6 +60,13 @@ interface ViewLedger {
   readonly inForce: InForce[];
 }
 
+export interface AcknowledgedWrite {
+  readonly ensemble: EnsembleId;
+  readonly key: string;
+  readonly ballot: Ballot;
+  readonly atMs: number;
+}
+
 export class Ledger {
   readonly #options: LedgerOptions;
   /** The peer that acts as leader, by `ensemble/epoch`. */
@@ -75,6 +82,8 @@ export class Ledger {
   readonly #ids = new Map<EnsembleName, Map<EnsembleId, number>>();
   /** The number of times that a new view was committed as the only one. */
   viewsSettled = 0;
+  /** Called for each write that `acknowledged` is told of. */
+  onAcknowledged: (write: AcknowledgedWrite) => void = () => undefined;
 
   constructor(options: LedgerOptions) {
     this.#options = options;
@@ -170,6 +179,14 @@ export class Ledger {
     return new Map(Array.from(newest, ([name, { version }]) => [name, version]));
   }
 
+  /** Whether the node's disk has neither this write nor a later one. A key that was deleted since may have been reaped. */
+  lacks(node: NodeName, { ensemble, key, ballot }: AcknowledgedWrite): boolean {
+    const { newestOnDisk, byBallot } = this.#key(ensemble, key);
+    const held = newestOnDisk.get(node);
+    if (held !== undefined && compareBallots(held.ballot, ballot) >= 0) return false;
+    return ![...byBallot.values()].some((later) => later.value === null && compareBallots(later.ballot, ballot) > 0);
+  }
+
   /** Returns the bytes of the values of an ensemble on a node's disk. */
   bytesAt(node: NodeName, ensemble: EnsembleName): number {
     let bytes = 0;
@@ -249,6 +266,8 @@ export class Ledger {
     const ensemble = ids.findLast((id) => this.#key(id, keyName).firstBallot.has(version)) ?? name;
     const key = this.#key(ensemble, keyName);
     const first = key.firstBallot.get(version);
+    if (first !== undefined)
+      this.onAcknowledged({ ensemble, key: keyName, ballot: first.ballot, atMs: this.#options.nowMs() });
     const holders = [...key.newest].flatMap(([node, newest]) =>
       first !== undefined && compareBallots(newest.ballot, first.ballot) >= 0 ? [node] : [],
     );
@@ -398,5 +417,5 @@ function isQuorum(holders: readonly PeerId[], views: Views): boolean {
 function sameBytes(a: Uint8Array | null, b: Uint8Array | null): boolean {
   if (a === b) return true;
   if (a === null || b === null || a.length !== b.length) return false;
-  return a.every((byte, index) => byte === b[index]);
+  return Buffer.compare(a, b) === 0;
 }

@@ -1,10 +1,11 @@
 /** All workloads, and which of them and of their faults can meet in one run. */
-import { applicationKinds, type FaultKind, faultKinds } from "../faults.ts";
+import { applicationKinds, type FaultKind, faultKinds, worldKinds } from "../faults.ts";
 import { actors } from "./actors/actors.ts";
 import { bank } from "./bank/bank.ts";
 import { expiry } from "./expiry/expiry.ts";
 import { gateway } from "./gateway/gateway.ts";
 import { keys } from "./keys/keys.ts";
+import { load } from "./load/load.ts";
 import { locks } from "./locks/locks.ts";
 import { operator } from "./operator/operator.ts";
 import { placement } from "./placement/placement.ts";
@@ -28,6 +29,7 @@ export const catalogue: Readonly<Record<WorkloadName, WorkloadKind>> = {
   expiry,
   placement,
   operator,
+  load,
 };
 
 export function shapesCluster(name: WorkloadName): boolean {
@@ -45,6 +47,8 @@ export function tolerates(name: WorkloadName, kind: FaultKind): boolean {
 
 /** Two workloads can run together unless one of them would forbid all faults of the other. */
 export function canMeet(one: WorkloadName, other: WorkloadName): boolean {
+  const pair = [one, other];
+  if (pair.some((name) => catalogue[name].runsAlone === true)) return one === other || pair.includes("keys");
   const admits = (host: WorkloadName, { brings }: WorkloadKind): boolean =>
     brings.length === 0 || brings.some((kind) => tolerates(host, kind));
   return admits(one, catalogue[other]) && admits(other, catalogue[one]);
@@ -52,7 +56,11 @@ export function canMeet(one: WorkloadName, other: WorkloadName): boolean {
 
 /** Returns the faults that a run of exactly these workloads can have. */
 export function faultsOf(names: readonly WorkloadName[]): FaultKind[] {
-  const offered = new Set<FaultKind>([...faultKinds, ...names.flatMap((name) => catalogue[name].brings)]);
+  const offered = new Set<FaultKind>([
+    ...faultKinds,
+    ...worldKinds,
+    ...names.flatMap((name) => catalogue[name].brings),
+  ]);
   return [...offered].filter((kind) => names.every((name) => tolerates(name, kind)));
 }
 

@@ -1,7 +1,10 @@
 /** The draws that the plans of several workloads share. */
 import type { NodeName } from "#machines/protocol/identifiers";
-import { type FaultKind, warmUpMs } from "../faults.ts";
+import { defaultSettings } from "#machines/protocol/settings";
+import type { ConnectionLimits } from "../connection.ts";
+import { type Fault, type FaultKind, planFaults, warmUpMs } from "../faults.ts";
 import { calmNetwork, type LinkConditions } from "../network.ts";
+import { planOperator } from "../operator-plan.ts";
 import type { Setup } from "../plan.ts";
 import type { SeededRandom } from "../random.ts";
 import type { DrawnFault } from "./workload.ts";
@@ -43,4 +46,37 @@ export function drawWeather(random: SeededRandom, maxLateMs: number): LinkCondit
     ordered: random.chance(0.3),
     falseOffline: some(0.05),
   };
+}
+
+/** Plans one fault of a kind, so that workloads also meet the kinds that few themes have. */
+export function planSingle(seed: string, kind: FaultKind, setup: Setup): Fault[] {
+  const { nodes, endMs, nodeSettings, settings } = setup;
+  const options = {
+    seed,
+    kinds: [kind],
+    nodes: nodeNamesOf(nodes),
+    fromMs: warmUpMs,
+    untilMs: endMs,
+    meanPauseMs: (endMs - warmUpMs) / 2,
+    clockDrift: settings.clockDrift ?? defaultSettings.clockDrift,
+    machines: Object.keys(nodeSettings),
+  };
+  return [...planFaults(options), ...planOperator(options)].slice(0, 1);
+}
+
+export const maxRoundTripMs = 200;
+
+/** Draws a connection for each node and for the clients. A round trip between two nodes takes at most `roundTripMs`. */
+export function drawConnections(
+  random: SeededRandom,
+  nodes: number,
+  roundTripMs: number,
+  bandwidths: readonly number[],
+): Record<string, ConnectionLimits> {
+  const draw = (shares: readonly number[]): ConnectionLimits => ({
+    delayMs: (random.pick(shares) * roundTripMs) / 4,
+    mbit: random.pick(bandwidths),
+  });
+  const ofNodes = nodeNamesOf(nodes).map((name) => [name, draw([0.5, 1, 1])] as const);
+  return { ...Object.fromEntries(ofNodes), clients: draw([0, 0, 1]) };
 }

@@ -12,5 +12,6 @@ export const workloadNames = [
   "expiry",
   "placement",
   "operator",
+  "load",
 ] as const;
 export type WorkloadName = (typeof workloadNames)[number];

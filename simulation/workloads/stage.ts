@@ -1,6 +1,7 @@
 /** What the workloads of one run share: the cluster, the phase of the run, and the losses that an operator has caused. */
 import { QuorateError } from "#common/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
+import type { ExpectedFailure, KnownFault } from "../checkers/known-faults.ts";
 import type { Violation } from "../checkers/verdict.ts";
 import type { Cluster, SimulatedClient } from "../cluster.ts";
 import { type Fault, type FaultKind, isCoreKind } from "../faults.ts";
@@ -63,6 +64,8 @@ export class Stage {
   /** The groups of processes that the faults of applications can hit. */
   readonly fleets: { inflict(fault: Fault): void }[] = [];
   readonly lossListeners: LossListener[] = [];
+  /** The first failure that each checker has found of each known fault. */
+  readonly expectedFailures: ExpectedFailure[] = [];
   /** The node whose removal the operator is waiting for. */
   leaving: NodeName | undefined;
   /** The number of restores and recoveries that have begun. */
@@ -91,8 +94,12 @@ export class Stage {
     return streamOf(this.seed, name);
   }
 
-  found(judge: Violation["judge"], what: string): void {
-    this.cluster.violate({ judge, what, atMs: this.cluster.nowMs });
+  /** Reports a violation, or an expected failure if the known `fault` explains it. */
+  found(judge: Violation["judge"], what: string, fault?: KnownFault): void {
+    const violation = { judge, what, atMs: this.cluster.nowMs };
+    if (fault === undefined) this.cluster.violate(violation);
+    else if (!this.expectedFailures.some((one) => one.fault === fault && one.judge === judge))
+      this.expectedFailures.push({ ...violation, fault });
   }
 
   /** Runs a task in a client's process. An exception is a violation. */
@@ -139,8 +146,9 @@ export class Stage {
 
   /** Whether nothing has hindered the calls of a living client since `sinceMs`, so that bounds of time apply. */
   isCalmSince(sinceMs: number): boolean {
-    const { network, endMs, fsyncMs } = this.setup;
-    const isRough = network.loss + network.late + network.falseOffline > 0 && sinceMs < endMs;
+    const { network, endMs, fsyncMs, connections } = this.setup;
+    const isRough =
+      (network.loss + network.late + network.falseOffline > 0 || connections !== undefined) && sinceMs < endMs;
     const hinders = ({ kind, atMs, forMs, when }: Fault): boolean =>
       !harmlessKinds.has(kind) && atMs <= this.cluster.nowMs && atMs + forMs + (when?.withinMs ?? 0) > sinceMs;
     return (

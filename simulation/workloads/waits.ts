@@ -40,6 +40,7 @@ export class Waits {
       cluster.violate({ judge: this.#judge, what: text, atMs: cluster.nowMs });
       cluster.isStuck = true;
     }
+    if (weather !== undefined && !cluster.isStuck) cluster.calmedWaits += 1;
     if (weather !== undefined && network.conditions === calm) network.conditions = weather;
   }
 

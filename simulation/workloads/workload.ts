@@ -28,6 +28,8 @@ export interface WorkloadKind {
   readonly brings: readonly FaultKind[];
   /** The other faults of nodes under which its rules hold. Every workload tolerates the faults of applications. */
   readonly tolerates: readonly FaultKind[];
+  /** Whether the workload measures rates, which any other workload but `keys` would falsify. */
+  readonly runsAlone?: boolean;
   /** Draws the cluster that the workload needs. Such a workload takes nodes away by itself, and gets no theme. */
   shape?(random: SeededRandom, setup: Setup): Partial<Setup>;
   /** Draws the workload's faults from `kinds`, which is the part of `brings` that the run allows, and is not empty. */

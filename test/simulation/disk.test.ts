@@ -4,6 +4,7 @@ import { initialFact, type PeerRecord } from "#machines/protocol/consensus/fact"
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { WriteBatch } from "#machines/protocol/ports";
 import { contentHash } from "#services/storage/objects/content-hash";
+import { StoreChecker } from "#simulation/checkers/store";
 import { ProcessClock, VirtualTime } from "#simulation/clock";
 import { calmDisk, SimulatedDisk } from "#simulation/disk";
 import { SeededRandom } from "#simulation/random";
@@ -222,4 +223,35 @@ test("a write that the disk only pretends to make is damage, not an absent key o
   const kinds = ["kept", "drop 1", "drop 2"].map((key) => storage.read("demo", key).kind);
   expect(kinds).toEqual(["found", "damaged", "damaged"]);
   expect(disk.counts.dropped).toBe(2);
+});
+
+test("a hung disk completes no sync until the hang ends", async () => {
+  const { time, disk, durable, start } = makeDisk();
+  const { storage } = start();
+  void storage.open();
+  await time.runUntil(1000);
+  disk.hang();
+  void storage.persist(batch([], [object("a", 1)]));
+  await time.runUntil(60_000_000);
+  expect(durable).toEqual([]);
+  disk.endHang();
+  await time.runUntil(60_001_000);
+  expect(durable).toEqual(["a 1"]);
+});
+
+test("a fault excuses reports of damage only until its repair", async () => {
+  const { time, disk, start } = makeDisk();
+  const { storage } = start();
+  const found: string[] = [];
+  const checker = new StoreChecker(disk, new SeededRandom("cuts"), (what) => void found.push(what));
+  const settle = (work: Promise<unknown>): Promise<unknown> => time.runUntil(time.nowUs + 2_000_000).then(() => work);
+  await settle(storage.open());
+  await settle(storage.persist(batch([], [object("a", 1)])));
+  disk.rot("demo", "a");
+  await settle(checker.examine(storage, "batch"));
+  checker.judge({ type: "valueDamaged", what: "before" });
+  await settle(storage.persist(batch([], [object("a", 2)])));
+  await settle(checker.examine(storage, "batch"));
+  checker.judge({ type: "valueDamaged", what: "after" });
+  expect(found).toEqual(["reports damage that no fault has caused: after"]);
 });

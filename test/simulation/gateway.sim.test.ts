@@ -6,6 +6,7 @@ import type { CallName } from "#gateway/schema";
 import { LockOperations } from "#services/features/locks/lock-operations";
 import { LockSessions } from "#services/features/locks/lock-sessions";
 import { Locks } from "#services/features/locks/locks";
+import { AccessControl } from "#services/node/access-control";
 import type { SimulateOptions } from "#simulation/run";
 import { sized } from "#test/support/short-run";
 import { runAlone } from "./alone.ts";
@@ -43,6 +44,12 @@ const bugs: Record<string, Bug> = {
   "a commit ignores its checks": ignoring("commit", "checks", /^commit/),
   "an addition ignores its idempotency key": ignoring("add", "once", /^addition/),
   "an event ignores its idempotency key": ignoring("actor-send", "once", /^actor/),
+  "a node ignores the access rules": {
+    workload: "locks",
+    options: { seed: 1, minutes: 0.05, drawsWorld: true },
+    finding: /^rights/,
+    plant: () => vi.spyOn(AccessControl.prototype, "forbids").mockReturnValue(null),
+  },
   "a handover leaves out the live sessions": {
     workload: "locks",
     options: { seed: 2, minutes: 0.1, nemesis: ["handovers"] },

@@ -191,3 +191,32 @@ test("what was sent cannot be changed by whoever got it", async () => {
   expect(n2.received).toEqual([1]);
   expect(() => Object.assign(sent, { id: 2 })).toThrow(TypeError);
 });
+
+test("a small frame waits behind a large one, in the sender's link and in the receiver's", async () => {
+  const { time, network, join } = makeNetwork();
+  network.limits = { n1: { delayMs: 10, mbit: 8 }, n2: { delayMs: 20, mbit: 4 } };
+  const n1 = join("n1");
+  const n2 = join("n2");
+  n1.bus.publish(toN2, [{ ...message, ensemble: "x".repeat(100_000) }]);
+  n1.bus.publish(toN2, [message]);
+  expect(n1.bus.connection?.unsentBytes).toBeGreaterThan(100_000);
+  await time.runUntil((100 + 10 + 200 + 20) * 1000);
+  expect(n2.received).toEqual([]);
+  await time.runUntil(time.nowUs + 3000);
+  expect([n2.received, n1.bus.connection?.unsentBytes]).toEqual([[1, 2], 0]);
+});
+
+test("a slow link drains when its fault ends, and a process that dies loses what it has queued", async () => {
+  const { time, join } = makeNetwork();
+  const n2 = join("n2");
+  const dying = join("n3");
+  for (const { bus } of [join("n1"), dying]) {
+    bus.setBandwidth(0.001, 50);
+    bus.publish(toN2, [message]);
+  }
+  await time.runUntil(49_000);
+  expect(n2.received).toEqual([]);
+  dying.clock.kill();
+  await time.runUntil(53_000);
+  expect(n2.received).toEqual([1]);
+});

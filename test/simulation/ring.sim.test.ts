@@ -84,6 +84,7 @@ describe("the judge", () => {
   it("wants the last acknowledged write or a later one among the replies", () => {
     const write = (value: string, invokedAt: number, returnedAt: number, isAcknowledged = true): RingWrite => ({
       ...{ key: "k", value, invokedAt, returnedAt, isAcknowledged },
+      stamp: { ms: invokedAt, count: 0, writer: "r1" },
     });
     const writes = [write("a", 0, 1), write("b", 2, 3), write("c", 4, 5, false), write("d", 9, 10)];
     const faults = (values: readonly string[], invokedAt: number, returnedAt: number): number =>

@@ -20,3 +20,7 @@ it("keys are lost if the ring's problems are left out of the nodes' lists", asyn
   }
   expect(judges).toContain("ring-lost");
 });
+
+it("a ring write that a silent node has applied has an unknown outcome, although the next node refuses it", async () => {
+  expect((await runAlone("wipes", { seed: 5 })).violations).toEqual([]);
+});

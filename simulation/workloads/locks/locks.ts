@@ -1,4 +1,7 @@
-/** The workload `locks`: processes take turns with a lock, and die, pause or are cut off at any point. */
+/**
+ * The workload `locks`: processes take turns with a lock, share a semaphore and a shared lock, and add to counters. They
+ * die, pause or are cut off at any point. Some runs have access rules.
+ */
 import type { SimulatedClient } from "../../cluster.ts";
 import { allFaultKinds, type Fault } from "../../faults.ts";
 import type { SeededRandom } from "../../random.ts";
@@ -6,6 +9,9 @@ import { planApplicationFaults } from "../draws.ts";
 import { Fleet } from "../fleet.ts";
 import { codeOf, count, pause, type Stage } from "../stage.ts";
 import type { Workload, WorkloadKind } from "../workload.ts";
+import type { Add } from "./additions.ts";
+import { setRules, startGuest } from "./guest.ts";
+import { Permits } from "./permits.ts";
 import { lockName, lockTtlMs } from "./turns.ts";
 
 export const locks: WorkloadKind = {
@@ -19,18 +25,26 @@ class Locks implements Workload {
   readonly counts: Record<string, number> = {};
   readonly #stage: Stage;
   readonly #fleet: Fleet;
+  readonly #permits: Permits;
   /** The processes that have held the lock since the faults ended. */
   readonly #served = new Set<SimulatedClient>();
 
   constructor(stage: Stage) {
     this.#stage = stage;
+    this.#permits = new Permits(stage, this.counts);
     const main = async (client: SimulatedClient, random: SeededRandom): Promise<void> => {
+      stage.run(client, () => this.#share(client, stage.random(`shares/${client.name}`)));
       for (; ; await pause(client, 20 + random.below(600))) await this.#takeTurn(client, random).catch(codeOf);
     };
     this.#fleet = new Fleet(stage, { role: "caller", name: "holder", size: 2, main });
   }
 
+  async setUp(): Promise<void> {
+    if (this.#stage.setup.hasAccessRules === true) await setRules(this.#stage);
+  }
+
   begin(): void {
+    if (this.#stage.setup.hasAccessRules === true) startGuest(this.#stage, this.counts);
     this.#fleet.start();
   }
 
@@ -48,6 +62,15 @@ class Locks implements Workload {
     await cluster.runUntil(cluster.nowMs + 2 * withinMs, () => unserved() === undefined);
     if (unserved() !== undefined) this.#stage.found("locks", `progress: ${unserved()?.name} never gets the lock`);
     this.#fleet.stop();
+  }
+
+  async #share(client: SimulatedClient, random: SeededRandom): Promise<void> {
+    const add: Add = (name, amount, options) => client.ensemble.counter(name).add(amount, options).catch(codeOf);
+    for (; !this.#stage.isHealed; await pause(client, 20 + random.exponential(2000))) {
+      await this.#stage.additions.perform(add, random);
+      count(this.counts, "additions");
+      await this.#permits.compete(client, random).catch(codeOf);
+    }
   }
 
   async #takeTurn(client: SimulatedClient, random: SeededRandom): Promise<void> {

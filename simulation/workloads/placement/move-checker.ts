@@ -1,9 +1,10 @@
 /**
- * Checks each move against M1, M2 and M3 of docs/operations/PLACEMENT.md. It knows what is on the disks and when each
+ * Checks each move against M1, M2, M3 and M10 of docs/operations/PLACEMENT.md. It knows what is on the disks and when each
  * node was really away, and uses nothing of the planner.
  */
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { parseLabel } from "#machines/protocol/cluster/obsolete-copy";
+import type { Move } from "#machines/protocol/cluster/placement";
 import type { Fact } from "#machines/protocol/consensus/fact";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { stageOf } from "#machines/protocol/consensus/views";
@@ -13,7 +14,7 @@ import { reserveFor } from "#services/storage/space/disk-space";
 import type { Cluster } from "../../cluster.ts";
 import { reserveBytes } from "../../storage.ts";
 import type { Stage } from "../stage.ts";
-import { replicas } from "./roster.ts";
+import { replicas, roomyBytes } from "./roster.ts";
 
 interface Outage {
   readonly node: NodeName;
@@ -43,6 +44,10 @@ const surveyAgeMs = 3000;
 const unheardMs = 1500;
 /** A write of the root ensemble can take until its timeout. */
 const writeMs = 6000;
+/** Even a repair must leave this much free space on its target. */
+export const repairLevelBytes = 1.25 * reserveBytes;
+/** A disk may have grown by this much since the survey on which a move was planned. */
+const growthBytes = 16_384;
 
 export class MoveChecker {
   /** The last time at which another program has taken disk space. */
@@ -52,6 +57,9 @@ export class MoveChecker {
   /** By ensemble and the ballot of the proposal. */
   readonly #proposals = new Map<string, Proposal>();
   readonly #replacements = new Set<string>();
+  readonly #planned = new Set<string>();
+  /** The last time at which each node has started, come back, or was seen with a disk that others had filled. */
+  readonly #unfitMs = new Map<NodeName, number>();
 
   constructor(options: MoveCheckerOptions) {
     this.#options = { ...options, cluster: options.stage.cluster };
@@ -68,6 +76,7 @@ export class MoveChecker {
 
   #observe(node: NodeName): void {
     const { cluster } = this.#options;
+    this.#unfitMs.set(node, cluster.nowMs);
     const isAway = cluster.host(node).running?.bus.isConnected !== true;
     const outage = this.#outages.find((one) => one.node === node && one.untilMs === Infinity);
     if (isAway && outage === undefined) this.#outages.push({ node, fromMs: cluster.nowMs, untilMs: Infinity });
@@ -92,16 +101,50 @@ export class MoveChecker {
     if (stage === "proposed" || proposal.isJoint) return;
     proposal.isJoint = true;
     this.#options.count("moves");
-    const copies = old.filter((node) => !this.#isGivenUp(node)).length;
+    const hasTaker = this.#options.cluster.present.some((node) => !old.includes(node) && this.#canTake(node));
+    const copies = old.filter((node) => hasTaker || !this.#isGivenUp(node)).length;
     if (next.length < Math.min(copies, replicas)) this.#violate(`M1: ${move}, and loses a copy`);
     for (const node of removed.length > 0 ? added : []) this.#checkCopy(move, ensemble, node, proposal.keys);
   }
 
-  /** Whether the operator is removing a node that is away. Its copy serves nobody, so it may go without a replacement. */
+  /** Whether the operator is removing a node that is away. Its copy may go if no node can take it (M1). */
   #isGivenUp(node: NodeName): boolean {
     const { cluster, stage } = this.#options;
     const sinceMs = cluster.nowMs - surveyAgeMs;
     return node === stage.leaving && this.#outages.some((one) => one.node === node && one.untilMs > sinceMs);
+  }
+
+  /** Whether a node was ready for any replica all the time in which a move that ends now can have been planned. */
+  #canTake(node: NodeName): boolean {
+    const { cluster, stage } = this.#options;
+    const { disk, running } = cluster.host(node);
+    const hasRoom = (stage.setup.diskBytes?.[node] ?? Infinity) >= roomyBytes && disk.foreignBytes === 0;
+    const isSteady = (this.#unfitMs.get(node) ?? -Infinity) < cluster.nowMs - surveyAgeMs - writeMs;
+    // After a recovery, a node may keep a copy that blocks a new replica (M9).
+    return running?.bus.isConnected === true && hasRoom && isSteady && stage.losses === 0;
+  }
+
+  /** Checks that a new move fits together with all others that run to the same node, begun or not. */
+  #checkBookings(moves: readonly Move[]): void {
+    const { cluster, stage } = this.#options;
+    const { ledger } = cluster;
+    const copies = moves.filter(({ name, add }) => add !== "" && name !== rootEnsemble);
+    for (const { name, add, remove } of copies) {
+      const id = `${name} ${add} ${remove}`;
+      if (this.#planned.has(id)) continue;
+      this.#planned.add(id);
+      const node = nodeOf(add);
+      const totalBytes = stage.setup.diskBytes?.[node];
+      if (totalBytes === undefined || cluster.nowMs < this.filledMs + surveyAgeMs) continue;
+      const names = copies.filter((move) => move.add === add).map((move) => move.name);
+      const missingOf = (one: EnsembleName): number =>
+        Math.max(0, ...cluster.membersOf(one).map((holder) => ledger.bytesAt(holder, one) - ledger.bytesAt(node, one)));
+      const bytes = names.reduce((sum, one) => sum + missingOf(one), 0);
+      const levelBytes = (repairLevelBytes / reserveBytes) * reserveFor(reserveBytes, totalBytes);
+      const roomBytes = totalBytes - cluster.host(node).disk.usedBytes - levelBytes;
+      if (names.length > 1 && bytes > Math.max(0, roomBytes) + growthBytes)
+        this.#violate(`room: ${names.join(", ")} move ${bytes} bytes to ${node}, which has room for ${roomBytes}`);
+    }
   }
 
   #checkStart(move: string, added: readonly NodeName[], views: readonly (readonly NodeName[])[]): void {
@@ -131,7 +174,11 @@ export class MoveChecker {
 
   #stored({ value }: StoredObject): void {
     const { cluster, replaceAfterMs } = this.#options;
-    for (const { name, add, remove, reason } of (value && decodeState(value).placement?.moves) ?? []) {
+    const moves = (value && decodeState(value).placement?.moves) ?? [];
+    for (const node of cluster.present)
+      if (cluster.host(node).disk.foreignBytes > 0) this.#unfitMs.set(node, cluster.nowMs);
+    this.#checkBookings(moves);
+    for (const { name, add, remove, reason } of moves) {
       const id = `${name} ${add} ${remove}`;
       if (reason !== "lost" || this.#replacements.has(id)) continue;
       this.#replacements.add(id);

@@ -6,7 +6,7 @@ import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { nodeLoads } from "#services/client/placement-status";
 import type { ClusterStatus } from "#services/types/public-types";
-import { type Fault, procedures, warmUpMs } from "../../faults.ts";
+import { type Fault, type FaultKind, procedures, warmUpMs } from "../../faults.ts";
 import { calmNetwork } from "../../network.ts";
 import type { Setup } from "../../plan.ts";
 import type { SeededRandom } from "../../random.ts";
@@ -14,7 +14,8 @@ import { reserveBytes } from "../../storage.ts";
 import { drawWeather, nodeNamesOf, spread } from "../draws.ts";
 import { EntryHistory } from "../entries.ts";
 import { count, type Stage } from "../stage.ts";
-import type { Workload, WorkloadKind } from "../workload.ts";
+import type { DrawnFault, Workload, WorkloadKind } from "../workload.ts";
+import { leaveInOutage, tightRepair } from "./dilemmas.ts";
 import { MoveChecker } from "./move-checker.ts";
 import { placementSettings, plainFaults, replaceAfterMs, replicas, roomyBytes, Roster, spareNodes } from "./roster.ts";
 
@@ -29,12 +30,21 @@ export const placement: WorkloadKind = {
   brings: procedures.placement,
   tolerates: [...plainFaults, ...procedures.operator],
   shape,
-  plan: (random, kinds, setup) => [
-    ...(kinds.includes("grow") ? [{ kind: "grow" as const, atMs: warmUpMs, forMs: 0, nodes: [], amount: 0 }] : []),
-    ...spread(random, kinds, setup, 3),
-  ],
+  plan,
   create: (stage) => new Placement(stage),
 };
+
+function plan(random: SeededRandom, kinds: readonly FaultKind[], setup: Setup): DrawnFault[] {
+  const dilemmas: FaultKind[] = kinds.filter((kind) => kind === "tightRepair" || kind === "leaveInOutage");
+  const others = kinds.filter((kind) => !dilemmas.includes(kind));
+  const at = (kind: FaultKind, atMs: number): DrawnFault => ({ kind, atMs, forMs: 0, nodes: [], amount: 0 });
+  return [
+    ...(kinds.includes("grow") ? [at("grow", warmUpMs)] : []),
+    ...(others.length > 0 ? spread(random, others, setup, 3) : []),
+    // A dilemma needs a whole cluster, so it comes last.
+    ...dilemmas.filter(() => others.length === 0 || random.chance(0.4)).map((kind) => at(kind, setup.endMs)),
+  ];
+}
 
 function shape(random: SeededRandom, { nodes }: Setup): Partial<Setup> {
   const names = nodeNamesOf(nodes + spareNodes);
@@ -97,6 +107,8 @@ class Placement implements Workload {
     const node = random.pick(cluster.present);
     if (kind === "grow") return this.#grow(random);
     if (kind === "diskFills") return this.#fillDisks(random);
+    if (kind === "tightRepair") return tightRepair(stage, this.#roster, this.#checker, ensembles);
+    if (kind === "leaveInOutage") return leaveInOutage(stage, this.#roster, random.pick([rootEnsemble, ...ensembles]));
     if (kind === "death") return this.#kill(node);
     if (kind === "flap") for (const atMs of [0, 1200, 2400]) stage.after(atMs, () => this.#takeAway(node, random, 900));
     else if (kind === "outage") this.#takeAway(node, random, 8000, replaceAfterMs);

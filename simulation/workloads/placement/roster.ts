@@ -46,20 +46,21 @@ export class Roster {
     return this.#stage.cluster.present.filter((name) => this.#isRoomy(name));
   }
 
-  get #spares(): NodeName[] {
+  /** The nodes that have never started, in the order in which they join. */
+  get spares(): NodeName[] {
     const { cluster } = this.#stage;
     return [...cluster.absent].filter((name) => cluster.host(name).starts === 0);
   }
 
   /** Whether the cluster can lose a node and still get all its replicas. */
   get canLoseNode(): boolean {
-    return [...this.roomy, ...this.#spares].filter((name) => this.#isRoomy(name)).length > replicas;
+    return [...this.roomy, ...this.spares].filter((name) => this.#isRoomy(name)).length > replicas;
   }
 
   /** Starts a spare node, and waits until it has joined. @returns false if there is none. */
   async join(): Promise<boolean> {
     const { cluster } = this.#stage;
-    const [name] = this.#spares;
+    const [name] = this.spares;
     if (name === undefined) return false;
     cluster.members = cluster.present;
     cluster.admit(name);

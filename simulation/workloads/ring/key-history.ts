@@ -3,11 +3,9 @@ import { QuorateError } from "#common/errors";
 import type { RingClient } from "#services/types/public-types";
 import type { Cluster, SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
-import { absent, type RingWrite } from "./judge.ts";
+import { absent, mayStandFor, type RingWrite, watchStamps } from "./judge.ts";
 
 const callMs = 1000;
-/** The clocks of two clients differ by less than this, so a failed write can have a higher stamp than a write that begins within this time. */
-const skewMs = 4100;
 
 /** Calls are frequent for `livelyMs` after a burst, and rare during the long waits between events. That halves the cost of a seed. */
 const livelyMs = 700;
@@ -33,6 +31,7 @@ export class KeyHistory {
     this.keys = Array.from({ length: keys }, (_, index) => `k${index}`);
     this.#used = this.keys.slice(0, Math.min(maxUsed, Math.ceil((2 * keys) / 3)));
     this.#clients = ["r1", "r2", "r3"].map((name) => cluster.client(name, callMs));
+    watchStamps(cluster, (key) => this.#writes.get(key)?.at(-1));
   }
 
   /** The history begins before the schedule, so it has the time since the first node started. */
@@ -81,12 +80,9 @@ export class KeyHistory {
   /** Checks a value that was seen between `sinceMs` and now: it must be the last acknowledged write's, or that of a write which may have followed. */
   judge(key: string, value: string, sinceMs: number, where: string): void {
     const writes = this.#writes.get(key) ?? [];
-    const at = writes.findLastIndex((write) => write.isAcknowledged && write.returnedAt <= sinceMs);
-    const last = writes[at];
+    const last = writes.findLast((write) => write.isAcknowledged && write.returnedAt <= sinceMs);
     if (last === undefined) return;
-    const mayFollow = (write: RingWrite, index: number): boolean =>
-      index >= at || (!write.isAcknowledged && write.returnedAt > last.invokedAt - skewMs);
-    if (writes.some((write, index) => write.value === value && mayFollow(write, index))) return;
+    if (writes.some((write) => write.value === value && mayStandFor(write, last))) return;
     this.#cluster.violate({
       judge: last.value === absent ? "ring-returned" : "ring-lost",
       what: `${where} has ${value} for ${key}, but ${last.value} was acknowledged at ${last.returnedAt.toFixed(1)} ms`,
@@ -109,7 +105,8 @@ export class KeyHistory {
     this.#call(
       key,
       (ring) => (isDelete ? ring.delete(key) : ring.put(key, value)),
-      (isOk) => {
+      (isOk, code) => {
+        write.isRefused = !isOk && code !== "UNKNOWN_OUTCOME";
         write.returnedAt = this.nowMs;
         write.isAcknowledged = isOk;
         this.counts[isOk ? "acknowledged" : "unknown"] += 1;
@@ -127,11 +124,15 @@ export class KeyHistory {
     );
   }
 
-  #call(key: string, call: (ring: RingClient<string>) => Promise<unknown>, ended: (isOk: boolean) => void): void {
+  #call(
+    key: string,
+    call: (ring: RingClient<string>) => Promise<unknown>,
+    ended: (isOk: boolean, code?: string) => void,
+  ): void {
     const { api, clock } = this.#random.pick(this.#clients);
-    const end = (isOk: boolean): void => {
+    const end = (isOk: boolean, code?: string): void => {
       this.#open -= 1;
-      ended(isOk);
+      ended(isOk, code);
     };
     this.#open += 1;
     clock.enter(() => {
@@ -140,7 +141,7 @@ export class KeyHistory {
         (error: unknown) => {
           if (!(error instanceof QuorateError) || error.code === "INVALID_ARGUMENT")
             this.#cluster.violate({ judge: "crash", what: String(error), atMs: this.#cluster.nowMs });
-          end(false);
+          end(false, (error as QuorateError).code);
         },
       );
     });

@@ -12,7 +12,7 @@ import { drawWeather, nodeNamesOf } from "../draws.ts";
 import type { Stage } from "../stage.ts";
 import { Waits } from "../waits.ts";
 import type { DrawnFault, Workload, WorkloadKind } from "../workload.ts";
-import { absent, explainRingFault, judgeReads, type RingRead, type RingWrite } from "./judge.ts";
+import { absent, explainRingFault, judgeReads, type RingRead, type RingWrite, watchStamps } from "./judge.ts";
 
 type RingCounts = NonNullable<Setup["quorums"]>;
 
@@ -111,6 +111,7 @@ class RingWorkload implements Workload {
 
   begin(): void {
     const untilMs = this.#endMs;
+    watchStamps(this.#cluster, (key) => this.writes.findLast((write) => write.key === key));
     for (const [index, key] of this.#keys.entries()) {
       this.#writeAgain(key, index % clients, untilMs);
       for (let reader = 0; reader < 2; reader += 1) this.#readAgain(key, untilMs);
@@ -152,6 +153,7 @@ class RingWorkload implements Workload {
         },
         (error: unknown) => {
           this.#expected(error);
+          write.isRefused = (error as QuorateError).code !== "UNKNOWN_OUTCOME";
           ended(false);
         },
       );

@@ -1,0 +1,34 @@
+/**
+ * Draws the world around a planned run: distance and bandwidth, the faults of `worldKinds`, a monitor and access rules.
+ * The draws have their own stream, so the rest of the seed's plan does not depend on them.
+ */
+import { makeSettings } from "#machines/protocol/settings";
+import { type Fault, worldKinds } from "./faults.ts";
+import type { RunPlanOptions, Schedule, Setup } from "./plan.ts";
+import { streamOf } from "./random.ts";
+import { shapesCluster } from "./workloads/catalogue.ts";
+import { drawConnections, maxRoundTripMs, planSingle } from "./workloads/draws.ts";
+
+export function withWorld(plan: Required<Schedule>, { seed, fixed }: RunPlanOptions): Required<Schedule> {
+  const { workloads = [], nodes, settings, fsyncMs } = plan.setup;
+  // Such a workload draws its own cluster, and its checkers must know of each fault.
+  if (workloads.some(shapesCluster)) return plan;
+  const random = streamOf(seed, "world");
+  // The short timeouts of some themes are not meant for distant nodes.
+  const roundTripMs = Math.min(
+    random.pick([2, 10, 30, 80, maxRoundTripMs]),
+    makeSettings(settings).quorumTimeoutMs / 2,
+  );
+  const isDistant = fsyncMs === undefined && random.chance(0.3);
+  const setup: Setup = {
+    ...plan.setup,
+    ...(isDistant && { connections: drawConnections(random, nodes, roundTripMs, [10, 100, 1000]) }),
+    ...(fixed !== true && { checksReplicas: true }),
+    ...(fixed !== true && workloads.includes("locks") && random.chance(0.5) && { hasAccessRules: true }),
+  };
+  const faults = worldKinds
+    .filter(() => random.chance(0.3))
+    .flatMap((kind) => planSingle(`${seed}/${kind}`, kind, setup))
+    .map((fault, index): Fault => ({ ...fault, id: 500_000 + index }));
+  return { ...plan, setup, faults: [...plan.faults, ...faults] };
+}
