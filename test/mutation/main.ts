@@ -1,14 +1,17 @@
 /**
- * `npm run test:mutants`: draws mutants of the parts that protect data, and runs their tests against each. See
- * docs/internals/RELIABILITY.md.
+ * `npm run test:mutants`: draws mutants of the parts that protect data, and runs their tests or random seeds against
+ * each. See docs/internals/RELIABILITY.md.
  */
 import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
 import { parseArgs } from "node:util";
-import { parts } from "./parts.ts";
-import { type Mutant, mutantsOf, probesOf } from "./sites.ts";
+import { judgeBySeeds } from "./by-seeds.ts";
+import { listedMutant, listedNames } from "./listed.ts";
+import { parts, simulatedParts } from "./parts.ts";
+import { unreachedBlocks } from "./seed-reach.ts";
+import { type Mutant, mutantsOf, probeEdits } from "./sites.ts";
 import { type Run, runVitest } from "./vitest-run.ts";
 
 const usage = `npm run test:mutants -- [OPTIONS]
@@ -18,21 +21,53 @@ const usage = `npm run test:mutants -- [OPTIONS]
   --match REGEXP   all mutants whose id matches, instead of a sample
   --tests PATH     these test files, instead of the part's
   --unreached      lists the mutants that no test reaches, and runs none
+  --by-seeds       random seeds of the simulator judge, instead of tests; the default parts are
+                   ${simulatedParts.join(", ")}
+With --by-seeds:
+  --seconds N      the CPU time for each mutant (default: 90)
+  --seeds N        the seeds that run first, to tell which of them reach each mutant (default: 100)
+  --results FILE   keeps each result; the same command then continues a draw that was stopped
+  --listed         the bugs of test/mutation/listed.ts, instead of a sample
+  --unreached      lists the blocks of all parts that none of the seeds runs
 --part and --tests can be repeated. The exit code is 1 if a mutant survives.`;
 
 function readOptions() {
   const [text, list, flag] = [{ type: "string" }, { type: "string", multiple: true }, { type: "boolean" }] as const;
   const { values } = parseArgs({
-    options: { seed: text, count: text, part: list, match: text, tests: list, unreached: flag, help: flag },
+    options: {
+      seed: text,
+      count: text,
+      part: list,
+      match: text,
+      tests: list,
+      unreached: flag,
+      help: flag,
+      "by-seeds": flag,
+      seconds: text,
+      seeds: text,
+      results: text,
+      listed: flag,
+    },
   });
-  const { seed = "1", part: names = Object.keys(parts), tests, unreached = false, help = false } = values;
-  const count = Number(values.count ?? 60);
-  if (!Number.isSafeInteger(count) || count < 1) throw new Error("--count takes a whole number above 0");
+  const { seed = "1", tests, unreached = false, help = false, "by-seeds": bySeeds = false, results, listed } = values;
+  const names = values.part ?? (bySeeds && !unreached ? simulatedParts : Object.keys(parts));
+  const wholeNumber = (name: "count" | "seconds" | "seeds", fallback: number): number => {
+    const number = Number(values[name] ?? fallback);
+    if (!Number.isSafeInteger(number) || number < 1) throw new Error(`--${name} takes a whole number above 0`);
+    return number;
+  };
+  const stray = (bySeeds ? ["tests"] : ["seconds", "seeds", "results", "listed"]).find((name) => name in values);
+  if (stray !== undefined) throw new Error(`--${stray} ${bySeeds ? "does not go with" : "needs"} --by-seeds`);
   const unknown = names.find((name) => !Object.hasOwn(parts, name));
   if (unknown !== undefined) throw new Error(`there is no part ${unknown}`);
   return {
     seed,
-    count,
+    count: wholeNumber("count", 60),
+    seconds: wholeNumber("seconds", 90),
+    seeds: wholeNumber("seeds", 100),
+    bySeeds,
+    results,
+    listed,
     names,
     tests,
     unreached,
@@ -67,14 +102,9 @@ function sample(mutants: readonly Mutant[], seed: string, count: number): Mutant
 async function baseline(mutants: readonly Mutant[], tests: string[]): Promise<Run & { reachedBy: string[][] }> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-probes-"));
   const file = join(folder, "reached.ndjson");
-  const sources = new Set(mutants.map((mutant) => mutant.file));
-  const edits = [...sources].map((source) => [
-    source,
-    probesOf([...mutants.entries()].filter(([, one]) => one.file === source)),
-  ]);
   try {
     const run = await runVitest({
-      edits: Object.fromEntries(edits),
+      edits: probeEdits(mutants),
       order: tests,
       probes: { count: mutants.length, file },
     });
@@ -104,14 +134,40 @@ async function hunt(mutant: Mutant, tests: readonly string[], times: Run["times"
   return (await runVitest(job, { testMs, runMs })).failure;
 }
 
-async function main({ seed, count, names, tests, unreached, match }: ReturnType<typeof readOptions>): Promise<boolean> {
+type Options = ReturnType<typeof readOptions>;
+
+const sourcesOf = (name: string): string[] => filesOf(parts[name]?.sources ?? [], ".ts");
+
+/** Returns all mutants of a part, and those that the options choose. */
+function draw(name: string, { seed, count, names, unreached, match }: Options): { all: Mutant[]; mutants: Mutant[] } {
+  const all = sourcesOf(name).flatMap((file) => mutantsOf(file));
+  const share = Math.floor((count + names.length - 1 - names.indexOf(name)) / names.length);
+  const isSampled = match === undefined && !unreached;
+  return { all, mutants: isSampled ? sample(all, seed, share) : all.filter(({ id }) => match?.test(id) ?? true) };
+}
+
+async function runSeeds(options: Options): Promise<boolean> {
+  const { names, seeds, unreached, listed, match } = options;
+  if (unreached) {
+    const files = names.flatMap(sourcesOf).filter((file) => mutantsOf(file).length > 0);
+    const lines = await unreachedBlocks(files, seeds);
+    console.log([`the lines of the blocks that none of ${seeds} seeds has run:`, ...lines].join("\n"));
+    return true;
+  }
+  const mutants =
+    listed === true
+      ? listedNames.map(listedMutant).filter(({ id }) => match?.test(id) ?? true)
+      : names.flatMap((name) => draw(name, options).mutants);
+  if (mutants.length === 0) throw new Error("no mutant matches");
+  return judgeBySeeds(mutants, options);
+}
+
+async function runTests(options: Options): Promise<boolean> {
+  const { seed, names, tests, unreached, match } = options;
   let [tried, caught] = [0, 0];
-  for (const [position, name] of names.entries()) {
+  for (const name of names) {
     const part = parts[name] ?? { sources: [], tests: [] };
-    const all = filesOf(part.sources, ".ts").flatMap((file) => mutantsOf(file));
-    const share = Math.floor((count + names.length - 1 - position) / names.length);
-    const mutants =
-      match !== undefined || unreached ? all.filter(({ id }) => match?.test(id) ?? true) : sample(all, seed, share);
+    const { all, mutants } = draw(name, options);
     if (mutants.length === 0) continue;
     const files = filesOf(tests ?? part.tests, ".test.ts");
     if (files.length === 0) throw new Error(`no test file matches ${(tests ?? part.tests).join(", ")}`);
@@ -140,7 +196,7 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.e
 try {
   const options = readOptions();
   if (options.help) console.log(usage);
-  else if (!(await main(options))) process.exitCode = 1;
+  else if (!(await (options.bySeeds ? runSeeds : runTests)(options))) process.exitCode = 1;
 } catch (error) {
   console.error(`error: ${(error as Error).message}\n\n${usage}`);
   process.exitCode = 2;

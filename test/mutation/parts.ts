@@ -51,4 +51,17 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
     sources: ["services/transfer", "api/nats-kv"],
     tests: ["test/services/transfer", "test/api/nats-kv", "test/cli/import-export"],
   },
+
+  core: {
+    sources: ["services/consensus", "machines/peer", "machines/exchange", "machines/protocol/consensus"],
+    tests: ["test/services/consensus", "test/machines"],
+  },
+
+  locks: {
+    sources: ["services/features/locks"],
+    tests: ["test/services/features/locks"],
+  },
 };
+
+/** The parts from which `--by-seeds` draws by default. */
+export const simulatedParts = ["core", "store", "locks", "placement", "actors", "gateway"];

@@ -145,3 +145,10 @@ export function probesOf(mutants: readonly (readonly [number, Mutant])[]): Edit[
     ),
   ];
 }
+
+/** The probes of all mutants, by file. */
+export function probeEdits(mutants: readonly Mutant[]): Record<string, Edit[]> {
+  const numbered = [...mutants.entries()];
+  const files = [...new Set(mutants.map(({ file }) => file))];
+  return Object.fromEntries(files.map((file) => [file, probesOf(numbered.filter(([, one]) => one.file === file))]));
+}

@@ -20,4 +20,7 @@ for (const [index, part] of parts.entries()) {
   const { status } = spawnSync(process.execPath, args, { stdio: "inherit" });
   isClean &&= status === 0;
 }
-process.exitCode = isClean ? 0 : 1;
+// Block coverage slows a run down and cannot be resumed, so it is measured on seeds of its own.
+const reach = ["test/mutation/run.mjs", "--by-seeds", "--unreached", "--seeds", "500"];
+const { status } = spawnSync(process.execPath, reach, { stdio: "inherit" });
+process.exitCode = isClean && status === 0 ? 0 : 1;

@@ -43,7 +43,11 @@ export class Permits {
       await pause(client, random.below(400));
       await lock.release();
     };
-    await Promise.all([claim(), claim(), claim()]).finally(() => session.end());
+    try {
+      await Promise.all([claim(), claim(), claim()]);
+    } finally {
+      await session.end();
+    }
   }
 
   #granted(holder: Holder): void {
