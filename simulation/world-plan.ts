@@ -3,7 +3,7 @@
  * The draws have their own stream, so the rest of the seed's plan does not depend on them.
  */
 import { makeSettings } from "#machines/protocol/settings";
-import { type Fault, worldKinds } from "./faults.ts";
+import { type Fault, type FaultKind, worldKinds } from "./faults.ts";
 import type { RunPlanOptions, Schedule, Setup } from "./plan.ts";
 import { streamOf } from "./random.ts";
 import { shapesCluster } from "./workloads/catalogue.ts";
@@ -26,8 +26,10 @@ export function withWorld(plan: Required<Schedule>, { seed, fixed }: RunPlanOpti
     ...(fixed !== true && { checksReplicas: true }),
     ...(fixed !== true && workloads.includes("locks") && random.chance(0.5) && { hasAccessRules: true }),
   };
-  const faults = worldKinds
-    .filter(() => random.chance(0.3))
+  const kinds: FaultKind[] = worldKinds.filter(() => random.chance(0.3));
+  // Only a virtual machine can stand still. Few seeds of applications have one, so each of those gets that fault.
+  if (workloads.length > 1) kinds.push("standstill");
+  const faults = kinds
     .flatMap((kind) => planSingle(`${seed}/${kind}`, kind, setup))
     .map((fault, index): Fault => ({ ...fault, id: 500_000 + index }));
   return { ...plan, setup, faults: [...plan.faults, ...faults] };
