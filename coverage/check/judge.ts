@@ -25,6 +25,7 @@ import { activeTransitions, awaitsChild, isRejection, type Symptom } from "./sym
 
 export type Detect = (arrival: Arrival) => Symptom | undefined;
 
+export const replayDoubt = "a real actor did not repeat it";
 export const stubDoubt = "the sequence stubs a guard";
 
 /** These effects are those of built-in actions. */
@@ -66,7 +67,7 @@ export class Judge {
       arrival && (isOfState ? isAlike(endOf(arrival.step), symptom.world) : detect(arrival) !== undefined);
     if (symptom.kind === "endless-loop" && arrival?.step.error === null) return undefined;
     const doubts = [...symptom.doubts];
-    if (isRepeated !== true) doubts.push("a real actor did not repeat it");
+    if (isRepeated !== true) doubts.push(replayDoubt);
     if (parseStubs(trail.start.name, model.outsideGuards).guards || trail.moves.some(({ input }) => input.guards))
       doubts.push(stubDoubt);
     const error = isRejection(last) ? null : last.step.error;
@@ -75,11 +76,15 @@ export class Judge {
       (error !== null && !structuralError.test(error)) || symptom.broken?.how.startsWith("threw") === true;
     const isOwnNull = /of null|is null/.test(error ?? "");
     // A made-up text may lie outside an enumeration whose members all have a way out.
-    const texts = isOfState ? this.#textsForGuards(symptom.world) : new Set();
+    const decisive = isOfState ? this.#valuesForGuards(symptom.world) : new Set();
     const guess = reads.findLast(({ form, value, isOfLastStep }) =>
-      form === "plausible" ? texts.has(value) || (isFragile && (isOfLastStep || !isOwnNull)) : form !== "certain",
+      form === "plausible"
+        ? (typeof value === "string" && decisive.has(value)) || (isFragile && (isOfLastStep || !isOwnNull))
+        : form !== "certain",
     );
     if (guess !== undefined) doubts.push(`${guess.name} is made up, and may be ill-formed`);
+    const option = reads.find(({ isOfInput, value }) => isOfInput && typeof value === "boolean" && decisive.has(value));
+    if (option !== undefined) doubts.push(`${option.name} may be meant to switch the machine off`);
     const steps = [trail.start, ...trail.moves].map(({ step }) => step);
     doubts.push(...this.#ofGuards(steps), ...this.#ofRejection(last));
     // A missing onError does not depend on the context, unless a guard lies on the way.
@@ -110,15 +115,15 @@ export class Judge {
     return [...new Set(doubts)];
   }
 
-  /** Returns the texts of the context that the guards of the active states read. */
-  #textsForGuards(world: World): Set<unknown> {
+  /** Returns the values of the context that the guards of the active states read. */
+  #valuesForGuards(world: World): Set<unknown> {
     const { chart } = this.#graph;
-    const texts = new Set<unknown>();
-    const context = spy(world.snapshot.context, (_, value) => void (typeof value === "string" && texts.add(value)));
+    const values = new Set<unknown>();
+    const context = spy(world.snapshot.context, (_, value) => void values.add(value));
     for (const { id, event } of activeTransitions(chart, world))
       for (const run of operandsOf(chart.guardOf(id), chart.machine))
         attempt(() => observing(world, () => run({ context, event: { type: event } })));
-    return texts;
+    return values;
   }
 
   #ofGuards(steps: readonly Step[]): string[] {

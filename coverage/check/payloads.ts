@@ -19,6 +19,7 @@ export interface Read {
    * id that does not exist. An `odd` one is missing or of an unusual type, and a `wrong` one contradicts its type.
    */
   readonly form: "certain" | "plausible" | "odd" | "wrong";
+  readonly isOfInput?: boolean;
   readonly value?: unknown;
   readonly isOfLastStep: boolean;
 }
@@ -92,7 +93,7 @@ export class Payloads {
       (key: string, owner: string, usual: unknown, isOfLastStep: boolean): Note =>
       (path, value) => {
         const form = formOf(value, path, this.#types.get(key), valueAt(usual, path));
-        reads.push({ name: `${path} of ${owner}`, form, value, isOfLastStep });
+        reads.push({ name: `${path} of ${owner}`, form, value, isOfLastStep, isOfInput: key === "xstate.init" });
       };
     const noteInput = noteFor("xstate.init", "the input", model.inputs?.[defaultCase], moves.length === 0);
     const isGiven = !this.#isInferred && start.input !== undefined;

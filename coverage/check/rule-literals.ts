@@ -21,7 +21,7 @@ function valuesOf(rule: unknown): { literals: unknown[]; fields: object[] } {
   const fields = nodes.flatMap((node): object | object[] => {
     if (node.type !== "BinaryExpression" || node.right.type !== "Literal") return [];
     const names = namesAlong(node.left);
-    return names.length > 2 ? { [names.at(-1) ?? ""]: node.right.value } : [];
+    return names.length > 2 && node.right.value !== null ? { [names.at(-1) ?? ""]: node.right.value } : [];
   });
   return { literals: [...literalsIn(nodes.filter((node) => !states.includes(node))), ...constants], fields };
 }
@@ -57,7 +57,9 @@ export function withRuleLiterals(model: AnyModel): AnyModel {
   const variantsOf = (base: unknown): unknown[] =>
     [
       ...literals.flatMap((literal) => withLiteral(base, literal)),
-      ...values.flatMap(({ fields }) => fields).map((field) => ({ ...(isPlain(base) && base), ...field })),
+      ...values
+        .flatMap(({ fields }) => (Array.isArray(base) ? [] : fields))
+        .map((field) => ({ ...(isPlain(base) && base), ...field })),
     ].slice(0, maxOutcomes);
   const extended = (cases: Readonly<Record<string, Outcome>>): Record<string, Outcome> => {
     const all = { ...cases };

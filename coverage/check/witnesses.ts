@@ -5,7 +5,7 @@ import type { Moves } from "../invariants/moves.ts";
 import { type Arrival, lastOf, routeTo, shrunk, testOf, type Trail, trailOf } from "../invariants/trail.ts";
 import type { Violation } from "../plan/plan.ts";
 import type { Fault } from "./finding.ts";
-import { type Detect, type Judge, stubDoubt } from "./judge.ts";
+import { type Detect, type Judge, replayDoubt, stubDoubt } from "./judge.ts";
 import type { Symptom } from "./symptoms.ts";
 
 /** The first sequence of a fault may take many steps to shrink. The later ones only try to remove a doubt. */
@@ -73,6 +73,8 @@ export class Witnesses {
       doubts.some((doubt) => doubt !== stubDoubt)
     )
       return;
+    // The snapshots inside a step lose what the step has changed in place, so only a replay shows that they fail.
+    if (world.snapshot !== last.step.world.snapshot && doubts.includes(replayDoubt)) return;
     const { rule, how } = broken;
     this.violations.set(key, {
       invariant: rule.name,

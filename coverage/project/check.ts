@@ -1,5 +1,5 @@
 /** The work of `quorate check`: loads the machines of a project, and searches each for faults. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { toCodedError, UsageError } from "#common/coded-error";
 import { faultsOfStart, findFaults } from "../check/faults.ts";
@@ -10,9 +10,9 @@ import { type AnyModel, unknownOptions } from "../model.ts";
 import { MachineFailure } from "../plan/explore.ts";
 import type { InvariantCheck } from "../plan/plan.ts";
 import { withChildren } from "./child-models.ts";
-import { findingsOf } from "./findings.ts";
+import { findingsOf, withoutSecrets } from "./findings.ts";
 import { projectOf } from "./folders.ts";
-import { callsAny, declaresMachine, expandNames } from "./globs.ts";
+import { countCalls, declaresMachine, expandNames, mayExportMachine } from "./globs.ts";
 import { hasOwnModel, type LoadedModel, loadModels } from "./load.ts";
 import { scriptFile } from "./loader/assets.ts";
 import { homeOf, searchModel, type SearchOptions, withEffort } from "./search.ts";
@@ -51,20 +51,18 @@ export async function loadForCheck(names: readonly string[], conditions: readonl
   const errors: string[] = [];
   const notes: string[] = [];
   for (const file of files) {
-    // A shell expands a glob to all files of a folder, and most of those must not be run.
     const isOneOfMany = files.length > 1 && existsSync(file);
-    if (
-      isOneOfMany &&
-      !(scriptFile.test(file) && /machine|xstate|defineModel|\.provide\(/i.test(readFileSync(file, "utf8")))
-    ) {
-      notes.push(`${file} is skipped: it names no machine`);
+    if (isOneOfMany && !mayExportMachine(file)) {
+      notes.push(`${file} is skipped, because it does not look like a machine's file: name it alone to load it`);
       continue;
     }
     try {
       const loaded = await loadModels(file, { cwd: process.cwd(), willRun: true, conditions, withEveryModel: true });
       all.push(...loaded);
+      if (existsSync(file) && countCalls(file, "createMachine") > withChildren(loaded).length)
+        notes.push(`${file} creates further machines, which are not checked: export them`);
       errors.push(...loaded.flatMap(lostMachines));
-      if (existsSync(file) && callsAny(file, "defineModel") && !loaded.some(hasOwnModel))
+      if (existsSync(file) && countCalls(file, "defineModel") > 0 && !loaded.some(hasOwnModel))
         errors.push(`${file} does not export its model, so its rules are not checked`);
     } catch (error) {
       const { message } = toCodedError(error);
@@ -123,7 +121,7 @@ export function checkMachine(loaded: LoadedModel, options: SearchOptions): Machi
     file: relative(".", loaded.path),
     findings: findingsOf(loaded, faults, options.effort ?? 1),
     states: rules?.states ?? 0,
-    notSearched: rules?.gaps ?? ["the machine does not start"],
-    ...(failure !== undefined && { failure }),
+    notSearched: rules?.gaps.map(withoutSecrets) ?? ["the machine does not start"],
+    ...(failure !== undefined && { failure: withoutSecrets(failure) }),
   };
 }

@@ -6,12 +6,14 @@ import { unusedCalls, wordsOf } from "../check/discarded.ts";
 import type { Fault, Finding, Subject } from "../check/finding.ts";
 import { nameOf, namesAlong, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
 import { attempt } from "../infer/recording-proxy.ts";
-import { sequenceOf } from "../invariants/describe.ts";
+import { type Sequence, sequenceOf } from "../invariants/describe.ts";
 import { type AnyModel, ruleOptions } from "../model.ts";
 import { shortHash } from "../values.ts";
 import type { LoadedModel } from "./load.ts";
 import { scriptFile } from "./loader/assets.ts";
 import { locateMachine, type Places } from "./locate.ts";
+import { homeOf } from "./search.ts";
+import { unsetVariables } from "./unset-variables.ts";
 import { framesIn } from "./user-frames.ts";
 
 /** The id of a finding begins with this text, by which the inspector selects the machine in a file. */
@@ -31,6 +33,19 @@ export function idOf(loaded: LoadedModel, { key }: Fault, effort: number): strin
   return `${idPrefixOf(loaded)}${shortHash(key).slice(0, 4)}${effort === 1 ? "" : `@${effort}`}`;
 }
 
+/** A context or an error can hold a secret from the environment, and findings end in the logs of CI. */
+export function withoutSecrets(text: string): string {
+  return Object.entries(process.env).reduce(
+    (shown, [name, value = ""]) =>
+      /key|token|secret|pass|credential/i.test(name) && value.length >= 8 ? shown.replaceAll(value, "***") : shown,
+    text.replaceAll(/(?<=:\/\/)[^\s/"@]+(?=@)/g, "***"),
+  );
+}
+
+function masked({ input, steps, states, context }: Sequence): Sequence {
+  return { input: withoutSecrets(input), steps: steps.map(withoutSecrets), states, context: withoutSecrets(context) };
+}
+
 export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort: number): Finding[] {
   if (faults.length === 0) return [];
   const { actors } = readChart(loaded.model.machine);
@@ -39,7 +54,7 @@ export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort
   for (const fault of faults.toSorted((a, b) => a.doubts.length - b.doubts.length)) {
     const { kind, message, test } = fault;
     const [, file = "", line = "1"] = /^(.*):(\d+)$/s.exec(locator.placeOf(fault.subject)) ?? [];
-    const doubts = [...fault.doubts, ...doubtsOnLoad(loaded, fault)];
+    const doubts = [...fault.doubts, ...doubtsOnLoad(loaded, fault), ...doubtsOnEnvironment(loaded, fault)];
     const accepted = acceptance(file, Number(line), kind) ?? claimOf(loaded.model, fault);
     // Several events often reach one line that throws.
     const key = `${file}:${line} ${kind === "crash" ? message.replace(/^.*?: /, "") : message}`;
@@ -50,9 +65,9 @@ export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort
       certainty: doubts.length === 0 ? "confirmed" : "possible",
       file,
       line: Number(line),
-      message,
+      message: withoutSecrets(message),
       doubts,
-      ...(test && { sequence: sequenceOf(test, actors) }),
+      ...(test && { sequence: masked(sequenceOf(test, actors)) }),
       ...(accepted !== undefined && { accepted }),
     });
   }
@@ -71,6 +86,15 @@ function doubtsOnLoad({ notice, blocked, from }: LoadedModel, { kind }: Fault): 
       ? [`${file} did not load, and may hold a part of the chart`]
       : []),
   ];
+}
+
+/**
+ * A constant from a variable that is not set can make any step throw. Other faults seldom come from one, and most
+ * projects have such a variable somewhere, so for them only the machine's own file counts.
+ */
+function doubtsOnEnvironment(loaded: LoadedModel, { kind, test }: Fault): string[] {
+  if (kind === "crash" || kind === "endless-loop") return unsetVariables(loaded.path, loaded.files);
+  return test === undefined || kind === "rejection" ? [] : unsetVariables(loaded.path, [homeOf(loaded)]);
 }
 
 const textOf = (file: string): string => attempt(() => readFileSync(file, "utf8")) ?? "";

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { relative, sep } from "node:path";
 import { UsageError } from "#common/coded-error";
 import { namesAlong, nodesIn, parseFile } from "../infer/syntax.ts";
-import { isFolder, machineFiles } from "./targets.ts";
+import { isFolder, machineFiles, sourceFile } from "./targets.ts";
 
 const normalized = (path: string): string => relative(".", path).replaceAll(sep, "/");
 const wildcards: Readonly<Record<string, string>> = { "**/": "(?:.*/)?", "**": ".*", "*": "[^/]*", "?": "[^/]" };
@@ -19,18 +19,28 @@ function matches(glob: string, file: string): boolean {
   return new RegExp(`^${sourceOf(normalized(glob))}(?:/|$)`).test(normalized(file));
 }
 
-/** Whether a file calls one of some functions, and does not merely mention it. A file with a syntax error may. */
-export function callsAny(file: string, ...names: readonly string[]): boolean {
+/** Counts the calls of a function in a file, without mere mentions. In a file with a syntax error, a mention counts. */
+export function countCalls(file: string, name: string): number {
   const text = readFileSync(file, "utf8");
-  if (!names.some((name) => text.includes(name))) return false;
+  if (!text.includes(name)) return 0;
   const tree = parseFile(text);
-  return (
-    tree === null ||
-    nodesIn(tree).some((node) => node.type === "CallExpression" && names.includes(namesAlong(node.callee).at(-1) ?? ""))
-  );
+  if (tree === null) return 1;
+  return nodesIn(tree).filter((node) => node.type === "CallExpression" && namesAlong(node.callee).at(-1) === name)
+    .length;
 }
 
-export const declaresMachine = (file: string): boolean => callsAny(file, "createMachine", "defineModel");
+export const declaresMachine = (file: string): boolean =>
+  countCalls(file, "createMachine") + countCalls(file, "defineModel") > 0;
+
+/** A shell expands a glob to all files of a folder, and its tests, components and assets must not be run. */
+export function mayExportMachine(file: string): boolean {
+  if (!sourceFile.test(file)) return false;
+  const text = readFileSync(file, "utf8");
+  return (
+    declaresMachine(file) ||
+    (!file.endsWith("x") && /machine|xstate|\.provide\(/i.test(text) && /\bexports?\b/.test(text))
+  );
+}
 
 function filesOf(name: string): string[] {
   if (isFolder(name)) return machineFiles(name).filter(declaresMachine);

@@ -12,7 +12,7 @@ export interface Target extends LoadedModel {
 }
 
 const skippedFolder = /^(\..*|node_modules|dist|build|out|__tests__|__mocks__)$/;
-const sourceFile = /(?<!\.(test|spec|stories|config|d))\.([cm]?[jt]s|[jt]sx)$/;
+export const sourceFile = /(?<!\.(test|spec|stories|config|d))\.([cm]?[jt]s|[jt]sx)$/;
 
 export function isFolder(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();

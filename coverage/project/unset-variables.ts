@@ -5,6 +5,7 @@ import { projectOf } from "./folders.ts";
 import { environmentOf } from "./loader/import-meta.ts";
 
 const access = /(import\.meta|process)\.env(?:\??\.|\[["'])(\w+)/g;
+const alias = /\b(\w+)\s*=\s*(import\.meta|process)\.env(?![\w.?[])/g;
 const destructuring = /\{([^{}]*)\}\s*=\s*(import\.meta|process)\.env\b/g;
 
 /** Returns a sentence, or none if every variable is set. `path` is the machine's file, and `files` are all that it loads. */
@@ -19,6 +20,9 @@ export function unsetVariables(path: string, files: readonly string[]): string[]
   for (const file of files.filter((one) => /\.[cm]?[jt]sx?$/.test(one) && existsSync(one))) {
     const text = readFileSync(file, "utf8");
     for (const [, owner, name] of text.matchAll(access)) note(owner, name);
+    for (const [, variable, owner] of text.matchAll(alias))
+      for (const [, name] of text.matchAll(new RegExp(String.raw`(?<![\w.])${variable}\.([A-Z]\w*)`, "g")))
+        note(owner, name);
     for (const [, list = "", owner] of text.matchAll(destructuring))
       for (const part of list.split(",")) note(owner, /^\s*(\w+)/.exec(part)?.[1]);
   }

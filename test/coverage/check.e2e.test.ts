@@ -166,3 +166,25 @@ it("prints the reports that the README and the guide show", async () => {
     ends(1, /confirmed step-invariant.*confirmed always-reachable.*3 confirmed/s),
   );
 });
+
+it("skips the tests in a shell's glob, names unchecked machines, and masks secrets", async () => {
+  save(
+    "keyed.js",
+    `${basket.replace("list: []", 'list: [], a: process.env.API_KEY, b: "pg://u:hunter2@db"')} createMachine({});`,
+  );
+  save("keyed.test.js", 'throw new Error("ran");');
+  vi.stubEnv("API_KEY", "hunter2hunter2");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { text } = await check("keyed.js", "keyed.test.js");
+  expect(text).toMatch(/a: "\*\*\*".*further machines.*keyed.test.js is skipped/s);
+  expect(text).not.toContain("hunter2");
+});
+
+it("does not confirm a crash that a variable may cause, because it is not set", async () => {
+  save(
+    "rows.js",
+    `const env = process.env; const rows = Number(env.NO_SUCH_VARIABLE);
+    export default createMachine({ on: { go: { actions: assign({ grid: () => Array(rows) }) } } });`,
+  );
+  expect(await check("rows.js")).toEqual(ends(0, /possible crash.*not set: process.env.NO_SUCH_VARIABLE/s));
+});

@@ -93,6 +93,14 @@ it.each<[string, object, string[]]>([
     }),
     ["possible dead-end"],
   ],
+  [
+    "an input that switches the machine off",
+    {
+      context: ({ input }: Args) => ({ isOff: input.isOff }),
+      on: { go: { guard: ({ context }: Args) => !context.isOff } },
+    },
+    ["possible dead-end"],
+  ],
   ["a state without a way in", chart({ a: {}, b: {} }), ["confirmed unreachable"]],
 ])("without a model: %s", (_, config, verdicts) => {
   expect(search(config).verdicts).toEqual(verdicts);
@@ -163,6 +171,16 @@ describe("rules", () => {
     });
     expect(rules).toMatchObject({ violations: [{ invariant: "alive" }], unbroken: ["placed"], exhaustive: false });
     expect(labels).toEqual(["clear", "size"]);
+  });
+
+  it("sees no violation inside a step that changes the context in place", () => {
+    const add = assign(({ context }: Args) => ({ n: context.list.push(1) }));
+    const go = { target: "b", actions: [add, sendTo(({ self }) => self, { type: "on" })] };
+    const config = chart({ a: { on: { go } }, b: {} }, { context: { n: 0, list: [] } });
+    expect(
+      search(config, { events: {}, invariants: { counted: ({ context }) => context.n === context.list.length } }).rules
+        .violations,
+    ).toEqual([]);
   });
 
   it("tries stubs together, also at the start", () => {
