@@ -2,7 +2,7 @@
  * Repeats a sequence under `createActor`, with XState's own mailbox and scheduler. Plain actions and child actors still
  * do not run: the sequence says how each child ends.
  */
-import { createActor, fromTransition, SimulatedClock } from "quorate-xstate";
+import { createActor, fromTransition } from "quorate-xstate";
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, InspectionEvent } from "xstate";
 import {
   allowDuplicateSystemIds,
@@ -68,10 +68,37 @@ const copied = (snapshot: AnyMachineSnapshot): AnyMachineSnapshot => ({
   context: copyPlain(snapshot.context),
 });
 
+interface Timer {
+  readonly dueMs: number;
+  readonly fire: () => void;
+}
+
+/** Unlike XState's `SimulatedClock`, this clock also fires a timer without a delay that the last due timer starts. */
+class VirtualClock {
+  readonly #timers = new Set<Timer>();
+  #nowMs = 0;
+
+  setTimeout(fire: () => void, ms: number): Timer {
+    const timer = { dueMs: this.#nowMs + ms, fire };
+    this.#timers.add(timer);
+    return timer;
+  }
+
+  clearTimeout(timer: Timer): void {
+    this.#timers.delete(timer);
+  }
+
+  /** A sequence never waits beyond the next timer, so the due ones fire in the order in which they were started. */
+  increment(ms: number): void {
+    this.#nowMs += ms;
+    for (const timer of this.#timers) if (timer.dueMs <= this.#nowMs && this.#timers.delete(timer)) timer.fire();
+  }
+}
+
 class Run {
   /** The snapshots of the latest step. */
   rests: Rest[] = [];
-  readonly #clock = new SimulatedClock();
+  readonly #clock = new VirtualClock();
   #actor: AnyActorRef | undefined;
   #microsteps = 0;
 

@@ -72,6 +72,11 @@ it.each<[string, object, string[]]>([
     chart({ a: { entry: assign({ n: ({ spawn }: Args) => spawn(failing) }) } }),
     ["confirmed rejection"],
   ],
+  [
+    "a crash after a timer without a delay",
+    chart({ a: { after: { 5: "b" } }, b: { after: { 0: { actions: size } } } }),
+    ["confirmed crash"],
+  ],
   ["the last retry", retrying({ guard: isFew }), ["confirmed dead-end"]],
   ["a retry that the outside allows", retrying({ guard: isOnline }), []],
   [
