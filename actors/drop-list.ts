@@ -60,6 +60,13 @@ interface Addition {
 
 const bytesOf = (value: unknown): number => encodeValue(value, Infinity).length;
 
+/** @throws QuorateError INVALID_ARGUMENT unless `id` has the form of a drop's id. */
+export function parseDropId(id: unknown): { name: string; total: number; address: Address } {
+  const [, name = "", total, encoded] = (typeof id === "string" && /^(\w{16})\.(\d{1,15})\.([\w-]+)$/.exec(id)) || [];
+  if (encoded === undefined) throw invalid(`${formatArgument(id)} is no id of a drop: pass the id of a listed drop`);
+  return { name, total: Number(total), address: Buffer.from(encoded, "base64url").toString() };
+}
+
 export class DropList {
   readonly #ports: Ports;
   /** A drop keeps its name, so that it is listed once if it is recorded again after a lost answer. */
@@ -134,15 +141,13 @@ export class DropList {
    * @throws QuorateError INVALID_ARGUMENT unless `id` has the form of a drop's id.
    */
   async acknowledge(id: unknown, call: Call): Promise<boolean> {
-    const [, name, total, encoded] = (typeof id === "string" && /^(\w{16})\.(\d{1,15})\.([\w-]+)$/.exec(id)) || [];
-    if (encoded === undefined) throw invalid(`${formatArgument(id)} is no id of a drop, as the list of drops has it`);
-    const address = Buffer.from(encoded, "base64url").toString();
+    const { name, total, address } = parseDropId(id);
     return untilUncontested(this.#ports, call, async () => {
       for (const listName of ["work", "ignored", "counted"] as const) {
         const list = await this.#read(address, listName, call);
-        const found = list.drops.find((one) => one.name === name && (one.acknowledged ?? 0) < Number(total));
+        const found = list.drops.find((one) => one.name === name && (one.acknowledged ?? 0) < total);
         if (found === undefined) continue;
-        if (Number(total) < (found.total ?? 1)) found.acknowledged = Number(total);
+        if (total < (found.total ?? 1)) found.acknowledged = total;
         else list.drops = list.drops.filter((one) => one !== found);
         await this.#write(this.#ports.store.atomic(), list).commit(call.next());
         return true;

@@ -11,6 +11,7 @@ import { checkChildMigrations } from "#actors/durable";
 import { noSuchActor } from "#actors/errors";
 import { type Address, escapeName, idOf, latestTime } from "#actors/keys";
 import { checkMachine, isMachine } from "#actors/logic";
+import { parseDropId } from "#actors/drop-list";
 import { type JobFigures, measureJobs, metricsText } from "#actors/metrics";
 import { checkedAddress, checkKindName, deleteActor, isAwaited, post, resolveFailing } from "#actors/operations";
 import {
@@ -307,6 +308,8 @@ async function drops(context: Context, kind = "", id?: string): Promise<void> {
 
 async function acknowledge(context: Context, kind?: string, ...ids: string[]): Promise<void> {
   const records = recordsOf(context, kind);
+  // A mistyped id must fail the command before it changes anything.
+  for (const id of ids) parseDropId(id);
   const unlisted: string[] = [];
   for (const id of ids) if (!(await records.drops.acknowledge(id, callOf(context)))) unlisted.push(id);
   const acknowledged = ids.length - unlisted.length;

@@ -193,6 +193,7 @@ it("lists and acknowledges drops, and shows the causes and the stack of a failur
   expect(await json("drops", one.name, "other")).toEqual([]);
   expect(await json("drops", one.name, "--limit", "1")).toMatchObject([{ actor: "a/b", value: { type: "PAY" } }]);
   const ids = (await json("drops", one.name)).map(({ id }) => id as string);
+  expect((await actors("acknowledge", one.name, ...ids, "junk")).code).toBe(2);
   expect(await json("acknowledge", one.name, ...ids)).toEqual([{ acknowledged: 2 }]);
   expect([await json("drops", one.name), (await actors("acknowledge", one.name, ...ids)).code]).toEqual([[], 1]);
 });

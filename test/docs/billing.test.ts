@@ -76,3 +76,13 @@ it("the reconciliation reverses a debit that was skipped, and keeps one whose we
   await reconcile(subscriptions, outside);
   expect([[...reversed], await all(subscriptions.drops())]).toEqual([[1], []]);
 });
+
+it("the reconciliation leaves the debit of a former subscription with the same id to a person", async () => {
+  const { subscriptions, outside, ledger, reversed, startsAt, tell } = await subscribe(() => deferred().promise);
+  await until(() => ledger.size === 1);
+  await tell("SETTLED", 1);
+  await subscriptions.delete("a");
+  await subscriptions.start("a", { input: { customer: "a", cents: 2000, startsAt: startsAt + 30 * day } });
+  await reconcile(subscriptions, outside);
+  expect([reversed.size, (await all(subscriptions.drops())).length]).toEqual([0, 1]);
+});

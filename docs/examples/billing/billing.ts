@@ -63,6 +63,8 @@ export async function reconcile(subscriptions: Subscriptions, outside: Outside):
     // Without the actor, or while it waits for the bank, it is not known whether the debit counts.
     if (snapshot === undefined || snapshot.matches("collecting")) continue;
     const found = await outside.findDebit(effect);
+    // A drop outlasts its actor, so it may be from an earlier subscription of this customer.
+    if (found !== undefined && found.startsAt !== snapshot.context.startsAt) continue;
     if (found !== undefined && !snapshot.context.paid.includes(found.debit)) await outside.reverseDebit(found);
     await subscriptions.acknowledgeDrop(id);
   }

@@ -19,10 +19,8 @@ interface Context extends Plan {
   isCancelled: boolean;
 }
 
-export interface Debit {
-  customer: string;
+export interface Debit extends Plan {
   debit: number;
-  cents: number;
 }
 
 export type Verdict = { type: "SETTLED"; debit: number } | { type: "RETURNED"; debit: number };
@@ -78,7 +76,7 @@ export const subscription = setup({
         ordering: {
           invoke: {
             src: "charge",
-            input: ({ context: { customer, debit, cents } }) => ({ customer, debit, cents }),
+            input: ({ context: { customer, cents, startsAt, debit } }) => ({ customer, cents, startsAt, debit }),
             onDone: "pending",
             onError: "#subscription.dunning",
           },

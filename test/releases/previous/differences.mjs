@@ -8,6 +8,12 @@
  */
 export const differences = [
   {
+    file: "test/cli/program.test.ts",
+    test: "cluster status > prints a table for people",
+    kind: "wording",
+    reason: "The table has the version number.",
+  },
+  {
     file: "test/cli/help-examples.e2e.test.ts",
     test: "the examples of quorate actors acknowledge run",
     kind: "wording",
