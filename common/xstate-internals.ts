@@ -240,6 +240,11 @@ export function withParent<Ref extends object>(ref: Ref, parent: object | undefi
   return Object.assign(ref, { _parent: parent });
 }
 
+/** Whether a function's source names a member through which an actor reaches its system or its parent. */
+export function namesOtherActors(source: string): boolean {
+  return /\b(system|_parent)\b/.test(source);
+}
+
 /** Lets a second actor with one `systemId` replace the first. XState never frees the id of an actor that never ran. */
 export function allowDuplicateSystemIds(system: AnyActorRef["system"]): void {
   const named = new Map<string, unknown>();

@@ -10,6 +10,7 @@ import { Stepper } from "../world.ts";
 import { discardedActions } from "./discarded.ts";
 import type { Fault } from "./finding.ts";
 import { Judge } from "./judge.ts";
+import { mistypedGuards } from "./missing-guards.ts";
 import { failedStep } from "./symptoms.ts";
 
 /** @throws MachineFailure when the machine does not start. */
@@ -40,7 +41,7 @@ function withProved({ machine }: AnyModel, found: readonly Fault[]): Fault[] {
     key: one.message,
     doubts: one.kind === "no-effect" ? ["it may be meant to ignore the event"] : [],
   }));
-  return [...found, ...discardedActions(machine), ...defects].map((one) => ({
+  return [...found, ...discardedActions(machine), ...mistypedGuards(chart), ...defects].map((one) => ({
     ...one,
     message: named(one.message),
     doubts: one.doubts.map(named),

@@ -53,4 +53,6 @@ export interface Finding {
   readonly sequence?: Sequence;
   /** The owner's reason for accepting the finding. */
   readonly accepted?: string;
+  /** Says why a `quorate-accept` comment at the finding does not count. */
+  readonly hint?: string;
 }

@@ -1,6 +1,6 @@
 /** Names the reasons why a real run may not have a fault that a sequence shows. A fault without any is confirmed. */
 import { types } from "node:util";
-import { isBuiltInAction, isPromiseLogic } from "#common/xstate-internals";
+import { isBuiltInAction, isPromiseLogic, namesOtherActors } from "#common/xstate-internals";
 import { isStub, operandsOf, parseStubs } from "../chart.ts";
 import { frozenUses } from "../freeze.ts";
 import { Checkpoint } from "../in-place.ts";
@@ -18,6 +18,7 @@ import type { Graph } from "../plan/explore.ts";
 import { sendable } from "../plan/inputs.ts";
 import { keyOf } from "../values.ts";
 import { liveChildren, logicOf, outcomeEvent, type Step, type World } from "../world.ts";
+import { fallenThrough, isTextOrNumber } from "./fall-through.ts";
 import { Payloads, takeWatched } from "./payloads.ts";
 import { canReject } from "./rejections.ts";
 import { replay } from "./replay.ts";
@@ -75,14 +76,16 @@ export class Judge {
     const isFragile =
       (error !== null && !structuralError.test(error)) || symptom.broken?.how.startsWith("threw") === true;
     const isOwnNull = /of null|is null/.test(error ?? "");
-    // A made-up text may lie outside an enumeration whose members all have a way out.
+    // A made-up text or number may lie outside an enumeration whose members all have a way out.
     const decisive = isOfState ? this.#valuesForGuards(symptom.world) : new Set();
     const guess = reads.findLast(({ form, value, isOfLastStep }) =>
       form === "plausible"
-        ? (typeof value === "string" && decisive.has(value)) || (isFragile && (isOfLastStep || !isOwnNull))
+        ? (isTextOrNumber(value) && decisive.has(value)) || (isFragile && (isOfLastStep || !isOwnNull))
         : form !== "certain",
     );
     if (guess !== undefined) doubts.push(`${guess.name} is made up, and may be ill-formed`);
+    const refused = isOfState && guess === undefined ? fallenThrough(this.#graph.chart, trail, reads) : undefined;
+    if (refused !== undefined) doubts.push(`${refused.name} is made up, and no guard takes it`);
     const option = reads.find(({ isOfInput, value }) => isOfInput && typeof value === "boolean" && decisive.has(value));
     if (option !== undefined) doubts.push(`${option.name} may be meant to switch the machine off`);
     const steps = [trail.start, ...trail.moves].map(({ step }) => step);
@@ -166,7 +169,7 @@ export class Judge {
     );
     const values = [...new Checkpoint(world.snapshot?.context).contents.values()].flat();
     const doubts: string[] = [];
-    if (computing.some((run) => this.isOutside(run) || /\b(system|_parent)\b/.test(textOf(run))))
+    if (computing.some((run) => this.isOutside(run) || namesOtherActors(textOf(run))))
       doubts.push("an action or a rule reads something outside the machine");
     if ([...plain, ...values].some(types.isProxy)) doubts.push("the machine uses a stand-in");
     if (kind === "crash" && computing.some((run) => isStub(run) && /implement|provide/i.test(textOf(run))))

@@ -19,6 +19,9 @@ export interface Read {
    * id that does not exist. An `odd` one is missing or of an unusual type, and a `wrong` one contradicts its type.
    */
   readonly form: "certain" | "plausible" | "odd" | "wrong";
+  /** The move whose payload has the field, and the field's path in it. The machine's input has no move. */
+  readonly move?: Move | undefined;
+  readonly path?: string;
   readonly isOfInput?: boolean;
   readonly value?: unknown;
   readonly isOfLastStep: boolean;
@@ -90,12 +93,21 @@ export class Payloads {
     const { stepper, model } = this.#graph;
     const reads: Read[] = [];
     const noteFor =
-      (key: string, owner: string, usual: unknown, isOfLastStep: boolean): Note =>
+      (key: string, owner: string, usual: unknown, move?: Move): Note =>
       (path, value) => {
         const form = formOf(value, path, this.#types.get(key), valueAt(usual, path));
-        reads.push({ name: `${path} of ${owner}`, form, value, isOfLastStep, isOfInput: key === "xstate.init" });
+        const isOfLastStep = move === moves.at(-1);
+        reads.push({
+          name: `${path} of ${owner}`,
+          form,
+          value,
+          move,
+          path,
+          isOfLastStep,
+          isOfInput: key === "xstate.init",
+        });
       };
-    const noteInput = noteFor("xstate.init", "the input", model.inputs?.[defaultCase], moves.length === 0);
+    const noteInput = noteFor("xstate.init", "the input", model.inputs?.[defaultCase]);
     const isGiven = !this.#isInferred && start.input !== undefined;
     let arrival: Arrival = {
       step: stepper.start(isGiven ? start.input : watched(start.input ?? {}, noteInput), start.name),
@@ -106,7 +118,7 @@ export class Payloads {
       const isListed = !this.#isInferred && cases !== undefined;
       const usual = move.input.kind === "send" ? valueAt(cases, defaultCase) : { output: valueAt(cases, "done.done") };
       const before = arrival.step.world;
-      const note = isListed ? () => undefined : noteFor(key, owner, usual, move === moves.at(-1));
+      const note = isListed ? () => undefined : noteFor(key, owner, usual, move);
       arrival = { ...move, before, step: takeWatched(this.#graph, before, move, note) };
     }
     atEnd(arrival);

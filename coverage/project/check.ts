@@ -2,8 +2,10 @@
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { toCodedError, UsageError } from "#common/coded-error";
+import { readChart } from "../chart.ts";
 import { faultsOfStart, findFaults } from "../check/faults.ts";
 import type { Fault, Finding } from "../check/finding.ts";
+import { guardGaps } from "../check/missing-guards.ts";
 import { withRuleLiterals } from "../check/rule-literals.ts";
 import { fixLocale } from "../freeze.ts";
 import { type AnyModel, unknownOptions } from "../model.ts";
@@ -116,12 +118,13 @@ export function searchMachine(loaded: LoadedModel, options: SearchOptions): Sear
 
 export function checkMachine(loaded: LoadedModel, options: SearchOptions): MachineCheck {
   const { faults, rules, failure } = searchMachine(loaded, options);
+  const gaps = rules && [...rules.gaps, ...guardGaps(readChart(loaded.model.machine))];
   return {
     machine: loaded.title ?? loaded.model.name,
     file: relative(".", loaded.path),
     findings: findingsOf(loaded, faults, options.effort ?? 1),
     states: rules?.states ?? 0,
-    notSearched: rules?.gaps.map(withoutSecrets) ?? ["the machine does not start"],
+    notSearched: gaps?.map(withoutSecrets) ?? ["the machine does not start"],
     ...(failure !== undefined && { failure: withoutSecrets(failure) }),
   };
 }

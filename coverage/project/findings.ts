@@ -17,10 +17,11 @@ import { unsetVariables } from "./unset-variables.ts";
 import { framesIn } from "./user-frames.ts";
 
 /** The id of a finding begins with this text, by which the inspector selects the machine in a file. */
-export function idPrefixOf({ model, from }: LoadedModel): string {
+export function idPrefixOf({ model, from, title }: LoadedModel): string {
   return shortHash(
     [
-      model.machine.id,
+      // A machine without an id is named after its export.
+      title ?? model.name,
       Object.keys(model.machine.states),
       from.child,
       ruleOptions.map((name) => Object.keys(model[name] ?? {})),
@@ -55,7 +56,8 @@ export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort
     const { kind, message, test } = fault;
     const [, file = "", line = "1"] = /^(.*):(\d+)$/s.exec(locator.placeOf(fault.subject)) ?? [];
     const doubts = [...fault.doubts, ...doubtsOnLoad(loaded, fault), ...doubtsOnEnvironment(loaded, fault)];
-    const accepted = acceptance(file, Number(line), kind) ?? claimOf(loaded.model, fault);
+    const { reason, hint } = acceptance(file, Number(line), kind);
+    const accepted = reason ?? claimOf(loaded.model, fault);
     // Several events often reach one line that throws.
     const key = `${file}:${line} ${kind === "crash" ? message.replace(/^.*?: /, "") : message}`;
     if (findings.has(key)) continue;
@@ -69,6 +71,7 @@ export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort
       doubts,
       ...(test && { sequence: masked(sequenceOf(test, actors)) }),
       ...(accepted !== undefined && { accepted }),
+      ...(accepted === undefined && hint !== undefined && { hint }),
     });
   }
   return [...findings.values()].sort(
@@ -99,15 +102,25 @@ function doubtsOnEnvironment(loaded: LoadedModel, { kind, test }: Fault): string
 
 const textOf = (file: string): string => attempt(() => readFileSync(file, "utf8")) ?? "";
 
-/** Returns the reason in a comment `quorate-accept KIND: REASON`, on a line or among the comments directly above it. */
-function acceptance(file: string, line: number, kind: string): string | undefined {
+/**
+ * Returns the reason in a comment `quorate-accept KIND: REASON`, on a line or among the comments directly above it. A
+ * comment that does not count gives a hint instead.
+ */
+function acceptance(file: string, line: number, kind: string): { reason?: string; hint?: string } {
   const lines = textOf(file).split(/\r?\n/).slice(0, line);
   const code = lines.slice(0, -1).findLastIndex((text) => !/^\s*(\/\/|\/?\*)/.test(text));
-  const pattern = new RegExp(String.raw`(?://|\*)\s*quorate-accept\s+${kind}\s*:(.*?)(?:\*/|$)`);
-  return lines
+  const comments = lines
     .slice(code + 1)
-    .map((text) => pattern.exec(text)?.[1]?.trim())
-    .find(Boolean);
+    .flatMap((text) => [...text.matchAll(/(?:\/\/|\*)\s*quorate-accept\b\s*([\w-]*)(?=\s*:(.*?)(?:\*\/|$)|)/g)])
+    .map(([, named = "", reason = ""]) => ({ named, reason: reason.trim() }));
+  const own = comments.filter(({ named }) => named === kind);
+  const valid = own.find(({ reason }) => reason !== "");
+  if (valid !== undefined) return { reason: valid.reason };
+  const named = comments.at(-1)?.named;
+  if (named === undefined) return {};
+  const wrongKind = named === "" ? "names no kind" : `names the kind "${named}"`;
+  const mistake = own.length > 0 ? "has no reason after a colon" : wrongKind;
+  return { hint: `the comment ${mistake}; write "quorate-accept ${kind}: REASON"` };
 }
 
 /** A model's `unreachable` gives reasons too. */
@@ -127,7 +140,7 @@ class Locator {
 
   constructor(loaded: LoadedModel) {
     this.#loaded = loaded;
-    this.#places = locateMachine(loaded.model.machine, loaded.files, process.cwd());
+    this.#places = locateMachine(loaded.model.machine, loaded.files, process.cwd(), loaded);
   }
 
   /** Returns `file:line`. */

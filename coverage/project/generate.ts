@@ -236,7 +236,7 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
   const run = await runPlan(steady.plan);
   const { written, faults, skipped = [] } = await writeTests(job, steady.plan, old);
   const { plan, notices } = withoutSkipped(steady.plan, skipped);
-  const { transitions: places, states } = locateMachine(plan.graph.chart.machine, target.files, process.cwd());
+  const { transitions: places, states } = locateMachine(plan.graph.chart.machine, target.files, process.cwd(), target);
   const found = report(plan, {
     run,
     places,

@@ -1,7 +1,12 @@
 /** Finds the file and line that declare each state and transition of a machine. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { definitionsOf, nameTransition } from "../chart.ts";
+import { isPlain } from "../infer/recording-proxy.ts";
+import type { LoadedModel } from "./load.ts";
 import { SourceValues, type Syntax } from "./source-values.ts";
+
+/** A comparison ends at this depth, because a context can be cyclic. */
+const maxDepth = 16;
 
 /** Each place is `file:line`. What is computed at run time gets the place of the nearest literal around it. */
 export interface Places {
@@ -11,15 +16,26 @@ export interface Places {
   readonly transitions: Map<string, string>;
 }
 
-/** The maps are empty if no call of `createMachine` in `files` resembles the machine. */
-export function locateMachine(machine: AnyStateMachine, files: readonly string[], cwd: string): Places {
+/**
+ * The maps are empty if no call of `createMachine` in `files` resembles the machine. Among calls that resemble it
+ * equally, the one behind the export of `origin` wins, and then the one with the fewest differences.
+ */
+export function locateMachine(
+  machine: AnyStateMachine,
+  files: readonly string[],
+  cwd: string,
+  origin?: Pick<LoadedModel, "path" | "from">,
+): Places {
   const sources = new SourceValues(files, cwd);
   const places: Places = { states: new Map(), transitions: new Map() };
   const root = machine.root as AnyStateNode;
+  const exported = origin && origin.from.child === undefined ? sources.exported(origin.path, origin.from.name) : [];
+  const distanceOf = (config: Syntax): number =>
+    exported.some(({ node }) => node === config.node) ? -1 : differences(sources, machine.config, config);
   const [best] = sources
     .configs()
     .map((config) => ({ config, score: resemblance(sources, root, config) }))
-    .sort((a, b) => b.score - a.score);
+    .sort((a, b) => b.score - a.score || distanceOf(a.config) - distanceOf(b.config));
   if (best === undefined || best.score <= 0) return places;
   const declared = new Map<AnyStateNode, { readonly config: Syntax | undefined; readonly at: Syntax }>();
   const visit = (node: AnyStateNode, config: Syntax | undefined, at: Syntax): void => {
@@ -55,6 +71,26 @@ function resemblance(sources: SourceValues, node: AnyStateNode, config: Syntax):
     ),
   ];
   return scores.reduce((sum, score) => sum + score);
+}
+
+/** Counts the keys and constants in which a value differs from its supposed source. */
+function differences(sources: SourceValues, value: unknown, source: Syntax | undefined, depth = 0): number {
+  if (source === undefined) return value === undefined ? 0 : 1;
+  if (depth > maxDepth) return 0;
+  if (!isPlain(value) && !Array.isArray(value)) {
+    const text = sources.textOf(source);
+    const isSame = Object(value) === value ? text === undefined : text === String(value);
+    return isSame ? 0 : 1;
+  }
+  const written = new Map<string, Syntax>(
+    Array.isArray(value)
+      ? Object.entries(sources.elementsOf(source))
+      : sources.membersOf(source).map((member) => [member.name, member.value]),
+  );
+  return [...new Set([...Object.keys(value), ...written.keys()])].reduce(
+    (sum, key) => sum + differences(sources, Reflect.get(value, key), written.get(key), depth + 1),
+    0,
+  );
 }
 
 function findTransition(

@@ -28,7 +28,7 @@ interface ParsedFile {
 }
 
 interface Declaration {
-  /** The name of a default export is `default`. */
+  /** The name of a default export is `default`, and that of `export { a as b }` is `export b`. */
   readonly name: string;
   readonly scope: AnyNode;
   readonly value: AnyNode | { readonly type: "import"; readonly name: string; readonly from: string };
@@ -69,6 +69,16 @@ export class SourceValues {
     return this.#filesWith("createMachine").flatMap((file) =>
       file.configs.flatMap((node) => this.#valuesOf({ node, file })),
     );
+  }
+
+  /** Returns what an export may evaluate to. For a machine, its model or its factory, that is the configuration. */
+  exported(path: string, name: string): Syntax[] {
+    const file = this.#filesWith(name).find((one) => one.path === path);
+    const named = (wanted: string): Declaration | undefined =>
+      file?.declarations.find((one) => one.name === wanted && one.scope.type === "Program");
+    const node = (named(`export ${name}`) ?? named(name))?.value;
+    if (file === undefined || node === undefined || node.type === "import") return [];
+    return this.#valuesOf({ node, file }).flatMap((value) => [value, ...this.#resultsOf(value)]);
   }
 
   /** Returns the members of an object in their order, including those that it spreads. */
@@ -132,11 +142,14 @@ export class SourceValues {
     if (node.type === "MemberExpression")
       return this.#valuesOf(this.member({ node: node.object, file }, nameOf(node.property))?.value);
     if (node.type !== "CallExpression") return [syntax];
-    const returned = of(node.callee).flatMap((callee) =>
-      returnsOf(callee.node).flatMap((inner) => this.#valuesOf({ node: inner, file: callee.file })),
-    );
+    if (node.callee.type === "MemberExpression" && nameOf(node.callee) === "provide") return of(node.callee.object);
+    const returned = of(node.callee).flatMap((callee) => this.#resultsOf(callee));
     // Functions such as `createStateConfig` and `Object.freeze` return their argument.
     return returned.length > 0 ? returned : of(node.arguments[0]);
+  }
+
+  #resultsOf({ node, file }: Syntax): Syntax[] {
+    return returnsOf(node).flatMap((inner) => this.#valuesOf({ node: inner, file }));
   }
 
   #declared({ name, start }: Identifier, file: ParsedFile): Syntax[] {
@@ -218,6 +231,7 @@ function parseFile(path: string, text: string): ParsedFile {
 function declaredBy(node: AnyNode): [name: string, value: Declaration["value"]][] {
   if (node.type === "VariableDeclarator") return node.init ? [[nameOf(node.id), node.init]] : [];
   if (node.type === "ExportDefaultDeclaration") return [["default", node.declaration]];
+  if (node.type === "ExportSpecifier") return [[`export ${nameOf(node.exported)}`, node.local]];
   if (node.type === "ImportDeclaration")
     return node.specifiers.map((one) => {
       const name = one.type === "ImportSpecifier" ? nameOf(one.imported) : "default";

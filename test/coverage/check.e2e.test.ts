@@ -1,6 +1,7 @@
 /** docs/guides/CHECK.md, through the command; and the files of ordinary projects, in all commands that load charts. */
 import { readdirSync } from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
+import type { MachineCheck } from "#coverage/project/check";
 import { MachineProcess } from "#visualizer/workbench/machine-process";
 import { useProject } from "./project.ts";
 
@@ -187,4 +188,53 @@ it("does not confirm a crash that a variable may cause, because it is not set", 
     export default createMachine({ on: { go: { actions: assign({ grid: () => Array(rows) }) } } });`,
   );
   expect(await check("rows.js")).toEqual(ends(0, /possible crash.*not set: process.env.NO_SUCH_VARIABLE/s));
+});
+
+it("keeps apart the lines, comments and ids of machines without an id that share their states", async () => {
+  const twin = (more = ""): string => `createMachine({ initial: "a", states: { a: {${more}}, lost: {} } });`;
+  save(
+    "twins.js",
+    `export const a = ${twin()} // quorate-accept unreachable: only here
+    export const b = ${twin()}
+    const inner = ${twin()}
+    const child = ${twin('tags: "child"')}
+    const provided = inner.provide({}); export { provided as c };
+    export const d = createMachine({ invoke: { src: child, onError: {} } });`,
+  );
+  const { machines } = JSON.parse((await check("twins.js", "--json")).text) as { machines: MachineCheck[] };
+  const findings = machines.flatMap((one) => one.findings).filter(({ kind }) => kind === "unreachable");
+  expect(findings.map(({ line }) => line)).toEqual([2, 3, 4, 5]);
+  expect(findings.flatMap(({ accepted }) => accepted ?? [])).toEqual(["only here"]);
+  expect(new Set(findings.map(({ id }) => id)).size).toBe(4);
+});
+
+it("names the guards without an implementation, and takes a near miss for a possible crash", async () => {
+  save(
+    "guards.js",
+    `import { not } from "xstate"; export default createMachine({ on: {
+      go: { guard: not({ type: "isOK" }) },
+      pay: { guard: "hasCredit" }, stay: { guard: "isOk" } } }, { guards: { isOk: () => true } });`,
+  );
+  expect(await check("guards.js")).toEqual(
+    ends(0, /guards.js:3: possible crash.*did you mean "isOk".*"hasCredit" has no implementation.*, 1 possible/s),
+  );
+});
+
+it("says why a comment does not accept a finding", async () => {
+  save(
+    "hints.js",
+    `export default createMachine({ initial: "a", states: { a: {},
+      b: {}, // quorate-accept unreachble: later
+      c: {}, /* quorate-accept unreachable: */
+      d: {}, // quorate-accept unreachable
+      e: {}, // quorate-accept: later
+      f: {} } });`,
+  );
+  const { text } = await check("hints.js");
+  expect(text.match(/(?<=not accepted: the comment ).*(?=; write "quorate-accept unreachable: REASON")/g)).toEqual([
+    'names the kind "unreachble"',
+    "has no reason after a colon",
+    "has no reason after a colon",
+    "names no kind",
+  ]);
 });

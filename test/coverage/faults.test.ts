@@ -130,6 +130,35 @@ it.each<[string, object, string[]]>([
   expect(search(config, { events: {} }).verdicts).toEqual(verdicts);
 });
 
+describe("a made-up value that falls through all guards", () => {
+  const invoking = (handlers: object, more: object = {}): object =>
+    chart({ a: { invoke: { src: failing, onDone: "b", onError: "b", ...handlers } }, b: {}, ...more });
+  const stuck = { on: { back: { guard: ({ context }: Args) => context.n > 0, target: "a" } } };
+  const store = { target: "c", actions: assign({ code: ({ event }: Args) => Math.round(event.code) }) };
+  const isYes = ({ event }: Args): boolean => event.output === "yes";
+  const isOk = ({ event }: Args): boolean => event.output.status === 200;
+  const isGone = ({ event }: Args): boolean => event.error.message === "gone";
+  const isCard = ({ event }: Args): boolean => event.kind === "card";
+  const isSeven = ({ context }: Args): boolean => context.code === 7;
+
+  it.each<[string, object]>([
+    ["a result", invoking({ onDone: { guard: isYes, target: "b" } })],
+    ["a number", invoking({ onDone: { guard: isOk, target: "b" } })],
+    ["an error", invoking({ onError: [{ guard: isGone, target: "b" }, "c"] }, { c: stuck })],
+    ["an event's field", chart({ a: { on: { go: [{ guard: isCard, target: "b" }, "c"] } }, b: {}, c: stuck })],
+    ["a stored number", chart({ a: { on: { go: store } }, b: {}, c: { always: { guard: isSeven, target: "b" } } })],
+  ])("confirms no dead end: %s", (_, config) => {
+    expect(search(config).verdicts).toEqual(["possible dead-end"]);
+  });
+
+  it("casts no doubt on a value that a guard takes, or that no guard reads", () => {
+    const taken = invoking({ onDone: [{ guard: isYes, target: "c" }, "b"] }, { c: stuck });
+    const keep = { target: "c", actions: assign({ text: ({ event }: Args) => event.error.message }) };
+    const unread = invoking({ onError: [{ ...stuck.on.back, target: "b" }, keep] }, { c: stuck });
+    for (const config of [taken, unread]) expect(search(config).verdicts).toEqual(["confirmed dead-end"]);
+  });
+});
+
 it("takes a long loop that ends for no fault", () => {
   const always = { guard: ({ context }: Args) => context.n < 1500, actions: count };
   expect(search(chart({ a: { on: { go: "b" } }, b: { always } }), { events: {} }).verdicts).toEqual([]);

@@ -49,7 +49,7 @@ async function load(options: WorkbenchOptions, wanted: string): Promise<Result> 
   opened = { loaded, options };
   const { machine } = loaded.model;
   const directory = process.cwd();
-  const { states, transitions } = locateMachine(machine, [...files], directory);
+  const { states, transitions } = locateMachine(machine, [...files], directory, loaded);
   const places = { directory, states: [...states], transitions: [...transitions] };
   const machines = new Map(Array.from(all, ([key, { model }]) => [key, model.machine]));
   const links = [...machines].flatMap(([parent, one]) =>

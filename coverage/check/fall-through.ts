@@ -1,0 +1,46 @@
+/** Finds a made-up value that no guard of a choice takes. The guards may well cover every real value. */
+import { type Chart, operandsOf, type TransitionInfo } from "../chart.ts";
+import { attempt, spy } from "../infer/recording-proxy.ts";
+import { observing } from "../invariants/evaluate.ts";
+import type { Move } from "../invariants/moves.ts";
+import type { Trail } from "../invariants/trail.ts";
+import { outcomeEvent, type Step } from "../world.ts";
+import type { Read } from "./payloads.ts";
+
+export const isTextOrNumber = (value: unknown): boolean => typeof value === "string" || typeof value === "number";
+
+export function fallenThrough(chart: Chart, { start, moves }: Trail, reads: readonly Read[]): Read | undefined {
+  const guesses = reads.filter(({ form }) => form === "plausible");
+  if (guesses.length === 0) return undefined;
+  for (const move of [undefined, ...moves]) {
+    const { paths, values } = refusedIn(chart, (move ?? start).step, move);
+    // A field that was copied into the context is recognised by its value.
+    const found = guesses.findLast(
+      (read) => (read.move === move && paths.has(read.path)) || (isTextOrNumber(read.value) && values.has(read.value)),
+    );
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/** Returns the paths of the event and the values of the context that the guards of a step's failed choices read. */
+function refusedIn(chart: Chart, step: Step, move: Move | undefined): { paths: Set<unknown>; values: Set<unknown> } {
+  const paths = new Set<unknown>();
+  const values = new Set<unknown>();
+  const sent = move?.input.kind === "settle" ? outcomeEvent(move.input.child, move.input.outcome) : move?.event;
+  const event = spy(sent ?? { type: "" }, (path) => void paths.add(path));
+  const guards = failedChoices(chart, step).flatMap(({ id }) => operandsOf(chart.guardOf(id), chart.machine));
+  // The guard of an `always` transition sees what the step has assigned.
+  for (const world of move === undefined ? [step.world] : [move.before, step.world]) {
+    const context = spy(world.snapshot.context, (_, value) => void values.add(value));
+    for (const run of guards) attempt(() => observing(world, () => run({ context, event } as never)));
+  }
+  return { paths, values };
+}
+
+/** Lists the transitions whose guard failed in a step, as did all other guards of their state for that event. */
+function failedChoices({ transitions }: Chart, { outcomes, taken }: Step): TransitionInfo[] {
+  const asked = transitions.filter(({ id }) => outcomes.some(({ transition }) => transition === id));
+  const passed = asked.filter(({ id }) => taken.includes(id));
+  return asked.filter(({ source, event }) => !passed.some((one) => one.source === source && one.event === event));
+}
