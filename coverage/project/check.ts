@@ -76,7 +76,20 @@ export async function loadForCheck(names: readonly string[], conditions: readonl
   if (all.length + errors.length === 0) throw new UsageError(`there is no XState 5 machine in ${names.join(", ")}`);
   for (const { notice, replacements, blocked, model } of all)
     notes.push(...[notice ?? [], replacements, blocked.notices, unknownOptions(model)].flat());
-  return { targets: withChildren(withoutDuplicates(all)), errors: [...new Set(errors)], notes: [...new Set(notes)] };
+  return {
+    targets: withChildren(withoutDuplicates(all, isModelOf)),
+    errors: [...new Set(errors)],
+    notes: [...new Set(notes)],
+  };
+}
+
+/** Machines without an id often share their states, such as `idle` and `loading`, and each must be checked. */
+function isModelOf(modelled: LoadedModel, bare: LoadedModel): boolean {
+  if (modelled.path === bare.path) return modelled.model.machine.config === bare.model.machine.config;
+  const outlineOf = ({ model }: LoadedModel): string =>
+    JSON.stringify(readChart(model.machine).transitions.map(({ id, targets, guarded }) => [id, targets, guarded]));
+  const sharesFile = modelled.files.includes(bare.path) || bare.files.includes(homeOf(modelled));
+  return sharesFile && outlineOf(modelled) === outlineOf(bare);
 }
 
 /** Names the imports that stand-ins have replaced, although they declare a machine or a model. */

@@ -69,13 +69,19 @@ export async function findTargets(
   return { targets: withoutDuplicates(all), faults };
 }
 
-/** Drops the machines that several files export, and those for which there is a model. */
-export function withoutDuplicates<T extends LoadedModel>(all: readonly T[]): T[] {
+/**
+ * Drops the machines that several files export, and those for which there is a model.
+ * @param isModelOf can refuse a model whose machine only has the same id and top-level states.
+ */
+export function withoutDuplicates<T extends LoadedModel>(
+  all: readonly T[],
+  isModelOf: (modelled: T, bare: T) => boolean = () => true,
+): T[] {
   // A bundler loads each file separately, so two copies of one machine are not the same object.
   const shapeOf = ({ model: { machine } }: T): string => `${machine.id} ${Object.keys(machine.states).join()}`;
   const isReplaced = (one: T, at: number): boolean =>
     all.some((other, n) => {
-      if (hasOwnModel(other) && !hasOwnModel(one)) return shapeOf(other) === shapeOf(one);
+      if (hasOwnModel(other) && !hasOwnModel(one)) return shapeOf(other) === shapeOf(one) && isModelOf(other, one);
       const isSameExport =
         other.path === one.path && other.from.name === one.from.name && other.from.made === one.from.made;
       return n < at && (isSameExport || (!hasOwnModel(one) && other.model.machine === one.model.machine));

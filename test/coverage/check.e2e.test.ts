@@ -238,3 +238,17 @@ it("says why a comment does not accept a finding", async () => {
     "names no kind",
   ]);
 });
+
+it("checks a machine that has the states of another one's model, and a modelled machine only once", async () => {
+  const twin = (name: string, user: string) =>
+    `export const ${name} = createMachine({ context: { user: ${user} }, initial: "idle", states: { done: {},
+      idle: { on: { go: { target: "done", guard: ({ context }) => context.user.ok } } } } });`;
+  save("twins/good.ts", twin("good", "{ ok: true }"));
+  save("twins/bad.ts", twin("bad", "null"));
+  save(
+    "twins/rules.ts",
+    `import { good } from "./good.ts"; ${twin("beside", "null")}
+    export const rules = defineModel(good, { invariants: { "has a user": ({ context }) => !!context.user } });`,
+  );
+  expect(await check("twins")).toEqual(ends(1, "3 machines: 2 confirmed"));
+});
