@@ -3,7 +3,16 @@
  * that was edited along with a change can hide a break, but these come from git.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -21,6 +30,8 @@ function assemble(tree, release) {
   const files = git("ls-files", "-z", "--cached", "--others", "--exclude-standard").toString().split("\0");
   for (const name of new Set(["dist", ...files.filter(Boolean).map((file) => file.split("/")[0])]))
     if (!ofTheRelease.includes(name)) cpSync(join(root, name), join(tree, name), { recursive: true });
+  // Some pages are inputs of the build, so a test that installs this tree would rebuild it under the other tests.
+  writeFileSync(join(tree, "cli/build/build.mjs"), "");
   symlinkSync(join(root, "node_modules"), join(tree, "node_modules"), "junction");
   execFileSync("tar", ["-xf", "-"], { cwd: tree, input: git("archive", commitOf(release), ...ofTheRelease) });
 }
