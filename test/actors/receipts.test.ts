@@ -51,8 +51,8 @@ it.each(["delete", "an error", "a day"])("after %s the id starts afresh", async 
   expect((await one.actors.send("a", { type: "PAY" }, { once: "k" })).value).toBe("paid");
 });
 
-it("the effect that docs/operations/UPGRADING.md shows delivers each item once over two attempts", async () => {
-  const page = readFileSync(new URL("../../docs/operations/UPGRADING.md", import.meta.url), "utf8");
+it("the effect that docs/guides/ACTORS.md shows delivers each item once over two attempts", async () => {
+  const page = readFileSync(new URL("../../docs/guides/ACTORS.md", import.meta.url), "utf8");
   const queue = new Set<object>();
   let acknowledgements = 0;
   for (const id of ["1", "2", "3"]) {

@@ -6,6 +6,11 @@ import { type Excuse, gapsIn, testedIn } from "#test/procedures/support/gate";
 import {
   backups,
   commandsOf,
+  from010,
+  from020,
+  from030,
+  from040,
+  fromFirst,
   monitoring,
   operations,
   readPage,
@@ -15,6 +20,12 @@ import {
   upgrading,
 } from "#test/procedures/support/pages";
 import { follow } from "#test/procedures/support/procedure";
+
+const differences: Excuse = { reference: "It lists differences between the releases." };
+const migration: Excuse = { reference: "It lists what a node does by itself. See test/releases/migration.test.ts." };
+const rollingUpgrade: Excuse = {
+  reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
+};
 
 const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   [operations]: {
@@ -48,34 +59,44 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     Sizes: { reference: "It defines the numbers of a status." },
   },
   [upgrading]: {
-    Upgrading: { reference: "It leads from each release to its section." },
-    "Durable actors of 0.4.0": { reference: "It lists what old processes do differently." },
-    "Effects that send events": {
-      exempt: "Its block is a part of a program, which test/actors/receipts.test.ts runs.",
-    },
-    "Until finalize": { reference: "It lists the features that an upgrade holds back." },
-    "While releases are mixed": { reference: "It lists what old nodes and clients lack." },
-    "From 0.4.0": {
-      reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
-    },
-    "From 0.3.0": {
-      reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
-    },
-    "From 0.2.0": {
-      reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
-    },
-    "From 0.1.0": {
-      reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
-    },
-    "The migration of a directory": {
-      reference: "It lists what a node does by itself. See test/releases/migration.test.ts.",
-    },
-    "Roll back": { reference: "It leads to its subsections, which have tests." },
-    "If the migration stops or finds damage": {
-      reference: "It lists what a node does by itself. See test/releases/migration.test.ts.",
-    },
-    "Programs and their files": { reference: "It lists differences between the releases." },
-    "Corrected results": { reference: "It lists differences between the releases." },
+    Upgrading: { reference: "It leads from each release to its page." },
+    "Until finalize": differences,
+    "While releases are mixed": differences,
+    "Roll back": { reference: "It leads to the procedures, which have tests." },
+    "Programs and their files": differences,
+  },
+  [from040]: {
+    "From 0.4.0": rollingUpgrade,
+    "Durable actors of 0.4.0": differences,
+    "Corrected results": differences,
+  },
+  [from030]: {
+    "From 0.3.0": rollingUpgrade,
+    "The migration of a directory": migration,
+    "Durable actors of 0.3.0": differences,
+    "Effects that send events": differences,
+    "Restoring children of 0.3.0": differences,
+    "Files of 0.3.0": differences,
+    "Roll back to 0.3.0 or earlier": { reference: "It leads to its subsections, which have tests." },
+    "Corrected results": differences,
+  },
+  [from020]: {
+    "From 0.2.0": rollingUpgrade,
+    "Features that wait for finalize": differences,
+    "Old and new processes together": differences,
+    "Corrected results": differences,
+  },
+  [from010]: {
+    "From 0.1.0": rollingUpgrade,
+    "Features that wait for finalize": differences,
+    "Old and new processes together": differences,
+    "Data of the adapters": differences,
+    "Generated tests of 0.1.0": differences,
+    "Corrected results": differences,
+  },
+  [fromFirst]: {
+    "If the migration stops or finds damage": migration,
+    "Programs of the first release": differences,
   },
 };
 
@@ -97,7 +118,7 @@ it("each release of docs/operations/UPGRADING.md is built and upgraded by npm ru
   expect(releases.length).toBeGreaterThan(2);
   for (const release of releases) {
     const source = readPage(`test/procedures/releases/${release}.e2e.test.ts`);
-    const tested = [...testedIn(source, operations), ...testedIn(source, upgrading)];
+    const tested = [...testedIn(source, operations), ...testedIn(source, fromFirst)];
     expect(tested.filter((heading) => ["Upgrade", "From the first release"].includes(heading))).toHaveLength(1);
     expect(readPage("test/releases/commits.mjs")).toContain(`"${release}"`);
   }

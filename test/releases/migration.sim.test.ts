@@ -1,4 +1,4 @@
-/** The migrations under a kill or a full disk at each of their steps. Source: docs/operations/UPGRADING.md. */
+/** The migrations under a kill or a full disk at each of their steps. Source: docs/operations/upgrading/0.3.0.md. */
 import { cpSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

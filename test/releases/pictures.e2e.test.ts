@@ -1,4 +1,4 @@
-/** `draw --check` accepts the pictures of each release. Source: docs/operations/UPGRADING.md, "Programs and their files". */
+/** `draw --check` accepts the pictures of each release. Source: docs/operations/upgrading/0.3.0.md. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

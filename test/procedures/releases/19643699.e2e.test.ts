@@ -1,7 +1,7 @@
-/** The upgrade from 19643699 and its rollback, as docs/operations/UPGRADING.md prints them. */
+/** The upgrade from 19643699 and its rollback, as docs/operations/upgrading/0.4.0.md prints them. */
 import { it } from "vitest";
 import { firstStart } from "../support/first-start.ts";
-import { commandsOf, operations, upgrading } from "../support/pages.ts";
+import { commandsOf, operations, from040 } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectSingleCopies, writeSingleCopies } from "../support/rollbacks.ts";
 import { expectFinalized, expectNodesOf, installRelease } from "../support/upgrades.ts";
@@ -23,7 +23,7 @@ it(
 
 it(
   "Roll back to 0.4.0: nothing is lost",
-  procedure(upgrading, "Roll back to 0.4.0", async (site, blocks) => {
+  procedure(from040, "Roll back to 0.4.0", async (site, blocks) => {
     await writeSingleCopies(site, "first");
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);
