@@ -6,7 +6,7 @@ import { redact } from "./secrets.ts";
 
 export const errorCatalogue = {
   PRECONDITION_FAILED: "The stored version is not the one expected, or the key exists already. Definitely not applied.",
-  UNAVAILABLE: "No leader or no quorum could be reached. Definitely not applied.",
+  UNAVAILABLE: "No leader or no quorum could be reached, or the load was too high. Definitely not applied.",
   UNKNOWN_OUTCOME: "The request was sent, but how it ended is not known. It may have been applied, or may be later.",
   TIMEOUT: "A read was not answered in time, or a lock was not free in time.",
   LOCK_LOST:

@@ -288,6 +288,7 @@ const shapes = {
     epoch: f.uint,
     nodeTime: f.uint,
     noSpace: f.optional(f.bool),
+    overloaded: f.optional(f.bool),
   } satisfies f.MessageFields<ClientResponse>,
   locate: { id: f.uint, ensemble: f.nameOrNull } satisfies f.MessageFields<Locate>,
   located: {

@@ -293,6 +293,8 @@ export interface ClientResponse {
   readonly nodeTime: number;
   /** Turns the code UNAVAILABLE into NO_SPACE. Earlier releases would skip a response with a new code, and then report an unknown outcome. */
   readonly noSpace?: boolean | undefined;
+  /** Makes the code UNAVAILABLE final: the request has waited too long to finish in time, and so would a retry. */
+  readonly overloaded?: boolean | undefined;
 }
 
 /**

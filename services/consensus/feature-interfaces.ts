@@ -45,6 +45,8 @@ export interface LeaderContext {
   /** Queues an internal operation behind the other operations on its key. */
   submit(request: InternalRequest, respond: (result: Result) => void): void;
   readonly hold: Hold;
+  /** Whether the operation has waited too long to finish in time, so that it must be refused with `overloaded`. */
+  isLate(operation: Operation): boolean;
   /** Whether the lease is valid, so that no later leader exists. */
   hasLease(): boolean;
   readonly writer: HeldKeyWriter;

@@ -103,5 +103,6 @@ export function responseTo(
     epoch,
     nodeTime,
   };
+  if (result.overloaded === true) return { ...response, overloaded: true };
   return result.noSpace === true ? { ...response, noSpace: true } : response;
 }

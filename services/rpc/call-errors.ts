@@ -62,6 +62,11 @@ export function tooLarge(command: Command, maxMessageBytes: number): string {
 export const backlog =
   "it waited behind this client's earlier requests: make fewer calls at a time, or allow more timeoutMs";
 
+/** The error of an operation that has waited in the client until it could not finish in time. */
+export function shed(command: Command): QuorateError {
+  return requestError("UNAVAILABLE", `${formatCommand(command)} was not applied: ${backlog}`);
+}
+
 /** The error of an operation that has reached its deadline. `why` explains why no leader is known, or that the operation was still queued. */
 export function expired(operation: ClientOperation, why: string): QuorateError {
   const { command } = operation;

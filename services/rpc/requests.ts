@@ -35,6 +35,7 @@ import * as callErrors from "./call-errors.ts";
 import { isWriteOp, operations } from "#machines/protocol/operations/operations";
 import { ignoredByKeyReads, ignoredByKeyWrites } from "./shared-options.ts";
 import { InFlight } from "../runtime/in-flight.ts";
+import { reserveMs, ServiceTime } from "../runtime/service-time.ts";
 
 /**
  * The maximum number of requests in flight. Further requests wait in order. The limit exists because a leader handles a burst of requests in one
@@ -47,6 +48,8 @@ const maxNodeTimeAgeMs = 10_000;
 const minSilenceMs = 300;
 /** How long a write still waits for the old leader's response after a newer leader was found. */
 const supersededGraceMs = 100;
+/** A refused write is sent again only if two round trips and this time remain. Later its outcome could be unknown. */
+const retryMarginMs = 100;
 /** The largest factor by which a node's clock may run faster than a client's. It follows from the largest `clockDrift` that the settings allow. */
 const maxClockRatio = 1.5;
 /** The maximum size of a request in a frame, without its strings and its value. */
@@ -100,6 +103,11 @@ export class Requests {
   #readyFrom = 0;
   readonly #operations = new InFlight<ClientOperation, true>();
   readonly #window = new ByteWindow();
+  /** Reads and writes have separate estimates, because fast reads would hide slow writes. */
+  readonly #readTime = new ServiceTime();
+  readonly #writeTime = new ServiceTime();
+  /** The last time at which the limits on requests in flight held an operation back. */
+  #backloggedAtMs = -Infinity;
   #flushScheduled = false;
   /** Whether the last flush sent exactly one request while no other was in flight. That indicates a single caller that awaits each response. */
   #isSequential = false;
@@ -206,6 +214,7 @@ export class Requests {
   #enqueue(operation: ClientOperation): void {
     if (operation.queued) return;
     operation.queued = true;
+    operation.readyAtMs ??= this.#ports.clock.now();
     this.#ready.push(operation);
     this.#schedule();
   }
@@ -239,6 +248,7 @@ export class Requests {
       this.#readyFrom += 1;
       this.#send(batches, operation, now, false);
     }
+    if (this.#readyFrom < this.#ready.length || this.#window.hasWaiting) this.#backloggedAtMs = now.now;
     this.#isSequential = opened === 0 && this.#nextId === firstId + 1;
     if (this.#readyFrom === this.#ready.length) {
       this.#ready.length = 0;
@@ -256,15 +266,32 @@ export class Requests {
    */
   #send(batches: Map<NodeName, RequestBatch>, operation: ClientOperation, now: Instant, isAdmitted: boolean): void {
     operation.queued = false;
-    if (operation.done) return;
+    // A write that is not sent again fails at its deadline, with its last refusal.
+    if (operation.done || operation.deadlineMs - now.now < operation.minRetryMs) return;
     const { ensemble, op } = operation.command;
     const { feature } = operations[op];
     const leader = this.#leaderOf(ensemble, now);
     if (leader === undefined || !this.#connected) this.#ports.locator.waitForLeader(ensemble, operation);
     else if (feature !== null && !leader.features.includes(feature))
       this.#refuseOlderLeader(operation, leader, feature);
+    else if (this.#mustShed(operation, now.now)) this.#fail(operation, callErrors.shed(operation.command));
     else if (!isAdmitted && this.#window.holdBack(leader.node, operation)) operation.queued = true;
     else this.#addToBatch(batches, operation, leader, now);
+  }
+
+  /** Whether the operation has waited behind this client's other requests until it cannot finish in time. */
+  #mustShed(operation: ClientOperation, nowMs: number): boolean {
+    const { readyAtMs, deadlineMs, open } = operation;
+    if (readyAtMs === null || readyAtMs > this.#backloggedAtMs || open.length > 0) return false;
+    return this.#serviceTimeOf(operation).isTooLate(deadlineMs - nowMs, deadlineMs - readyAtMs);
+  }
+
+  #serviceTimeOf({ isWrite }: ClientOperation): ServiceTime {
+    return isWrite ? this.#writeTime : this.#readTime;
+  }
+
+  #recordTime({ operation, frames }: RequestAttempt): void {
+    this.#serviceTimeOf(operation).record(frames.sentAt.now, this.#ports.clock);
   }
 
   /**
@@ -307,6 +334,7 @@ export class Requests {
       batches.set(leader.node, batch);
     }
     invariant(!operation.isWrite || operation.open.length === 0, "a write is sent once");
+    operation.readyAtMs = null;
     const id = this.#nextId;
     this.#nextId += 1;
     // Reserve the id now, so that `#floor` cannot pass it and it counts towards `maxInFlight`. `#publish` replaces the placeholder.
@@ -440,7 +468,11 @@ export class Requests {
   #expire(operation: ClientOperation): void {
     const { locator } = this.#ports;
     const isBacklog = operation.queued && operation.open.length === 0;
-    const reason = isBacklog ? callErrors.backlog : locator.explain(operation.command.ensemble);
+    // A search explains nothing if the leader is known, and has refused the write.
+    const isWithheld = operation.minRetryMs > 0 && locator.leaderOf(operation.command.ensemble) !== undefined;
+    const searched = isWithheld ? "" : locator.explain(operation.command.ensemble);
+    const reason = isBacklog ? callErrors.backlog : searched;
+    for (const attempt of operation.open) this.#recordTime(attempt);
     this.#fail(operation, callErrors.expired(operation, reason));
   }
 
@@ -461,9 +493,7 @@ export class Requests {
         if (!this.#followRedirect(operation, leader, response)) this.#retry(operation, leader, response.message);
         return;
       case "UNAVAILABLE":
-        if (response.noSpace === true || operations[operation.command.op].retry === "unlessUnavailable")
-          this.#finish(operation, response, leader);
-        else this.#retry(operation, leader, response.message);
+        this.#onUnavailable(attempt, response);
         return;
       case "UNKNOWN_OUTCOME":
       case "TIMEOUT":
@@ -476,8 +506,26 @@ export class Requests {
         else this.#retry(operation, leader, response.message);
         return;
       default:
+        this.#recordTime(attempt);
         this.#finish(operation, response, leader);
     }
+  }
+
+  #onUnavailable({ id, operation, leader, frames }: RequestAttempt, response: ClientResponse): void {
+    // A repeated read may have waited behind its own first request, which can still succeed.
+    if (
+      response.overloaded === true &&
+      operation.open.some((earlier) => earlier.id < id && earlier.leader.epoch === leader.epoch)
+    )
+      return undefined;
+    const isFinal = response.noSpace === true || response.overloaded === true;
+    if (isFinal || operations[operation.command.op].retry === "unlessUnavailable")
+      return this.#finish(operation, response, leader);
+    const sentAtMs = frames.sentAt.now;
+    const roundTripMs = this.#ports.clock.now() - sentAtMs;
+    const marginMs = Math.min(retryMarginMs + 2 * roundTripMs, reserveMs(operation.deadlineMs - sentAtMs));
+    if (operation.isWrite) operation.minRetryMs = Math.max(operation.minRetryMs, marginMs);
+    return this.#retry(operation, leader, response.message);
   }
 
   /**

@@ -42,9 +42,10 @@ export class ByteBudget {
   /**
    * Queues a write until the budget has room. `run(true)` is called from a deferred callback, never synchronously from `wait` or `release`. `cancel`
    * calls `run(false)` synchronously. `run` must not throw.
+   * @returns a function that cancels this one wait.
    */
-  wait(owner: object, run: Admission): void {
-    this.#waiting.add(owner, run);
+  wait(owner: object, run: Admission): () => void {
+    return this.#waiting.add(owner, run);
   }
 
   /** Removes all waiters of `owner`, and calls them synchronously with `false`. */

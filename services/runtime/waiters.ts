@@ -10,8 +10,13 @@ export class Waiters {
     return this.#waiting.size;
   }
 
-  add(owner: object, run: Admission): void {
-    this.#waiting.add({ owner, run });
+  /** @returns a function that cancels this one wait. */
+  add(owner: object, run: Admission): () => void {
+    const waiter = { owner, run };
+    this.#waiting.add(waiter);
+    return () => {
+      if (this.#waiting.delete(waiter)) run(false);
+    };
   }
 
   /** Removes all waiters of `owner`, and calls them synchronously with `false`. */

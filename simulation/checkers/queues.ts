@@ -1,4 +1,4 @@
-/** Checks that no node queues more than `maxQueuedBytes` for its link or for its disk. Both are measured from outside. */
+/** Checks that a node's queues are bounded: for its link, for its disk, and of clients' writes. All are measured from outside. */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Stage } from "../workloads/stage.ts";
 
@@ -12,7 +12,53 @@ interface Unstored {
   bytes: number;
 }
 
+/** The limit of docs/reference/LIMITS.md on a leader's open requests, and room for those that it is about to refuse. */
+const maxRequestBytes = (128 + 16) * 2 ** 20;
+
+/** The large writes that a leader has received in one epoch, and has not answered. */
+interface Unanswered {
+  readonly requests: Map<string, number>;
+  bytes: number;
+}
+
+export function watchRequests(
+  cluster: Pick<Stage["cluster"], "taps">,
+  found: (what: string) => void,
+  maxBytes = maxRequestBytes,
+): void {
+  const byLeader = new Map<string, Unanswered>();
+  /** Answered requests stay here, because a node may drop their duplicates in silence. */
+  const queueOf = new Map<string, Unanswered>();
+  cluster.taps.push({
+    delivered: (_, receiver, { messages, replyTo }) => {
+      for (const message of messages) {
+        if (message.type !== "request" || message.value === null || message.value.length < 1024) continue;
+        const id = `${replyTo} ${message.id}`;
+        if (queueOf.has(id)) continue;
+        const leader = `${receiver} in epoch ${message.epoch} of ${message.ensemble}`;
+        const queue = byLeader.get(leader) ?? { requests: new Map<string, number>(), bytes: 0 };
+        byLeader.set(leader, queue);
+        queueOf.set(id, queue);
+        queue.requests.set(id, message.value.length);
+        queue.bytes += message.value.length;
+        if (queue.bytes > maxBytes) found(`${leader} has ${queue.bytes} bytes of unanswered requests`);
+      }
+    },
+    published: (_, channel, { messages }) => {
+      if (channel.kind !== "reply" || queueOf.size === 0) return;
+      for (const message of messages) {
+        const id = message.type === "response" ? `${channel.id} ${message.id}` : "";
+        const queue = queueOf.get(id);
+        if (queue === undefined) continue;
+        queue.bytes -= queue.requests.get(id) ?? 0;
+        queue.requests.delete(id);
+      }
+    },
+  });
+}
+
 export function watchQueues(stage: Stage): void {
+  watchRequests(stage.cluster, (what) => stage.found("queues", what));
   const { cluster } = stage;
   const hosts = new Map(cluster.nodeNames.map((name) => [name, cluster.host(name)]));
   const unstored = new Map<NodeName, Unstored>();

@@ -185,6 +185,24 @@ limit("queued requests for one key", async ({ figure, at, past }) => {
   await past(() => throwFailures(responses.slice(-1)));
 });
 
+limit("open requests at the leader of an ensemble", async ({ figure, at, past }) => {
+  const x = new LeaderHarness();
+  const value = new Uint8Array(2 ** 19 - figure(1) - "k".length);
+  const submit = (op: "put" | "get", key: string): void => {
+    const results: Result[] = [];
+    const request = { ...internalGet, id: 1, op, key, value: op === "put" ? value : null, timeoutMs: 5000 };
+    x.leader.submit({ request, deadline: x.clock.now() + 5000, respond: (result) => void results.push(result) });
+    throwFailures(results, "absent");
+  };
+  x.renew();
+  await at(() => times(figure(0) / 2 ** 19, () => submit("put", "k")));
+  await past(() => submit("put", "k"), `${figure(0) / 2 ** 20} MiB`);
+  await at(() => submit("get", "idle"));
+  await x.clock.settle();
+  await x.ack();
+  await at(() => submit("put", "k"));
+});
+
 limit("unfinished writes of one user", async ({ figure, at, past }) => {
   const { cluster, send } = await oneNode();
   const value = new Uint8Array(2 ** 19);

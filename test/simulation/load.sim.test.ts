@@ -15,7 +15,6 @@ const cases: Record<KnownFault, readonly [FaultKind, number, readonly string[]]>
   hungDisk: ["longHang", 2, ["health", "queues"]],
   holes: ["shortOutage", 1, ["convergence", "health"]],
   laggingWinner: ["laggard", 14, ["load"]],
-  hotKey: ["hotKey", 2, ["load"]],
   fullLink: ["fullLink", 1, ["load"]],
 };
 
@@ -41,7 +40,12 @@ it.each(Array.from({ length: sized(1, 30) }, (_, index) => index + 1))(
   },
 );
 
-it("a collapse that is not that of a hot key or of large writes is a violation", async () => {
+it.each(Array.from({ length: sized(2, 30) }, (_, index) => index + 1))("seed %i serves a hot key", async (seed) => {
+  const { violations, expectedFailures, counts } = await runAlone("load", { seed, minutes: 0.1, nemesis: ["hotKey"] });
+  expect([violations, expectedFailures, counts["hotKey"]]).toEqual([[], [], 1]);
+});
+
+it("a collapse that is not that of large writes is a violation", async () => {
   vi.spyOn(AccessControl.prototype, "forbids").mockImplementation((_, { key }) =>
     /^load\/\d{3}/.test(key) ? "refused" : null,
   );

@@ -118,7 +118,7 @@ describe.each(messageTypes)("%s", (type) => {
     expect(decodeFrame(wrapped([...tuple, null]), limit)).toMatchObject({ ok: true, skipped: 1 });
     // An older version does not send the last fields of these.
     const added: Partial<Record<MessageType, number>> = {
-      response: 1,
+      response: 2,
       located: 7,
       adminDone: 1,
       ringResponse: 2,

@@ -76,15 +76,17 @@ export class KeyQueues<T> {
     return this.#queues.size === 0;
   }
 
-  /** Removes and returns all waiting operations. Running operations continue. */
-  takeWaiting(): T[] {
-    const waiting: T[] = [];
+  /** Removes and returns the waiting operations that match, by default all. Running operations continue. */
+  takeWaiting(matches: (operation: T) => boolean = () => true): T[] {
+    const taken: T[] = [];
     for (const queue of this.#queues.values()) {
-      for (const operation of queue.waiting?.slice(queue.head) ?? []) waiting.push(operation);
-      queue.waiting = null;
+      if (queue.waiting === null) continue;
+      const kept: T[] = [];
+      for (const operation of queue.waiting.slice(queue.head)) (matches(operation) ? taken : kept).push(operation);
+      queue.waiting = kept.length === 0 ? null : kept;
       queue.head = 0;
     }
-    return waiting;
+    return taken;
   }
 
   /** Removes all queues, and returns the waiting operations. Running operations end when their rounds are stopped. */

@@ -15,14 +15,14 @@ import { invariant } from "#common/errors";
 import { valueIn } from "#machines/protocol/operations/expiry";
 import type { Views } from "#machines/protocol/consensus/fact";
 import type { PeerId } from "#machines/protocol/identifiers";
-import type { ReplyBody } from "#machines/protocol/messages";
+import type { ClientRequest, ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
-import { isCoreOp, operations } from "#machines/protocol/operations/operations";
+import { isCoreOp, isWriteOp, operations } from "#machines/protocol/operations/operations";
 import { type Electorate, makeElectorate, targetsOf } from "#machines/protocol/consensus/quorum";
 import { encodeReapFloor, reapFloorKey } from "#machines/protocol/consensus/reap-floor";
 import { drainTimeoutMs } from "#machines/protocol/settings";
 import { exchangeViews } from "#machines/protocol/consensus/views";
-import { type ByteBudget, objectOverheadBytes } from "../../runtime/byte-budget.ts";
+import { objectOverheadBytes } from "../../runtime/byte-budget.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
 import { contentHash } from "../../storage/objects/content-hash.ts";
 import { diskBytesOf } from "../../storage/space/disk-space.ts";
@@ -45,6 +45,7 @@ import {
   inDoubt,
   invalidArgument,
   notRepaired,
+  overloaded,
   readResult,
   refused,
   type Result,
@@ -54,6 +55,7 @@ import {
 } from "./results.ts";
 import { refuseNewKey } from "../space/index-room.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
+import { Shedding, tooManyBytes } from "./shedding.ts";
 
 /** The outcome of replicating one object. */
 type ReplicationResult = "quorum" | "unknown";
@@ -78,6 +80,7 @@ export class KvLeader {
   readonly #rounds: QuorumRounds;
   readonly #checks: EpochChecks;
   readonly #queues: KeyQueues<Operation>;
+  readonly #shedding: Shedding;
   readonly #reaper: Reaper;
   readonly #drain: Drain;
   readonly #features: LeaderFeatures;
@@ -85,6 +88,8 @@ export class KvLeader {
   readonly #unsettled = new InFlight<string, number>();
   /** The keys for which `repairKey` has queued a read. */
   readonly #repairing = new Set<string>();
+  /** The damaged keys that are being fetched from the other members. */
+  readonly #fetching = new Set<string>();
   /** The damaged keys whose last fetch from the other members has failed. */
   readonly #lost = new Set<string>();
   /** Whether the features refused the last request, because the work of an earlier epoch was not finished. */
@@ -124,7 +129,15 @@ export class KvLeader {
     });
     this.#queues = new KeyQueues<Operation>(
       (operation, queue) => this.#begin(operation, queue),
-      () => ports.turn.hurry(),
+      () => {
+        ports.turn.hurry();
+        this.#shedding.sweepSoon();
+      },
+    );
+    this.#shedding = new Shedding(
+      clock,
+      this.#queues,
+      (key) => this.#fetching.has(key) || (this.#lost.has(key) && ports.objects.read(key).kind === "damaged"),
     );
     this.#drain = new Drain({
       clock,
@@ -165,7 +178,8 @@ export class KvLeader {
         isServing: () => chart.isServing(),
       },
       submit: (request, respond) => this.#submitInternal(request, respond),
-      hold: (key, deadline, hold) => this.#hold(key, deadline, hold),
+      hold: (key, deadline, hold, request) => this.#hold(key, deadline, hold, request),
+      isLate: (operation) => this.#shedding.isLate(operation),
       hasLease: () => this.#ports.lease.isValid(),
       writer: {
         reserve: (key, value, version) => this.#reserve(key, value, version),
@@ -229,6 +243,14 @@ export class KvLeader {
     const refusal = this.#features.startupRefusal();
     this.#hasRefused = refusal !== null;
     if (refusal !== null) return operation.respond(refusal);
+    // Reads of idle keys and renewals of sessions do not queue, so even a full leader serves them.
+    if (this.#shedding.isFull && (isWriteOp(op) || op === "check" || this.#queues.isBusy(key)))
+      return operation.respond(tooManyBytes);
+    return this.#accept(op === "get" && !this.#queues.isBusy(key) ? operation : this.#shedding.counted(operation));
+  }
+
+  #accept(operation: Operation): void {
+    const { op, key } = operation.request;
     if (!isCoreOp(op) && this.#features.operations.serve(operation)) return undefined;
     const { maxQueuedPerKey } = this.#ports.settings();
     if (!this.#queues.add(key, operation, maxQueuedPerKey))
@@ -278,6 +300,7 @@ export class KvLeader {
     this.#releaseBudget(this.#replicatingBytes);
     this.#stopped = true;
     this.#drain.stop();
+    this.#shedding.stop();
     this.#features.close();
     this.#reaper.stop();
     for (const operation of this.#queues.clear()) operation.respond(steppedDown);
@@ -300,14 +323,14 @@ export class KvLeader {
     return undefined;
   }
 
-  #hold(key: string, deadline: number, hold: HoldCallback): boolean {
+  #hold(key: string, deadline: number, hold: HoldCallback, { id, timeoutMs }: ClientRequest = internalGet): boolean {
     const respond = (failed: Result): void => hold({ failed }, () => undefined);
     // No key may be held after the epoch has ended, because another leader may have written the key since (PROTOCOL R6).
     if (this.#stopped || this.isDraining) {
       respond(steppedDown);
       return true;
     }
-    const request = { ...internalGet, epoch: this.#ports.epoch, key };
+    const request = { ...internalGet, epoch: this.#ports.epoch, key, id, timeoutMs };
     return this.#queues.add(key, { request, deadline, respond, hold }, this.#ports.settings().maxQueuedPerKey);
   }
 
@@ -329,8 +352,8 @@ export class KvLeader {
     };
     const mustWait = this.#ports.budget.isExhausted && operations[operation.request.op].waitsForBudget;
     if (!mustWait) return this.#execute(operation, finish);
-    return this.#awaitBudget(this.#ports.budget, (isAdmitted) =>
-      isAdmitted ? this.#execute(operation, finish) : finish(steppedDown),
+    return this.#awaitBudget(operation, (refusal) =>
+      refusal === null ? this.#execute(operation, finish) : finish(refusal),
     );
   }
 
@@ -339,10 +362,18 @@ export class KvLeader {
     this.#drain.checkIdle();
   }
 
-  /** Waits for room in the replication budget or the read budget. The operation stays at the head of its queue, so nothing else writes its key. */
-  #awaitBudget(budget: Pick<ByteBudget, "wait">, then: (isAdmitted: boolean) => void): void {
-    if (this.#stopped || this.isDraining) return then(false);
-    return budget.wait(this, (isAdmitted) => (isAdmitted ? this.#ports.turn.guard(() => then(true)) : then(false)));
+  /**
+   * Waits for room in the replication budget. The operation stays at the head of its queue, so nothing else writes its
+   * key. `then` gets null if the operation may go on.
+   */
+  #awaitBudget(operation: Operation, then: (refusal: Result | null) => void): void {
+    if (this.#stopped || this.isDraining) return then(steppedDown);
+    const cancel = this.#ports.budget.wait(this, (isAdmitted) => {
+      this.#shedding.endWait(operation);
+      if (isAdmitted) this.#ports.turn.guard(() => then(null));
+      else then(this.#shedding.isLate(operation) ? overloaded : steppedDown);
+    });
+    return this.#shedding.beginWait(operation, cancel);
   }
 
   #cancelWaits(): void {
@@ -353,8 +384,7 @@ export class KvLeader {
   // ------------------------------------------------------------------------------------------------------- operations
 
   #execute(operation: Operation, finish: Finish): void {
-    if (this.#ports.clock.now() >= operation.deadline)
-      return finish(unavailable("the request waited longer than its timeout"));
+    if (this.#shedding.isLate(operation)) return finish(overloaded);
     if (isCoreOp(operation.request.op)) return this.#run(operation, finish);
     return this.#features.operations.prepare(operation, (prepared) =>
       "code" in prepared ? finish(prepared) : this.#run(prepared, finish),
@@ -565,10 +595,10 @@ export class KvLeader {
     if (settlement === "settled") return then({ kind: "object", object });
     // Reads wait for the replication budget too, because after an election each read may have to replicate its object again.
     if (!isAdmitted && this.#ports.budget.isExhausted)
-      return this.#awaitBudget(this.#ports.budget, (mayRun) =>
-        mayRun && this.#ports.clock.now() < deadline
+      return this.#awaitBudget(operation, (refusal) =>
+        refusal === null && !this.#shedding.isLate(operation)
           ? this.#settle(operation, then, true)
-          : then({ kind: "failed", result: unavailable("the leader was too busy to settle the key; ask again") }),
+          : then({ kind: "failed", result: refusal ?? overloaded }),
       );
     const settling = settlement === "resend" ? object : { ...object, ballot: this.#nextBallot() };
     return this.#settleWith(settling, deadline, settlement, then);
@@ -576,12 +606,15 @@ export class KvLeader {
 
   /** Waits for the read budget. A hold is settled even after its deadline, which only limits its quorum rounds. */
   #settleLater(operation: Operation, then: (settled: Settled) => void): void {
-    this.#awaitBudget(this.#ports.objects.pacing, (isAdmitted) => {
-      if (!isAdmitted) return then({ kind: "failed", result: steppedDown });
-      if (operation.hold !== undefined || this.#ports.clock.now() < operation.deadline)
-        return this.#settle(operation, then);
-      return then({ kind: "failed", result: unavailable("the leader's disk did not read the key in time; ask again") });
-    });
+    const fail = (result: Result): void => then({ kind: "failed", result });
+    const resume = (): void =>
+      operation.hold === undefined && this.#shedding.isLate(operation)
+        ? fail(overloaded)
+        : this.#settle(operation, then);
+    if (this.#stopped || this.isDraining) return fail(steppedDown);
+    return this.#ports.objects.pacing.wait(this, (isAdmitted) =>
+      isAdmitted ? this.#ports.turn.guard(resume) : fail(steppedDown),
+    );
   }
 
   /**
@@ -618,7 +651,9 @@ export class KvLeader {
     };
     // An ensemble with one member has no other copy.
     if (targetsOf(electorate).length === 0) return fail(damagedForGood);
+    this.#fetching.add(key);
     return fetchNewest(this.#ports, this.#rounds, electorate, key, deadline, (end, newest) => {
+      this.#fetching.delete(key);
       if (end !== "quorum" || newest === null) return fail((end === "stopped" ? unavailable : corrupt)(notRepaired));
       this.#lost.delete(key);
       this.#ports.reports.repaired();
@@ -651,7 +686,9 @@ export class KvLeader {
     const bytes = objectOverheadBytes + (object.value?.length ?? 0);
     this.#replicatingBytes += bytes;
     budget.charge(bytes);
+    const beganMs = this.#ports.clock.now();
     const ended = (end: RoundResult): void => {
+      this.#shedding.roundTime.record(beganMs, this.#ports.clock);
       this.#releaseBudget(bytes);
       if (end === "quorum") {
         this.#unsettled.delete(key);

@@ -60,8 +60,12 @@ export const internalGet: ClientRequest = {
 /** Receives a held key. The next operation on that key waits until `release` is called. */
 export type HoldCallback = (held: Held, release: () => void) => void;
 
-/** Queues a hold on a key: `held` gets the settled object, and exclusive use of the key. @returns false if the key's queue is full. */
-export type Hold = (key: string, deadline: number, held: HoldCallback) => boolean;
+/**
+ * Queues a hold on a key: `held` gets the settled object, and exclusive use of the key.
+ * @param request the client's request that needs the key. If it is given, the hold is shed like that request.
+ * @returns false if the key's queue is full.
+ */
+export type Hold = (key: string, deadline: number, held: HoldCallback, request?: ClientRequest) => boolean;
 
 /** A key that could not be settled, with the reason. */
 export interface FailedKey {

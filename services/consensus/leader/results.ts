@@ -10,6 +10,8 @@ export interface Result {
   readonly message: string;
   /** See `ClientResponse`. */
   readonly noSpace?: true;
+  /** See `ClientResponse`. */
+  readonly overloaded?: true;
 }
 
 const without = (code: ResponseCode) => (message: string) => ({ code, value: null, version: "", message }) as const;
@@ -24,6 +26,12 @@ export function noSpace(message: string): Result {
   return { ...unavailable(message), noSpace: true };
 }
 
+export const overloaded: Result = {
+  ...unavailable(
+    "the call was not applied: it waited at the leader until it could not finish in time. Make fewer calls, or allow more timeoutMs",
+  ),
+  overloaded: true,
+};
 export const steppedDown = unavailable("the leader stepped down before the request began; ask again");
 /** The result of a quorum check on a leader that has stopped. It is a redirect, because UNAVAILABLE would mean "there is no quorum". */
 export const notLeaderAnyMore: Result = { ...steppedDown, code: "redirect" };

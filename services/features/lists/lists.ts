@@ -17,7 +17,7 @@ import { countersStart, isData, isHoldable, receiptsStart, toJsonBytes } from "#
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Clock, ScannedKey } from "#machines/protocol/ports";
 import { afterInternalKeys, firstPlainKey } from "#machines/protocol/operations/stored-key";
-import { type Result, steppedDown, unavailable } from "../../consensus/leader/results.ts";
+import { overloaded, type Result, steppedDown, unavailable } from "../../consensus/leader/results.ts";
 import { type FailedKey, holdAll, type Operation } from "../../consensus/leader/operation.ts";
 import type { PeerObjects } from "../../consensus/objects.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
@@ -166,7 +166,7 @@ export class Lists {
     };
     while (this.#comparing < maxComparisons && this.#comparisons.length > 0) {
       const wanted = this.#comparisons.shift() as Comparison;
-      const refusal = this.#rejectReason(wanted);
+      const refusal = this.#rejectQueued(wanted);
       if (refusal !== null) {
         wanted.operation.respond(refusal);
         continue;
@@ -196,7 +196,7 @@ export class Lists {
       this.#waiting.shift();
       if (this.#waiting.length > 0) clock.defer(() => this.#nextPage());
     };
-    const refusal = this.#rejectReason(wanted);
+    const refusal = wanted.earlier === undefined ? this.#rejectQueued(wanted) : this.#rejectReason(wanted);
     const ready = refusal === null && wanted.earlier === undefined ? this.#fromCache(wanted) : null;
     if (refusal !== null) operation.respond(refusal);
     if (ready !== null) this.#send(operation, ready);
@@ -222,6 +222,11 @@ export class Lists {
 
   #maxPageBytes(): number {
     return Math.min(maxPageBytes, this.#ports.maxReplyBytes());
+  }
+
+  #rejectQueued({ operation }: Pick<PageRequest, "operation">): Result | null {
+    if (this.#isClosed) return steppedDown;
+    return this.#ports.leader.isLate(operation) ? overloaded : null;
   }
 
   #rejectReason({ operation }: Pick<PageRequest, "operation">): Result | null {

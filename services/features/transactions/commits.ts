@@ -12,15 +12,15 @@ import { toJsonBytes } from "#machines/protocol/operations/lock";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Clock } from "#machines/protocol/ports";
 import type { ExpiryPolicy, LeaderContext } from "../../consensus/feature-interfaces.ts";
-import { holdKeys, type Operation, type Precondition } from "../../consensus/leader/operation.ts";
-import { invalidArgument, type Result, unavailable } from "../../consensus/leader/results.ts";
+import { type Hold, holdKeys, type Operation, type Precondition } from "../../consensus/leader/operation.ts";
+import { invalidArgument, overloaded, type Result, unavailable } from "../../consensus/leader/results.ts";
 import { diskBytesOf } from "../../storage/space/disk-space.ts";
 import { Claims } from "./claims.ts";
 import type { CommitRecord } from "./commit-record.ts";
 
 export interface CommitPorts {
   readonly clock: Clock;
-  readonly leader: Pick<LeaderContext, "hold" | "admit" | "admitKey" | "respondConfirmed">;
+  readonly leader: Pick<LeaderContext, "hold" | "isLate" | "admit" | "admitKey" | "respondConfirmed">;
   readonly record: CommitRecord;
   readonly expiry: Pick<ExpiryPolicy, "isExpired" | "delaysWrite">;
   /** Calls `then` with a write precondition that the claim `id` holds the lock, or with a refusal if the lock cannot be read. */
@@ -38,7 +38,6 @@ interface HeldCommit {
 }
 
 const malformed = invalidArgument("the commit is malformed");
-const late = unavailable("the commit's timeout ended before it began");
 /**
  * The retryable error for a checked entry that expired while its key was held. On the retry, the leader replicates the entry's tombstone when it
  * holds the key again, and only then evaluates the check.
@@ -65,7 +64,8 @@ export class Commits {
     const keys = new Set<string>();
     for (const { key } of commit.checks) keys.add(key);
     for (const { key } of commit.writes) keys.add(key);
-    return holdKeys(this.#ports.leader.hold, [...keys], operation.deadline, (objects, release) => {
+    const hold: Hold = (key, deadline, held) => this.#ports.leader.hold(key, deadline, held, operation.request);
+    return holdKeys(hold, [...keys], operation.deadline, (objects, release) => {
       if ("failed" in objects) {
         operation.respond(objects.failed);
         return release();
@@ -133,10 +133,10 @@ export class Commits {
     return null;
   }
 
-  /** Returns a refusal if the commit's deadline has passed, or a checked entry has expired, while its keys were held. Otherwise it returns null. */
+  /** Returns a refusal if the commit has become late, or a checked entry has expired, while its keys were held. Otherwise it returns null. */
   #lapseOf({ operation, commit, objects }: HeldCommit): Result | null {
-    const { clock, expiry } = this.#ports;
-    if (clock.now() >= operation.deadline) return late;
+    const { leader, expiry } = this.#ports;
+    if (leader.isLate(operation)) return overloaded;
     for (const { key } of commit.checks) {
       const object = objects.get(key) ?? null;
       if (object !== null && expiry.isExpired(object)) return expiredMeanwhile;
@@ -156,7 +156,8 @@ export class Commits {
 
   /** Ends a request that writes nothing. Its result was read from local state, so the leadership has to be confirmed (PROTOCOL R19). */
   #finishRead({ operation, release }: HeldCommit, result: Result): void {
-    this.#ports.leader.respondConfirmed(operation, result);
+    if (result === overloaded) operation.respond(result);
+    else this.#ports.leader.respondConfirmed(operation, result);
     release();
   }
 }

@@ -63,6 +63,10 @@ export class ClientOperation implements LeaderWaiter {
   readonly open: RequestAttempt[] = [];
   /** Whether the operation is in the send queue, or waits because too many bytes are in flight to its node (byte-window.ts). */
   queued = false;
+  /** The time at which the operation was ready for its next attempt. A search for the leader does not count as a wait. */
+  readyAtMs: number | null = null;
+  /** After a refusal, a write is sent again only while this much time remains, so that the next refusal arrives too. */
+  minRetryMs = -Infinity;
   /** The number of refusals so far, which determines the backoff. */
   refusals = 0;
   /** An operation follows at most one redirect, so nodes that name each other cannot make it loop. */

@@ -95,9 +95,11 @@ class Load implements Workload {
     const call = random.pick<Offer["call"]>([
       (number) => ensemble.put("hot", String(number)),
       () => ensemble.counter("hot").add(),
+      (number) => ensemble.put("hot", String(number), { ttlMs: 60_000 }),
+      (number) => ensemble.atomic().put("hot", String(number)).commit(),
     ]);
     const offered = { perSecond: random.between(3, 4) * capacity, forMs: overloadMs, call };
-    return this.#measure("writes of one key", offered, minServedShare * capacity, { collapse: "hotKey" });
+    return this.#measure("writes of one key", offered, minServedShare * capacity);
   }
 
   /** The writes fit into the leader's link, but their copies for the followers do not. */

@@ -82,7 +82,7 @@ describe("a write", () => {
     x.submit("put", "k", { timeoutMs: 1000 });
     x.submit("put", "k", { timeoutMs: 1000 });
     await x.clock.advance(1100);
-    expect(x.said()).toEqual(["put:UNKNOWN_OUTCOME", "put:UNAVAILABLE"]);
+    expect(x.said()).toEqual(["put:UNAVAILABLE", "put:UNKNOWN_OUTCOME"]);
     expect(new Set(seqs("put"))).toEqual(new Set([1]));
   });
 });

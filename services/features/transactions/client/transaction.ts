@@ -8,6 +8,7 @@ import { type TransactionEvent, transactionMachine } from "#machines/transaction
 import { onAbort } from "../../../rpc/abort.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { drawId } from "../../../runtime/draw-id.ts";
+import { reserveMs } from "../../../runtime/service-time.ts";
 import { Attempt } from "./attempt.ts";
 import { TransactionClaim } from "./claim.ts";
 import { checkGuard, conflictError, sendCommit, type TransactionPorts } from "./commit.ts";
@@ -30,6 +31,8 @@ export class TransactionCall<T, R> {
   #pauseMs = 0;
   /** When the leader last refused an attempt, or told the transaction to wait. */
   #conflictAtMs = 0;
+  /** How long the leader took to refuse the last attempt. */
+  #refusalMs = 0;
   #result: R | undefined;
   /** The error with which the call rejects if its chart ends in `failed`. */
   #error: unknown;
@@ -114,6 +117,12 @@ export class TransactionCall<T, R> {
     return isContended ? this.#conflict?.() : undefined;
   }
 
+  /** Whether contention has left too little time for a commit, which takes longer than a refusal: it needs a quorum. */
+  #isTooLateToCommit(): boolean {
+    const neededMs = Math.min(3 * this.#refusalMs, reserveMs(this.#options.timeoutMs ?? this.#ports.timeoutMs));
+    return this.#leftMs() < neededMs && this.#contentionError() !== undefined;
+  }
+
   #interrupt(): void {
     this.#error = this.#interruptionError();
     this.#send("interrupted");
@@ -144,7 +153,7 @@ export class TransactionCall<T, R> {
       [end, error] = ["threw", thrown];
     }
     // Do not send the commit after the deadline or an abort: it could end with an unknown outcome, whereas now nothing has been written.
-    if (this.#isInterrupted) return this.#interrupt();
+    if (this.#isInterrupted || this.#isTooLateToCommit()) return this.#interrupt();
     this.#error = error;
     return this.#send(end);
   }
@@ -157,7 +166,8 @@ export class TransactionCall<T, R> {
     const { guard } = this.#options;
     if (first === undefined)
       return withWrites && guard !== undefined ? this.#checkGuard(guard) : this.#send("accepted");
-    const attemptMs = Math.ceil(this.#ports.clock.now() - this.#attemptBeganMs);
+    const sentAtMs = this.#ports.clock.now();
+    const attemptMs = Math.ceil(sentAtMs - this.#attemptBeganMs);
     const contender = { id: this.#id, attemptMs, step: "attempt" } as const;
     this.#claim.expect(first.key);
     try {
@@ -168,6 +178,7 @@ export class TransactionCall<T, R> {
         return this.#send("accepted");
       }
       const message = `others kept writing in ensemble ${this.#ensemble} until the transaction's timeout, and nothing was written`;
+      this.#refusalMs = this.#ports.clock.now() - sentAtMs;
       this.#conflict = () => conflictError(message, checks, outcome.failed);
       return this.#refused(outcome);
     } catch (error) {

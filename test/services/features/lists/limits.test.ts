@@ -59,7 +59,7 @@ it("a leader does not read the disk for a page that nobody waits for any more", 
   await cluster.clock.advance(6000);
   const scans = scan.mock.calls.length;
   scan.mockRestore();
-  expect(scans).toBe(3);
+  expect(scans).toBe(2);
 });
 
 it("a page without values does not read many large values in one turn (S3)", async () => {

@@ -33,6 +33,7 @@ function start() {
     record: new CommitRecord({ clock, leader, maxReplyBytes: () => 100_000, publish: () => undefined }),
     leader: {
       hold,
+      isLate: ({ deadline }) => clock.now() >= deadline,
       admit: (bytes) => (world.admitted.push(bytes), world.shortage),
       admitKey: () => null,
       respondConfirmed: (operation, result) => ((world.confirmations += 1), operation.respond(result)),

@@ -1,0 +1,41 @@
+/**
+ * Decides when a call has waited too long to finish in time. Under overload, a FIFO queue would start each call just
+ * before its deadline, so all work would go to callers that have given up. Clients and leaders therefore refuse such
+ * calls, each in its own queues. See decision 0042.
+ */
+
+/** A call keeps this share of its time in reserve, up to `maxReserveMs`, for delays that the queue does not see. */
+const reserveShare = 0.25;
+const maxReserveMs = 500;
+/** The service may take this much longer than it has lately. */
+const tolerance = 1.25;
+/** A call may always wait for this share of its time. So an estimate that is too high cannot stop all work. */
+const minWaitShare = 0.1;
+
+export function reserveMs(timeoutMs: number): number {
+  return Math.min(maxReserveMs, reserveShare * timeoutMs);
+}
+
+/** Estimates how long a call takes once it has left its queue. */
+export class ServiceTime {
+  #sampledAtMs = -Infinity;
+  #lastMs = 0;
+  #expectedMs = 0;
+
+  /**
+   * Records a service that has ended or timed out. The estimate is the lower of the last two samples, which do not
+   * overlap in time, so a single stall does not raise it.
+   */
+  record(beganMs: number, clock: { now(): number }): void {
+    if (beganMs < this.#sampledAtMs) return;
+    this.#sampledAtMs = clock.now();
+    const durationMs = this.#sampledAtMs - beganMs;
+    this.#expectedMs = Math.min(this.#lastMs, durationMs);
+    this.#lastMs = durationMs;
+  }
+
+  /** Whether a call that has entered its queue with `timeoutMs` must be refused when `leftMs` remain. */
+  isTooLate(leftMs: number, timeoutMs: number): boolean {
+    return leftMs <= (1 - minWaitShare) * timeoutMs && leftMs <= reserveMs(timeoutMs) + tolerance * this.#expectedMs;
+  }
+}
