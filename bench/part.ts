@@ -38,8 +38,10 @@ export interface Turn {
   startQuorate(options?: QuorateOptions): Promise<RunningQuorate>;
   /** Runs a closed-loop load, by default for `--seconds`, and records its failures. @throws if all operations fail. */
   load(callers: number, operation: (n: number) => Promise<unknown>, ms?: number): Promise<Load>;
-  /** Runs an operation under load, so that V8 has compiled its code before a measurement. */
-  warmUp(operation: (n: number) => Promise<unknown>, ms?: number): Promise<void>;
+  /** Runs an operation under load, by default with 64 callers, until its rate is level. */
+  warmUp(operation: (n: number) => Promise<unknown>, options?: { readonly callers: number }): Promise<void>;
+  /** Does the same for a load of another process. `period` runs that load for `periodMs`, and returns its rate. */
+  warmUpWith(period: () => Promise<number>, periodMs: number): Promise<void>;
   /** Saves a figure. The row names the case and the unit. */
   record(table: string, row: string, value: number): void;
 }

@@ -3,6 +3,7 @@ import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { measure } from "#cli/bench/load";
 import { Checkout } from "./checkout.ts";
+import { untilLevel } from "./level.ts";
 import { type Load, required, type Turn } from "./part.ts";
 import { parts } from "./parts/all.ts";
 import { cpuSecondsOf, ownCpuSeconds } from "./processes.ts";
@@ -63,6 +64,16 @@ async function load(callers: number, operation: (n: number) => Promise<unknown>,
   return { ...measured, serverMicros: microsOf(serverSeconds), clientMicros: microsOf(clientSeconds) };
 }
 
+/** A warm-up lasts at most as long as this number of its periods. */
+const maxWarmUpPeriods = 20;
+
+async function warmUpWith(period: () => Promise<number>, periodMs: number): Promise<void> {
+  const { rates, isLevel } = await untilLevel(period, maxWarmUpPeriods * periodMs);
+  console.error(
+    `  warm-up, per second: ${rates.map(Math.round).join(" ")}${isLevel ? "" : " (not level at its time limit)"}`,
+  );
+}
+
 const turn: Turn = {
   sizes: task.sizes,
   round: task.round,
@@ -71,7 +82,11 @@ const turn: Turn = {
   start: () => replaceSystem((dir) => system.start(dir, checkout)),
   startQuorate: (options) => replaceSystem((dir) => startQuorate(dir, checkout, options)),
   load,
-  warmUp: async (operation, ms = 1.5 * task.sizes.ms) => void (await measure(64, ms, operation)),
+  warmUp: (operation, { callers } = { callers: 64 }) => {
+    const periodMs = task.sizes.ms / 2;
+    return warmUpWith(async () => (await measure(callers, periodMs, operation)).perSecond, periodMs);
+  },
+  warmUpWith,
   record: (table, row, value) => {
     if (!Number.isFinite(value)) throw new Error(`"${row}" is ${value}`);
     send({ table, row, value });

@@ -22,7 +22,7 @@ export const inspector: Part = {
   async measure(turn) {
     const { ensemble, startCommand } = await turn.startQuorate();
     const put = (n: number): Promise<unknown> => ensemble.put(keyOf(n), value);
-    await turn.warmUp(put, 2 * turn.sizes.ms);
+    await turn.warmUp(put);
     const before = await turn.load(callers, put);
 
     const server = startCommand("inspect", "--port", "0", "--json");
@@ -31,7 +31,7 @@ export const inspector: Part = {
     const url = new URL((JSON.parse(line.toString()) as { readonly url: string }).url);
     const reader = new WebSocket(`ws://${url.host}/stately${url.search}`);
     await once(reader, "message");
-    await turn.warmUp(put, turn.sizes.ms / 2);
+    await turn.warmUp(put);
     const [beganMs, cpuBefore] = [performance.now(), await cpuSecondsOf([pid])];
     const watched = await turn.load(callers, put);
     const share = (1000 * ((await cpuSecondsOf([pid])) - cpuBefore)) / (performance.now() - beganMs);

@@ -39,7 +39,7 @@ export const locks: Part = {
   async measure(turn) {
     const acquire = required((await turn.start()).store.acquire);
     const cycle = async (n: number): Promise<unknown> => (await acquire(`free${n % 10_000}`)).release();
-    await turn.warmUp(cycle, turn.sizes.ms);
+    await turn.warmUp(cycle);
     await recordLoads(turn, "locks", "uncontended", cycle);
     await contend(turn, acquire);
   },

@@ -62,7 +62,7 @@ export const memory: Part = {
         const { perSecond } = await turn.load(callers, () => operation(nextKey()));
         turn.record("keys", `${name} among ${keys}, ${callers} callers, per second`, perSecond);
       }
-      await turn.warmUp(() => get(nextKey()), sustained * turn.sizes.ms);
+      await turn.load(64, () => get(nextKey()), sustained * turn.sizes.ms);
       const { perSecond } = await turn.load(64, () => get(nextKey()));
       turn.record("keys", `get among ${keys}, 64 callers, warm, per second`, perSecond);
     }

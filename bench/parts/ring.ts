@@ -28,8 +28,8 @@ export const ring: Part = {
     const bucket = client.ring<Uint8Array>("bench");
     const count = Math.max(keyCount, turn.sizes.dataKeys);
     await untilSettled(client, 3, 0);
-    // The fill is also the warm-up.
     await fill({ put: (key) => bucket.put(key, value) }, count);
+    await turn.warmUp((n) => bucket.put(keyOf(n), value).then(() => bucket.get(keyOf(n))));
     const puts = await turn.load(64, (n) => bucket.put(keyOf(n), value));
     turn.record("ring", "put, 64 callers, per second", puts.perSecond);
     const gets = await turn.load(64, (n) => bucket.get(keyOf(n)));

@@ -12,9 +12,6 @@ const titles: Readonly<Record<Operation, string>> = {
   commit: "commit of two keys",
 };
 
-/** The warm-ups are multiples of `--seconds`. Later operations run much of the code that the puts have warmed up. */
-const warmUps: Readonly<Record<Operation, number>> = { put: 1.5, insert: 0, get: 0.4, update: 0.4, commit: 0.8 };
-
 const nextNewKey = newKeys();
 
 /** A compare-and-swap or a commit takes keys that no other caller is using, so it never has a conflict. */
@@ -90,7 +87,8 @@ export const throughput: Part = {
       .toSorted((one, other) => Number(one === "insert") - Number(other === "insert"));
     for (const operation of operations) {
       const once = await operationOn(store, operation);
-      await turn.warmUp(once, warmUps[operation] * turn.sizes.ms);
+      // New keys run the code that the puts have warmed up. A warm-up of their own would leave a faster system more keys.
+      if (operation !== "insert") await turn.warmUp(once);
       for (const callers of turn.sizes.levels.filter((level) => isMeasured(operation, level))) {
         const load = await turn.load(callers, once);
         const name = `${titles[operation]}, ${counted(callers, "caller")}`;

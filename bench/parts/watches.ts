@@ -23,9 +23,10 @@ export const watches: Part = {
       const open = Array.from({ length: count }, () => ensemble.watch({ prefix: `watched${count}/` }));
       const streams = open.map((watch) => watch[Symbol.asyncIterator]());
       await Promise.all(streams.map((events) => untilEvent(events, "synced")));
-      const { p50Ms } = await turn.load(1, () =>
-        Promise.all([ensemble.put(`watched${count}/k`, value), ...streams.map((events) => untilEvent(events, "put"))]),
-      );
+      const change = (): Promise<unknown> =>
+        Promise.all([ensemble.put(`watched${count}/k`, value), ...streams.map((events) => untilEvent(events, "put"))]);
+      await turn.warmUp(change, { callers: 1 });
+      const { p50Ms } = await turn.load(1, change);
       turn.record("watches", `start of a put to its event, ${counted(count, "watcher")}, p50, ms`, p50Ms);
       await Promise.all(open.map((watch) => watch.close()));
     }

@@ -4,8 +4,10 @@ import type { Answer } from "./process.ts";
 import { startRemote } from "./remote.ts";
 
 const callers = 64;
-/** An order takes far longer than a put, so the warm-up and the measurement each last this multiple of `--seconds`. */
+/** An order takes far longer than a put, so each period of load lasts this multiple of `--seconds`. */
 const periods = 2;
+
+const rateOf = ({ calls, ms }: Answer): number => (1000 * calls) / ms;
 
 export const actors: Part = {
   name: "actors",
@@ -13,7 +15,7 @@ export const actors: Part = {
   methods: ({ ms }) => ({
     actors: `One process has ${callers} callers, and another is the worker. A _step_ is a \`send\` to the caller's own actor.
       An _order_ is a new actor that invokes three promises in sequence, from \`start\` until \`waitFor\` sees its end. The promises resolve at once.
-      Each rate is measured for ${(periods * ms) / 1000} s, after a warm-up of the same length. Requests and CPU time are those of both processes.`,
+      Each rate is measured for ${(periods * ms) / 1000} s, after periods of that length have brought it to a level. Requests and CPU time are those of both processes.`,
   }),
   async measure(turn) {
     const running = await turn.startQuorate();
@@ -31,11 +33,11 @@ export const actors: Part = {
       ];
       await worker.ask({ type: "work" });
       if (type === "steps") await caller.ask({ type: "start", input: type, count: callers });
-      await run();
+      await turn.warmUpWith(async () => rateOf((await run())[0]), periods * turn.sizes.ms);
       const [called, worked] = await run();
       const perCall = (field: Exclude<keyof Answer, "chargedAt">): number =>
         (called[field] + worked[field]) / called.calls;
-      turn.record("actors", `${type} per second`, (1000 * called.calls) / called.ms);
+      turn.record("actors", `${type} per second`, rateOf(called));
       turn.record("actors", `commits per ${unit}`, perCall("commits"));
       turn.record("actors", `reads per ${unit}`, perCall("reads"));
       if (type === "orders") turn.record("actors", "watches per order", perCall("watches"));
