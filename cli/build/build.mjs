@@ -91,6 +91,7 @@ async function build() {
   const vite = (config) => node(binOf("vite", "vite"), "build", "--config", config);
   clean();
   await together(node(binOf("typescript", "tsc"), "-p", "tsconfig.build.json"), vite("visualizer/page/vite.config.ts"));
+  await node("cli/build/compact.mjs", "dist");
   await together(
     node(
       "--input-type=module",

@@ -191,6 +191,14 @@ it("unpacks to at most 15 MB", async () => {
   expect(packed.unpackedSize).toBeLessThanOrEqual(15_000_000);
 });
 
+it("the build removes comment lines, but changes no template, shebang or hint for bundlers", async () => {
+  const folder = mkdtempSync(join(project, "compiled-"));
+  const kept = "import(/* @vite-ignore */ `\n    // text\n    /** ${1} */\n`);\n";
+  writeFileSync(join(folder, "a.js"), `#!/bin/node\n/**\n * A header.\n */\n    // A reason.\n    ${kept}`);
+  await node(join(root, "cli/build/compact.mjs"), folder);
+  expect(readFileSync(join(folder, "a.js"), "utf8")).toBe(`#!/bin/node\n\t${kept}`);
+});
+
 it("the entries share one class QuorateError, and one connect", async () => {
   const program = `import * as main from "quorate"; import * as client from "quorate/client";
     import { durable } from "quorate/actors";
