@@ -1,4 +1,8 @@
-/** The entry `quorate/coverage/browser`: stubs of browser globals, for machines that use them. Of existing globals, only a real storage is replaced. */
+/**
+ * Importing this entry defines stubs of browser globals, such as `window` and `localStorage`, for machines that use
+ * them. It exports nothing. Of existing globals, only a real storage is replaced.
+ * @module
+ */
 
 import { stored } from "./freeze.ts";
 import { proxyTarget } from "./infer/recording-proxy.ts";

@@ -95,4 +95,14 @@ const manifest = {
 writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 writeFileSync(join(out, "LICENSE"), readFileSync(join(root, "LICENSE")));
 const pages = ["docs/guides/COVERAGE.md", "docs/guides/CHECK.md", "docs/reference/GENERATED_TESTS.md"];
-writeFileSync(join(out, "README.md"), pages.map((page) => readFileSync(join(root, page), "utf8")).join("\n"));
+const texts = new Map(pages.map((page) => [page, readFileSync(join(root, page), "utf8")]));
+
+/** The three pages become one file, so a link among them becomes an anchor. A link to any other page becomes text. */
+function withLocalLinks([page, text]) {
+  return text.replaceAll(/\[([^[\]]+)\]\(([\w./-]+\.(?:md|html|svg|png))(#[\w-]+)?\)/g, (_, label, path, anchor) => {
+    const target = texts.get(posix.join(page, "..", path));
+    if (target === undefined) return label;
+    return `[${label}](${anchor ?? `#${/^# (.*)/.exec(target)[1].toLowerCase().replaceAll(" ", "-")}`})`;
+  });
+}
+writeFileSync(join(out, "README.md"), Array.from(texts, withLocalLinks).join("\n"));

@@ -11,7 +11,7 @@ import { findChromium, launchBrowser } from "#test/support/chromium";
 import { blocksOf } from "#test/support/printed";
 import { isFull } from "#test/support/short-run";
 
-const html = readFileSync(join(import.meta.dirname, "checkout.html"), "utf8");
+const html = readFileSync(join(import.meta.dirname, "../../docs/examples/checkout.html"), "utf8");
 
 /** Written before anybody knew which of them the tests find: what stands in the page, and what in the broken one. */
 const bugs = {

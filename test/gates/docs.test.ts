@@ -72,11 +72,11 @@ it("no page tells the circumstances of a past run", () => {
   expect(pages.filter((name) => diary.test(read(join("docs", name))))).toEqual([]);
 });
 
-it("docs/reference/API.md names every entry of the package", () => {
+it("docs/reference/API.md links the reference of every entry of the package", () => {
   const { exports } = JSON.parse(read("package.json")) as { exports: object };
   const entries = Object.keys(exports).filter((path) => path !== "./package.json");
   const page = read("docs/reference/API.md");
-  expect(entries.filter((path) => !page.includes(`\`quorate${path.slice(1)}\``))).toEqual([]);
+  expect(entries.filter((path) => !page.includes(`[\`quorate${path.slice(1)}\`](api/`))).toEqual([]);
 });
 
 it.each(["README.md", "docs/operations/OPERATIONS.md"])("%s installs the tarball of this version", (page) => {

@@ -7,12 +7,12 @@ const root = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 const index = read("docs/README.md");
 
-/** The decisions have an index of their own. */
+/** The decisions and the generated API reference each have an index of their own. */
 const pages = [
   ...readdirSync(root).filter((file) => file !== "README.md"),
   ...readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" })
     .map((file) => `docs/${file.replaceAll(sep, "/")}`)
-    .filter((file) => file !== "docs/README.md" && !/\/decisions\/\d/.test(file)),
+    .filter((file) => file !== "docs/README.md" && !/\/decisions\/\d|\/api\/[a-z]/.test(file)),
 ].filter((file) => file.endsWith(".md"));
 
 function unlinkedIn(text: string): string[] {

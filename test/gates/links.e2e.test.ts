@@ -18,14 +18,46 @@ const folders = new Set(files.filter((file) => file.includes("/")).map((file) =>
 /** Code blocks are examples, whose paths and comments belong to the reader's project. */
 const proseOf = (page: string): string => read(page).replaceAll(/^```[\s\S]*?^```$/gm, "");
 
-/** Returns the anchors that GitHub gives to the headings of a page. */
-function anchorsOf(page: string): string[] {
-  return [...proseOf(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
-    heading
+/** Returns the anchors that GitHub gives to a page: those of its headings, numbered if they repeat, and explicit ones. */
+function anchorsOf(page: string): Set<string> {
+  const prose = proseOf(page);
+  const anchors = new Set<string>();
+  for (const [, heading = ""] of prose.matchAll(/^#+ (.+)$/gm)) {
+    const slug = heading
       .toLowerCase()
       .replaceAll(/[^\w -]/g, "")
-      .replaceAll(" ", "-"),
+      .replaceAll(" ", "-");
+    let anchor = slug;
+    for (let repeat = 1; anchors.has(anchor); repeat += 1) anchor = `${slug}-${repeat}`;
+    anchors.add(anchor);
+  }
+  for (const [, id = ""] of prose.matchAll(/<a id="([^"]+)">/g)) anchors.add(id);
+  return anchors;
+}
+
+/** Returns the relative links and pictures in these files that lead to none of them, or to no heading. */
+function deadLinksIn(among: readonly string[]): string[] {
+  const anchors = new Map(among.filter((file) => file.endsWith(".md")).map((page) => [page, anchorsOf(page)]));
+  const links = [...anchors.keys()].flatMap((page) =>
+    [...proseOf(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)].map(([link, path = "", anchor]) => ({
+      where: `${page}: ${link.slice(1)}`,
+      target: path === "" ? page : posix.join(page, "..", path),
+      anchor,
+    })),
   );
+  expect(links.length).toBeGreaterThan(10);
+  return links
+    .filter(({ target, anchor }) =>
+      anchor === undefined ? !among.includes(target) : anchors.get(target)?.has(anchor) !== true,
+    )
+    .map(({ where }) => where);
+}
+
+function packedFilesOf(folder: string): string[] {
+  const args = ["pack", "--dry-run", "--json", "--ignore-scripts"];
+  const output = execFileSync("npm", args, { cwd: join(root, folder), encoding: "utf8" });
+  const [packed] = JSON.parse(output) as [{ files: { path: string }[] }];
+  return packed.files.map(({ path }) => posix.join(folder, path));
 }
 
 /** A path may name a file, a folder, or a file without its extension, as in a filter of vitest. */
@@ -35,19 +67,16 @@ function exists(path: string): boolean {
 }
 
 it("every relative link leads to a file, and to a heading if it names one", () => {
-  const links = pages.flatMap((page) =>
-    [...proseOf(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)].map(([link, path = "", anchor]) => ({
-      where: `${page}: ${link.slice(1)}`,
-      target: path === "" ? page : posix.join(page, "..", path),
-      anchor,
-    })),
-  );
-  expect(links.length).toBeGreaterThan(100);
-  const broken = links.filter(
-    ({ target, anchor }) =>
-      !existsSync(join(root, target)) || (anchor !== undefined && !anchorsOf(target).includes(anchor)),
-  );
-  expect(broken.map(({ where }) => where)).toEqual([]);
+  expect(deadLinksIn(files)).toEqual([]);
+});
+
+it.each([".", "dist/quorate-coverage"])("no link is dead in the package that is packed from %s", (folder) => {
+  expect(deadLinksIn(packedFilesOf(folder))).toEqual([]);
+});
+
+it("a package without the pictures has dead links", () => {
+  const withoutPictures = files.filter((file) => !file.startsWith("docs/pictures/"));
+  expect(deadLinksIn(withoutPictures)).toContain("README.md: (docs/pictures/page-cluster.png)");
 });
 
 it("every source path in a page exists", () => {
@@ -57,8 +86,7 @@ it("every source path in a page exists", () => {
       .filter((word) => /^[\w.-]+\/[\w./-]*$/.test(word) && folders.has(word.split("/")[0]))
       // `quorate coverage` writes such files into the reader's project.
       .filter((path) => !path.includes(".coverage.test."))
-      // `npm run docs:api` writes this folder, and git ignores it.
-      .filter((path) => !path.startsWith(".typedoc/html/"))
+
       .map((path) => ({ page, path })),
   );
   expect(paths.length).toBeGreaterThan(100);
