@@ -1,4 +1,4 @@
-/** The public types of `quorate/actors`. docs/guides/ACTORS.md is the manual, and has the rules A1 to A10. */
+/** The public types of `quorate/actors`. docs/guides/ACTORS.md is the manual. */
 import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from "xstate";
 import type { CallOptions, EnsembleClient } from "#services/types/public-types";
 

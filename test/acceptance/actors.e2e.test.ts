@@ -1,4 +1,4 @@
-/** Rules A1 to A4 and A7 of docs/guides/ACTORS.md over real processes, which are killed, paused and cut off. */
+/** Rules A1 to A4 and A7 of docs/internals/ACTORS.md over real processes, which are killed, paused and cut off. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Rule A7 of docs/guides/ACTORS.md: child machines, and what needs a live process. */
+/** Rule A7 of docs/internals/ACTORS.md: child machines, and what needs a live process. */
 import { describe, expect, it } from "vitest";
 import {
   type AnyActorRef,

@@ -1,4 +1,4 @@
-/** The rules of docs/guides/ACTORS.md for promises and named actions: A4 and A5. */
+/** The rules of docs/internals/ACTORS.md for promises and named actions: A4 and A5. */
 import { describe, expect, it } from "vitest";
 import { assign, enqueueActions, fromPromise, setup } from "xstate";
 import { claimedBy } from "#actors/keys";

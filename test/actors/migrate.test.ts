@@ -1,4 +1,4 @@
-/** Rule A9 of docs/guides/ACTORS.md: stored actors and changed machines. */
+/** Rule A9 of docs/internals/ACTORS.md: stored actors and changed machines. */
 import { describe, expect, it } from "vitest";
 import { type AnyStateMachine, createMachine, fromPromise, setup } from "xstate";
 import type { Migrate } from "#api/actors";

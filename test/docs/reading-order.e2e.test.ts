@@ -67,9 +67,11 @@ it("docs/guides/LISTS.md: the program, and the command line", async () => {
   expect(page.outputOf("kv list")).toBe("jobs/build\njobs/clean\njobs/paint\n");
 });
 
-it("docs/guides/ACTORS_TUTORIAL.md: an order through a crash, a lost answer, a timeout and a change of the code", async () => {
+it("docs/guides/ACTORS_TUTORIAL.md: an order through a crash, a lost answer, a timeout, a change of the code and a refund", async () => {
   await follow("docs/guides/ACTORS_TUTORIAL.md");
   expect(page.outputOf("--test")).toMatch(/pass 1$/m);
+  expect(page.outputOf("actors check")).toContain("all 3 stored actors can continue");
+  expect(page.outputOf("actors drops")).toMatch(/actor +4712\npromise +charge/);
   expect(Object.values(JSON.parse(page.read("charges.json")) as object)).toEqual(["receipt-1"]);
 });
 
