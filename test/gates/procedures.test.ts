@@ -43,6 +43,7 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   },
   [backups]: {
     Backups: { reference: "It introduces the page." },
+    "Fencing tokens after a restore": { reference: "It explains when a restore needs one more flag." },
     "What a backup can lack": { reference: "It lists the warnings of a backup." },
   },
   [recovery]: {
@@ -68,6 +69,7 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   [from040]: {
     "From 0.4.0": rollingUpgrade,
     "Durable actors of 0.4.0": differences,
+    "Generated tests of 0.4.0": differences,
     "Corrected results": differences,
   },
   [from030]: {
