@@ -39,7 +39,11 @@ function anchorsOf(page: string): Set<string> {
 function deadLinksIn(among: readonly string[]): string[] {
   const anchors = new Map(among.filter((file) => file.endsWith(".md")).map((page) => [page, anchorsOf(page)]));
   const links = [...anchors.keys()].flatMap((page) =>
-    [...proseOf(page).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g)].map(([link, path = "", anchor]) => ({
+    [
+      ...proseOf(page)
+        .replaceAll(/`[^`\n]+`/g, "")
+        .matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)/g),
+    ].map(([link, path = "", anchor]) => ({
       where: `${page}: ${link.slice(1)}`,
       target: path === "" ? page : posix.join(page, "..", path),
       anchor,
