@@ -49,7 +49,7 @@ export default defineConfig({
     rolldownOptions: {
       // See cli/main.ts.
       external:
-        /^\.\/(?:up\/up|inspect\/inspect|commands\/simulate|commands\/coverage|commands\/draw|commands\/actors)\.js$/,
+        /^\.\/(?:up\/up|inspect\/inspect|commands\/simulate|commands\/coverage|commands\/check|commands\/draw|commands\/actors)\.js$/,
       output: {
         entryFileNames: "bundled-command.js",
         chunkFileNames: "bundled/[name].js",
