@@ -13,6 +13,7 @@ import { checkClientOptions } from "./wiring/validate.ts";
 export { type ErrorCode, QuorateError } from "#common/errors";
 export type { ClusterHealth, Finding } from "#machines/protocol/cluster/health";
 export type { LeaderChange } from "#machines/protocol/consensus/leader-change";
+export type { FollowerLag, ReplicaLag } from "#machines/protocol/consensus/lag";
 export type { EnsembleSize } from "#machines/protocol/consensus/size";
 export type { RingStatus, RingTransfer } from "#machines/protocol/ring/ring-status";
 export type { Stamp } from "#machines/protocol/ring/ring-stamp";

@@ -26,6 +26,8 @@ export type {
   EnsembleClient,
   EnsembleConfig,
   EnsembleSize,
+  FollowerLag,
+  ReplicaLag,
   EnsembleStatus,
   Entry,
   EntryOptions,

@@ -35,6 +35,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The cluster has not repaired itself. "quorate cluster plan" says why.'
+      - alert: QuorateReplicaLagging
+        expr: max by (job, namespace, replica) (quorate_replica_lag_seconds) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.replica }} does not keep up with its leaders. Check its disk and its link."
       - alert: QuorateMoveStalled
         expr: increase(quorate_moves_stalled_total[1h]) > 0
         labels: { severity: warning }

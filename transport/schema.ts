@@ -35,6 +35,7 @@ import {
   type Handover,
   type Hello,
   type KnownCluster,
+  type LinkMark,
   type Locate,
   type Located,
   type Membership,
@@ -75,6 +76,7 @@ import type { LockGranted } from "#machines/protocol/operations/lock";
 import { maxMembers } from "#machines/protocol/consensus/quorum";
 import { maxPartitions } from "#machines/protocol/ring/ring";
 import type { Versions } from "#machines/protocol/cluster/features";
+import type { FollowerLag } from "#machines/protocol/consensus/lag";
 import type { EnsembleSize } from "#machines/protocol/consensus/size";
 import type { ViewChange } from "#machines/protocol/consensus/views";
 import type { Change } from "#machines/protocol/operations/watch";
@@ -97,9 +99,9 @@ const bodies = {
   nack: { reason: f.oneOf(nackReasons) },
   probed: { fact: f.fact, leader: f.peerOrEmpty, leaderAgeMs: f.ms, trusted: f.bool },
   promise: { fact: f.fact },
-  ok: {},
+  ok: { copiedReq: f.optional(f.uint) },
   granted: { leaseMs: f.ms, seq: f.uint, copied: f.uint },
-  exchanging: { copiedEpoch: f.addedUint, reapFloor: f.addedUint },
+  exchanging: { copiedEpoch: f.addedUint, reapFloor: f.addedUint, nextReq: f.optional(f.uint) },
   pages: { pages: f.list(f.innerPage, maxPages) },
   segments: { pages: f.list(f.segmentPage, maxPages) },
   objects: {
@@ -125,6 +127,12 @@ const peerStatus = f.tuple<PeerStatus>({
   views: f.views,
   size: f.optional(f.tuple<EnsembleSize>({ keys: f.uint, tombstones: f.uint, bytes: f.uint })),
   isChanging: f.optional(f.bool),
+  lags: f.optional(
+    f.list(
+      f.tuple<FollowerLag>({ peer: f.peer, writes: f.uint, bytes: f.uint, ms: f.uint, overdueMs: f.uint }),
+      maxNames,
+    ),
+  ),
 });
 
 const leaderChange = f.tuple<LeaderChange>({
@@ -245,7 +253,12 @@ const shapes = {
   prepare: { ...header, req: f.uint, epoch: f.uint } satisfies f.MessageFields<Prepare>,
   newEpoch: { ...header, req: f.uint, epoch: f.uint } satisfies f.MessageFields<NewEpoch>,
   commit: { ...header, req: f.uint, fact: f.fact } satisfies f.MessageFields<Commit>,
-  checkEpoch: { ...header, req: f.uint, epoch: f.uint } satisfies f.MessageFields<CheckEpoch>,
+  checkEpoch: {
+    ...header,
+    req: f.uint,
+    epoch: f.uint,
+    missedReq: f.optional(f.uint),
+  } satisfies f.MessageFields<CheckEpoch>,
   exchange: {
     ...header,
     req: f.uint,
@@ -423,6 +436,7 @@ const shapes = {
   storeFailed: { reason: f.text(1024) } satisfies f.MessageFields<StoreFailed>,
   ...transferShapes,
   diskState: { isFull: f.bool } satisfies f.MessageFields<DiskState>,
+  linkMark: { sentAtMs: f.uint, queuedMs: f.uint, frameMs: f.uint } satisfies f.MessageFields<LinkMark>,
 } satisfies { readonly [T in MessageType]: object };
 
 /** Types in the order of their numbers: never reorder, only append. */

@@ -1,4 +1,5 @@
 /** `quorate cluster`: who is there and who leads what, and how that is changed. */
+import type { ReplicaLag } from "#machines/protocol/consensus/lag";
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
 import { keyspaceOf } from "#machines/protocol/cluster/keyspace";
@@ -331,7 +332,7 @@ function showStatus(status: ClusterStatus, showsShards: boolean): string {
   const rows = Object.entries(status.ensembles).flatMap(([name, { leader, peers }]) => {
     if (!showsShards && keyspaceOf(name, status.keyspaces) !== undefined) return [];
     if (peers.length === 0) return [[name, "no member answers"]];
-    return peers.map(({ id, node, state, epoch, trusted, size }) => [
+    return peers.map(({ id, node, state, epoch, trusted, size, lag }) => [
       name,
       id,
       node,
@@ -339,11 +340,16 @@ function showStatus(status: ClusterStatus, showsShards: boolean): string {
       state === "offline" ? "-" : String(epoch),
       state === "offline" ? "-" : trusted ? "yes" : "no",
       ...[size?.keys, size?.tombstones, size?.bytes].map((count) => String(count ?? "-")),
-      node === leader ? "leader" : "",
+      node === leader ? "leader" : showLag(lag),
     ]);
   });
   if (rows.length === 0) return head + showRing(status);
   return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}${showKeyspaces(status)}${showPlacement(status)}${showRing(status)}`;
+}
+
+/** A younger lag is that of writes on their way. */
+function showLag(lag: ReplicaLag | undefined): string {
+  return lag === undefined || lag.ms < 1000 ? "" : `${Math.floor(lag.ms / 1000)} s behind (writes: ${lag.writes})`;
 }
 
 /** A ring without data is left out. */

@@ -157,17 +157,15 @@ const askForPages = {
   }),
 } as const;
 
+/** The host asks for as many of these keys as its transfer window allows. */
 const askForObjects = {
   type: "ask",
   params: ({ context }: { context: ExchangeContext }): ExchangeAsk => ({
     req: context.req,
     to: context.peers.slice(0, 1),
-    ask: { type: "fetch", epoch: context.input.epoch, keys: context.wanted.slice(0, maxFetched) },
+    ask: { type: "fetch", epoch: context.input.epoch, keys: context.wanted },
   }),
 } as const;
-
-/** Keys in one question for objects: what fits no frame would be lost for ever. */
-const maxFetched = 512;
 
 const readOwnPages = {
   type: "readPages",

@@ -218,6 +218,7 @@ export const peerMachine = peerSetup.createMachine({
               on: {
                 commit: { guard: "mustCopyAgain", target: "exchanging" },
                 objectsDamaged: { target: "exchanging" },
+                writesMissed: { target: "exchanging" },
               },
             },
           },

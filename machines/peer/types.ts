@@ -103,6 +103,8 @@ export type PeerEvent =
   | { readonly type: "repairComplete"; readonly job: number; readonly isWhole: boolean }
   /** Some objects fail their checksums; the tree names them, so a follower fetches them from its leader. */
   | { readonly type: "objectsDamaged" }
+  /** A follower has missed writes of its leader, and fetches them (PROTOCOL R28). */
+  | { readonly type: "writesMissed" }
   | { readonly type: "treeCorrupted"; readonly reason: string }
   | { readonly type: "backendReset" }
   /** The data plane met a promise above this epoch. */

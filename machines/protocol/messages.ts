@@ -20,6 +20,7 @@ import type { RingStatus } from "./ring/ring-status.ts";
 import type { RingAnswer, RingAsk, RingPage, RingScan } from "./ring/ring-transfer.ts";
 import type { TraceRecord } from "./trace.ts";
 import type { InnerPage, SegmentPage } from "./consensus/tree.ts";
+import type { FollowerLag } from "./consensus/lag.ts";
 import type { EnsembleSize } from "./consensus/size.ts";
 import type { Versions } from "./cluster/features.ts";
 import type { Change } from "./operations/watch.ts";
@@ -61,6 +62,8 @@ export interface CheckEpoch extends PeerHeader {
   readonly type: "checkEpoch";
   readonly req: number;
   readonly epoch: number;
+  /** Present in a check of the follower's progress: the id of the newest put that it has missed, or 0 (PROTOCOL R28). */
+  readonly missedReq?: number | undefined;
 }
 /**
  * Asks for permission to read the receiver's data. If `sync` is true, the sender is a new leader that reads the members' data before it serves.
@@ -141,7 +144,8 @@ export type ReplyBody =
       readonly trusted: boolean;
     }
   | { readonly kind: "promise"; readonly fact: Fact }
-  | { readonly kind: "ok" }
+  /** `copiedReq` answers `missedReq`: the follower has fetched all puts with a lower id. */
+  | { readonly kind: "ok"; readonly copiedReq?: number | undefined }
   /**
    * The follower accepted a fact commit, and grants a lease of `leaseMs`. `seq` is that of the accepted fact. `copied`
    * is the seq of the fact that the follower had when its last complete copy of this leader started, or 0 if there is
@@ -150,9 +154,10 @@ export type ReplyBody =
   | { readonly kind: "granted"; readonly leaseMs: number; readonly seq: number; readonly copied: number }
   /**
    * The replier's data may be read, in the epoch of the reply. `copiedEpoch` is explained in copied-epoch.ts. `reapFloor` is the seq of the replier's
-   * reap floor in that epoch (reap-floor.ts). Older versions send neither, here and below.
+   * reap floor in that epoch (reap-floor.ts). Older versions send neither, here and below. `nextReq` comes from a leader: its tree has all
+   * puts with a lower id.
    */
-  | { readonly kind: "exchanging"; readonly copiedEpoch?: number; readonly reapFloor?: number }
+  | { readonly kind: "exchanging"; readonly copiedEpoch?: number; readonly reapFloor?: number; readonly nextReq?: number | undefined }
   /** The requested pages, in request order. The reply may have only a prefix of them, but has at least one. */
   | { readonly kind: "pages"; readonly pages: readonly InnerPage[] }
   | { readonly kind: "segments"; readonly pages: readonly SegmentPage[] }
@@ -206,6 +211,17 @@ export interface Beat {
   readonly number: number;
   /** The concatenated checksums of the replaced fact commits, `beatSumBytes` for each bucket. */
   readonly sums: Uint8Array;
+}
+
+/** A busy node sends these to all nodes between its other messages. See services/runtime/link/link-delays.ts. */
+export interface LinkMark {
+  readonly type: "linkMark";
+  /** The sender's monotonic clock. */
+  readonly sentAtMs: number;
+  /** The time for which messages queue at the sender. */
+  readonly queuedMs: number;
+  /** The time that the sender's next frame may take on a narrow link. */
+  readonly frameMs: number;
 }
 
 export interface BeatReply {
@@ -325,6 +341,8 @@ export interface PeerStatus {
   readonly size?: EnsembleSize;
   /** Whether a change of members is under way, also one that is only proposed. Absent if the node is too old to report it. */
   readonly isChanging?: boolean | undefined;
+  /** A leader lists the followers that have not confirmed all its writes. Absent if the node is too old to report them. */
+  readonly lags?: readonly FollowerLag[] | undefined;
 }
 
 export interface Located {
@@ -657,6 +675,7 @@ export type Message =
   | Located
   | StoreFailed
   | DiskState
+  | LinkMark
   | AdminRequest
   | AdminDone
   | TraceRequest

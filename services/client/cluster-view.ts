@@ -2,8 +2,9 @@
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import { membersOf } from "#machines/protocol/consensus/fact";
+import type { ReplicaLag } from "#machines/protocol/consensus/lag";
 import type { ClusterHealth } from "#machines/protocol/cluster/health";
-import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
+import { type EnsembleName, type NodeName, nodeOf, type PeerId, peerLabel } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
 import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";
 import type { CallOptions, ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
@@ -140,6 +141,10 @@ function ensembleStatus(name: EnsembleName, replies: SurveyReplies): EnsembleSta
   const statuses = [...statusesOf(replies, name)];
   const serving = servingPeer(replies, name);
   const newest = serving ?? statuses.toSorted((one, other) => other.epoch - one.epoch)[0];
+  const lagOf = (member: PeerId): { readonly lag?: ReplicaLag } => {
+    const found = serving?.lags?.find(({ peer }) => peer === member);
+    return found === undefined ? {} : { lag: { writes: found.writes, bytes: found.bytes, ms: found.ms } };
+  };
   const peers = statuses.map(({ peer, state, epoch, trusted, size }) => ({
     id: peerLabel(name, peer),
     node: nodeOf(peer),
@@ -147,10 +152,11 @@ function ensembleStatus(name: EnsembleName, replies: SurveyReplies): EnsembleSta
     epoch,
     trusted,
     ...(size && { size }),
+    ...lagOf(peer),
   }));
   for (const peer of membersOf(newest?.views ?? [])) {
     if (statuses.some((status: PeerStatus) => status.peer === peer)) continue;
-    peers.push({ id: peerLabel(name, peer), node: nodeOf(peer), state: unansweredState, epoch: 0, trusted: false });
+    peers.push({ id: peerLabel(name, peer), node: nodeOf(peer), state: unansweredState, epoch: 0, trusted: false, ...lagOf(peer) });
   }
   peers.sort((one, other) => (one.id < other.id ? -1 : 1));
   return {

@@ -6,10 +6,11 @@ import { type ClusterHealth, type Finding, type Findings, mergeFindings } from "
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { obstacleTo } from "#machines/protocol/cluster/obstacles";
 import type { Layout } from "#machines/protocol/cluster/planner";
+import { maxLagMs } from "#machines/protocol/consensus/lag";
 import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
 import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
-import type { SurveyReplies } from "../rpc/discovery/discovery.ts";
+import { statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
 import { layoutOf, warningsOfPlacement } from "./placement-status.ts";
 import { hasLostMajority, lostMajority } from "./recovery-plan.ts";
 
@@ -31,6 +32,8 @@ export function verdictOf(
   const ofEnsembles = Object.entries(ensembles).flatMap(([name, one]) => ensembleProblems(name, one, down));
   const affected = new Set(ofEnsembles.flatMap(({ node, ensemble }) => (node === undefined ? [ensemble] : [])));
   const own = mergeFindings(nodes.flatMap((node) => replies.get(node) ?? []).map(nodeFindings));
+  // All members of an ensemble see the same elections.
+  const firstOfElections = own.warnings.find(({ kind }) => kind === "frequent-elections");
   const layout = layoutOf(status, replies);
   const { problems, warnings } = mergeFindings([
     { problems: down.map((node) => silenceOf(node, storeFailureOf(node))) },
@@ -39,9 +42,10 @@ export function verdictOf(
       problems: Object.entries(ensembles).flatMap(([name, one]) => missingReplicas(status, replies, layout, name, one)),
     },
     {
-      ...own,
+      warnings: own.warnings.filter((one) => one.kind !== "frequent-elections" || one === firstOfElections),
       problems: own.problems.filter(({ kind, ensemble }) => !(consequences.has(kind) && affected.has(ensemble))),
     },
+    { problems: laggingReplicas(replies, own.problems) },
     { problems: ringProblems(status), warnings: clusterWarnings(status) },
     { warnings: warningsOfPlacement(layout, replies) },
   ]);
@@ -102,6 +106,25 @@ function missingReplicas(
   };
   const message = `ensemble ${ensemble} has ${view.length} of ${replicas} replicas: ${remedy()}`;
   return [{ kind: "too-few-replicas", ensemble, message }];
+}
+
+/**
+ * Reports the worst lag of each node that answers and knows of no problem. A leader does not list the lag of its followers
+ * itself, because that would make its own node unready.
+ */
+function laggingReplicas(replies: SurveyReplies, known: readonly Finding[]): Finding[] {
+  const overdue = [...statusesOf(replies)]
+    .flatMap(({ ensemble, lags = [] }) => lags.map((lag) => ({ ensemble, node: nodeOf(lag.peer), lag })))
+    .filter(({ node, lag }) => lag.overdueMs >= maxLagMs && replies.has(node))
+    .toSorted((a, b) => a.lag.ms - b.lag.ms);
+  const worst = new Map(overdue.map((one) => [one.node, one]));
+  for (const { node = "" } of known) worst.delete(node);
+  return [...worst.values()].map(({ ensemble, node, lag: { ms, writes } }) => ({
+    kind: "replica-lagging",
+    node,
+    ensemble,
+    message: `node ${node} is ${Math.floor(ms / 1000)} s behind in ensemble ${ensemble} (unconfirmed writes: ${writes}): check its disk and its link`,
+  }));
 }
 
 function nodeFindings(reply: Located): Findings {

@@ -7,15 +7,14 @@ import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
-import type { Clock, ReadResult, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, ReadResult } from "#machines/protocol/ports";
 import type { TreeAnswer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
 import { isReplaced, missingReason } from "#machines/exchange/steps";
 import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
 import { type SegmentPage, treeHeight } from "#machines/protocol/consensus/tree";
 import type { ExchangeParams } from "#machines/peer/types";
-import { bitOf } from "#machines/protocol/consensus/quorum";
-import type { Actor, SnapshotFrom } from "xstate";
+import type { Actor } from "xstate";
 import { hosted, makeChart } from "../runtime/actors.ts";
 import { hasHash } from "./follower.ts";
 import type { Tracer } from "../runtime/tracer.ts";
@@ -24,6 +23,9 @@ import { segmentOf } from "../storage/tree/shape.ts";
 import type { PeerObjects } from "./objects.ts";
 import { isPlaceholder } from "./placeholder.ts";
 import type { ReplicaRoom } from "./space/replica-room.ts";
+import { ExchangeRequests } from "./transfer/exchange-requests.ts";
+import { maxPages } from "./transfer/reply-bytes.ts";
+import { SyncPace } from "./transfer/sync-pace.ts";
 
 export interface ExchangeRunnerPorts {
   readonly self: PeerId;
@@ -37,6 +39,7 @@ export interface ExchangeRunnerPorts {
   /** If it is undefined, the disk has room for every object. */
   readonly room?: ReplicaRoom | undefined;
   timeoutMs(): number;
+  maxReplyBytes(): number;
   /** This peer's copied epoch (PROTOCOL R24). */
   copiedEpoch(): number;
   /** Whether a leader may ask this peer for its copy of a damaged object. That is not so for a member that is being added. */
@@ -48,15 +51,13 @@ export interface ExchangeRunnerPorts {
   /** Called with the objects that have arrived from another member. */
   fetched?(objects: readonly StoredObject[]): void;
   /** @param base the highest copied epoch of the members that were read, including a new leader's own. */
-  complete(params: ExchangeParams, base: number): void;
-  /** @param holder the member whose newer object a new leader could not fetch, because it is damaged there. */
+  complete(params: ExchangeParams, base: number, offeredReq: number): void;
+  /** @param holder the member to which a new leader is to hand over, because its objects are damaged or too many to fetch. */
   failed(job: number, reason: string, holder?: PeerId): void;
   damaged(reason: string): void;
   crashed(error: unknown): void;
 }
 
-/** The number of tree pages in one request. Their reply has about 64 KB. */
-const pages = 256;
 /** The number of request ids that one exchange may use. */
 const reqsPerExchange = 2 ** 24;
 /** The exchanges' request ids wrap around after this many exchanges, so that they never reach the higher ids that the leader's data plane uses. */
@@ -80,18 +81,27 @@ interface ExchangeJob {
   readonly damagedKeys: Set<string>;
   /** Whether this peer has kept an object in place of the leader's placeholder, so that its copy is not complete. */
   isPartial: boolean;
+  /** The leader's next request id when it agreed to this exchange, or 0. */
+  offeredReq: number;
 }
 
 export class ExchangeRunner {
   readonly #ports: ExchangeRunnerPorts;
   readonly #firstReq: number;
   #count = 0;
-  #resendTimer: TimerHandle | null = null;
+  readonly #requests: ExchangeRequests;
+  #hasYielded = false;
   #running: ExchangeJob | null = null;
 
   constructor(ports: ExchangeRunnerPorts, firstReq: number) {
     this.#ports = ports;
     this.#firstReq = firstReq;
+    this.#requests = new ExchangeRequests({
+      clock: ports.clock,
+      resendMs: () => ports.timeoutMs() / triesBeforeTimeout,
+      maxReplyBytes: ports.maxReplyBytes,
+      send: ports.ask,
+    });
   }
 
   start(params: ExchangeParams): void {
@@ -107,15 +117,22 @@ export class ExchangeRunner {
     const firstKeys = params.trusted ? [...damagedKeys] : [...damagedKeys, reapFloorKey];
     let running: ExchangeJob | null = null;
     const isRunning = () => running !== null && this.#running === running;
+    const timeoutMs = ports.timeoutMs();
+    const pace = new SyncPace();
     const machine = hosted(exchangeMachine, {
       actions: {
         ask: (_, ask: ExchangeAsk) => {
-          ports.ask(ask);
-          this.#scheduleResend(ask, isRunning);
+          this.#requests.ask(ask);
+          if (params.sync) this.#yieldIfSlow(ask, pace, job, timeoutMs / 2);
         },
-        verifyUpper: () => ports.clock.defer(() => isRunning() && this.#verifyUpper(isRunning)),
-        readPages: (_, { question }: ReadParams) =>
-          ports.clock.defer(() => isRunning() && this.#readPages(question, isRunning)),
+        verifyUpper: () => {
+          this.#requests.close();
+          ports.clock.defer(() => isRunning() && this.#verifyUpper(isRunning));
+        },
+        readPages: ({ context }, { question }: ReadParams) => {
+          const answered = { ...question, indices: question.indices.slice(0, context.remote?.pages.length) };
+          ports.clock.defer(() => isRunning() && this.#readPages(answered, isRunning));
+        },
         deleteSurplus: (_, { surplus }: DeleteParams) =>
           ports.clock.defer(() => isRunning() && this.#delete(surplus, isRunning)),
         store: (_, { objects }: { readonly objects: readonly StoredObject[] }) => {
@@ -138,14 +155,14 @@ export class ExchangeRunner {
         joined: params.joined,
         copiedEpoch: params.sync ? ports.copiedEpoch() : 0,
         damaged: [...new Set(firstKeys.map(segmentOf))],
-        timeoutMs: ports.timeoutMs(),
-        pages,
+        timeoutMs,
+        pages: maxPages,
         firstReq: firstReqOf(this.#firstReq, this.#count),
       },
       ended: () => {
         if (!isRunning()) return;
         this.#running = null;
-        this.#cancelResend();
+        this.#requests.close();
         running?.unfollow();
         const { value, context } = actor.getSnapshot();
         if (value === "complete" && ports.room?.endExchange() === false) ports.failed(job, noRoom);
@@ -153,7 +170,8 @@ export class ExchangeRunner {
           ports.failed(job, "the leader has lost an object");
         else if (value === "complete") {
           this.#forgetDamaged(damagedKeys, params.epoch);
-          ports.complete(params, context.base);
+          this.#hasYielded = false;
+ports.complete(params, context.base, running?.offeredReq ?? 0);
         } else if (value === "corrupted") ports.damaged(context.reason);
         else if (params.sync && context.reason === missingReason(context))
           ports.failed(job, context.reason, context.peers[0]);
@@ -174,7 +192,7 @@ export class ExchangeRunner {
         peers: [...context.peers],
       };
     });
-    running = { job, actor, unfollow, damagedKeys, isPartial: false };
+    running = { job, actor, unfollow, damagedKeys, isPartial: false, offeredReq: 0 };
     this.#running = running;
     actor.start();
   }
@@ -183,33 +201,28 @@ export class ExchangeRunner {
     const running = this.#running;
     if (running === null) return;
     this.#running = null;
-    this.#cancelResend();
+    this.#requests.close();
     running.actor.stop();
     running.unfollow();
   }
 
   reply(from: PeerId, req: number, epoch: number, body: ReplyBody): void {
-    this.#running?.actor.send({ type: "reply", from, req, epoch, body });
+    const running = this.#running;
+    const whole = this.#requests.reply(from, req, body);
+    if (running === null || whole === null) return;
+    if (body.kind === "exchanging") running.offeredReq = body.nextReq ?? 0;
+    running.actor.send({ type: "reply", from, epoch, ...whole });
   }
 
-  /** Resends a request with the same id until it is answered, because the bus can lose frames. The chart decides when to give up. */
-  #scheduleResend(ask: ExchangeAsk, isRunning: () => boolean): void {
-    const { clock, timeoutMs } = this.#ports;
-    this.#cancelResend();
-    this.#resendTimer = clock.setTimer(() => {
-      this.#resendTimer = null;
-      const running = this.#running;
-      if (!isRunning() || running === null) return;
-      const to = unansweredPeers(running.actor.getSnapshot(), ask);
-      if (to.length === 0) return;
-      this.#ports.ask({ ...ask, to });
-      this.#scheduleResend(ask, isRunning);
-    }, timeoutMs() / triesBeforeTimeout);
-  }
-
-  #cancelResend(): void {
-    if (this.#resendTimer !== null) this.#ports.clock.clearTimer(this.#resendTimer);
-    this.#resendTimer = null;
+  /**
+   * Hands over if a new leader has much left to fetch (PROTOCOL R29). A peer does that only once before it completes an
+   * exchange, so two members that both lag cannot keep handing over to each other.
+   */
+  #yieldIfSlow({ to: [source], ask }: ExchangeAsk, pace: SyncPace, job: number, limitMs: number): void {
+    if (this.#hasYielded || ask.type !== "fetch" || source === undefined) return;
+    if (!pace.isTooSlow(source, ask.keys[0] ?? "", this.#ports.clock.now(), limitMs)) return;
+    this.#hasYielded = true;
+    this.#ports.failed(job, `it is far behind ${source}`, source);
   }
 
   /** Brings the inner pages of the local tree up to date before they are compared. Source: riak_ensemble `verify_upper`. */
@@ -339,15 +352,4 @@ export class ExchangeRunner {
       damagedKeys.add(key);
     }
   }
-}
-
-/** Returns the members that have not replied to `ask`. The list is empty once the exchange chart no longer waits for replies to that request. */
-function unansweredPeers(snapshot: SnapshotFrom<typeof exchangeMachine>, ask: ExchangeAsk): readonly PeerId[] {
-  const { round, req } = snapshot.context;
-  if (req !== ask.req) return [];
-  if (snapshot.matches({ comparing: "questioning" }) || snapshot.matches({ pulling: "fetching" })) return ask.to;
-  if (!snapshot.matches("asking")) return [];
-  if (round === null) return [];
-  const { electorate, valid, nacks } = round;
-  return ask.to.filter((peer) => ((valid | nacks) & bitOf(electorate.members, peer)) === 0);
 }

@@ -4,7 +4,7 @@ import { invariant } from "#common/errors";
 import type { CheckEpoch, Fetch, Put, Reap, ReapCheck, ReplyBody, TreeRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
-import { treeHeight, treeWidth, type SegmentPage } from "#machines/protocol/consensus/tree";
+import { treeHeight, treeWidth } from "#machines/protocol/consensus/tree";
 import type { ReadResult } from "#machines/protocol/ports";
 import { hasContentHash, sameHash } from "../storage/objects/content-hash.ts";
 import type { PeerObjects } from "./objects.ts";
@@ -12,6 +12,7 @@ import { rejectFetchReason, rejectLeaderReason, rejectReaderReason, type Gate } 
 import { placeholderOf } from "./placeholder.ts";
 import { heldOf, holdsExactly } from "./leader/reaper.ts";
 import type { ReplicaRoom } from "./space/replica-room.ts";
+import { innerPageBytes, maxPages, objectBytes, segmentBytes } from "./transfer/reply-bytes.ts";
 
 type Damaged = Extract<ReadResult, { kind: "damaged" }>;
 
@@ -28,6 +29,10 @@ export interface FollowerPorts {
   damagedKey(key: string, what: string): void;
   /** Whether this peer leads, and has failed to fetch this damaged object from the other members. */
   isLost?(key: string): boolean;
+  /** Whether so much waits for this node's disk that no put may be added. */
+  isBackedUp?(): boolean;
+  /** See `MissedWrites.note`. */
+  missed?(epoch: number, req: number): number;
   /** The limit on the total size of the values in one reply. */
   maxReplyBytes(): number;
 }
@@ -41,6 +46,7 @@ export function replicate(ports: FollowerPorts, message: Put): void {
   const { from, req, epoch, object } = message;
   const refusal = rejectLeaderReason(ports.gate(), from, epoch);
   if (refusal !== null) return ports.reply(from, req, { kind: "nack", reason: refusal });
+  if (ports.isBackedUp?.() === true) return void ports.missed?.(epoch, req);
   if (object.ballot.epoch !== epoch || !hasHash(object))
     return ports.reply(from, req, { kind: "nack", reason: "foreign" });
   const present = ports.objects.leaf(object.key);
@@ -76,9 +82,11 @@ function refuseReaped(ports: FollowerPorts, { from, req }: Put): void {
   if (damage !== null) ports.damagedKey(reapFloorKey, damage.what);
 }
 
-export function checkEpoch(ports: FollowerPorts, message: CheckEpoch): void {
-  const refusal = rejectLeaderReason(ports.gate(), message.from, message.epoch);
-  ports.reply(message.from, message.req, refusal === null ? { kind: "ok" } : { kind: "nack", reason: refusal });
+export function checkEpoch(ports: FollowerPorts, { from, req, epoch, missedReq }: CheckEpoch): void {
+  const refusal = rejectLeaderReason(ports.gate(), from, epoch);
+  if (refusal !== null) return ports.reply(from, req, { kind: "nack", reason: refusal });
+  if (missedReq === undefined) return ports.reply(from, req, { kind: "ok" });
+  return ports.reply(from, req, { kind: "ok", copiedReq: ports.missed?.(epoch, missedReq) });
 }
 
 /** Replies to an exchange with the requested tree pages: as many as fit into one reply, and at least one. */
@@ -101,7 +109,7 @@ export function showTree(ports: FollowerPorts, message: TreeRequest): void {
   if (level < treeHeight) {
     ports.objects.pages(level, wanted).then(
       (read) => {
-        const pages = fitting(read, (page) => page.length + pageOverhead, ports.maxReplyBytes());
+        const pages = fitting(read, innerPageBytes, ports.maxReplyBytes());
         return respond({ kind: "pages", pages });
       },
       (error: unknown) => refuse(`pages: ${String(error)}`),
@@ -116,17 +124,6 @@ export function showTree(ports: FollowerPorts, message: TreeRequest): void {
     (error: unknown) => refuse(`segments: ${String(error)}`),
   );
   return undefined;
-}
-
-/** A reply holds at most this many pages, however many were requested. */
-const maxPages = 512;
-/** The estimated encoded size in bytes of a page, a leaf and an object, excluding their keys and contents. */
-const pageOverhead = 8;
-const leafOverhead = 64;
-const objectOverhead = 320;
-
-function segmentBytes({ entries }: SegmentPage): number {
-  return entries.reduce((bytes, { key }) => bytes + key.length * 3 + leafOverhead, 32);
 }
 
 /** Returns the longest prefix of `items` that fits into `bytes`, but at least one item. */
@@ -175,7 +172,7 @@ export function answerFetch(ports: FollowerPorts, message: Fetch): void {
     if (isFull && ports.objects.leaf(key).kind === "found") continue;
     const result = ports.objects.read(key);
     const valueBytes = result.kind === "found" ? (result.object.value?.length ?? 0) : 0;
-    const size = valueBytes + key.length * 3 + objectOverhead;
+    const size = objectBytes(key, valueBytes);
     if (bytes > 0 && bytes + size > ports.maxReplyBytes()) {
       isFull = true;
       continue;

@@ -27,7 +27,7 @@ import {
   type PeerRecord,
   type View,
 } from "#machines/protocol/consensus/fact";
-import { peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
+import { nodeOf, peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, PeerMessage, PeerStatus, Reply, ReplyBody } from "#machines/protocol/messages";
 import type { Clock, Log, Storage } from "#machines/protocol/ports";
 import type { ExchangeAsk } from "#machines/exchange/types";
@@ -52,7 +52,7 @@ import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import type { ElectionQueue } from "./election-queue.ts";
-import type { Timeouts } from "./timeouts.ts";
+import { extendTimeouts, type Timeouts } from "./timeouts.ts";
 import { guardedClock } from "./guarded-clock.ts";
 import { MemberChanges, type MembersOutcome } from "./member-changes.ts";
 import { PeerObjects } from "./objects.ts";
@@ -62,6 +62,11 @@ import { PeerDamage } from "./damage.ts";
 import { isComplete, readinessOf, type Readiness } from "./readiness.ts";
 import type { FullNodes } from "../storage/space/full-nodes.ts";
 import { PeerRoom } from "./space/peer-room.ts";
+import { missedWritesFeature } from "#machines/protocol/consensus/lag";
+import type { LinkDelays } from "../runtime/link/link-delays.ts";
+import { patientClock } from "../runtime/link/patient-clock.ts";
+import { Followers, type FollowersPorts } from "./progress/followers.ts";
+import { MissedWrites } from "./progress/missed-writes.ts";
 import { peerDelays } from "./ticks.ts";
 
 export interface PeerHostOptions {
@@ -76,6 +81,8 @@ export interface PeerHostOptions {
   readonly elections: ElectionQueue;
   readonly timeouts: Timeouts;
   readonly budget: ByteBudget;
+  readonly backlogs: FollowersPorts["backlogs"];
+  readonly link: Pick<LinkDelays, "extensionMs">;
   /** If it is undefined, full disks refuse no write of this ensemble. */
   readonly fullNodes?: FullNodes | undefined;
   /** Creates the peer's features. `() => noFeatures` runs the core alone. */
@@ -136,7 +143,9 @@ export class PeerHost {
   readonly #copy: CopyProgress;
   readonly #room: PeerRoom | undefined;
   readonly #changes = new MemberChanges(() => this.#gate.leader);
+  readonly #missed: MissedWrites;
   #kv: KvLeader | null = null;
+  #followers: Followers | null = null;
   #gate: Gate = closedGate;
   #readiness: Readiness = "checking";
   #saved: PeerRecord | null = null;
@@ -176,6 +185,10 @@ export class PeerHost {
     });
     this.#objects.observe(this.#features.objectObserver);
     this.#copy = new CopyProgress(this.label, clock, options.log);
+    this.#missed = new MissedWrites({
+      clock,
+      fetch: () => void (this.#gate.replicating && !this.#gate.exchanging && this.#send({ type: "writesMissed" })),
+    });
     this.#damage = new PeerDamage({
       ...{ label: this.label, clock, objects: this.#objects, log: options.log, metrics: options.metrics },
       leader: () => (this.#gate.serving ? this.#kv : null),
@@ -208,6 +221,12 @@ export class PeerHost {
       damaged: (reason) => this.#damage.foundInTree(reason),
       damagedKey: (key, what) => this.#damage.foundByReplica(key, what),
       isLost: (key) => this.#kv?.isLost(key) === true,
+      isBackedUp: () => outbox.isBackedUp,
+      missed: (epoch, req) => {
+        const copiedReq = this.#missed.note(epoch, req);
+        if (this.#noteReadiness()) options.changed();
+        return copiedReq;
+      },
       maxReplyBytes: () => options.maxReplyBytes(),
     };
   }
@@ -260,7 +279,8 @@ export class PeerHost {
   /** Like `status`, for operators. */
   statusWithSize(): PeerStatus {
     const size = this.#options.storage.size?.(this.id);
-    return { ...this.status(), ...(size && { size }) };
+    const lags = this.#followers?.lags();
+    return { ...this.status(), ...(size && { size }), ...(lags && { lags }) };
   }
 
   /**
@@ -448,13 +468,21 @@ export class PeerHost {
       id: `peer:${this.label}`,
       // When the timer of the state `election` fires, this peer becomes a candidate. So that timer's callback first waits in the node's election
       // queue, which limits the concurrent elections.
-      clock: guardedClock(this.#clock, (run) =>
+      clock: guardedClock(patientClock(this.#clock, (delayMs) => this.#queueingMs(delayMs)), (run) =>
         this.#gate.state === "election" ? options.elections.add(this.#beats, () => this.#guard(run)) : run(),
       ),
       input: { self: this.self, settings: options.settings(), firstReq: options.firstReq, seed: options.seed },
       stepped: () => this.#stepped(),
       crashed: (error) => this.#crash(error),
     });
+  }
+
+  /** Returns the time that a timer of the chart waits for full links. Only the timeouts that would depose a leader do. */
+  #queueingMs(delayMs: number): number {
+    const { link, settings } = this.#options;
+    const { replicating, leader } = this.#gate;
+    if (replicating) return delayMs >= settings().followerTimeoutMs ? link.extensionMs(nodeOf(leader)) : 0;
+    return this.#kv !== null && this.#actor.getSnapshot().matches({ leading: { commit: "committing" } }) ? link.extensionMs() : 0;
   }
 
   #send(event: PeerEvent): void {
@@ -503,13 +531,12 @@ export class PeerHost {
   /** @returns whether the readiness has changed. */
   #noteReadiness(): boolean {
     const before = this.#readiness;
-    const [hasUnfinishedCopy, isFetchingDamage] = [this.#copy.isUnfinished, this.#damage.isRepairing];
     this.#readiness = readinessOf({
       ensemble: this.ensemble,
       gate: this.#gate,
       context: this.context,
-      hasUnfinishedCopy,
-      isFetchingDamage,
+      hasUnfinishedCopy: this.#copy.isUnfinished || this.#missed.lacksWrites,
+      isFetchingDamage: this.#damage.isRepairing,
     });
     return this.#readiness !== before;
   }
@@ -561,14 +588,14 @@ export class PeerHost {
     // A member that reads this peer's data needs to know how to weigh it. The chart holds neither number.
     if (body.kind === "objects") body = { ...body, copiedEpoch: this.#copiedEpoch };
     else if (body.kind === "exchanging")
-      body = { ...body, copiedEpoch: this.#copiedEpoch, reapFloor: this.#objects.reapFloor.seqIn(epoch) };
+      body = { ...body, copiedEpoch: this.#copiedEpoch, reapFloor: this.#objects.reapFloor.seqIn(epoch), nextReq: this.#followers?.offer(to) };
     this.#options.outbox.send({ type: "reply", ensemble: this.id, from: this.self, to, req, epoch, body });
   }
 
   #receiveReply(message: Reply): void {
     const { from, req, epoch, body } = message;
     const { firstReq, clock } = this.#options;
-    if (req >= firstReq + kvReqs) this.#kv?.reply(from, req, epoch, body);
+    if (req >= firstReq + kvReqs) { this.#followers?.reply(from, req, epoch, body); this.#kv?.reply(from, req, epoch, body); }
     else if (req >= firstReq + exchangeReqs) this.#exchange.reply(from, req, epoch, body);
     else {
       const sent = this.#gate.serving ? undefined : this.#sentAt.find((round) => round.req === req);
@@ -586,6 +613,7 @@ export class PeerHost {
     invariant(promised.epoch === epoch && promised.candidate === this.self, "R15: a leader has its own promise");
     invariant(trusted, "R21: only a trusted member leads");
     metrics.elections += 1;
+    this.#followers = this.#makeFollowers(epoch);
     this.#kv = new KvLeader({
       self: this.self,
       epoch,
@@ -607,7 +635,7 @@ export class PeerHost {
         higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
         leaseLost: () => this.#send({ type: "leaseLost", epoch }),
       },
-      messages: leaderMessages(outbox, { ensemble: this.id, from: this.self, epoch }, () => {
+      messages: leaderMessages(outbox, { ensemble: this.id, from: this.self, epoch }, this.#followers, () => {
         metrics.quorumRounds += 1;
         return this.#nextKvReq++;
       }),
@@ -625,8 +653,23 @@ export class PeerHost {
       },
       uses: (feature) => this.#options.uses(feature),
       settings: () => this.#options.settings(),
-      timeouts: () => this.timeouts,
+      timeouts: () => extendTimeouts(this.timeouts, this.#options.link.extensionMs()),
       createFeatures: (leader) => this.#features.lead(leader, this.#previousEpoch),
+    });
+  }
+
+  #makeFollowers(epoch: number): Followers {
+    const { outbox, backlogs, liveness, uses } = this.#options;
+    return new Followers({
+      clock: this.#clock,
+      epoch,
+      backlogs,
+      peekReq: () => this.#nextKvReq,
+      members: () => membersOf(this.context.fact.views),
+      silentNodes: () => liveness.silentNodes(),
+      maySkip: () => uses(missedWritesFeature),
+      sendCheck: (to, req, missedReq) =>
+        outbox.send({ type: "checkEpoch", ensemble: this.id, from: this.self, to, req, epoch, missedReq }),
     });
   }
 
@@ -653,6 +696,8 @@ export class PeerHost {
     const kv = this.#kv;
     this.#kv = null;
     kv?.stop();
+    this.#followers?.stop();
+    this.#followers = null;
   }
 
   #renewLease(req: number, grantMs: number): void {
@@ -673,7 +718,8 @@ export class PeerHost {
         self: this.self,
         ensemble: this.id,
         label: this.label,
-        clock: this.#clock,
+        clock: patientClock(this.#clock, () => options.link.extensionMs()),
+        maxReplyBytes: options.maxReplyBytes,
         objects: this.#objects,
         damagedKeys: this.#damage.keys,
         room: this.#room?.replica,
@@ -688,7 +734,7 @@ export class PeerHost {
         whenDurable: (callback) => this.#whenDurable(callback),
         repaired: () => void (options.metrics.repairs += 1),
         fetched: (objects) => this.#copy.fetched(objects),
-        complete: (params, base) => this.#completeExchange(params, base),
+        complete: (params, base, offeredReq) => { this.#missed.exchangeCompleted(offeredReq); this.#completeExchange(params, base); },
         failed: (job, reason, holder) => {
           options.log.write("debug", "exchange failed", { peer: this.label, reason });
           if (holder === undefined) this.#send({ type: "exchangeFailed", job, reason });
@@ -716,7 +762,8 @@ export class PeerHost {
 
   /**
    * Hands the leadership to the member whose damaged object has stopped this leader's sync. That member can serve all other keys, whereas this peer
-   * could win and fail every further election (PROTOCOL R26). The pause limits the rate of elections if that member fails too.
+   * could win and fail every further election (PROTOCOL R26). A member that is far ahead can serve sooner too (R29). The pause limits
+   * the rate of elections if that member fails as well.
    */
   #yieldTo(successor: PeerId, job: number, reason: string): void {
     const stepDown = (): void => {
@@ -730,6 +777,7 @@ export class PeerHost {
     this.#clock.defer(() => {
       // The chart may have left the state that requested the exchange.
       if (this.#wantedJob !== params.job) return;
+      this.#missed.exchangeBegan(params.epoch);
       // A follower's exchange that starts before the leader's first commit message is not recorded as a copy of that leader, and node heartbeats
       // cover only peers with such a copy. So the exchange fails here, and the chart retries it.
       if (params.sync || this.context.copy.runningSeq > 0) this.#exchange.start(params);

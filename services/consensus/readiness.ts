@@ -25,7 +25,7 @@ export interface PeerProgress {
   readonly ensemble: string;
   readonly gate: Gate;
   readonly context: PeerContext;
-  /** True if an exchange has fetched objects, and no exchange has completed since. This stays true if the leader is lost. */
+  /** True if the peer has fetched objects or missed a write, and no exchange has completed since. This stays true if the leader is lost. */
   readonly hasUnfinishedCopy: boolean;
   readonly isFetchingDamage: boolean;
 }

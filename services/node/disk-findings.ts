@@ -1,4 +1,4 @@
-/** Reports a disk that is filling or full, as a part of the node's findings (status.ts). */
+/** Reports a disk that is filling, full or hung, as a part of the node's findings (status.ts). */
 import type { Findings } from "#machines/protocol/cluster/health";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { DiskSpace } from "../storage/space/disk-space.ts";
@@ -20,4 +20,14 @@ export function diskFindings(node: NodeName, space: DiskSpace | undefined): Part
   return {
     warnings: [{ kind: "disk-filling", message: `the disk of ${node} is filling: ${free}. ${remedy}. ${end}` }],
   };
+}
+
+export function hungDiskMessage(node: NodeName, hungMs: number): string {
+  const remedy = "Check its storage, and stop no other node meanwhile";
+  return `the disk of ${node} hangs: a write has not completed for ${Math.floor(hungMs / 1000)} s. ${remedy}`;
+}
+
+/** @param hungMs see `Outbox.hungMs`. */
+export function hungDiskFindings(node: NodeName, hungMs: number): Partial<Findings> {
+  return hungMs === 0 ? {} : { problems: [{ kind: "disk-hung", message: hungDiskMessage(node, hungMs) }] };
 }

@@ -3,13 +3,14 @@
  * that their members have announced.
  */
 import { expiryClockFeature, type Versions } from "#machines/protocol/cluster/features";
+import { missedWritesFeature } from "#machines/protocol/consensus/lag";
 
 /** The versions of each member, or undefined for one that has not announced itself since this node started. */
 export type MemberVersions = readonly (Versions | undefined)[];
 
 /** Reap floors need no announcement, because each member reports its floor before a tombstone is reaped. */
 export function fixedMembersUse(feature: string, members: () => MemberVersions): boolean {
-  if (feature !== expiryClockFeature) return feature === "reap-floor";
+  if (feature !== expiryClockFeature && feature !== missedWritesFeature) return feature === "reap-floor";
   return members().every((versions) => versions?.features.includes(feature) === true);
 }
 

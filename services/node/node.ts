@@ -32,13 +32,14 @@ import { noPeer, notInCluster, type MembersOutcome } from "../consensus/member-c
 import { diskExtensionMs, extendTimeouts } from "../consensus/timeouts.ts";
 import { rootBallotOf, RootClient } from "../cluster/manager/root.ts";
 import { AccessControl } from "./access-control.ts";
-import { diskFindings } from "./disk-findings.ts";
+import { diskFindings, hungDiskFindings, hungDiskMessage } from "./disk-findings.ts";
 import { memoryFindings } from "./memory-findings.ts";
 import { NodeWaits } from "./readiness.ts";
 import { statusesOf } from "../rpc/discovery/discovery.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { reportToInspectors } from "./inspector-reports.ts";
 import { ObsoleteCopies } from "./obsolete-copies.ts";
+import { LinkDelays } from "../runtime/link/link-delays.ts";
 import { Outbox } from "../runtime/outbox.ts";
 import { PeerSet, type PeerSetOptions } from "./peer-set.ts";
 import { AdminRequests } from "./admin-requests.ts";
@@ -82,6 +83,7 @@ export function createNode(deps: NodeDeps): RunningNode {
 class Node implements RunningNode {
   readonly name: NodeName;
   readonly #deps: NodeDeps;
+  readonly #link: LinkDelays;
   readonly #identity: Identity;
   readonly #versions: Versions;
   #settings: Settings;
@@ -131,6 +133,7 @@ class Node implements RunningNode {
     const manager = (): Manager | undefined => this.#manager;
     const outbox = (): Outbox | null => this.#outbox;
     this.#versions = deps.versions ?? ownVersions;
+    this.#link = new LinkDelays(deps.bus, clock);
     this.#identity = this.#makeIdentity();
     const { bus } = this.#identity;
     this.#tracer = new Tracer({
@@ -143,6 +146,7 @@ class Node implements RunningNode {
     const tracer = this.#tracer;
     this.#liveness = new NodeHeartbeats({
       ...{ name, boot, clock, tracer, outbox },
+      link: this.#link,
       settings: () => this.#timeouts(),
       crashed: (error) => this.#supervisor.failed("peers", error),
     });
@@ -151,6 +155,7 @@ class Node implements RunningNode {
     this.#peers = new PeerSet({
       fullNodes: this.#fullNodes,
       ...{ clock, random, storage, tracer, log, settings, outbox, liveness: this.#liveness, metrics: this.#metrics },
+      link: this.#link,
       restartWaits: this.#restartWaits,
       modifiers: modifierTable(deps.modifiers ?? {}),
       maxFrameBytes: () => bus.maxFrameBytes,
@@ -294,6 +299,7 @@ class Node implements RunningNode {
         storeFailure: () => this.#storeFailure,
         changeMembers: (ensemble, changes, respond) => this.changeMembers(ensemble, changes, respond),
       }),
+      link: this.#link,
       quota: this.#quota,
       access: this.#access,
       shardKeys: new ShardKeys(storage, () => this.#manager?.state ?? null),
@@ -309,7 +315,8 @@ class Node implements RunningNode {
   }
 
   #makeIdentity(): Identity {
-    const { name, cluster, boot, bus, clock, random, log, members = [], ensembles } = this.#deps;
+    const { name, cluster, boot, clock, random, log, members = [], ensembles } = this.#deps;
+    const { bus } = this.#link;
     return new Identity({
       ...{ node: name, cluster, boot, bus, clock, log },
       instance: drawId(random, 16),
@@ -380,6 +387,8 @@ class Node implements RunningNode {
         diskFindings(this.name, this.#deps.space),
         memoryFindings(this.#deps, peers),
         this.#ring?.findings() ?? {},
+        hungDiskFindings(this.name, this.#outbox?.hungMs ?? 0),
+        this.#peers.recentElections.findings(this.#deps.clock.now()),
       ],
     };
   }
@@ -496,6 +505,7 @@ class Node implements RunningNode {
     this.#root.close();
     this.#members.close();
     this.#tracer.close();
+    this.#link.close();
     await Promise.all([this.#deps.releaseDirectory?.(), this.#deps.bus.flush()]);
   }
 
@@ -536,6 +546,7 @@ class Node implements RunningNode {
     this.#outbox = new Outbox({
       ...{ bus, clock, storage, metrics: this.#metrics },
       onSent: (node, frame, frames, messages) => this.#sent.add(node, frame, frames, messages.filter(isRemembered)),
+      onHung: (ms) => this.#deps.log.write("warn", hungDiskMessage(this.name, ms)),
       onFailure: (error) => this.#storeFailed(error),
       onRefused: (channel, message, error) =>
         this.#deps.log.write("error", "the bus refused a message", {

@@ -21,9 +21,11 @@ import type { PeerPlacement } from "../cluster/manager/membership.ts";
 import { PeerTimeouts } from "../consensus/timeouts.ts";
 import { ByteBudget } from "../runtime/byte-budget.ts";
 import type { Metrics } from "../runtime/metrics.ts";
+import type { LinkDelays } from "../runtime/link/link-delays.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import { leaderLog } from "../consensus/leader-log.ts";
 import type { TimeSkips } from "../features/expiry/time-skips.ts";
+import { RecentElections } from "./election-findings.ts";
 import { nodeFeatures } from "./features.ts";
 import { ElectionQueue, maxElections } from "../consensus/election-queue.ts";
 import { PeerHost, type PeerHostOptions } from "../consensus/peer-host.ts";
@@ -35,6 +37,7 @@ export interface PeerSetOptions {
   readonly random: Random;
   readonly storage: Storage;
   readonly tracer: Tracer;
+  readonly link: LinkDelays;
   readonly liveness: NodeHeartbeats;
   readonly fullNodes: FullNodes;
   readonly log: Log;
@@ -71,6 +74,7 @@ const maxFailedHandovers = 3;
 const reqsPerPeer = 2 ** 44;
 
 export class PeerSet {
+  readonly recentElections = new RecentElections();
   readonly #options: PeerSetOptions;
   readonly #running = new Map<EnsembleName, SupervisedPeer>();
   readonly #hosts = new Map<EnsembleName, PeerHost>();
@@ -80,12 +84,13 @@ export class PeerSet {
   #distrusted: { readonly report: OpenReport; readonly reasons: Map<string, string> } | null = null;
   readonly #budget: ByteBudget;
   readonly #createFeatures: PeerHostOptions["createFeatures"];
+  readonly #backlogs: PeerHostOptions["backlogs"] = new Map();
   readonly #elections: ElectionQueue;
   #leaderChanges: readonly LeaderChange[] = [];
 
   constructor(options: PeerSetOptions) {
     this.#elections = new ElectionQueue(options.clock, options.random);
-    this.#budget = new ByteBudget(options.clock, () => inFlightLimit(options.fullNodes.space));
+    this.#budget = new ByteBudget(options.clock, () => inFlightLimit(options.fullNodes.space), options.link);
     this.#createFeatures = nodeFeatures(options.tracer, options.timeSkips);
     this.#options = options;
   }
@@ -267,6 +272,8 @@ export class PeerSet {
       storage,
       tracer,
       liveness,
+      link: this.#options.link,
+      backlogs: this.#backlogs,
       elections: this.#elections,
       budget: this.#budget,
       // An operator needs the cluster's commands to make room.
@@ -308,6 +315,7 @@ export class PeerSet {
   }
 
   #remember(change: LeaderChange): void {
+    this.recentElections.add(change.ensemble, this.#options.clock.now());
     // The changes of leader are reported under the machine name `locks`, because inspectors of every release accept that name without a chart.
     if (this.#leaderChanges.length === 0)
       this.#options.tracer.report(`leaders:${change.seenBy}`, "locks", () => ({ changes: this.#leaderChanges }));

@@ -43,6 +43,7 @@ import type { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts"
 import type { FullNodes } from "../storage/space/full-nodes.ts";
 import type { Manager } from "../cluster/manager/manager.ts";
 import type { Metrics } from "../runtime/metrics.ts";
+import type { LinkDelays } from "../runtime/link/link-delays.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import type { PeerSet } from "./peer-set.ts";
@@ -63,6 +64,7 @@ export interface RouterPorts {
   readonly tracer: Tracer;
   readonly liveness: NodeHeartbeats;
   readonly fullNodes: FullNodes;
+  readonly link: LinkDelays;
   readonly peers: PeerSet;
   readonly memories: RequestMemories;
   readonly quota: Quota;
@@ -248,6 +250,7 @@ export class Router {
   #fromManagers(batch: Batch): void {
     if (batch.sender === this.#ports.name) return;
     for (const message of batch.messages) {
+      if (message.type === "linkMark") this.#ports.link.receive(batch.sender, message);
       if (message.type === "askCluster") this.#ports.manager()?.receive(batch, message);
       if (message.type === "diskState") this.#ports.fullNodes.receive(batch.sender, message.isFull);
     }

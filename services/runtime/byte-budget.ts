@@ -10,15 +10,24 @@ const maxReplicatingBytes = 4 * 1024 * 1024;
 /** Each object counts against the limit with this many bytes in addition to its value, to account for its processing cost. */
 export const objectOverheadBytes = 4096;
 
+/** Over a full link, the limit is what was replicated in about this time, so that an admitted write ends soon. */
+const fullLinkMs = 700;
+const minFullLinkBytes = 256 * 1024;
+
 export class ByteBudget {
   readonly #clock: Clock;
   readonly #lowerLimit: () => number;
   readonly #waiting = new Waiters();
+  readonly #link: { readonly isFull: boolean };
+  /** The bytes that were released lately. The sum decays exponentially over `fullLinkMs`. */
+  #recentBytes = 0;
+  #recentAtMs = 0;
   #usedBytes = 0;
   #isScheduled = false;
 
   /** @param lowerLimit returns a limit that applies at the moment in addition to the usual one. */
-  constructor(clock: Clock, lowerLimit: () => number = () => Infinity) {
+  constructor(clock: Clock, lowerLimit: () => number = () => Infinity, link: { readonly isFull: boolean } = { isFull: false }) {
+    this.#link = link;
     this.#clock = clock;
     this.#lowerLimit = lowerLimit;
   }
@@ -34,6 +43,11 @@ export class ByteBudget {
 
   release(bytes: number): void {
     this.#usedBytes -= bytes;
+    if (this.#link.isFull) {
+      const nowMs = this.#clock.now();
+      this.#recentBytes = this.#recentBytes * Math.exp((this.#recentAtMs - nowMs) / fullLinkMs) + bytes;
+      this.#recentAtMs = nowMs;
+    }
     if (this.#waiting.size === 0 || this.#isScheduled) return;
     this.#isScheduled = true;
     this.#clock.defer(() => this.#admit());
@@ -54,6 +68,7 @@ export class ByteBudget {
   }
 
   get #isUsedUp(): boolean {
+    if (this.#usedBytes >= Math.max(minFullLinkBytes, this.#recentBytes) && this.#link.isFull) return true;
     return this.#usedBytes >= Math.min(maxReplicatingBytes, this.#lowerLimit());
   }
 

@@ -10,6 +10,7 @@ import type { Clock, Log } from "#machines/protocol/ports";
 import type { NodeStatus } from "../types/public-types.ts";
 import { counter, gauge, header, Histogram } from "./prometheus.ts";
 import { type ClientOp, operations } from "#machines/protocol/operations/operations";
+import { formatLags } from "./lag-metrics.ts";
 import { RequestLoad } from "./request-load.ts";
 
 type CountedCode = ResponseCode | "NO_SPACE";
@@ -143,6 +144,7 @@ export class Metrics {
         peers.length - leading - following,
       ),
       gauge("quorate_ensembles_copying", "Ensembles whose data this node does not have in full yet.", copying),
+      formatLags(peers),
       ...sizeGauges.flatMap(([part, help]) => [
         header(`quorate_ensemble_${part}`, "gauge", help),
         ...peers.flatMap(({ ensemble, size }) =>

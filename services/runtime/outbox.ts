@@ -19,6 +19,7 @@ import type { Message, PeerMessage } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Bus, Channel, Clock, Storage, TimerHandle, WriteBatch } from "#machines/protocol/ports";
 import { DiskLatency } from "./disk-latency.ts";
+import { messageBytes } from "./link/message-bytes.ts";
 import { type OnSent, publishAll, push } from "./publish.ts";
 
 /**
@@ -29,6 +30,16 @@ const maxEarlyBytes = 40_000;
 const messageOverhead = 40;
 /** What `withNextTurn` has collected waits at most this long for a turn that has other work. */
 export const maxHoldBackMs = 2;
+
+/** A disk counts as hung when one write has taken this long. */
+const hungAfterMs = 10_000;
+/**
+ * This many bytes may wait for the disk. Beyond that, followers take no puts, and messages that would have to wait are
+ * dropped, as on a lossy network.
+ */
+export const maxWaitingBytes = 48 * 2 ** 20;
+/** An estimate of the memory that a waiting object or message takes in addition to its content. */
+const waitingOverheadBytes = 200;
 
 /** The last write of each key: an object, or null for its removal. */
 type ObjectWrites = Map<EnsembleName, Map<string, StoredObject | null>>;
@@ -43,6 +54,7 @@ interface OutboxTurn {
   readonly replies: Map<string, Message[]>;
   readonly others: { readonly channel: Channel; readonly message: Message }[];
   readonly durable: (() => void)[];
+  bytes: number;
 }
 
 function emptyTurn(): OutboxTurn {
@@ -55,6 +67,7 @@ function emptyTurn(): OutboxTurn {
     replies: new Map(),
     others: [],
     durable: [],
+    bytes: 0,
   };
 }
 
@@ -107,6 +120,8 @@ export interface OutboxOptions {
   readonly clock: Clock;
   readonly storage: Storage;
   readonly metrics?: WriteTimes;
+  /** Called once for each write that hangs, with its duration so far. */
+  readonly onHung?: (ms: number) => void;
   /** Called when a disk write fails. The outbox is closed by then, and sends nothing more. */
   readonly onFailure: (error: unknown) => void;
   /**
@@ -133,6 +148,9 @@ export class Outbox {
   /** Whether a callback of `withNextTurn` is running, whose writes must not schedule a flush. */
   #isCollectingLate = false;
   #flushing = false;
+  /** The start of the running disk write, or null. */
+  #writingSinceMs: number | null = null;
+  #hasReportedHang = false;
   #closed = false;
   #batchId = 0;
   #written = 0;
@@ -175,7 +193,7 @@ export class Outbox {
 
   /** Sends the message after all writes collected so far are durable. */
   send(message: PeerMessage): void {
-    push(this.#turn.peers, nodeOf(message.to), message);
+    if (this.#admits(message)) push(this.#turn.peers, nodeOf(message.to), message);
     this.#schedule();
   }
 
@@ -187,7 +205,7 @@ export class Outbox {
   }
 
   reply(client: string, message: Message): void {
-    push(this.#turn.replies, client, message);
+    if (this.#admits(message)) push(this.#turn.replies, client, message);
     this.#schedule();
   }
 
@@ -229,7 +247,8 @@ export class Outbox {
   }
 
   publish(channel: Channel, message: Message): void {
-    this.#turn.others.push({ channel, message });
+    this.#reportHang();
+    if (this.#admits(message)) this.#turn.others.push({ channel, message });
     this.#schedule();
   }
 
@@ -246,6 +265,17 @@ export class Outbox {
   /** The expected duration of a durable write. */
   get writeMs(): number {
     return this.#latency.estimateMs(this.#options.clock.now());
+  }
+
+  /** The duration of the running disk write if it counts as hung, and otherwise 0. */
+  get hungMs(): number {
+    const ms = this.#writingSinceMs === null ? 0 : this.#options.clock.now() - this.#writingSinceMs;
+    return ms < hungAfterMs ? 0 : ms;
+  }
+
+  /** Whether `maxWaitingBytes` wait for the running disk write. */
+  get isBackedUp(): boolean {
+    return this.#flushing && this.#turn.bytes >= maxWaitingBytes;
   }
 
   /** Calls `callback` when all writes collected so far are durable. */
@@ -271,7 +301,21 @@ export class Outbox {
     this.#notifyIdle();
   }
 
+  #admits(message: Message): boolean {
+    if (this.isBackedUp) return false;
+    if (this.#flushing) this.#turn.bytes += waitingOverheadBytes + messageBytes(message);
+    return true;
+  }
+
+  /** Heartbeats and gossip call `publish` regularly, so a hang needs no timer of its own. */
+  #reportHang(): void {
+    if (this.#hasReportedHang || this.hungMs === 0) return;
+    this.#hasReportedHang = true;
+    this.#options.onHung?.(this.hungMs);
+  }
+
   #write(ensemble: EnsembleName, key: string, object: StoredObject | null): void {
+    this.#turn.bytes += waitingOverheadBytes + key.length + (object?.value?.length ?? 0);
     const keys = this.#turn.objects.get(ensemble);
     if (keys === undefined) this.#turn.objects.set(ensemble, new Map([[key, object]]));
     else keys.set(key, object);
@@ -369,7 +413,10 @@ export class Outbox {
     const sinceMs = clock.now();
     const batch = toBatch(turn);
     this.#latency.began(batch, sinceMs);
+    this.#writingSinceMs = sinceMs;
     await storage.persist(batch);
+    this.#writingSinceMs = null;
+    this.#hasReportedHang = false;
     const durationMs = clock.now() - sinceMs;
     this.#latency.record(durationMs);
     metrics?.stored(durationMs);

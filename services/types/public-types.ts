@@ -15,6 +15,7 @@ import type { Settings } from "#machines/protocol/settings";
 import type { RingTerm } from "#machines/protocol/ring/ring-key";
 import type { Stamp } from "#machines/protocol/ring/ring-stamp";
 import type { RingStatus } from "#machines/protocol/ring/ring-status";
+import type { ReplicaLag } from "#machines/protocol/consensus/lag";
 import type { EnsembleSize } from "#machines/protocol/consensus/size";
 import type { Versions } from "#machines/protocol/cluster/features";
 import type { LeaderChange } from "#machines/protocol/consensus/leader-change";
@@ -999,6 +1000,8 @@ export interface EnsembleStatus {
     readonly trusted: boolean;
     /** The size of this member's copy. Absent if the member has not reported one. */
     readonly size?: EnsembleSize;
+    /** What this member has not confirmed to the leader. Absent if that is nothing, or if no leader has reported it. */
+    readonly lag?: ReplicaLag;
   }[];
   /** The size of the leader's copy. Absent without a leader, or if it has not reported one. */
   readonly size?: EnsembleSize;

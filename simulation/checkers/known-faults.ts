@@ -8,9 +8,6 @@
 import type { Violation } from "./verdict.ts";
 
 export const knownFaults = {
-  hungDisk: "a member whose disk hangs looks healthy, and queues writes without a limit",
-  holes: "a follower that misses a few writes does not get them before its next exchange",
-  laggingWinner: "a member that lags can win an election, and serves only after it has caught up",
   fullLink: "writes that fill the leader's link depose it",
 } as const;
 

@@ -80,7 +80,7 @@ export function watchQueues(stage: Stage): void {
         queue.ballots.add(id);
         if (queue.bytes <= maxQueuedBytes) continue;
         const what = `${receiver} has ${queue.bytes} bytes waiting for its disk`;
-        stage.found("queues", what, host.disk.isHung ? "hungDisk" : undefined);
+        stage.found("queues", what);
       }
     },
   });

@@ -6,7 +6,6 @@
 import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { SimulatedClient } from "../cluster.ts";
 import { codeOf, pause, type Stage } from "../workloads/stage.ts";
-import type { KnownFault } from "./known-faults.ts";
 import type { AcknowledgedWrite } from "./ledger.ts";
 
 const greenMs = 10_000;
@@ -24,8 +23,6 @@ export class ReplicaChecker {
   readonly #writes: AcknowledgedWrite[] = [];
   /** The writes that some member may still lack. */
   #open: AcknowledgedWrite[] = [];
-  /** The last time at which a member began an exchange, by `ENSEMBLE/NODE`. */
-  readonly #exchangesMs = new Map<string, number>();
 
   constructor(stage: Stage) {
     const { cluster } = stage;
@@ -36,12 +33,6 @@ export class ReplicaChecker {
       this.#writes.push(write);
       this.#open.push(write);
     };
-    cluster.taps.push({
-      published: (sender, _, { messages }) => {
-        for (const message of messages)
-          if (message.type === "exchange") this.#exchangesMs.set(`${message.ensemble}/${sender}`, cluster.nowMs);
-      },
-    });
     stage.run(this.#client, () => Promise.all([this.#writeUnreadKeys(), this.#watchHealth()]));
   }
 
@@ -92,17 +83,9 @@ export class ReplicaChecker {
   }
 
   #report(judge: "health" | "convergence", when: string, lags: readonly Lag[]): void {
-    for (const [cause, { node, write }] of new Map(lags.map((lag) => [this.#causeOf(lag), lag]))) {
+    for (const { node, write } of lags.slice(0, 1)) {
       const what = `${node} lacks ${write.key} of ${write.ensemble}, acknowledged at ${write.atMs.toFixed(0)} ms, ${when}`;
-      this.#stage.found(judge, what, cause);
+      this.#stage.found(judge, what);
     }
-  }
-
-  /** A write that is still missing after an election or an exchange has no known cause. */
-  #causeOf({ node, write: { ensemble, ballot, atMs } }: Lag): KnownFault | undefined {
-    const { cluster } = this.#stage;
-    if (cluster.host(node).disk.isHung) return "hungDisk";
-    const hasExchanged = (this.#exchangesMs.get(`${ensemble}/${node}`) ?? 0) > atMs;
-    return hasExchanged || cluster.ledger.newestFact(ensemble)?.epoch !== ballot.epoch ? undefined : "holes";
   }
 }

@@ -224,7 +224,9 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         // The plan advances time by the chart's own delays. test/scenarios/slow-disks.sim.test.ts covers their extension.
         timeouts: { current: () => host.context.settings, candidacyDelayMs: () => 0, observe() {}, replied() {} },
         createFeatures: nodeFeatures(tracer),
-        budget: new ByteBudget(clock),
+        backlogs: new Map(),
+link: { extensionMs: () => 0 },
+budget: new ByteBudget(clock),
         ensemble: "demo",
         self: "a",
         members,

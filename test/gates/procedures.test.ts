@@ -54,6 +54,7 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     Monitoring: { reference: "It introduces the page." },
     "When a node is ready": { reference: "It defines a signal for which the procedures wait." },
     Health: { reference: "It defines a signal for which the procedures wait." },
+    Lag: { reference: "It defines the numbers of a status." },
     "Why the leader changed": { reference: "It lists the fields of a status." },
     "Health and metrics": { reference: "It lists the paths of the HTTP server." },
     Metrics: { reference: "It lists metrics and alerts." },

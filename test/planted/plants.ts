@@ -7,6 +7,7 @@ import { elections } from "./plants/elections.ts";
 import { integrity } from "./plants/integrity.ts";
 import { leases } from "./plants/leases.ts";
 import { members } from "./plants/members.ts";
+import { progress } from "./plants/progress.ts";
 import { reaping } from "./plants/reaping.ts";
 import { sharing } from "./plants/sharing.ts";
 import { store } from "./plants/store.ts";
@@ -26,4 +27,5 @@ export const plants: readonly Plant[] = [
   ...sharing,
   ...transactions,
   ...store,
+  ...progress,
 ];

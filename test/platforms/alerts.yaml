@@ -55,6 +55,16 @@ tests:
       - expr: *firing
         eval_time: 42m
         exp_samples: [{ labels: '{alertname="QuorateReplicasMissing"}', value: 1 }]
+  - name: ReplicaLagging
+    interval: 1m
+    input_series:
+      - { series: 'quorate_replica_lag_seconds{job="pods", ensemble="e", replica="n3"}', values: 1x10 60+60x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+      - expr: *firing
+        eval_time: 17m
+        exp_samples: [{ labels: '{alertname="QuorateReplicaLagging"}', value: 1 }]
   - name: MoveStalled
     interval: 1m
     input_series:

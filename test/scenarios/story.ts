@@ -6,10 +6,13 @@ import type { Settings } from "#machines/protocol/settings";
 import type { ViewChange } from "#machines/protocol/consensus/views";
 import type { EnsembleClient, Entry } from "#services/types/public-types";
 import { Cluster, ensembleName, type LogLine, type SimulatedClient } from "#simulation/cluster";
+import type { ConnectionLimits } from "#simulation/connection";
 import { isReply, Script } from "#test/planted/script";
 
 export interface StoryOptions {
   readonly nodes?: number;
+  /** The connection of each node. Such nodes also get the store sizes of production, which suit more data. */
+  readonly connection?: ConnectionLimits;
   readonly settings?: Partial<Settings>;
   /** Nodes that hold a peer at first; all unless given. */
   readonly members?: readonly NodeName[];
@@ -40,6 +43,11 @@ export class Story {
       ...(members === undefined ? {} : { ensembles: { [ensembleName]: members } }),
       onLog: (line) => void this.log.push(line),
     });
+    const { connection } = options;
+    if (connection !== undefined) {
+      this.cluster.network.limits = Object.fromEntries(this.cluster.nodeNames.map((name) => [name, connection]));
+      for (const name of this.cluster.nodeNames) this.cluster.host(name).tuning = {};
+    }
     for (const name of this.cluster.nodeNames) this.cluster.start(name);
   }
 

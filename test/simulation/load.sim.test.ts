@@ -12,9 +12,6 @@ import { runAlone } from "./alone.ts";
 
 /** Each fault has its procedure, the first seed of its search, and the checkers that must report it. */
 const cases: Record<KnownFault, readonly [FaultKind, number, readonly string[]]> = {
-  hungDisk: ["longHang", 2, ["health", "queues"]],
-  holes: ["shortOutage", 1, ["convergence", "health"]],
-  laggingWinner: ["laggard", 14, ["load"]],
   fullLink: ["fullLink", 1, ["load"]],
 };
 

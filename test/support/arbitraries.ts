@@ -293,6 +293,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
   reply: record({ type: constant("reply"), ...round, epoch: count, body: replyBody }),
   beat: record({ type: constant("beat"), number: count, sums: bytesOf(beatBuckets * beatSumBytes) }),
   storeFailed: record({ type: constant("storeFailed"), reason: name }),
+  linkMark: record({ type: constant("linkMark"), sentAtMs: fc.nat(), queuedMs: fc.nat(30_000), frameMs: fc.nat(5000) }),
   diskState: record({ type: constant("diskState"), isFull: fc.boolean() }),
   lockGranted: record({
     type: constant("lockGranted"),

@@ -46,7 +46,7 @@ test("the numbers of types stay what they are: nodes of two versions talk to eac
     "probe prepare newEpoch commit checkEpoch exchange tree fetch put handover reply request response locate located " +
       "admin adminDone watch trace reapCheck reap askCluster knownCluster gossip " +
       "members membersDone vnodeCommand vnodeReply ringRequest ringResponse hello staleStart beat beatReply lockGranted change storeFailed " +
-      "ringAsk ringAnswer ringScan ringPage diskState",
+      "ringAsk ringAnswer ringScan ringPage diskState linkMark",
   );
 });
 
@@ -118,6 +118,7 @@ describe.each(messageTypes)("%s", (type) => {
     expect(decodeFrame(wrapped([...tuple, null]), limit)).toMatchObject({ ok: true, skipped: 1 });
     // An older version does not send the last fields of these.
     const added: Partial<Record<MessageType, number>> = {
+      checkEpoch: 1,
       response: 2,
       located: 7,
       adminDone: 1,

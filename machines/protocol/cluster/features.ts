@@ -27,6 +27,7 @@ export const expiryClockFeature = "expiry-clock";
  * - `expiry`: entries that expire, by time or with a session.
  * - `expiry-clock`: TTLs count on a replicated clock, and so go on through a change of leader (decision 0020).
  * - `keyspaces`: the cluster state has keyspaces and their shards (decision 0039).
+ * - `missed-writes`: a leader may skip puts for a follower that is far behind, which fetches them later (decision 0040).
  * - `nul-keys`: user keys that start with U+0000 (stored-key.ts).
  * - `parts`: messages larger than a frame.
  * - `placement`: the cluster state has wanted replicas, zones and moves, and the cluster moves replicas (decision 0036).
@@ -46,6 +47,7 @@ export const ownVersions: Versions = {
     "expiry",
     "expiry-clock",
     "keyspaces",
+    "missed-writes",
     "nul-keys",
     "parts",
     "placement",

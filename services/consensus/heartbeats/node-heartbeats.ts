@@ -17,6 +17,7 @@ import { newestView, stageOf } from "#machines/protocol/consensus/views";
 import { hosted, makeChart } from "../../runtime/actors.ts";
 import { commonGrant, type Grant } from "../lease/lease.ts";
 import { readInstant } from "../../runtime/instant.ts";
+import type { LinkDelays } from "../../runtime/link/link-delays.ts";
 import type { Outbox } from "../../runtime/outbox.ts";
 import { guardedClock } from "../guarded-clock.ts";
 import { pauseUntilTick } from "../ticks.ts";
@@ -30,6 +31,7 @@ export interface NodeHeartbeatsOptions {
   readonly boot: string;
   readonly clock: Clock;
   readonly tracer: Tracer;
+  readonly link?: Pick<LinkDelays, "extensionMs" | "measure">;
   settings(): Settings;
   /** Returns the node's outbox, or null while the store is closed. */
   outbox(): Outbox | null;
@@ -247,9 +249,16 @@ export class NodeHeartbeats {
     for (const pair of this.#pairs.values()) this.#beat(pair);
     // The check for silent leaders is deferred, so that heartbeats that queued up during a pause of this process are handled first.
     this.#clock.defer(() => {
-      for (const { followed } of this.#pairs.values()) followed.sweep(this.#clock.now(), followerTimeoutMs);
+      for (const pair of this.#pairs.values()) this.#sweep(pair, followerTimeoutMs);
       if (this.#leadersToNotify.size > 0) this.#notifySome(noticesPerTick);
     });
+  }
+
+  #sweep({ node, followed }: Pair, timeoutMs: number): void {
+    const { link } = this.#options;
+    const nowMs = this.#clock.now();
+    if (followed.missesBeat(nowMs - timeoutMs / 2)) link?.measure();
+    followed.sweep(nowMs, timeoutMs + (link?.extensionMs(node) ?? 0));
   }
 
   #notifySome(limit: number): void {
@@ -274,7 +283,7 @@ export class NodeHeartbeats {
       pair.answered = number - 1;
       actor.send({ type: "began" });
     }
-    if (isIn(pair, "answering") && number - pair.answered > maxUnanswered) actor.send({ type: "unanswered" });
+    if (isIn(pair, "answering") && number - pair.answered > maxUnanswered) { this.#options.link?.measure(); actor.send({ type: "unanswered" }); }
     this.#send(node, { type: "beat", number, sums: led.beat(number) });
   }
 

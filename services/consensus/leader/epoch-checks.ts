@@ -12,7 +12,6 @@ export interface EpochCheckPorts {
   electorate(): Electorate;
   readonly rounds: QuorumRounds;
   readonly clock: Clock;
-  timeoutMs(): number;
   send(to: PeerId, req: number): void;
   failed(): void;
 }
@@ -56,7 +55,8 @@ export class EpochChecks {
     this.#ports.rounds.start({
       electorate: this.#ports.electorate(),
       countsSelf: true,
-      deadline: this.#ports.clock.now() + this.#ports.timeoutMs(),
+      // The round fails at the quorum timeout, which can still grow with the queue of a full link.
+      deadline: Infinity,
       retries: false,
       send: (to, req) => this.#ports.send(to, req),
       isVote: (body) => body.kind === "ok",

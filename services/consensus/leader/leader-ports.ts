@@ -9,6 +9,7 @@ import type { Outbox } from "../../runtime/outbox.ts";
 import type { LeaderContext, LeaderFeatures } from "../feature-interfaces.ts";
 import type { Lease } from "../lease/lease.ts";
 import type { PeerObjects } from "../objects.ts";
+import type { Followers } from "../progress/followers.ts";
 import type { SpaceNeed } from "../space/leader-room.ts";
 import type { ModifierTable } from "./modifiers.ts";
 import type { Tombstone } from "./reaper.ts";
@@ -63,6 +64,8 @@ export interface LeaderMessages {
   nextReq(): number;
   /** A put is sent before the leader's own fsync, so that all disks write in parallel. */
   sendPut(to: PeerId, req: number, object: StoredObject): void;
+  /** Records that a member does not get this put, and has to fetch it. */
+  skipPut(to: PeerId, req: number, object: StoredObject): void;
   sendCheck(to: PeerId, req: number): void;
   sendFetch(to: PeerId, req: number, key: string): void;
   sendReapCheck(to: PeerId, req: number, tombstones: readonly Tombstone[]): void;
@@ -95,11 +98,13 @@ export interface LeaderReports {
 export function leaderMessages(
   outbox: Outbox,
   { ensemble, from, epoch }: { readonly ensemble: EnsembleName; readonly from: PeerId; readonly epoch: number },
+  followers: Followers,
   nextReq: () => number,
 ): LeaderMessages {
   return {
     nextReq,
-    sendPut: (to, req, object) => outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object }),
+    sendPut: (to, req, object) => { if (followers.admit(to, req, object)) outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object }); },
+ skipPut: (to, req, object) => followers.skipped(to, req, object),
     sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ensemble, from, to, req, epoch }),
     sendFetch: (to, req, key) => outbox.send({ type: "fetch", ensemble, from, to, req, epoch, keys: [key] }),
     sendReapCheck: (to, req, tombstones) =>

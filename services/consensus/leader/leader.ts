@@ -106,7 +106,7 @@ export class KvLeader {
     const { self, epoch, clock, chart, messages, reports } = ports;
     const timeoutMs = (): number => ports.timeouts().quorumTimeoutMs;
     this.#ports = ports;
-    this.#replicationPorts = { knowsViews: chart.knowsViews, sendPut: messages.sendPut };
+    this.#replicationPorts = { knowsViews: chart.knowsViews, sendPut: messages.sendPut, skipPut: messages.skipPut };
     this.#views = ports.views;
     this.#electorate = makeElectorate(self, ports.views, "quorum");
     this.#rounds = new QuorumRounds({
@@ -121,7 +121,6 @@ export class KvLeader {
       electorate: () => this.#electorate,
       rounds: this.#rounds,
       clock,
-      timeoutMs,
       send: messages.sendCheck,
       failed: () => {
         if (!ports.lease.isValid()) chart.leaseLost();

@@ -33,6 +33,8 @@ export interface RoundTask {
   /** Whether the request may be sent to this member yet. `sendWithheld` checks again later. By default it is sent to all members. */
   maySend?(peer: PeerId): boolean;
   send(to: PeerId, req: number): void;
+  /** Called for each member from which the request is still withheld when the round ends. */
+  skip?(to: PeerId, req: number): void;
   isVote(body: ReplyBody): boolean;
   /** Called for each reply that counts as a vote. */
   onReply?(from: PeerId, body: ReplyBody): void;
@@ -180,6 +182,9 @@ export class QuorumRounds {
 
   #end(req: number, round: OpenRound, end: RoundResult): void {
     if (!this.#open.delete(req)) return;
+    const { members } = round.electorate;
+    if (round.withheld !== 0)
+      for (const peer of members) if ((round.withheld & bitOf(members, peer)) !== 0) round.task.skip?.(peer, req);
     round.task.ended(end);
   }
 

@@ -8,6 +8,7 @@ import type { RoundResult, RoundTask } from "./quorum-rounds.ts";
 export interface ReplicationPorts {
   knowsViews(peer: PeerId): boolean;
   sendPut(to: PeerId, req: number, object: StoredObject): void;
+  skipPut(to: PeerId, req: number, object: StoredObject): void;
 }
 
 export class Replication implements RoundTask {
@@ -39,6 +40,10 @@ export class Replication implements RoundTask {
 
   send(to: PeerId, req: number): void {
     this.#ports.sendPut(to, req, this.#object);
+  }
+
+  skip(to: PeerId, req: number): void {
+    this.#ports.skipPut(to, req, this.#object);
   }
 
   /** Only an ack for this object's ballot is a vote (PROTOCOL R18, P15). */

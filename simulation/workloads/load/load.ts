@@ -110,7 +110,7 @@ class Load implements Workload {
     const capacity = (mbit * 1e6) / (8 * value.length * (setup.members.length - 1));
     for (const name of setup.members) cluster.setBandwidth(name, mbit, overloadMs);
     const offered = { perSecond: 1.5 * capacity, forMs: overloadMs, call: () => this.#putNew(value) };
-    const known = { collapse: "fullLink", election: "fullLink" } as const;
+    const known = { collapse: "fullLink" } as const;
     return this.#measure(
       `writes of ${value.length} bytes at ${mbit} Mbit/s`,
       offered,
@@ -170,10 +170,14 @@ class Load implements Workload {
       for (let left = 500; left > 0; left -= 1) atomic.put(`load/${(this.#keys += 1)}`, "x");
       return atomic.commit();
     };
-    await this.#offer({ perSecond: 2, forMs: random.between(4000, 8000), call: commit });
+    const isLarge = random.chance(0.5);
+    const value = "x".repeat(100_000);
+    const writes = isLarge ? { perSecond: 25, call: () => this.#putNew(value) } : { perSecond: 2, call: commit };
+    await this.#offer({ ...writes, forMs: random.between(4000, 8000) });
     // A leader keeps the longer timeouts of a heavy load for a few seconds.
     await this.#waits.pass(5000);
     cluster.start(follower);
+    if (isLarge) cluster.setBandwidth(follower, 20, 15_000);
     await this.#waits.pass(random.between(500, 1500));
     cluster.crash(leader);
     // The first candidacy of the complete member is mostly lost, so that the rarer outcome of the election is common.
@@ -184,7 +188,7 @@ class Load implements Workload {
     const winner = cluster.leader();
     if (outageMs > 3000 + 25 * this.#roundTripMs) {
       const what = `${winner} serves ${outageMs.toFixed(0)} ms after the leader's death, while ${follower} lagged`;
-      stage.found("load", `failover: ${what}`, winner === follower ? "laggingWinner" : undefined);
+      stage.found("load", `failover: ${what}`);
     }
     cluster.start(leader);
   }

@@ -199,6 +199,7 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
     earlier: ({ context }) => ({ job: context.job - 1, isWhole: true }),
   },
   objectsDamaged: { known: {} },
+  writesMissed: { known: {} },
   treeCorrupted: { damage: { reason: "test" } },
   higherEpochSeen: {
     higher: ({ context }) => ({ epoch: epochOf(context) + 1 }),

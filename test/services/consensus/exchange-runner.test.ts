@@ -35,6 +35,7 @@ beforeEach(() => {
       tracer: new Tracer({ node: "a", boot: "1", clock, publish: () => undefined }),
       copiedEpoch: () => 0,
       timeoutMs: () => 3000,
+      maxReplyBytes: () => 500_000,
       ask: (ask) => void asks.push(ask),
       whenDurable: (callback) => outbox.whenDurable(callback),
       complete: ({ job }) => void ends.push(`complete:${job}`),

@@ -192,9 +192,9 @@ describe("showing the tree", () => {
     maxReplyBytes = 10_000_000;
     const pages = await tree(
       treeHeight,
-      Array.from({ length: 2000 }, (_, index) => index),
+      Array.from({ length: 5000 }, (_, index) => index),
     );
-    expect(pages?.kind === "segments" ? pages.pages.length : 0).toBe(512);
+    expect(pages?.kind === "segments" ? pages.pages.length : 0).toBe(4096);
   });
 
   it.each([0, treeHeight])("is refused at level %i if the store fails, and the peer checks its data", async (level) => {

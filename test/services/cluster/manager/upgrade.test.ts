@@ -42,7 +42,7 @@ it("what a new version adds is used only when all nodes know it, and then for ev
     versions: { n3: olderVersions },
   });
   expect(await end(client.admin.finalize())).toMatch(
-    /node n3 runs an older version, without copied-epochs, .*expiry, expiry-clock, keyspaces, nul-keys, parts/,
+    /node n3 runs an older version, without copied-epochs, .*expiry, expiry-clock, keyspaces, missed-writes, nul-keys, parts/,
   );
   await replace("n3");
   expect(await put()).toMatch(/entries cannot expire until every node runs this version/);

@@ -1,0 +1,105 @@
+/**
+ * A leader's record of the puts that one follower has not acknowledged (PROTOCOL R28).
+ *
+ * Puts are identified by their request ids, which rise within an epoch. A put is _open_ while it may be on its way, and
+ * _missed_ once it was refused, skipped or lost. Missed puts are only counted, because an exchange finds their keys.
+ */
+import type { FollowerLag } from "#machines/protocol/consensus/lag";
+import type { PeerId } from "#machines/protocol/identifiers";
+import { InFlight } from "../../runtime/in-flight.ts";
+
+/** The size of the open puts for one node, from all leaders of this node. */
+export interface Backlog {
+  bytes: number;
+}
+
+/** A put counts with this many bytes in addition to its key and value, for the memory of its message. */
+export const putOverheadBytes = 512;
+
+export interface TrackedPut {
+  readonly bytes: number;
+  readonly atMs: number;
+}
+
+export class FollowerProgress {
+  readonly backlog: Backlog;
+  /** The id of the newest missed put, or 0 if the follower has fetched all of them. */
+  missedReq = 0;
+  /** Whether a put was sent after the ones that the last check has asked about. */
+  hasUncheckedPuts = false;
+  readonly #open = new InFlight<number, TrackedPut>();
+  #missed = { writes: 0, bytes: 0, sinceMs: Infinity };
+  /** The follower has begun an exchange that fetches all puts with a lower id. */
+  #offeredReq = 0;
+  /** The time of the oldest missed put that this exchange may not fetch. */
+  #unofferedSinceMs = Infinity;
+
+  constructor(backlog: Backlog) {
+    this.backlog = backlog;
+  }
+
+  get isCurrent(): boolean {
+    return this.#open.size === 0 && this.missedReq === 0;
+  }
+
+  hasOpenBefore(req: number): boolean {
+    const [oldest = Infinity] = this.#open.keys();
+    return oldest < req;
+  }
+
+  sent(req: number, put: TrackedPut): void {
+    this.hasUncheckedPuts = true;
+    if (this.#open.has(req)) return;
+    this.#open.set(req, put);
+    this.backlog.bytes += putOverheadBytes + put.bytes;
+  }
+
+  /** Ends an open put. Other ids are ignored. */
+  answered(req: number, isStored: boolean): void {
+    const put = this.#open.get(req);
+    if (put === undefined) return;
+    this.#open.delete(req);
+    this.backlog.bytes -= putOverheadBytes + put.bytes;
+    if (!isStored) this.missed(req, put);
+  }
+
+  /** Counts the open puts with an id below `req` as missed. */
+  giveUpBefore(req: number): void {
+    for (const open of this.#open.keys()) if (open < req) this.answered(open, false);
+  }
+
+  missed(req: number, { bytes, atMs }: TrackedPut): void {
+    this.missedReq = Math.max(this.missedReq, req);
+    this.#missed.writes += 1;
+    this.#missed.bytes += bytes;
+    this.#missed.sinceMs = Math.min(this.#missed.sinceMs, atMs);
+    if (req >= this.#offeredReq) this.#unofferedSinceMs = Math.min(this.#unofferedSinceMs, atMs);
+  }
+
+  /** Records that the follower begins an exchange, which fetches all puts with an id below `req`. */
+  offered(req: number): void {
+    this.#offeredReq = req;
+    this.#unofferedSinceMs = Infinity;
+  }
+
+  /** Records that the follower has fetched all puts with an id below `req`. */
+  copied(req: number): void {
+    if (req <= this.missedReq) return;
+    this.missedReq = 0;
+    this.#missed = { writes: 0, bytes: 0, sinceMs: Infinity };
+    this.#unofferedSinceMs = Infinity;
+  }
+
+  lag(peer: PeerId, nowMs: number): FollowerLag {
+    let { bytes, sinceMs } = this.#missed;
+    let overdueSinceMs = this.#unofferedSinceMs;
+    for (const [req, put] of this.#open) {
+      bytes += put.bytes;
+      sinceMs = Math.min(sinceMs, put.atMs);
+      if (req >= this.#offeredReq) overdueSinceMs = Math.min(overdueSinceMs, put.atMs);
+    }
+    const ageOf = (atMs: number): number => Math.max(0, Math.round(nowMs - atMs));
+    const writes = this.#missed.writes + this.#open.size;
+    return { peer, writes, bytes, ms: ageOf(sinceMs), overdueMs: ageOf(overdueSinceMs) };
+  }
+}

@@ -1,0 +1,79 @@
+/** A full link slows calls down and deposes no leader, but it does not hide a failure either: decision 0041. */
+import { expect, test } from "vitest";
+import { isOf, Script } from "#test/planted/script";
+import { beginDistant, loop, narrow } from "./distant.ts";
+
+const patient = { timeoutMs: 30_000 };
+
+test.each([
+  ["put", 1, 500_000, 5, 2],
+  ["put", 8, 500_000, 20, 80],
+  ["put", 200, 5000, 10, 30],
+  ["get", 16, 500_000, 20, 80],
+] as const)("%s: %i callers with %i bytes over %i Mbit/s at %i ms", async (op, callers, bytes, mbit, roundTripMs) => {
+  const { s, leader, ensemble } = await beginDistant("full", roundTripMs);
+  const value = "x".repeat(bytes);
+  await s.settle(ensemble.put("k", value));
+  await s.wait(6000);
+  narrow(s, mbit);
+  const epoch = s.epochOf(leader);
+  const endMs = s.nowMs + 10_000;
+  const call = (n: number) => (op === "put" ? ensemble.put(`k${n}`, value, patient) : ensemble.get("k", patient));
+  const failures = await loop(s, callers, () => s.nowMs < endMs, call);
+  expect([failures.slice(0, 1), s.epochOf(leader)]).toEqual([[], epoch]);
+});
+
+test("one large value for many watchers deposes no leader", async () => {
+  const { s, leader, ensemble } = await beginDistant("watchers", 30);
+  const epoch = s.epochOf(leader);
+  let isWritten = false;
+  const seen = Array.from({ length: 40 }, async () => {
+    for await (const _ of s.client().ensemble.watch({ prefix: "k" })) if (isWritten) return;
+  });
+  await s.wait(1000);
+  narrow(s, 20);
+  isWritten = true;
+  await s.settle(Promise.all([ensemble.put("k", "x".repeat(500_000), patient), ...seen]));
+  expect(s.epochOf(leader)).toBe(epoch);
+});
+
+test.each(["pause", "hung disk"])("a leader with a full link is still replaced after a %s", async (fault) => {
+  const { s, leader, ensemble } = await beginDistant("failure", 2);
+  narrow(s, 20);
+  const failsAtMs = s.nowMs + 4000;
+  s.cluster.at(failsAtMs, () =>
+    fault === "pause" ? s.cluster.pause(leader, "pause") : s.cluster.host(leader).disk.hang(),
+  );
+  const isReplaced = () => (s.cluster.leader() ?? leader) !== leader;
+  await loop(
+    s,
+    8,
+    () => !isReplaced() && s.nowMs < failsAtMs + 5000,
+    (n) => ensemble.put(`k${n}`, "x".repeat(100_000), { timeoutMs: 1500 }),
+  );
+  expect(isReplaced()).toBe(true);
+});
+
+test("light traffic causes no marks, and they end after heavy traffic", async () => {
+  const { s, ensemble } = await beginDistant("quiet", 80);
+  let marks = 0;
+  new Script(s.cluster).notice({ holding: isOf("linkMark") }, () => (marks += 1));
+  await loop(
+    s,
+    1,
+    (n) => n < 100,
+    (n) => ensemble.put(`k${n}`, "x".repeat(1000)),
+  );
+  expect(marks).toBe(0);
+  narrow(s, 20);
+  await loop(
+    s,
+    4,
+    (n) => n < 4,
+    (n) => ensemble.put(`k${n}`, "x".repeat(500_000)),
+  );
+  await s.wait(10_000);
+  const before = marks;
+  await s.wait(5000);
+  expect([before > 0, marks]).toEqual([true, before]);
+});
