@@ -1,4 +1,4 @@
-/** Stops children and ends actors. Neither needs the machine, and both record what they give up. */
+/** Stops children and ends actors, without the machine. Except in a deletion, what they give up is recorded. */
 import { invariant } from "#common/errors";
 import { dropJob } from "./drops.ts";
 import { type Address, childAddress, parentOf } from "./keys.ts";
@@ -32,4 +32,14 @@ export function endActor(record: ActorRecord, address: Address, outcome: Outcome
   for (const child of record.children) stopChild(record, address, child, at);
   const to = parentOf(address);
   if (to !== undefined) addJob(record, at, { kind: "message", to, message: { type: "end", ...outcome } });
+}
+
+/** Stops an actor that is being deleted. It discards its jobs without a drop, and so do the children that it stops. */
+export function discardActor(record: ActorRecord, address: Address, at: number): void {
+  record.jobs = record.jobs.filter((job) => job.kind === "message" && job.message.type === "stop");
+  if (record.status !== "active") return;
+  const lastSeq = record.seq;
+  endActor(record, address, { status: "stopped", value: undefined }, at);
+  for (const job of record.jobs)
+    if (job.seq > lastSeq && job.kind === "message" && job.message.type === "stop") job.message.isDeletion = true;
 }

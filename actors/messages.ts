@@ -6,7 +6,7 @@ import type { AnyEventObject } from "xstate";
 import { Call } from "./call.ts";
 import { type Code, originOf } from "./code.ts";
 import { type Drop, drop, dropJob, dropOf } from "./drops.ts";
-import { endActor } from "./endings.ts";
+import { discardActor, endActor } from "./endings.ts";
 import { hasCode, isJobFailure, textOf } from "./errors.ts";
 import { markTorn } from "./families.ts";
 import { type Address, childAddress, parentOf } from "./keys.ts";
@@ -155,7 +155,8 @@ export class Messages {
     if (message.type === "stop") {
       if (record.status !== "active") return undefined;
       step?.save();
-      endActor(record, to, { status: "stopped", value: undefined }, due);
+      if (message.isDeletion === true) discardActor(record, to, due);
+      else endActor(record, to, { status: "stopped", value: undefined }, due);
       return { record };
     }
     const wasRunning = child?.state === "running";

@@ -3,7 +3,7 @@ import type { AnyEventObject } from "xstate";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { Call } from "./call.ts";
 import { drop, dropJob, dropOf, droppedError } from "./drops.ts";
-import { endActor } from "./endings.ts";
+import { discardActor } from "./endings.ts";
 import { actorFinished, hasCode, noSuchActor } from "./errors.ts";
 import { type Address, escapeName } from "./keys.ts";
 import { forgetReceipts, Receipt } from "./receipts.ts";
@@ -156,28 +156,27 @@ export async function erase(records: Records, address: Address, life: string, ca
 export async function deleteActor(records: Records, address: Address, call: Call): Promise<boolean> {
   let root: ActorRecord | undefined;
   let existed = false;
-  let isFull = false;
   const stop = (record: ActorRecord | undefined): Change | undefined => {
     // After a lost answer, the id may belong to a new actor already.
     if (record === undefined || (root !== undefined && record.life !== root.life)) return undefined;
     root = record;
     existed = unlessExpired(record, records.clock.wall()) !== undefined;
     if (!record.children.some(({ isMachine, state }) => isMachine && state !== "ended")) return { record: null };
-    record.jobs = record.jobs.filter((job) => job.kind === "message" && job.message.type === "stop");
-    if (record.status === "active")
-      endActor(record, address, { status: "stopped", value: undefined }, records.clock.wall());
+    discardActor(record, address, records.clock.wall());
     return { record };
   };
   const stopped = await records.update(address, call, stop).catch((error: unknown) => {
     // A full disk takes only deletions, and a full record no stops, so the children then go without the stop.
-    isFull = hasCode(error, "NO_SPACE", "INVALID_ARGUMENT");
-    if (!isFull) throw error;
+    if (!hasCode(error, "NO_SPACE", "INVALID_ARGUMENT")) throw error;
     return root;
   });
   if (root !== undefined) {
     await eraseDescendants(records, address, root, call);
-    if (stopped !== undefined) await erase(records, address, root.life, call);
-    if (isFull) await eraseDescendants(records, address, root, call);
+    if (stopped !== undefined) {
+      await erase(records, address, root.life, call);
+      // A worker that starts a child erases it only if the parent is gone by then.
+      await eraseDescendants(records, address, root, call);
+    }
     await forgetDrops(records, address, call);
   }
   await forgetReceipts(records, address, call);

@@ -44,7 +44,8 @@ export type Message =
       readonly error?: Packed;
     }
   | { readonly type: "event"; readonly event: Packed }
-  | { readonly type: "stop" }
+  /** With `isDeletion`, the receiver discards its jobs. An earlier release takes it for an ordinary stop. */
+  | { readonly type: "stop"; isDeletion?: true }
   /** This is the last message of a child to its parent. */
   | ({ readonly type: "end" } & Outcome);
 

@@ -19,7 +19,7 @@ import {
 import { currentEffect, durable } from "#api/actors";
 import { QuorateError } from "#common/errors";
 import { storeOf, useTestCluster } from "#test/support/test-cluster";
-import { day, ensemble, processOf, until, untilIdle } from "./support.ts";
+import { all, day, deferred, ensemble, machineOf, paying, processOf, started, until, untilIdle } from "./support.ts";
 
 const cluster = useTestCluster(ensemble);
 
@@ -117,6 +117,50 @@ describe("A7: a child machine", () => {
     await one.actors.delete("a/b");
     await until(async () => seen[0]?.signal.aborted === true && (await one.keys()).length === 0);
     expect([seen[0]?.actor, one.errors]).toEqual(["a/b", []]);
+  });
+
+  it("lists no drop if a worker stops it before `delete` reaches it", async () => {
+    const begun = deferred();
+    const grandchild = paying(() => new Promise(() => begun.resolve()));
+    const machine = machineOf({ invoke: { src: machineOf({ invoke: { src: grandchild } }) } });
+    const one = await started(cluster(), machine);
+    const worker = await processOf(cluster(), machine, { name: one.name });
+    worker.work();
+    await begun.promise;
+    one.intercept = async (send) => {
+      const result = await send();
+      await untilIdle(one);
+      return result;
+    };
+    await one.actors.delete("a");
+    expect([await all(one.actors.drops()), worker.errors]).toEqual([[], []]);
+  });
+
+  it("is deleted although a slow worker starts it just before its parent is gone", async () => {
+    const one = await started(cluster(), parent);
+    const worker = await processOf(cluster(), parent, { name: one.name });
+    const starting = deferred();
+    const erasing = deferred();
+    const stopping = deferred();
+    const deleted = deferred();
+    const childKeys = async (): Promise<string[]> => (await one.keys()).filter((key) => key.startsWith("child/"));
+    worker.intercept = async (send, keys) => {
+      if (!keys.some((key) => key.includes("/child/"))) return send();
+      const isStart = (await childKeys()).length === 0;
+      (isStart ? starting : stopping).resolve();
+      await (isStart ? erasing : deleted).promise;
+      return send();
+    };
+    worker.work();
+    await starting.promise;
+    one.intercept = async (send, keys) => {
+      if (keys.length > 0) return send();
+      erasing.resolve();
+      await stopping.promise;
+      return send();
+    };
+    await one.actors.delete("a");
+    expect(await childKeys().finally(deleted.resolve)).toEqual([]);
   });
 
   it("is spawned, stored as a reference, passed to a sibling, and forgotten after its stop", async () => {
