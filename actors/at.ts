@@ -11,10 +11,11 @@ export function isDated(delay: unknown): boolean {
   return typeof delay === "function" && dated in delay;
 }
 
-/** Implements `at`. The clock is read only outside of a durable actor. */
+/** Implements `at`. The clock and `onPlainDelay` are used only outside of a durable actor. */
 export function delayUntil<Args>(
   time: (args: Args & { now: number }) => Date | number,
   clock: Pick<Clock, "wall">,
+  onPlainDelay?: (ms: number) => void,
 ): (args: Args) => number {
   const delay = (args: Args): number => {
     const { system } = Object(args) as { readonly system?: { readonly [stepTime]?: number } };
@@ -26,7 +27,9 @@ export function delayUntil<Args>(
       throw new RangeError(`the function of at() must return a Date or milliseconds since 1970, not ${what}`);
     }
     // Node.js warns of a negative timeout, while a durable actor orders an added timer by its past time.
-    return system?.[stepTime] === undefined ? Math.max(0, ms - now) : ms - now;
+    if (system?.[stepTime] !== undefined) return ms - now;
+    onPlainDelay?.(ms - now);
+    return Math.max(0, ms - now);
   };
   return Object.assign(delay, { [dated]: true });
 }

@@ -15,6 +15,7 @@ import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { CallOptions } from "#services/types/public-types";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { actorTracer } from "./wiring/actor-spans.ts";
+import { warnOnOverflow } from "./wiring/long-delays.ts";
 import { systemClock, systemRandom } from "./wiring/system-ports.ts";
 import { testTimeOf } from "./wiring/test-time.ts";
 
@@ -60,7 +61,7 @@ export function durable<M extends AnyStateMachine>(machine: M, options: DurableO
 /**
  * Makes an XState delay from a point in time, which is a `Date` or milliseconds since 1970. A durable actor stores that
  * time, and `now` follows `cluster.advance`. A past time is due at once, and an invalid one fails the step. In
- * `createActor` it is an ordinary delay.
+ * `createActor` it is an ordinary delay, so beyond the 24.8 days of `setTimeout` it fires at once, with a warning.
  * @throws QuorateError INVALID_ARGUMENT unless `time` is a function.
  * @example
  * setup({ delays: { renewal: at(({ context }) => context.paidUntil) } });
@@ -68,7 +69,7 @@ export function durable<M extends AnyStateMachine>(machine: M, options: DurableO
 export function at<Args>(time: (args: Args & { now: number }) => Date | number): (args: Args) => number {
   if (typeof time !== "function")
     throw invalid(`at takes a function, such as ({ context }) => context.paidUntil, not ${formatArgument(time)}`);
-  return delayUntil(time, systemClock);
+  return delayUntil(time, systemClock, warnOnOverflow);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** "Dates" in docs/guides/ACTORS.md. */
-import { expect, it } from "vitest";
-import { createActor, raise, SimulatedClock } from "xstate";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { createActor, raise, SimulatedClock, waitFor } from "xstate";
 import { checkActors } from "#actors/check";
 import { at } from "#api/actors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
@@ -31,6 +31,19 @@ it("now is the time of the step, and in createActor the delay is an ordinary one
   const clock = new SimulatedClock();
   const plain = createActor(machine, { clock }).start();
   expect([day - 1, 1].map((ms) => (clock.increment(ms), plain.getSnapshot().value))).toEqual(["free", "billed"]);
+});
+
+it("createActor warns of a date that setTimeout cannot wait for, unless it has another clock", async () => {
+  const warn = vi.spyOn(process, "emitWarning");
+  onTestFinished(() => warn.mockRestore());
+  const ofAt = (): unknown[] => warn.mock.calls.filter(([text]) => String(text).includes("at()"));
+  const machine = trial(at(({ now }) => now + 2 ** 31));
+  createActor(machine, { clock: new SimulatedClock() }).start();
+  await started(cluster(), machine);
+  expect(ofAt()).toEqual([]);
+  for (const plain of [createActor(machine), createActor(machine)])
+    await waitFor(plain.start(), ({ value }) => value === "billed");
+  expect(ofAt()).toEqual([[expect.stringContaining("24.8 days"), "QuorateWarning"]]);
 });
 
 it.each([
