@@ -6,7 +6,7 @@ import { fromPromise, setup } from "xstate";
 import { currentEffect, durable } from "#api/actors";
 import { connect } from "#api/client";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
-import { all, day, ensemble, processOf, until } from "./support.ts";
+import { all, day, ensemble, paying, processOf, until } from "./support.ts";
 
 const cluster = useTestCluster(ensemble);
 
@@ -77,4 +77,36 @@ it("the right to one kind's prefix is enough, and the right to read changes noth
   await service.delete("a");
   stop.abort();
   await working;
+});
+
+it("the same rights are enough for a rate and for drops", async () => {
+  const { admin } = await cluster().connect();
+  const prefix = [`${ensemble}/actors/bill/`];
+  await admin.setAccess("biller", { write: prefix });
+  await admin.setAccess("auditor", { read: prefix });
+  let charges = 0;
+  const machine = paying(() => new Promise(() => (charges += 1)));
+  const errors: unknown[] = [];
+  const as = async (user: string) =>
+    durable(machine, {
+      store: (await connect({ ...cluster().clientOptions, user })).ensemble(ensemble),
+      name: "bill",
+      effects: { charge: { rate: { limit: 1, perMs: day } } },
+      onError: (error) => void errors.push(error),
+    });
+  const biller = await as("biller");
+  const auditor = await as("auditor");
+  await until(async () => (await codeOf(auditor.metrics())) === "ok");
+  const stop = new AbortController();
+  const working = biller.work({ signal: stop.signal });
+  for (const id of ["a", "b"]) await biller.start(id);
+  await until(() => charges > 0);
+  for (const id of ["a", "b"]) await biller.send(id, { type: "CANCEL" });
+  const drops = await all(auditor.drops());
+  expect(drops).toMatchObject([{ name: "charge" }]);
+  expect(await codeOf(auditor.acknowledgeDrop(drops[0]!.id))).toBe("FORBIDDEN");
+  await biller.acknowledgeDrop(drops[0]!.id);
+  stop.abort();
+  await working;
+  expect([await all(auditor.drops()), charges, errors.length]).toEqual([[], 1, 1]);
 });
