@@ -1,5 +1,5 @@
 /** Prints what `quorate check` finds: as text, as JSON, and as annotations under GitHub Actions. */
-import { relative, sep } from "node:path";
+import { relative, resolve, sep } from "node:path";
 import { toCodedError } from "#common/coded-error";
 import { annotation, detailLines, headline } from "#coverage/check/describe";
 import type { Finding } from "#coverage/check/finding";
@@ -34,7 +34,10 @@ export async function reportChecks(names: readonly string[], flags: CheckFlags, 
       // A child may need an input that only its running parent can give it.
       if (result.failure !== undefined)
         (target.parent === undefined ? errors : notes).push(`${result.file}: ${result.failure}`);
-      if (flags.json !== true) terminal.out(linesOf(machineLines(result, flags)));
+      // The whole file may yield the machine under another export, or not at all.
+      const suffix = `#${target.from.name}`;
+      const source = names.find((name) => resolve(name) === target.path + suffix) ?? result.file;
+      if (flags.json !== true) terminal.out(linesOf(machineLines(result, source, flags)));
     } catch (error) {
       errors.push(
         `${relative(".", target.path)}: ${target.model.name} could not be checked: ${toCodedError(error).message}`,
@@ -67,11 +70,15 @@ export async function reportChecks(names: readonly string[], flags: CheckFlags, 
   return passed;
 }
 
-function machineLines({ machine, file, findings, states, notSearched }: MachineCheck, flags: CheckFlags): string[] {
+function machineLines(
+  { machine, findings, states, notSearched }: MachineCheck,
+  source: string,
+  flags: CheckFlags,
+): string[] {
   const inspect = [
     "quorate",
     "inspect",
-    file,
+    source,
     ...(flags.conditions === undefined ? [] : ["--conditions", flags.conditions.join()]),
     ...(flags.allowSideEffects === true ? ["--allow-side-effects"] : []),
   ]

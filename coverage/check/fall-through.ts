@@ -4,7 +4,7 @@ import { attempt, spy } from "../infer/recording-proxy.ts";
 import { observing } from "../invariants/evaluate.ts";
 import type { Move } from "../invariants/moves.ts";
 import type { Trail } from "../invariants/trail.ts";
-import { outcomeEvent, type Step } from "../world.ts";
+import { outcomeEvent, type Step, type World } from "../world.ts";
 import type { Read } from "./payloads.ts";
 
 export const isTextOrNumber = (value: unknown): boolean => typeof value === "string" || typeof value === "number";
@@ -13,29 +13,48 @@ export function fallenThrough(chart: Chart, { start, moves }: Trail, reads: read
   const guesses = reads.filter(({ form }) => form === "plausible");
   if (guesses.length === 0) return undefined;
   for (const move of [undefined, ...moves]) {
-    const { paths, values } = refusedIn(chart, (move ?? start).step, move);
+    const { paths, stored } = refusedIn(chart, (move ?? start).step, move);
     // A field that was copied into the context is recognised by its value.
     const found = guesses.findLast(
-      (read) => (read.move === move && paths.has(read.path)) || (isTextOrNumber(read.value) && values.has(read.value)),
+      (read) =>
+        (read.move === move && paths.has(read.path)) || (isTextOrNumber(read.value) && stored.values.has(read.value)),
     );
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
-/** Returns the paths of the event and the values of the context that the guards of a step's failed choices read. */
-function refusedIn(chart: Chart, step: Step, move: Move | undefined): { paths: Set<unknown>; values: Set<unknown> } {
+/** Collects what guards read of a context: the values at any depth, and the names of the top-level fields. */
+export class ContextReads {
+  readonly values = new Set<unknown>();
+  readonly fields = new Set<string>();
+
+  watch({ snapshot }: World): unknown {
+    return spy(snapshot.context, (path, value) => {
+      this.values.add(value);
+      this.fields.add(path.replace(/\..*/s, ""));
+    });
+  }
+}
+
+/** Lists the fields of the context that the guards of a trail's failed choices read. */
+export function refusedFields(chart: Chart, { start, moves }: Trail): string[] {
+  return [undefined, ...moves].flatMap((move) => [...refusedIn(chart, (move ?? start).step, move).stored.fields]);
+}
+
+/** Returns the paths of the event and the parts of the context that the guards of a step's failed choices read. */
+function refusedIn(chart: Chart, step: Step, move: Move | undefined): { paths: Set<unknown>; stored: ContextReads } {
   const paths = new Set<unknown>();
-  const values = new Set<unknown>();
+  const stored = new ContextReads();
   const sent = move?.input.kind === "settle" ? outcomeEvent(move.input.child, move.input.outcome) : move?.event;
   const event = spy(sent ?? { type: "" }, (path) => void paths.add(path));
   const guards = failedChoices(chart, step).flatMap(({ id }) => operandsOf(chart.guardOf(id), chart.machine));
   // The guard of an `always` transition sees what the step has assigned.
   for (const world of move === undefined ? [step.world] : [move.before, step.world]) {
-    const context = spy(world.snapshot.context, (_, value) => void values.add(value));
+    const context = stored.watch(world);
     for (const run of guards) attempt(() => observing(world, () => run({ context, event } as never)));
   }
-  return { paths, values };
+  return { paths, stored };
 }
 
 /** Lists the transitions whose guard failed in a step, as did all other guards of their state for that event. */

@@ -6,7 +6,7 @@ import { frozenUses } from "../freeze.ts";
 import { Checkpoint } from "../in-place.ts";
 import { builtinOf, functionsOfAction, isPlaceholder, namesIn } from "../infer/functions.ts";
 import { outsideGuards, outsideTest } from "../infer/outside.ts";
-import { attempt, isPlain, spy } from "../infer/recording-proxy.ts";
+import { attempt, isPlain } from "../infer/recording-proxy.ts";
 import { nodesAround, type SourceFile } from "../infer/source-file.ts";
 import { parseFunction } from "../infer/syntax.ts";
 import { observing } from "../invariants/evaluate.ts";
@@ -18,7 +18,8 @@ import type { Graph } from "../plan/explore.ts";
 import { sendable } from "../plan/inputs.ts";
 import { keyOf } from "../values.ts";
 import { liveChildren, logicOf, outcomeEvent, type Step, type World } from "../world.ts";
-import { fallenThrough, isTextOrNumber } from "./fall-through.ts";
+import { derivedFields } from "./derived-fields.ts";
+import { ContextReads, fallenThrough, isTextOrNumber, refusedFields } from "./fall-through.ts";
 import { Payloads, takeWatched } from "./payloads.ts";
 import { canReject } from "./rejections.ts";
 import { replay } from "./replay.ts";
@@ -77,7 +78,7 @@ export class Judge {
       (error !== null && !structuralError.test(error)) || symptom.broken?.how.startsWith("threw") === true;
     const isOwnNull = /of null|is null/.test(error ?? "");
     // A made-up text or number may lie outside an enumeration whose members all have a way out.
-    const decisive = isOfState ? this.#valuesForGuards(symptom.world) : new Set();
+    const { values: decisive, fields } = isOfState ? this.#readByGuards(symptom.world) : new ContextReads();
     const guess = reads.findLast(({ form, value, isOfLastStep }) =>
       form === "plausible"
         ? (isTextOrNumber(value) && decisive.has(value)) || (isFragile && (isOfLastStep || !isOwnNull))
@@ -86,6 +87,11 @@ export class Judge {
     if (guess !== undefined) doubts.push(`${guess.name} is made up, and may be ill-formed`);
     const refused = isOfState && guess === undefined ? fallenThrough(this.#graph.chart, trail, reads) : undefined;
     if (refused !== undefined) doubts.push(`${refused.name} is made up, and no guard takes it`);
+    const hasGuesses = reads.some(({ form, value }) => form === "plausible" && isTextOrNumber(value));
+    if (isOfState && hasGuesses && (guess ?? refused) === undefined) {
+      const field = [...fields, ...refusedFields(this.#graph.chart, trail)].find(derivedFields(model.machine, actions));
+      if (field !== undefined) doubts.push(`a guard reads context.${field}, which may come from a made-up value`);
+    }
     const option = reads.find(({ isOfInput, value }) => isOfInput && typeof value === "boolean" && decisive.has(value));
     if (option !== undefined) doubts.push(`${option.name} may be meant to switch the machine off`);
     const steps = [trail.start, ...trail.moves].map(({ step }) => step);
@@ -118,15 +124,15 @@ export class Judge {
     return [...new Set(doubts)];
   }
 
-  /** Returns the values of the context that the guards of the active states read. */
-  #valuesForGuards(world: World): Set<unknown> {
+  /** Returns the parts of the context that the guards of the active states read. */
+  #readByGuards(world: World): ContextReads {
     const { chart } = this.#graph;
-    const values = new Set<unknown>();
-    const context = spy(world.snapshot.context, (_, value) => void values.add(value));
+    const reads = new ContextReads();
+    const context = reads.watch(world);
     for (const { id, event } of activeTransitions(chart, world))
       for (const run of operandsOf(chart.guardOf(id), chart.machine))
         attempt(() => observing(world, () => run({ context, event: { type: event } })));
-    return values;
+    return reads;
   }
 
   #ofGuards(steps: readonly Step[]): string[] {

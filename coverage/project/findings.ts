@@ -1,6 +1,6 @@
 /** Turns faults into findings: it gives each its file and line, and reads the comment with which an owner accepts it. */
 import { readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { dirname, relative, sep } from "node:path";
 import { readChart } from "../chart.ts";
 import { unusedCalls, wordsOf } from "../check/discarded.ts";
 import type { Fault, Finding, Subject } from "../check/finding.ts";
@@ -9,6 +9,7 @@ import { attempt } from "../infer/recording-proxy.ts";
 import { type Sequence, sequenceOf } from "../invariants/describe.ts";
 import { type AnyModel, ruleOptions } from "../model.ts";
 import { shortHash } from "../values.ts";
+import { projectOf } from "./folders.ts";
 import type { LoadedModel } from "./load.ts";
 import { scriptFile } from "./loader/assets.ts";
 import { locateMachine, type Places } from "./locate.ts";
@@ -17,16 +18,10 @@ import { unsetVariables } from "./unset-variables.ts";
 import { framesIn } from "./user-frames.ts";
 
 /** The id of a finding begins with this text, by which the inspector selects the machine in a file. */
-export function idPrefixOf({ model, from, title }: LoadedModel): string {
-  return shortHash(
-    [
-      // A machine without an id is named after its export.
-      title ?? model.name,
-      Object.keys(model.machine.states),
-      from.child,
-      ruleOptions.map((name) => Object.keys(model[name] ?? {})),
-    ].join(),
-  ).slice(0, 4);
+export function idPrefixOf({ model, from, path }: LoadedModel): string {
+  // The path depends neither on the working directory nor on the system, so an id from CI works on any computer.
+  const file = relative(projectOf(dirname(path)) ?? dirname(path), path).replaceAll(sep, "/");
+  return shortHash([file, from.name, from.made, from.child, model.name].join()).slice(0, 4);
 }
 
 /** A finding may need its effort to be found again, so its id ends with any unusual one. */

@@ -208,6 +208,23 @@ it("keeps apart the lines, comments and ids of machines without an id that share
   expect(new Set(findings.map(({ id }) => id)).size).toBe(4);
 });
 
+it("gives machines with the same id their own findings, and the inspector plays each on its machine", async () => {
+  const twin = (name: string): string => basket.replace("basket", name).replace("list: []", `list: [], of: "${name}"`);
+  save("same/one/basket.js", `${twin("a")} ${twin("b")} export default b;`);
+  save("same/two/basket.js", twin("a"));
+  const text = (await check("same")).text + (await check("same/one/basket.js#b")).text;
+  const plays = [...text.matchAll(/quorate inspect '?([^\s']+)'? --finding (\S+)/g)];
+  expect(new Set(plays.slice(0, 3).map(([, , id]) => id)).size).toBe(3);
+  for (const [, file = "", finding = ""] of [plays[1]!, plays[3]!]) {
+    const target = path(file);
+    const process = new MachineProcess(target);
+    onTestFinished(() => process.end());
+    await process.call({ type: "load", machine: "", options: { target, runner: "vitest", conditions: [], finding } });
+    const { simulation } = await process.call({ type: "start", saved: null });
+    expect(simulation?.view).toMatchObject({ context: { list: null, of: "b" } });
+  }
+});
+
 it("names the guards without an implementation, and takes a near miss for a possible crash", async () => {
   save(
     "guards.js",

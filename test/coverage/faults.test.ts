@@ -159,6 +159,43 @@ describe("a made-up value that falls through all guards", () => {
   });
 });
 
+describe("a made-up value that the machine transforms", () => {
+  const levels: Record<string, number> = { gold: 7, silver: 7 };
+  const levelOf = ({ tier }: Args): number => levels[tier.trim()] ?? 0;
+  const reduce = (event: Args): object => ({ n: levelOf(event) });
+  const isSeven = ({ context }: Args): boolean => context.n === 7;
+  const level = assign({ n: ({ event }: Args) => levelOf(event) });
+  const choosing = (actions: unknown, more?: object): object =>
+    chart({ a: { on: { go: { target: "b", actions } } }, b: { always: { guard: isSeven, target: "c" } }, c: {} }, more);
+  const fallingThrough = chart({
+    a: { on: { go: { target: "b", actions: level } } },
+    b: { always: [{ guard: isSeven, target: "a" }, "c"] },
+    c: { on: { back: { guard: ({ context }: Args) => context.isOpen, target: "a" } } },
+  });
+
+  it.each<[string, object]>([
+    ["a lookup", choosing(level)],
+    ["a sum", choosing(assign(({ context, event: { n } }: Args) => ({ ...context, n: n + 0.5 })))],
+    ["a reducer", choosing(assign((args: Args) => reduce(args.event)))],
+    ["a branch", choosing(enqueueActions(({ event, enqueue }: Args) => levelOf(event) && enqueue.assign({ n: 7 })))],
+    [
+      "a second assignment",
+      choosing([assign({ tier: ({ event }: Args) => event.tier }), assign({ n: ({ context }) => levelOf(context) })]),
+    ],
+    ["the input", choosing([], { context: ({ input }: Args) => ({ n: levelOf(input) }) })],
+    ["an earlier choice", fallingThrough],
+  ])("confirms no dead end: %s", (_, config) => {
+    expect(search(config).verdicts).toEqual(["possible dead-end"]);
+  });
+
+  it.each([
+    assign({ n: ({ context }: Args) => context.n + 1, why: ({ event }: Args) => event.why.trim() }),
+    assign(({ context, event }: Args) => ({ ...context, n: context.n + 1, why: event.why.trim() })),
+  ])("casts no doubt on a counter beside it: %#", (actions) => {
+    expect(search(retrying({ guard: isFew, actions })).verdicts).toEqual(["confirmed dead-end"]);
+  });
+});
+
 it("takes a long loop that ends for no fault", () => {
   const always = { guard: ({ context }: Args) => context.n < 1500, actions: count };
   expect(search(chart({ a: { on: { go: "b" } }, b: { always } }), { events: {} }).verdicts).toEqual([]);
