@@ -472,7 +472,10 @@ export class Requests {
     const isWithheld = operation.minRetryMs > 0 && locator.leaderOf(operation.command.ensemble) !== undefined;
     const searched = isWithheld ? "" : locator.explain(operation.command.ensemble);
     const reason = isBacklog ? callErrors.backlog : searched;
-    for (const attempt of operation.open) this.#recordTime(attempt);
+    for (const attempt of operation.open) {
+      this.#recordTime(attempt);
+      this.#window.tooLate(attempt.leader.node, attempt.bytes);
+    }
     this.#fail(operation, callErrors.expired(operation, reason));
   }
 
@@ -483,6 +486,7 @@ export class Requests {
     const attempt = this.#open.get(response.id);
     if (attempt === undefined || attempt === unsent || attempt.leader.node !== batch.sender) return;
     const { operation, leader } = attempt;
+    if (response.overloaded === true) this.#window.tooLate(leader.node, attempt.bytes);
     this.#endAttempt(attempt);
     if (batch.boot === leader.boot && response.nodeTime > leader.time.seconds)
       this.#ports.locator.updateTime(leader, response.nodeTime);
@@ -507,6 +511,8 @@ export class Requests {
         return;
       default:
         this.#recordTime(attempt);
+        if (attempt.bytes > 0)
+          this.#window.succeeded(leader.node, attempt.bytes, this.#ports.clock.now() - attempt.frames.sentAt.now);
         this.#finish(operation, response, leader);
     }
   }

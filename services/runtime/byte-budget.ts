@@ -11,7 +11,7 @@ const maxReplicatingBytes = 4 * 1024 * 1024;
 export const objectOverheadBytes = 4096;
 
 /** Over a full link, the limit is what was replicated in about this time, so that an admitted write ends soon. */
-const fullLinkMs = 700;
+const fullLinkMs = 500;
 const minFullLinkBytes = 256 * 1024;
 
 export class ByteBudget {
@@ -26,7 +26,11 @@ export class ByteBudget {
   #isScheduled = false;
 
   /** @param lowerLimit returns a limit that applies at the moment in addition to the usual one. */
-  constructor(clock: Clock, lowerLimit: () => number = () => Infinity, link: { readonly isFull: boolean } = { isFull: false }) {
+  constructor(
+    clock: Clock,
+    lowerLimit: () => number = () => Infinity,
+    link: { readonly isFull: boolean } = { isFull: false },
+  ) {
     this.#link = link;
     this.#clock = clock;
     this.#lowerLimit = lowerLimit;
@@ -35,6 +39,11 @@ export class ByteBudget {
   /** Whether a write must call `wait` first. If false, a write of any size may start. */
   get isExhausted(): boolean {
     return this.#isUsedUp || this.#waiting.size > 0;
+  }
+
+  /** Whether a new write would queue behind others in a full link. */
+  get isCongested(): boolean {
+    return this.#usedBytes > 0 && this.#link.isFull;
   }
 
   charge(bytes: number): void {

@@ -22,6 +22,10 @@ export class ServiceTime {
   #lastMs = 0;
   #expectedMs = 0;
 
+  get expectedMs(): number {
+    return this.#expectedMs;
+  }
+
   /**
    * Records a service that has ended or timed out. The estimate is the lower of the last two samples, which do not
    * overlap in time, so a single stall does not raise it.

@@ -23,6 +23,25 @@ test.each([
   expect([failures.slice(0, 1), s.epochOf(leader)]).toEqual([[], epoch]);
 });
 
+test.each([1, 8])("%i clients that offer three times the link's capacity get 80 %% of it", async (count) => {
+  const { s, leader } = await beginDistant("open loop", 40);
+  const clients = Array.from({ length: count }, () => s.client().ensemble);
+  const epoch = s.epochOf(leader);
+  const capacity = 20e6 / (2 * 8 * 100_000);
+  const lateMs = s.nowMs + 15_000;
+  let successes = 0;
+  narrow(s, 20);
+  for (let n = 0; s.nowMs < lateMs + 15_000; n += 1) {
+    void clients[n % count]?.put(`k${n}`, "x".repeat(100_000)).then(
+      () => (successes += Number(s.nowMs > lateMs)),
+      () => undefined,
+    );
+    await s.wait(1000 / (3 * capacity));
+  }
+  expect(successes / 15).toBeGreaterThan(0.8 * capacity);
+  expect(s.epochOf(leader)).toBe(epoch);
+});
+
 test("one large value for many watchers deposes no leader", async () => {
   const { s, leader, ensemble } = await beginDistant("watchers", 30);
   const epoch = s.epochOf(leader);

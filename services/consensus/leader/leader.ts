@@ -135,6 +135,7 @@ export class KvLeader {
     );
     this.#shedding = new Shedding(
       clock,
+      ports.budget,
       this.#queues,
       (key) => this.#fetching.has(key) || (this.#lost.has(key) && ports.objects.read(key).kind === "damaged"),
     );

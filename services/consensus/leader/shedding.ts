@@ -3,6 +3,8 @@
  * time, and limits the bytes of the open ones. Only a request without a ballot is refused (PROTOCOL R8).
  */
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import { operations } from "#machines/protocol/operations/operations";
+import type { ByteBudget } from "../../runtime/byte-budget.ts";
 import { InFlight } from "../../runtime/in-flight.ts";
 import { ServiceTime } from "../../runtime/service-time.ts";
 import type { KeyQueues } from "./key-queues.ts";
@@ -15,6 +17,8 @@ export const maxRequestBytes = 128 * 2 ** 20;
 const requestOverheadBytes = 1024;
 /** A late request may be anywhere in its queue, because timeouts differ. So all queues are searched this often. */
 const sweepMs = 50;
+/** Over a full link, the request and the response queue too, so a write needs the time of this many rounds. */
+const congestedRounds = 2.3;
 
 export const tooManyBytes = unavailable(
   `the leader has ${maxRequestBytes / 2 ** 20} MiB of open requests, so the call was not applied; ask again later`,
@@ -24,6 +28,7 @@ export class Shedding {
   /** The duration of a write's round. */
   readonly roundTime = new ServiceTime();
   readonly #clock: Clock;
+  readonly #budget: ByteBudget;
   readonly #queues: KeyQueues<Operation>;
   /** The operations that wait outside of their keys' queues, each with the function that cancels its wait. */
   readonly #waits = new InFlight<Operation, () => void>();
@@ -31,9 +36,10 @@ export class Shedding {
   #openBytes = 0;
   #timer: TimerHandle | null = null;
 
-  constructor(clock: Clock, queues: KeyQueues<Operation>, isDamaged: (key: string) => boolean) {
+  constructor(clock: Clock, budget: ByteBudget, queues: KeyQueues<Operation>, isDamaged: (key: string) => boolean) {
     this.#isDamaged = isDamaged;
     this.#clock = clock;
+    this.#budget = budget;
     this.#queues = queues;
   }
 
@@ -59,9 +65,13 @@ export class Shedding {
    */
   isLate({ request, deadline }: Operation, nowMs = this.#clock.now()): boolean {
     if (nowMs >= deadline) return true;
-    return (
-      request.id !== 0 && this.roundTime.isTooLate(deadline - nowMs, request.timeoutMs) && !this.#isDamaged(request.key)
-    );
+    const leftMs = deadline - nowMs;
+    const isBehindLink =
+      leftMs < congestedRounds * this.roundTime.expectedMs &&
+      this.#budget.isCongested &&
+      operations[request.op].waitsForBudget;
+    const isTooLate = isBehindLink || this.roundTime.isTooLate(leftMs, request.timeoutMs);
+    return request.id !== 0 && isTooLate && !this.#isDamaged(request.key);
   }
 
   /** Calls `cancel` if the operation becomes late before `endWait`. */

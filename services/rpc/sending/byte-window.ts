@@ -2,6 +2,9 @@
  * Limits the bytes that a client has in flight to each node. A leader's heartbeats share one NATS connection with the values, so a burst of large
  * values would delay the heartbeats until the followers elect another leader.
  *
+ * The limit falls when requests come too late, and rises again with successes. Otherwise many clients could fill the
+ * link to a leader with requests that expire on their way, and with that delay its followers' acknowledgements too.
+ *
  * A small request, such as the renewal of a session, overtakes the waiting requests, unless one of them has the same key.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
@@ -13,6 +16,9 @@ export const maxInFlightBytes = 4 * 1024 * 1024;
 /** Requests of up to this size do not count against `maxInFlightBytes`. Only `maxInFlight` (requests.ts) limits them. */
 export const smallBytes = 1024;
 
+/** A request that succeeds within this time has met no long queue. */
+const promptMs = 500;
+
 /** Estimates the size of the next read's response. The estimate rises to a larger response at once, and decays by 1/8 with each smaller one. */
 export function nextReadBytes(expectedBytes: number, receivedBytes: number): number {
   return Math.max(receivedBytes, Math.floor((7 * expectedBytes) / 8));
@@ -20,6 +26,8 @@ export function nextReadBytes(expectedBytes: number, receivedBytes: number): num
 
 interface NodeWindow {
   inFlightBytes: number;
+  /** The limit that applies now. It is above 0, so one request can always be sent. */
+  limitBytes: number;
   /** The size that the next read is expected to return. */
   readBytes: number;
   readonly waiting: Set<ClientOperation>;
@@ -43,7 +51,7 @@ export class ByteWindow {
     const before = this.hasWaiting ? (this.#waitingKeys.get(key) ?? 0) : 0;
     if (before === 0 && this.#costOf(node, operation) === 0) return false;
     const window = this.#windowOf(node);
-    if (window.waiting.size === 0 && window.inFlightBytes < maxInFlightBytes) return false;
+    if (window.waiting.size === 0 && window.inFlightBytes < window.limitBytes) return false;
     window.waiting.add(operation);
     this.#waitingKeys.set(key, before + 1);
     return true;
@@ -56,7 +64,7 @@ export class ByteWindow {
   *takeAdmitted(): Generator<ClientOperation> {
     for (const window of this.#nodes.values()) {
       for (const operation of window.waiting) {
-        if (window.inFlightBytes >= maxInFlightBytes) break;
+        if (window.inFlightBytes >= window.limitBytes) break;
         window.waiting.delete(operation);
         const { key } = operation.command;
         const left = (this.#waitingKeys.get(key) ?? 0) - 1;
@@ -78,6 +86,19 @@ export class ByteWindow {
     if (bytes > 0) this.#windowOf(node).inFlightBytes -= bytes;
   }
 
+  /** Records that a request with these charged bytes has timed out, or was refused because of overload. */
+  tooLate(node: NodeName, bytes: number): void {
+    if (bytes === 0) return;
+    const window = this.#windowOf(node);
+    window.limitBytes = Math.max(1, Math.min(window.limitBytes, window.inFlightBytes) - bytes);
+  }
+
+  /** Prompt responses double the limit with each round trip, and slow ones raise it by an eighth. */
+  succeeded(node: NodeName, bytes: number, durationMs: number): void {
+    const window = this.#windowOf(node);
+    window.limitBytes = Math.min(maxInFlightBytes, window.limitBytes + (durationMs < promptMs ? bytes : bytes / 8));
+  }
+
   /** Updates the expected size of reads with the size of a value that a response has carried. */
   received(node: NodeName, bytes: number): void {
     const window = bytes > smallBytes ? this.#windowOf(node) : this.#nodes.get(node);
@@ -93,7 +114,7 @@ export class ByteWindow {
   #windowOf(node: NodeName): NodeWindow {
     let window = this.#nodes.get(node);
     if (window === undefined) {
-      window = { inFlightBytes: 0, readBytes: 0, waiting: new Set() };
+      window = { inFlightBytes: 0, limitBytes: maxInFlightBytes, readBytes: 0, waiting: new Set() };
       this.#nodes.set(node, window);
     }
     return window;
