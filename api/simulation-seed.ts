@@ -39,7 +39,6 @@ export interface SeedRun {
   readonly nodes: number;
   readonly traceHash: string;
   readonly violations: readonly Violation[];
-  readonly expectedFailures: SimulationResult["expectedFailures"];
   readonly stats: SimulationStats;
 }
 
@@ -117,8 +116,8 @@ export function optionsOf(seed: Seed, flags: SeedFlags, mayDraw = true): Simulat
 }
 
 export function toRun(seed: Seed, flags: SeedFlags, result: SimulationResult): SeedRun {
-  const { traceHash, violations, expectedFailures, stats } = result;
-  return { seed, nodes: nodesOf(seed, flags), traceHash, violations, expectedFailures, stats };
+  const { traceHash, violations, stats } = result;
+  return { seed, nodes: nodesOf(seed, flags), traceHash, violations, stats };
 }
 
 export async function runSeed(seed: Seed, flags: SeedFlags): Promise<SeedRun> {

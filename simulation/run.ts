@@ -9,7 +9,6 @@ import { loadTransactions } from "#services/features/transactions/client/calls";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import { watchService } from "./availability.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
-import type { ExpectedFailure } from "./checkers/known-faults.ts";
 import { watchQueues } from "./checkers/queues.ts";
 import { ReplicaChecker } from "./checkers/replicas.ts";
 import type { Violation } from "./checkers/verdict.ts";
@@ -77,8 +76,6 @@ export interface SimulationStats {
 export interface SimulationResult {
   readonly seed: string | number;
   readonly violations: readonly Violation[];
-  /** The broken rules that a known fault of the product explains (docs/internals/RELIABILITY.md). */
-  readonly expectedFailures: readonly ExpectedFailure[];
   readonly traceHash: string;
   readonly stats: SimulationStats;
   readonly schedule: Schedule;
@@ -128,7 +125,6 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   return {
     seed: options.seed,
     violations: cluster.violations,
-    expectedFailures: stage.expectedFailures,
     traceHash: cluster.hash.digest,
     stats: {
       ...statsOf(stage, workloads),

@@ -1,14 +1,11 @@
 /** Sums up the seeds of `quorate simulate`, for the progress lines and the final report. */
 import type { SeedRun } from "#api/simulation-seed";
-import { knownFaults } from "#simulation/checkers/known-faults";
 import { Meetings } from "./meetings.ts";
 
 /** The totals of a run of many seeds. */
 export interface Totals {
   readonly seeds: number;
   readonly failed: readonly (string | number)[];
-  /** The seeds that have met each known fault of the product. */
-  readonly expectedFailures: Readonly<Record<string, readonly (string | number)[]>>;
   readonly operations: number;
   readonly operationsPerSecond: number;
   readonly simulatedMs: number;
@@ -32,16 +29,14 @@ export class Tally {
   #undecidedKeys = 0;
   readonly #meetings = new Meetings();
   readonly #failed: (string | number)[] = [];
-  readonly #expected: Record<string, (string | number)[]> = {};
   readonly #fired: Record<string, Record<string, number>> = {};
 
-  add({ seed, violations, expectedFailures, stats }: SeedRun): void {
+  add({ seed, violations, stats }: SeedRun): void {
     this.#seeds += 1;
     this.#simulatedMs += stats.simulatedMs;
     this.#operations += sum(stats.workload.byKind);
     this.#undecidedKeys += stats.undecidedKeys;
     if (violations.length > 0) this.#failed.push(seed);
-    for (const fault of new Set(expectedFailures.map((one) => one.fault))) (this.#expected[fault] ??= []).push(seed);
     const { lost, repeated, late, cut, falseOffline } = stats.network;
     this.#meetings.add(stats);
     const others = Object.entries(stats.workloads).filter(([name]) => name !== "sharers" && name !== "bank");
@@ -68,7 +63,6 @@ export class Tally {
     return {
       seeds: this.#seeds,
       failed: this.#failed,
-      expectedFailures: this.#expected,
       operations: this.#operations,
       operationsPerSecond: Math.round((this.#operations / simulatedSeconds) * 10) / 10,
       simulatedMs: Math.round(this.#simulatedMs),
@@ -94,17 +88,8 @@ export class Tally {
     return Object.entries(this.#fired)
       .filter(([, counts]) => Object.keys(counts).length > 0)
       .map(([group, counts]) => [`${group}:`, ...linesOf(counts)].join("\n"))
-      .concat(this.#meetings.table(), this.#expectedLines())
+      .concat(this.#meetings.table())
       .join("\n");
-  }
-
-  #expectedLines(): string[] {
-    return Object.entries(knownFaults).flatMap(([fault, text]) => {
-      const seeds = this.#expected[fault];
-      return seeds === undefined
-        ? []
-        : `expected failure in ${seeds.length} of ${this.#seeds} seeds, such as ${seeds[0]}: ${text}`;
-    });
   }
 }
 

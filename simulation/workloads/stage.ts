@@ -1,7 +1,6 @@
 /** What the workloads of one run share: the cluster, the phase of the run, and the losses that an operator has caused. */
 import { QuorateError } from "#common/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
-import type { ExpectedFailure, KnownFault } from "../checkers/known-faults.ts";
 import type { Violation } from "../checkers/verdict.ts";
 import type { Cluster, SimulatedClient } from "../cluster.ts";
 import { type Fault, type FaultKind, isCoreKind } from "../faults.ts";
@@ -64,8 +63,6 @@ export class Stage {
   /** The groups of processes that the faults of applications can hit. */
   readonly fleets: { inflict(fault: Fault): void }[] = [];
   readonly lossListeners: LossListener[] = [];
-  /** The first failure that each checker has found of each known fault. */
-  readonly expectedFailures: ExpectedFailure[] = [];
   /** The node whose removal the operator is waiting for. */
   leaving: NodeName | undefined;
   /** The number of restores and recoveries that have begun. */
@@ -94,12 +91,9 @@ export class Stage {
     return streamOf(this.seed, name);
   }
 
-  /** Reports a violation, or an expected failure if the known `fault` explains it. */
-  found(judge: Violation["judge"], what: string, fault?: KnownFault): void {
-    const violation = { judge, what, atMs: this.cluster.nowMs };
-    if (fault === undefined) this.cluster.violate(violation);
-    else if (!this.expectedFailures.some((one) => one.fault === fault && one.judge === judge))
-      this.expectedFailures.push({ ...violation, fault });
+  /** Reports a violation. */
+  found(judge: Violation["judge"], what: string): void {
+    this.cluster.violate({ judge, what, atMs: this.cluster.nowMs });
   }
 
   /** Runs a task in a client's process. An exception is a violation. */

@@ -1,45 +1,38 @@
-/** The slow world and its checkers. Each known fault must still show, so that its excuse cannot outlast its fix. */
+/** The slow world and its checkers. */
 import { expect, it, vi } from "vitest";
 import { optionsOf } from "#api/simulation-seed";
-import { Tally } from "#cli/simulate/totals";
 import { AccessControl } from "#services/node/access-control";
-import { type KnownFault, knownFaults } from "#simulation/checkers/known-faults";
 import { Ledger } from "#simulation/checkers/ledger";
 import { type FaultKind, faultKinds, isWorldKind } from "#simulation/faults";
 import { planRun } from "#simulation/workload-plan";
 import { sized } from "#test/support/short-run";
 import { runAlone } from "./alone.ts";
 
-/** Each fault has its procedure, the first seed of its search, and the checkers that must report it. */
-const cases: Record<KnownFault, readonly [FaultKind, number, readonly string[]]> = {
-  fullLink: ["fullLink", 1, ["load"]],
-};
+const procedures = [
+  ["longHang", 2],
+  ["shortOutage", 1],
+  ["laggard", 14],
+  ["fullLink", 1],
+] as const;
 
-it.each(Object.keys(cases) as KnownFault[])("seeds report the expected failure %s", async (fault) => {
-  const [kind, first, judges] = cases[fault];
-  const reporting = new Set<string>();
-  const tally = new Tally();
-  for (let seed = first; seed < first + 20 && reporting.size < judges.length; seed += 1) {
-    const result = await runAlone("load", { seed, minutes: 0.1, nemesis: [kind] });
-    expect(result.violations).toEqual([]);
-    for (const one of result.expectedFailures) if (one.fault === fault) reporting.add(one.judge);
-    tally.add({ ...result, nodes: 3 });
+it.each(procedures)("%s breaks no rule, from seed %i on", async (kind, first) => {
+  for (let seed = first; seed < first + sized(1, 20); seed += 1) {
+    const { violations, counts } = await runAlone("load", { seed, minutes: 0.1, nemesis: [kind] });
+    expect([violations, counts[kind]], `seed ${seed}`).toEqual([[], 1]);
   }
-  expect([...reporting].sort()).toEqual(judges);
-  expect(tally.table()).toContain(knownFaults[fault]);
 });
 
 it.each(Array.from({ length: sized(1, 30) }, (_, index) => index + 1))(
   "seed %i serves a surge without an election",
   async (seed) => {
-    const { violations, expectedFailures, counts } = await runAlone("load", { seed, nemesis: ["surge"] });
-    expect([violations, expectedFailures, counts["surge"]]).toEqual([[], [], 1]);
+    const { violations, counts } = await runAlone("load", { seed, nemesis: ["surge"] });
+    expect([violations, counts["surge"]]).toEqual([[], 1]);
   },
 );
 
 it.each(Array.from({ length: sized(2, 30) }, (_, index) => index + 1))("seed %i serves a hot key", async (seed) => {
-  const { violations, expectedFailures, counts } = await runAlone("load", { seed, minutes: 0.1, nemesis: ["hotKey"] });
-  expect([violations, expectedFailures, counts["hotKey"]]).toEqual([[], [], 1]);
+  const { violations, counts } = await runAlone("load", { seed, minutes: 0.1, nemesis: ["hotKey"] });
+  expect([violations, counts["hotKey"]]).toEqual([[], 1]);
 });
 
 it("a collapse that is not that of large writes is a violation", async () => {

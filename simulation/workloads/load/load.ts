@@ -5,7 +5,6 @@
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import { defaultSettings } from "#machines/protocol/settings";
-import type { KnownFault } from "../../checkers/known-faults.ts";
 import { maxQueuedBytes } from "../../checkers/queues.ts";
 import { ensembleName, type SimulatedClient } from "../../cluster.ts";
 import { type Fault, procedures } from "../../faults.ts";
@@ -110,13 +109,7 @@ class Load implements Workload {
     const capacity = (mbit * 1e6) / (8 * value.length * (setup.members.length - 1));
     for (const name of setup.members) cluster.setBandwidth(name, mbit, overloadMs);
     const offered = { perSecond: 1.5 * capacity, forMs: overloadMs, call: () => this.#putNew(value) };
-    const known = { collapse: "fullLink" } as const;
-    return this.#measure(
-      `writes of ${value.length} bytes at ${mbit} Mbit/s`,
-      offered,
-      minServedShare * capacity,
-      known,
-    );
+    return this.#measure(`writes of ${value.length} bytes at ${mbit} Mbit/s`, offered, minServedShare * capacity);
   }
 
   /** Bursts of all kinds of calls meet on one key, while the leader is cut off. `keys` checks their linearizability. */
@@ -220,19 +213,13 @@ class Load implements Workload {
   }
 
   /** Offers a load without any fault, and checks that the leaders stay and serve `minPerSecond`. */
-  async #measure(
-    calls: string,
-    offered: Offer,
-    minPerSecond: number,
-    known: { readonly election?: KnownFault; readonly collapse?: KnownFault } = {},
-  ): Promise<void> {
+  async #measure(calls: string, offered: Offer, minPerSecond: number): Promise<void> {
     const stage = this.#stage;
     const { epochsLed } = stage.cluster.ledger;
     const { latePerSecond } = await this.#offer(offered);
     const elections = stage.cluster.ledger.epochsLed - epochsLed;
     const what = `${offered.perSecond.toFixed(1)} ${calls} a second, with round trips of ${this.#roundTripMs} ms`;
-    if (elections > 0) stage.found("load", `election: ${what}, cause ${elections} elections`, known.election);
-    if (latePerSecond < minPerSecond)
-      stage.found("load", `collapse: of ${what}, ${latePerSecond.toFixed(1)} succeed`, known.collapse);
+    if (elections > 0) stage.found("load", `election: ${what}, cause ${elections} elections`);
+    if (latePerSecond < minPerSecond) stage.found("load", `collapse: of ${what}, ${latePerSecond.toFixed(1)} succeed`);
   }
 }
