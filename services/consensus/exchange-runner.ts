@@ -160,22 +160,7 @@ export class ExchangeRunner {
         firstReq: firstReqOf(this.#firstReq, this.#count),
       },
       ended: () => {
-        if (!isRunning()) return;
-        this.#running = null;
-        this.#requests.close();
-        running?.unfollow();
-        const { value, context } = actor.getSnapshot();
-        if (value === "complete" && ports.room?.endExchange() === false) ports.failed(job, noRoom);
-        else if (value === "complete" && running?.isPartial === true)
-          ports.failed(job, "the leader has lost an object");
-        else if (value === "complete") {
-          this.#forgetDamaged(damagedKeys, params.epoch);
-          this.#hasYielded = false;
-ports.complete(params, context.base, running?.offeredReq ?? 0);
-        } else if (value === "corrupted") ports.damaged(context.reason);
-        else if (params.sync && context.reason === missingReason(context))
-          ports.failed(job, context.reason, context.peers[0]);
-        else ports.failed(job, context.reason);
+        if (running !== null && isRunning()) this.#end(running, params);
       },
       crashed: (error) => {
         running?.unfollow();
@@ -195,6 +180,26 @@ ports.complete(params, context.base, running?.offeredReq ?? 0);
     running = { job, actor, unfollow, damagedKeys, isPartial: false, offeredReq: 0 };
     this.#running = running;
     actor.start();
+  }
+
+  /** Reports the outcome of an exchange whose chart has reached a final state. */
+  #end(running: ExchangeJob, params: ExchangeParams): void {
+    const ports = this.#ports;
+    const { job, actor, damagedKeys } = running;
+    this.#running = null;
+    this.#requests.close();
+    running.unfollow();
+    const { value, context } = actor.getSnapshot();
+    if (value === "complete" && ports.room?.endExchange() === false) ports.failed(job, noRoom);
+    else if (value === "complete" && running.isPartial) ports.failed(job, "the leader has lost an object");
+    else if (value === "complete") {
+      this.#forgetDamaged(damagedKeys, params.epoch);
+      this.#hasYielded = false;
+      ports.complete(params, context.base, running.offeredReq);
+    } else if (value === "corrupted") ports.damaged(context.reason);
+    else if (params.sync && context.reason === missingReason(context))
+      ports.failed(job, context.reason, context.peers[0]);
+    else ports.failed(job, context.reason);
   }
 
   cancel(): void {

@@ -144,12 +144,7 @@ class Node implements RunningNode {
       publish: (batch) => publishTrace(bus, log, batch),
     });
     const tracer = this.#tracer;
-    this.#liveness = new NodeHeartbeats({
-      ...{ name, boot, clock, tracer, outbox },
-      link: this.#link,
-      settings: () => this.#timeouts(),
-      crashed: (error) => this.#supervisor.failed("peers", error),
-    });
+    this.#liveness = this.#makeHeartbeats();
     this.#quota = new Quota(clock, () => deps.bus.flush());
     this.#fullNodes = this.#makeFullNodes();
     this.#peers = new PeerSet({
@@ -218,6 +213,20 @@ class Node implements RunningNode {
       publishAll(this.#identity.bus, { kind: "gossip" }, [{ type: "diskState", isFull }], () => undefined);
     };
     return new FullNodes({ self, clock, space, announce });
+  }
+
+  #makeHeartbeats(): NodeHeartbeats {
+    const { name, boot, clock } = this.#deps;
+    return new NodeHeartbeats({
+      name,
+      boot,
+      clock,
+      tracer: this.#tracer,
+      outbox: () => this.#outbox,
+      link: this.#link,
+      settings: () => this.#timeouts(),
+      crashed: (error) => this.#supervisor.failed("peers", error),
+    });
   }
 
   #makeDriver(): PlacementDriver {

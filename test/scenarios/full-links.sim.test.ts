@@ -47,7 +47,8 @@ test("one large value for many watchers deposes no leader", async () => {
   const epoch = s.epochOf(leader);
   let isWritten = false;
   const seen = Array.from({ length: 40 }, async () => {
-    for await (const _ of s.client().ensemble.watch({ prefix: "k" })) if (isWritten) return;
+    for await (const event of s.client().ensemble.watch({ prefix: "k" })) if (isWritten) return event;
+    throw new Error("the watch has ended");
   });
   await s.wait(1000);
   narrow(s, 20);
