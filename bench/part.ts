@@ -2,6 +2,7 @@
 import type { Measured } from "#cli/bench/load";
 import type { Checkout } from "./checkout.ts";
 import type { Sizes } from "./sizes.ts";
+import type { Links } from "./systems/links.ts";
 import type { QuorateOptions, RunningQuorate } from "./systems/quorate.ts";
 import type { Running, System } from "./systems/system.ts";
 
@@ -32,8 +33,8 @@ export interface Turn {
   readonly system: System;
   /** The checkout of `--against` in that checkout's turns, and otherwise this one. */
   readonly checkout: Checkout;
-  /** Starts the system on empty directories, after stopping the turn's previous one. */
-  start(): Promise<Running>;
+  /** Starts the system on empty directories, after stopping the turn's previous one. `links` joins its members. */
+  start(links?: Links): Promise<Running>;
   /** Does the same as `start`, for parts that use Quorate's own API. */
   startQuorate(options?: QuorateOptions): Promise<RunningQuorate>;
   /** Runs a closed-loop load, by default for `--seconds`, and records its failures. @throws if all operations fail. */

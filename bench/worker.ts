@@ -79,7 +79,7 @@ const turn: Turn = {
   round: task.round,
   system,
   checkout,
-  start: () => replaceSystem((dir) => system.start(dir, checkout)),
+  start: (links) => replaceSystem((dir) => system.start(dir, checkout, links)),
   startQuorate: (options) => replaceSystem((dir) => startQuorate(dir, checkout, options)),
   load,
   warmUp: (operation, { callers } = { callers: 64 }) => {

@@ -11,6 +11,7 @@ import { keyspace } from "./keyspace.ts";
 import { lists } from "./lists.ts";
 import { locks } from "./locks.ts";
 import { memory } from "./memory.ts";
+import { network } from "./network.ts";
 import { failover, stop } from "./outage.ts";
 import { quiet } from "./quiet.ts";
 import { ring } from "./ring.ts";
@@ -32,6 +33,7 @@ export const defaultParts: readonly Part[] = [
   rate,
   imports,
   sizes,
+  network,
   stop,
   start,
   ensembles,

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Etcd3, IOptions, Lock } from "etcd3";
 import { firstPutAfter } from "../writer.ts";
+import type { Links } from "./links.ts";
 import { Member, startProcess } from "./member.ts";
 import {
   findProgram,
@@ -15,6 +16,7 @@ import {
   value,
   versionOf,
   type Cluster,
+  type NearClient,
   type System,
 } from "./system.ts";
 
@@ -38,16 +40,22 @@ const eager = {
   },
 } as unknown as Omit<IOptions, "hosts">;
 
-async function startMembers(dir: string): Promise<{ readonly members: Member[]; readonly hosts: string[] }> {
+async function startMembers(
+  dir: string,
+  links?: Links,
+): Promise<{ readonly members: Member[]; readonly hosts: string[] }> {
   const bin = (await findProgram("etcd", "ETCD_BIN")) ?? "etcd";
   const ports = await freePorts(6);
   const url = (index: number) => `http://127.0.0.1:${ports[index]}`;
   const names = [0, 1, 2];
-  const all = names.map((n) => `e${n}=${url(n + 3)}`).join(",");
+  const peerUrls = await Promise.all(
+    ports.slice(3).map(async (port) => `http://127.0.0.1:${(await links?.proxy(port)) ?? port}`),
+  );
+  const all = names.map((n) => `e${n}=${peerUrls[n]}`).join(",");
   const argsOf = (n: number) => [
     ...["--name", `e${n}`, "--data-dir", join(dir, `e${n}`), "--log-level", "fatal", "--logger", "zap"],
     ...["--listen-client-urls", url(n), "--advertise-client-urls", url(n)],
-    ...["--listen-peer-urls", url(n + 3), "--initial-advertise-peer-urls", url(n + 3)],
+    ...["--listen-peer-urls", url(n + 3), "--initial-advertise-peer-urls", peerUrls[n] ?? ""],
     ...["--initial-cluster", all, "--initial-cluster-token", "bench", "--initial-cluster-state", "new"],
   ];
   const members = names.map((n) => new Member(`e${n}`, () => startProcess(bin, argsOf(n))));
@@ -78,6 +86,22 @@ class Watch implements Cluster {
       if (member === undefined) throw new Error("etcd has no leader");
       return member;
     }, 50);
+  }
+
+  async besideLeader(): Promise<NearClient> {
+    const hosts = this.#hosts[this.members.indexOf(await this.leader())] ?? "";
+    const client = new (library().Etcd3)({ ...eager, hosts });
+    return {
+      // The deadline is given with the call, so that the client's retries do not extend it.
+      put: (key, bytes) =>
+        client
+          .put(key)
+          .value(Buffer.from(bytes))
+          .options({ deadline: Date.now() + requestTimeoutMs })
+          .exec(),
+      term: async () => Math.max(...(await this.#statuses()).map(({ raftTerm }) => Number(raftTerm))),
+      close: async () => client.close(),
+    };
   }
 
   async settled(): Promise<void> {
@@ -132,10 +156,10 @@ export const etcd: System = {
   missing: async () =>
     (await findProgram("etcd", "ETCD_BIN")) === null ? "no etcd: apt-get install etcd-server, or set ETCD_BIN" : null,
   version: async () => `etcd ${await versionOf(await findProgram("etcd", "ETCD_BIN"))}`,
-  start: async (dir) => {
+  start: async (dir, _, links) => {
     library();
     const began = performance.now();
-    const { members, hosts } = await startMembers(dir);
+    const { members, hosts } = await startMembers(dir, links);
     const cluster = new Watch(members, hosts);
     const client = new (library().Etcd3)({ hosts, grpcOptions: { "grpc.max_receive_message_length": -1 } });
     const stop = async () => {

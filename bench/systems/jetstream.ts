@@ -2,52 +2,31 @@
  * NATS's own key/value store: a stream with three replicas on three nats-servers. By default they fsync every two
  * minutes. With `sync_interval: always`, which came with version 2.10, a put is fsynced before it is acknowledged.
  */
-import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { jetstream as jetstreamClient, jetstreamManager } from "@nats-io/jetstream";
 import { Kvm, type KV } from "@nats-io/kv";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { firstPutAfter } from "../writer.ts";
-import { Member, startProcess } from "./member.ts";
+import type { Links } from "./links.ts";
+import type { Member } from "./member.ts";
+import { type Servers, startServers } from "./nats-routes.ts";
 import {
   findProgram,
-  freePorts,
   untilItWorks,
   untilTrue,
   value,
   versionOf,
   type Cluster,
+  type NearClient,
   type Running,
   type System,
 } from "./system.ts";
 
 const bucket = "bench";
 
-interface Servers {
-  readonly members: readonly Member[];
-  readonly servers: readonly string[];
-}
-
-async function startMembers(dir: string, syncs: boolean): Promise<Servers> {
-  const bin = (await findProgram("nats-server", "NATS_SERVER_BIN")) ?? "nats-server";
-  const ports = await freePorts(6);
-  const names = [0, 1, 2];
-  const routes = names.map((n) => `"nats-route://127.0.0.1:${ports[n + 3]}"`).join(", ");
-  const fileOf = (n: number): string => join(dir, `j${n}.conf`);
-  const sync = syncs ? ", sync_interval: always" : "";
-  for (const n of names) {
-    await mkdir(join(dir, `j${n}`));
-    const config = [
-      `server_name: j${n}`,
-      `listen: "127.0.0.1:${ports[n]}"`,
-      `jetstream { store_dir: ${JSON.stringify(join(dir, `j${n}`))}, max_file_store: 4GB, max_memory_store: 1GB${sync} }`,
-      `cluster { name: bench, listen: "127.0.0.1:${ports[n + 3]}", routes: [${routes}] }`,
-    ];
-    await writeFile(fileOf(n), `${config.join("\n")}\n`);
-  }
-  const args = (n: number) => ["-c", fileOf(n), "-l", "/dev/null"];
-  const members = names.map((n) => new Member(`j${n}`, () => startProcess(bin, args(n))));
-  return { members, servers: names.map((n) => `127.0.0.1:${ports[n]}`) };
+function startMembers(dir: string, syncs: boolean, links: Links | undefined): Promise<Servers> {
+  const options = `max_file_store: 4GB, max_memory_store: 1GB${syncs ? ", sync_interval: always" : ""}`;
+  return startServers(dir, links, (name) => `jetstream { store_dir: ${JSON.stringify(join(dir, name))}, ${options} }`);
 }
 
 class Watch implements Cluster {
@@ -89,6 +68,21 @@ class Watch implements Cluster {
     }, 50);
   }
 
+  async besideLeader(): Promise<NearClient> {
+    const servers = this.#servers[this.members.indexOf(await this.leader())] ?? "";
+    const connection = await connect({ servers, noAsyncTraces: true });
+    const kv = await new Kvm(connection).open(bucket);
+    let elections = 0;
+    connection.subscribe(`$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.KV_${bucket}`, {
+      callback: () => void (elections += 1),
+    });
+    return {
+      put: (key, bytes) => kv.put(key, bytes),
+      term: () => this.leader().then(() => elections),
+      close: () => connection.close(),
+    };
+  }
+
   async settled(): Promise<void> {
     await untilTrue("every replica of the stream is current", async () => {
       const info = await this.#info();
@@ -128,9 +122,9 @@ class Watch implements Cluster {
   }
 }
 
-async function start(dir: string, syncs: boolean): Promise<Running> {
+async function start(dir: string, syncs: boolean, links?: Links): Promise<Running> {
   const began = performance.now();
-  const cluster = new Watch(await startMembers(dir, syncs));
+  const cluster = new Watch(await startMembers(dir, syncs, links));
   const { members } = cluster;
   const stop = async () => {
     await cluster.close();
@@ -174,7 +168,7 @@ export const jetstream: System = {
       ? "no nats-server: apt-get install nats-server, or set NATS_SERVER_BIN"
       : null,
   version: async () => `nats-server ${await serverVersion()}`,
-  start: (dir) => start(dir, false),
+  start: (dir, _, links) => start(dir, false, links),
 };
 
 /** Whether a nats-server of this version knows `sync_interval`. */
@@ -192,5 +186,5 @@ export const syncingJetstream: System = {
     if (canSync(version)) return null;
     return (await jetstream.missing()) ?? `nats-server ${version} cannot sync: set NATS_SERVER_BIN to 2.10 or later`;
   },
-  start: (dir) => start(dir, true),
+  start: (dir, _, links) => start(dir, true, links),
 };

@@ -1,4 +1,4 @@
-/** Quorate nodes, a process each, over one nats-server. */
+/** Quorate nodes, a process each, over one nats-server unless proxies lie between them. */
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { forEachOf } from "#cli/bench/load";
@@ -6,7 +6,9 @@ import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
 import type { EnsembleClient, QuorateClient, QuorateError } from "#api/quorate";
 import type { Checkout } from "../checkout.ts";
 import { firstPutAfter } from "../writer.ts";
+import type { Links } from "./links.ts";
 import { Member, profileFlags, startProcess } from "./member.ts";
+import { startServers } from "./nats-routes.ts";
 import {
   requestTimeoutMs,
   untilItWorks,
@@ -14,6 +16,7 @@ import {
   value,
   versionOf,
   type Cluster,
+  type NearClient,
   type Running,
   type System,
 } from "./system.ts";
@@ -25,14 +28,46 @@ export interface QuorateOptions {
   readonly nodes?: number;
   /** The number of ensembles, each on all nodes, over which the keys are spread. The default is 1. */
   readonly ensembles?: number;
+  /** Gives each of three nodes its own nats-server, and carries the routes between those. */
+  readonly links?: Links | undefined;
+}
+
+interface Nats {
+  /** Returns the server of a node, by default that of the first one. */
+  urlOf(node?: string): string;
+  readonly pids: readonly number[];
+  stop(): Promise<unknown>;
+}
+
+async function startNats(dir: string, links: Links | undefined): Promise<Nats> {
+  if (links === undefined) {
+    const bin = (await findNatsServer({ fetch: false })) ?? "nats-server";
+    const nats = await startNatsServer({ bin, diesWithParent: true });
+    return { urlOf: () => nats.url, pids: [nats.pid], stop: () => nats.stop() };
+  }
+  const { members, servers } = await startServers(dir, links);
+  const { connect } = await import("@nats-io/transport-node");
+  for (const server of servers) await (await untilItWorks(() => connect({ servers: server }))).close();
+  return {
+    urlOf: (node = "") => `nats://${servers[namesOf(servers.length).indexOf(node)] ?? servers[0]}`,
+    pids: pidsOf(members),
+    stop: () => Promise.all(members.map((member) => member.end("SIGKILL"))),
+  };
 }
 
 class Watch implements Cluster {
   readonly members: readonly Member[];
   readonly #client: QuorateClient;
   readonly #ensembles: readonly string[];
+  readonly #connectAt: (node: string) => Promise<QuorateClient>;
 
-  constructor(members: readonly Member[], client: QuorateClient, ensembles: readonly string[]) {
+  constructor(
+    members: readonly Member[],
+    client: QuorateClient,
+    ensembles: readonly string[],
+    connectAt: (node: string) => Promise<QuorateClient>,
+  ) {
+    this.#connectAt = connectAt;
     this.members = members;
     this.#client = client;
     this.#ensembles = ensembles;
@@ -47,6 +82,17 @@ class Watch implements Cluster {
       if (member === undefined) throw new Error("nobody leads");
       return member;
     }, 50);
+  }
+
+  async besideLeader(): Promise<NearClient> {
+    const [name = ""] = this.#ensembles;
+    const client = await this.#connectAt((await this.leader()).name);
+    const store = client.ensemble(name);
+    return {
+      put: (key, bytes) => store.put(key, bytes),
+      term: async () => (await untilItWorks(() => client.pingQuorum(name))).epoch,
+      close: () => client.close(),
+    };
   }
 
   async settled(): Promise<void> {
@@ -124,17 +170,18 @@ export async function startQuorate(
 ): Promise<RunningQuorate> {
   const { nodes = 3, ensembles = 1 } = options;
   const { connect } = await checkout.load<typeof import("#api/quorate")>(".");
-  const bin = (await findNatsServer({ fetch: false })) ?? "nats-server";
-  const nats = await startNatsServer({ bin, diesWithParent: true });
+  const nats = await startNats(dir, options.links);
+  const connectAt = (node?: string): Promise<QuorateClient> =>
+    connect({ cluster: clusterName, servers: nats.urlOf(node), timeoutMs: requestTimeoutMs });
   // The client connects before the nodes start, like an application that is already running.
-  const client = await connect({ cluster: clusterName, servers: nats.url, timeoutMs: requestTimeoutMs });
+  const client = await connectAt();
   const spawn = (name: string, args: readonly string[]): ChildProcess =>
     startProcess(process.execPath, [
       ...profileFlags(name),
       checkout.command,
       ...args,
       "--nats",
-      nats.url,
+      nats.urlOf(name),
       "--cluster",
       clusterName,
     ]);
@@ -145,7 +192,7 @@ export async function startQuorate(
   const names = Array.from({ length: ensembles }, (_, n) => `bench${n}`);
   const began = performance.now();
   const members = namesOf(nodes).map(startNode);
-  const watch = new Watch(members, client, names);
+  const watch = new Watch(members, client, names, connectAt);
   const stop = async () => {
     await client.close();
     // Only a profile needs a clean exit, which takes long with many ensembles.
@@ -161,13 +208,13 @@ export async function startQuorate(
       store: storeOf(names.map((name) => client.ensemble<Uint8Array>(name))),
       cluster: watch,
       client,
-      url: nats.url,
+      url: nats.urlOf(),
       formedAtMs,
       names,
       ensemble: client.ensemble<Uint8Array>(names[0] ?? ""),
       addNode: () => void members.push(startNode(`n${members.length + 1}`)),
       startCommand: (command, ...args) => spawn(command, [command, ...args]),
-      pids: () => [nats.pid, ...pidsOf(members)],
+      pids: () => [...nats.pids, ...pidsOf(members)],
       stop,
     };
   } catch (error) {
@@ -208,5 +255,5 @@ export const quorate: System = {
       ? "no nats-server: apt-get install nats-server, or set NATS_SERVER_BIN"
       : null,
   version: async () => `nats-server ${await versionOf(await findNatsServer({ fetch: false }))}`,
-  start: startQuorate,
+  start: (dir, checkout, links) => startQuorate(dir, checkout, { links }),
 };

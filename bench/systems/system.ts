@@ -8,6 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { bytesOf } from "#cli/bench/load";
 import type { Checkout } from "../checkout.ts";
+import type { Links } from "./links.ts";
 import type { Member } from "./member.ts";
 
 /** An `insert` is a put of a key that does not exist yet. */
@@ -34,6 +35,14 @@ export interface Store {
   readonly acquire?: (name: string) => Promise<{ release(): Promise<unknown> }>;
 }
 
+/** A client that is connected to one member's machine, with no proxy in between. */
+export interface NearClient {
+  readonly put: (key: string, bytes: Uint8Array) => Promise<unknown>;
+  /** Returns a number that grows with each election. */
+  term(): Promise<number>;
+  close(): Promise<void>;
+}
+
 /** What can be done to a system whose members elect a leader. */
 export interface Cluster {
   /** As the store's, by a client that holds nothing back after a failure. */
@@ -41,6 +50,7 @@ export interface Cluster {
   readonly members: readonly Member[];
   /** As the system's own API says. */
   leader(): Promise<Member>;
+  besideLeader(): Promise<NearClient>;
   /** Resolves when one leads and all others follow and have what it has. */
   settled(): Promise<void>;
   /** Starts all members, which have been ended, and resolves with the time until the first put is answered. */
@@ -65,8 +75,11 @@ export interface System {
   missing(): Promise<string | null>;
   /** The name and version of its server program, if that is not Node.js. */
   version?(): Promise<string>;
-  /** @param dir an empty folder for its data. */
-  start(dir: string, checkout: Checkout): Promise<Running>;
+  /**
+   * @param dir an empty folder for its data.
+   * @param links carries the traffic between the members of a system that has a `cluster`.
+   */
+  start(dir: string, checkout: Checkout, links?: Links): Promise<Running>;
 }
 
 /** What is put unless a part says otherwise. */
