@@ -92,7 +92,7 @@ export const procedures = {
     "tightRepair",
     "leaveInOutage",
   ],
-  load: ["surge", "crowd", "hotKey", "fullLink", "shortOutage", "longHang", "laggard"],
+  load: ["surge", "crowd", "hotKey", "hotFailover", "fullLink", "shortOutage", "longHang", "laggard"],
   operator: ["join", "decommission", "backup", "restore", "recover", "lostShard"],
 } as const;
 export const procedureKinds: readonly FaultKind[] = Object.values(procedures).flat();

@@ -81,7 +81,7 @@ export interface HeldKeyWriter {
 export interface ReplicationState {
   /** The seq of the newest ballot that this leader has assigned. */
   seq(): number;
-  /** Maps each key whose latest write has not reached a quorum to the seq of that write. */
+  /** Maps each key whose latest write has not reached a quorum to the seq of its oldest such write. */
   readonly unsettled: Pick<InFlight<string, number>, "keys" | "values">;
   /** Whether a read may return this object without replicating it first (PROTOCOL R1, R17). */
   isSettled(object: StoredObject): boolean;
@@ -136,8 +136,13 @@ export interface OperationHandler {
    */
   prepare(operation: Operation, then: (prepared: Operation | Result) => void): void;
   /**
+   * Whether the operation may share a chain (leader/chain.ts). If so, `prepare` can be skipped, and `decide` can get an
+   * object that has no quorum yet. It must then neither delete the key, nor act on that object in any other way.
+   */
+  isChainable(operation: Operation): boolean;
+  /**
    * Computes the effect of the operation, without side effects on the store.
-   * @param object the key's settled object.
+   * @param object the key's settled object, or the last one of its chain.
    * @param ballot the ballot that the resulting write will get.
    */
   decide(operation: Operation, object: StoredObject | null, ballot: Ballot): Decision;
@@ -203,6 +208,7 @@ export const noFeatures: PeerFeatures = {
   lead: () => ({
     operations: {
       serve: () => false,
+      isChainable: () => false,
       prepare: (operation, then) => then(operation),
       decide: ({ request }) => ({ result: invalidArgument(`unknown operation ${request.op}`) }),
     },

@@ -14,7 +14,7 @@ import type { TimeSkips } from "../features/expiry/time-skips.ts";
 import { KeyIndex } from "../features/lists/key-index.ts";
 import { Lists } from "../features/lists/lists.ts";
 import { PageCache } from "../features/lists/page-cache.ts";
-import { LockOperations } from "../features/locks/lock-operations.ts";
+import { isPlainCounterCall, LockOperations } from "../features/locks/lock-operations.ts";
 import { CommitRecord } from "../features/transactions/commit-record.ts";
 import { Commits } from "../features/transactions/commits.ts";
 import { Recovery } from "../features/transactions/recovery.ts";
@@ -176,6 +176,7 @@ function operationHandler({ locks, lists, watches, commits }: FeatureSet): Opera
       else return false;
       return true;
     },
+    isChainable: isPlainCounterCall,
     prepare: (operation, then) => (operation.request.op === "guarded" ? locks.guard(operation, then) : then(operation)),
     decide: (operation, object, ballot) =>
       operation.request.op === "touch"

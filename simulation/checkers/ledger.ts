@@ -23,6 +23,7 @@ import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines
 import type { Message } from "#machines/protocol/messages";
 import { commitRecordKey, decodeCommitRecord } from "#machines/protocol/operations/commit";
 import type { StoredObject } from "#machines/protocol/consensus/object";
+import { ballotOf } from "#machines/protocol/operations/watch";
 import { stageOf } from "#machines/protocol/consensus/views";
 import { isPlaceholder } from "#services/consensus/placeholder";
 import type { Violation } from "./verdict.ts";
@@ -263,9 +264,9 @@ export class Ledger {
    */
   acknowledged(name: EnsembleName, keyName: string, version: string): void {
     const ids = [...(this.#ids.get(name)?.keys() ?? [])];
-    const ensemble = ids.findLast((id) => this.#key(id, keyName).firstBallot.has(version)) ?? name;
+    const ensemble = ids.findLast((id) => firstSightOf(this.#key(id, keyName), version) !== undefined) ?? name;
     const key = this.#key(ensemble, keyName);
-    const first = key.firstBallot.get(version);
+    const first = firstSightOf(key, version);
     if (first !== undefined)
       this.onAcknowledged({ ensemble, key: keyName, ballot: first.ballot, atMs: this.#options.nowMs() });
     const holders = [...key.newest].flatMap(([node, newest]) =>
@@ -392,6 +393,18 @@ export class Ledger {
   #report(judge: Violation["judge"], what: string): void {
     this.#options.found({ judge, what, atMs: this.#options.nowMs() });
   }
+}
+
+/**
+ * Returns the ballot of a version, and when the ledger first saw it. A sole member sends no put, and can overwrite a
+ * write within its batch. The key's next write of the same epoch then stands in for it, and has to be durable.
+ */
+function firstSightOf({ firstBallot }: KeyLedger, version: string): ReturnType<KeyLedger["firstBallot"]["get"]> {
+  const { epoch, seq } = ballotOf(version);
+  return (
+    firstBallot.get(version) ??
+    [...firstBallot.values()].find(({ ballot }) => ballot.epoch === epoch && ballot.seq > seq)
+  );
 }
 
 function ensembleOf(label: string): EnsembleName {

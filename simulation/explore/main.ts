@@ -1,4 +1,5 @@
 /** The command `node dist/simulation/explore/main.js --help`. It prints progress to stderr, and results to stdout. */
+import { type ChainOptions, type ChainPart, chainParts, defaultChain, exploreChain } from "./chain-model.ts";
 import { type ClockOptions, type ClockPart, clockParts, defaultClock, exploreClock } from "./clock-model.ts";
 import { commitParts, type CommitOptions, type CommitPart } from "./commit-rules.ts";
 import { defaultCommits, describeCommits, exploreCommits } from "./commits.ts";
@@ -26,6 +27,7 @@ const help = `Explores every world of three peers that run the real peer chart, 
 "main.js data" explores the data of one key instead, while disks, members and leaders change: see "main.js data --help".
 "main.js commits" explores transactions on two keys: see "main.js commits --help".
 "main.js clock" explores the expiry clock: see "main.js clock --help".
+"main.js chain" explores the overlapping writes of one key: see "main.js chain --help".
 
 Ends with 0 when nothing was violated (it says whether everything within the bounds was seen), 1 when something was, with
 the shortest way there, 2 when an option is wrong.
@@ -76,6 +78,17 @@ const clockHelp = `Explores every state of the expiry clock and one entry (docs/
 Parts of the design:
 ${Object.entries(clockParts)
   .map(([part, what]) => `  ${part.padEnd(11)}${what}`)
+  .join("\n")}
+`;
+
+const chainHelp = `Explores every state of one key's chain and a watcher (docs/internals/decisions/0043-write-chains.md), breadth first.
+
+  --writes N       puts and deletes, 1 to 6 (${defaultChain.writes})
+  --without A,B    leave out these parts of the design
+
+Parts of the design:
+${Object.entries(chainParts)
+  .map(([part, what]) => `  ${part.padEnd(10)}${what}`)
   .join("\n")}
 `;
 
@@ -186,6 +199,18 @@ function parseClock(args: readonly string[]): ClockOptions & SearchOptions {
   return options;
 }
 
+function parseChain(args: readonly string[]): ChainOptions & SearchOptions {
+  let options = defaultChain;
+  for (let at = 0; at < args.length; at += 2) {
+    const [name = "", value = ""] = args.slice(at);
+    if (name === "--writes") options = { ...options, writes: numberOf(name, value, 1, 6) };
+    else if (name === "--without" && value.split(",").every((part) => Object.hasOwn(chainParts, part)))
+      options = { ...options, without: value.split(",") as ChainPart[] };
+    else throw new ArgumentError(`no option ${name} ${value}; chain --help lists them`);
+  }
+  return options;
+}
+
 /** Seconds between two lines of progress. */
 const progressEveryS = 5;
 
@@ -220,6 +245,13 @@ function run(args: readonly string[]): number {
     const options = parseClock(args.slice(1));
     const result = exploreClock({ ...options, onProgress });
     const bounds = `epochs to ${options.epochs}, readings to ${options.readings}`;
+    return end(describeSearch(bounds, options.without, result, process.uptime() - start), result.violation === null);
+  }
+  if (args[0] === "chain") {
+    if (args.includes("--help")) return end(chainHelp, true);
+    const options = parseChain(args.slice(1));
+    const result = exploreChain({ ...options, onProgress });
+    const bounds = `${options.writes} writes`;
     return end(describeSearch(bounds, options.without, result, process.uptime() - start), result.violation === null);
   }
   const options = parseOptions(args);

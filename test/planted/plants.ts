@@ -1,6 +1,7 @@
 /** All plants. See docs/internals/RELIABILITY.md, "Planted bugs". */
 import type { Plant } from "./plant.ts";
 import { beats } from "./plants/beats.ts";
+import { chains } from "./plants/chains.ts";
 import { clients } from "./plants/clients.ts";
 import { data } from "./plants/data.ts";
 import { elections } from "./plants/elections.ts";
@@ -28,4 +29,5 @@ export const plants: readonly Plant[] = [
   ...transactions,
   ...store,
   ...progress,
+  ...chains,
 ];

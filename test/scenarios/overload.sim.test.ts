@@ -51,6 +51,15 @@ test.each<[string, number, Call]>([
   expect(rate).toBeGreaterThanOrEqual(0.8 * capacity);
 });
 
+test.each<[string, Call]>([
+  ["puts", (store, n) => store.put("k", n)],
+  ["additions", (store) => store.counter("c").add()],
+  ["reads without a lease", (store) => store.get("k")],
+])("%s of one key share their round trips (R2)", async (_, call) => {
+  const { codes } = await (await distant(80, { trustLease: false })).offer(50, call);
+  expect(new Set(codes)).toEqual(new Set(["ok"]));
+});
+
 test.each([4096, 4])(
   "exactly the acknowledged additions count, with %i places in the queue",
   async (maxQueuedPerKey) => {

@@ -35,6 +35,14 @@ it.each(Array.from({ length: sized(2, 30) }, (_, index) => index + 1))("seed %i 
   expect([violations, counts["hotKey"]]).toEqual([[], 1]);
 });
 
+it.each(Array.from({ length: sized(2, 60) }, (_, index) => index + 1))(
+  "seed %i hides no change of a hot key in a failover",
+  async (seed) => {
+    const { violations, counts } = await runAlone("load", { seed, nemesis: ["hotFailover"] });
+    expect([violations, counts["hotFailover"]]).toEqual([[], 1]);
+  },
+);
+
 it("a collapse that is not that of large writes is a violation", async () => {
   vi.spyOn(AccessControl.prototype, "forbids").mockImplementation((_, { key }) =>
     /^load\/\d{3}/.test(key) ? "refused" : null,

@@ -13,6 +13,7 @@ export interface Versions {
 }
 
 export const expiryClockFeature = "expiry-clock";
+export const writeChainsFeature = "write-chains";
 
 /**
  * The versions of this code. Frame version 2 added runs of messages. Version 3 added the cluster id, and skips unknown
@@ -35,6 +36,7 @@ export const expiryClockFeature = "expiry-clock";
  * - `ring-handoff`: the ring's data is stored by hash, and follows its partitions (decision 0033).
  * - `transactions`: commits of several keys, which every new leader must complete (decision 0028).
  * - `value-log`: release b3d3653 may store large values in separate files. Later versions only announce it.
+ * - `write-chains`: a key can have several writes in flight, which a new leader replays to watchers (decision 0043).
  */
 export const ownVersions: Versions = {
   oldest: 3,
@@ -55,6 +57,7 @@ export const ownVersions: Versions = {
     "ring-handoff",
     "transactions",
     "value-log",
+    "write-chains",
   ],
   release: "0.5.0",
 };

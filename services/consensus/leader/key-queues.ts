@@ -1,8 +1,10 @@
 /**
- * A FIFO queue for each key. Operations on one key run one at a time, and different keys run concurrently (PROTOCOL R2). A queue exists only while
- * its key has an operation.
+ * A FIFO queue for each key. Operations on one key begin in order, and different keys run concurrently (PROTOCOL R2).
+ * An operation begins when the one before it has ended, or joins its chain (chain.ts). A queue exists only while its
+ * key has an operation or a chain.
  */
 import { InFlight } from "../../runtime/in-flight.ts";
+import type { Chain } from "./chain.ts";
 
 export class KeyQueue<T> {
   readonly key: string;
@@ -14,6 +16,12 @@ export class KeyQueue<T> {
   running = false;
   /** True if `done` was called for the current operation before the `begin` callback returned. */
   ended = false;
+  /** The operation that has begun last, apart from those that have joined its chain. */
+  current: T | undefined = undefined;
+  /** The key's writes that wait for a quorum. */
+  chain: Chain<KeyQueue<T>> | null = null;
+  /** True if `done` has to be called twice: for the current operation, and for its chain. */
+  isRetained = false;
 
   constructor(key: string) {
     this.key = key;
@@ -23,13 +31,16 @@ export class KeyQueue<T> {
 export class KeyQueues<T> {
   readonly #queues = new InFlight<string, KeyQueue<T>>();
   readonly #begin: (operation: T, queue: KeyQueue<T>) => void;
-  readonly #onWait: () => void;
+  readonly #onWait: (queue: KeyQueue<T>) => void;
 
   /**
    * @param begin starts an operation. It must call `done` with the same queue exactly once, synchronously or later.
    * @param onWait called when an operation has to wait for another one.
    */
-  constructor(begin: (operation: T, queue: KeyQueue<T>) => void, onWait: () => void = () => undefined) {
+  constructor(
+    begin: (operation: T, queue: KeyQueue<T>) => void,
+    onWait: (queue: KeyQueue<T>) => void = () => undefined,
+  ) {
     this.#begin = begin;
     this.#onWait = onWait;
   }
@@ -43,15 +54,19 @@ export class KeyQueues<T> {
       this.#run(fresh, operation);
       return true;
     }
-    if (queue.waiting === null) queue.waiting = [operation];
-    else if (queue.waiting.length - queue.head >= maxWaiting) return false;
-    else queue.waiting.push(operation);
-    this.#onWait();
+    const joined = Math.max(0, (queue.chain?.waiting ?? 0) - 1);
+    if (joined + (queue.waiting?.length ?? 0) - queue.head >= Math.max(1, maxWaiting)) return false;
+    (queue.waiting ??= []).push(operation);
+    this.#onWait(queue);
     return true;
   }
 
   /** Marks the queue's running operation as ended, and starts the next one. */
   done(queue: KeyQueue<T>): void {
+    if (queue.isRetained) {
+      queue.isRetained = false;
+      return;
+    }
     if (!queue.running) {
       queue.ended = true;
       return;
@@ -60,6 +75,16 @@ export class KeyQueues<T> {
     const next = this.#next(queue);
     if (next === undefined) this.#end(queue);
     else this.#run(queue, next);
+  }
+
+  get(key: string): KeyQueue<T> | undefined {
+    return this.#queues.get(key);
+  }
+
+  /** Removes and returns the first waiting operation, if it matches. `done` must not be called for it. */
+  takeNext(queue: KeyQueue<T>, matches: (operation: T) => boolean): T | undefined {
+    const next = queue.waiting?.[queue.head];
+    return next !== undefined && matches(next) ? this.#next(queue) : undefined;
   }
 
   /** Whether this key has a running or waiting operation. */
@@ -100,6 +125,7 @@ export class KeyQueues<T> {
   #run(queue: KeyQueue<T>, first: T): void {
     for (let operation: T | undefined = first; operation !== undefined; operation = this.#next(queue)) {
       queue.ended = false;
+      queue.current = operation;
       this.#begin(operation, queue);
       if (!queue.ended) {
         queue.running = true;

@@ -4,7 +4,7 @@
  * An instance serves one epoch. The peer host creates it when the chart enters `leading` and stops it when the chart leaves, so no decision made in
  * one epoch is acted on in another (PROTOCOL R6).
  *
- * Operations on one key run one at a time, reads included (R2). A response is based only on a _settled_ object: one whose ballot a quorum has
+ * Operations on one key are evaluated in order, reads included (R2, chain.ts). A response is based only on a _settled_ object: one whose ballot a quorum has
  * acknowledged in this epoch (R1). An object of an earlier epoch is first replicated under a new ballot, unless enough members have copied this leader (R17). An object
  * whose round failed is replicated again.
  *
@@ -12,7 +12,9 @@
  */
 import { type Ballot, lastSeq } from "#machines/protocol/consensus/ballot";
 import { invariant } from "#common/errors";
-import { valueIn } from "#machines/protocol/operations/expiry";
+import { isExpiring, valueIn } from "#machines/protocol/operations/expiry";
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { writeChainsFeature } from "#machines/protocol/cluster/features";
 import type { Views } from "#machines/protocol/consensus/fact";
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, ReplyBody } from "#machines/protocol/messages";
@@ -27,6 +29,7 @@ import { InFlight } from "../../runtime/in-flight.ts";
 import { contentHash } from "../../storage/objects/content-hash.ts";
 import { diskBytesOf } from "../../storage/space/disk-space.ts";
 import type { Decision, InternalRequest, LeaderContext, LeaderFeatures, WritePurpose } from "../feature-interfaces.ts";
+import { Chain, type ChainPorts, type ReplicationResult } from "./chain.ts";
 import { Drain } from "./drain.ts";
 import { EpochChecks } from "./epoch-checks.ts";
 import { fetchNewest } from "./fetch-newest.ts";
@@ -57,24 +60,28 @@ import { refuseNewKey } from "../space/index-room.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
 import { Shedding, tooManyBytes } from "./shedding.ts";
 
-/** The outcome of replicating one object. */
-type ReplicationResult = "quorum" | "unknown";
-
 /** The settled state of a key, or the reason why it could not be settled. */
 type Settled =
   | { readonly kind: "object"; readonly object: StoredObject }
   | { readonly kind: "absent" }
   | { readonly kind: "failed"; readonly result: Result };
 
-/** Responds to the client, and starts the next operation on the key. */
-type Finish = (result: Result) => void;
+/**
+ * Responds to the client, and starts the next operation on the key.
+ * @param basis `read` for a result that reveals the key's object and has no quorum of its own. It is sent once that
+ * object is settled and the leadership is confirmed.
+ */
+type Finish = (result: Result, basis?: "read") => void;
 
-/** The shortest timeout of one round for a key that a feature holds. Slow disks extend it. */
+const notSettled = unavailable("the stored object could not be settled by a quorum; ask again");
+
+/** The shortest timeout of one round that is repeated until it has a quorum. Slow disks extend it. */
 const minHeldRoundMs = 3000;
 
 export class KvLeader {
   readonly #ports: LeaderPorts;
   readonly #replicationPorts: ReplicationPorts;
+  readonly #chainPorts: ChainPorts<KeyQueue<Operation>>;
   #views: Views;
   #electorate: Electorate;
   readonly #rounds: QuorumRounds;
@@ -84,7 +91,7 @@ export class KvLeader {
   readonly #reaper: Reaper;
   readonly #drain: Drain;
   readonly #features: LeaderFeatures;
-  /** Maps each key whose latest ballot of this epoch has no quorum yet to the seq of that ballot. */
+  /** Maps each key whose latest ballot of this epoch has no quorum yet to the seq of the oldest write of its chain. */
   readonly #unsettled = new InFlight<string, number>();
   /** The keys for which `repairKey` has queued a read. */
   readonly #repairing = new Set<string>();
@@ -100,6 +107,7 @@ export class KvLeader {
   #replicatingBytes = 0;
   /** The request ids of the rounds that get the leader's own vote when the write batch `batchId` is fsynced. */
   #pendingVotes: { readonly batchId: number; readonly reqs: number[] } | null = null;
+  #isExtending = false;
   #stopped = false;
 
   constructor(ports: LeaderPorts) {
@@ -128,9 +136,10 @@ export class KvLeader {
     });
     this.#queues = new KeyQueues<Operation>(
       (operation, queue) => this.#begin(operation, queue),
-      () => {
+      (queue) => {
         ports.turn.hurry();
-        this.#shedding.sweepSoon();
+        this.#extendChain(queue);
+        if (queue.waiting !== null) this.#shedding.sweepSoon();
       },
     );
     this.#shedding = new Shedding(
@@ -161,6 +170,7 @@ export class KvLeader {
       sendReap: messages.sendReap,
       reaped: reports.reaped,
     });
+    this.#chainPorts = this.#createChainPorts();
     this.#reaper.start();
     this.#features = ports.createFeatures(this.#featureContext());
   }
@@ -346,9 +356,12 @@ export class KvLeader {
           () => this.#dequeue(queue),
         ),
       );
-    const finish: Finish = (result) => {
-      this.#features.writes.respond(operation, result);
-      this.#dequeue(queue);
+    const finish: Finish = (result, basis) => {
+      if (basis === undefined || this.#trustsLease()) this.#features.writes.respond(operation, result);
+      else if (!this.#mayShare(operation)) return this.#confirmLeadership(result, finish);
+      // The read leaves the queue before its epoch check, so that the reads behind it share that check.
+      else this.#confirmLeadership(result, (final) => this.#features.writes.respond(operation, final));
+      return this.#dequeue(queue);
     };
     const mustWait = this.#ports.budget.isExhausted && operations[operation.request.op].waitsForBudget;
     if (!mustWait) return this.#execute(operation, finish);
@@ -381,6 +394,63 @@ export class KvLeader {
     this.#ports.objects.pacing.cancel(this);
   }
 
+  // ----------------------------------------------------------------------------------------------------------- chains
+
+  /** Whether an operation is plain enough to overlap with others on its key. Decision 0043 explains each exception. */
+  #isChainable(operation: Operation): boolean {
+    const { id, op, value, readRepair } = operation.request;
+    if (id === 0 || operation.hold !== undefined) return false;
+    if (op === "put" || op === "create" || op === "update") return value !== null && !isExpiring(value);
+    if (isCoreOp(op)) return op === "modify" || (op === "get" && !readRepair);
+    return this.#features.operations.isChainable(operation);
+  }
+
+  #mayShare(first: Operation): boolean {
+    return first.request.ensemble !== rootEnsemble && this.#isChainable(first) && this.#ports.uses(writeChainsFeature);
+  }
+
+  /** Lets waiting operations join their key's chain, up to the first one that has to run alone or to wait for room. */
+  #extendChain(queue: KeyQueue<Operation>): void {
+    const { chain, current, waiting } = queue;
+    if (waiting === null || chain?.isOpen !== true || current === undefined || this.#isExtending) return;
+    if (chain.isShared ? !this.#ports.uses(writeChainsFeature) : !this.#mayShare(current)) return;
+    const mayJoin = (next: Operation): boolean =>
+      !(this.#ports.budget.isExhausted && isWriteOp(next.request.op)) && this.#isChainable(next);
+    // Each write that joins calls this method again. That recursion would overflow the stack on a long queue.
+    this.#isExtending = true;
+    for (let next; (next = this.#queues.takeNext(queue, mayJoin)) !== undefined;) this.#join(next, chain);
+    this.#isExtending = false;
+  }
+
+  /** Evaluates an operation against the last object of a chain, within this turn. */
+  #join(operation: Operation, chain: Chain<KeyQueue<Operation>>): void {
+    const respond = (result: Result): void => this.#features.writes.respond(operation, result);
+    if (this.#shedding.isLate(operation)) return respond(overloaded);
+    const finish: Finish = (result, basis) =>
+      basis === undefined
+        ? respond(result)
+        : chain.afterLast((end) => (end === "quorum" ? this.#confirmLeadership(result, respond) : respond(notSettled)));
+    const last = chain.join();
+    return operation.request.op === "put" ? this.#write(operation, finish) : this.#decide(operation, last, finish);
+  }
+
+  #createChainPorts(): ChainPorts<KeyQueue<Operation>> {
+    return {
+      unsettled: this.#unsettled,
+      startRound: (object, deadline, ended) => this.#startRound(object, deadline, ended),
+      cancelRound: (req) => this.#rounds.cancel(req),
+      resendDeadline: () => this.#resendDeadline(),
+      advanced: (queue) => this.#extendChain(queue),
+      release: (queue) => this.#dequeue(queue),
+      began: (object, isNewKey) => this.#features.writes.began(object, isNewKey),
+      reachedQuorum: (object, purpose) => {
+        if (object.value === null) this.#reaper.deleted(object.key);
+        this.#features.writes.reachedQuorum(object, purpose);
+      },
+      outcomeUnknown: (key) => this.#features.writes.outcomeUnknown(key),
+    };
+  }
+
   // ------------------------------------------------------------------------------------------------------- operations
 
   #execute(operation: Operation, finish: Finish): void {
@@ -397,36 +467,34 @@ export class KvLeader {
     if (request.op === "put" || request.op === "delete") return this.#write(operation, finish);
     return this.#settle(operation, (settled) => {
       if (settled.kind === "failed") return finish(settled.result);
-      return this.#decide(operation, settled.kind === "object" ? settled.object : null, finish);
+      const object = settled.kind === "object" ? settled.object : null;
+      invariant(object === null || !this.#unsettled.has(object.key), "R1: a response is based on a settled object");
+      return this.#decide(operation, object, finish);
     });
   }
 
-  /** Evaluates an operation against the key's settled object. */
+  /** Evaluates an operation against the key's settled object, or the last one of its chain. */
   #decide(operation: Operation, object: StoredObject | null, finish: Finish): void {
-    invariant(object === null || !this.#unsettled.has(object.key), "R1: a response is based on a settled object");
     const { op, version } = operation.request;
     const exists = object !== null && object.value !== null;
     switch (op) {
       case "get": {
         const result = this.#readResult(object);
-        if (!operation.request.readRepair || object === null) return this.#confirmLeadership(result, finish);
+        if (!operation.request.readRepair || object === null) return finish(result, "read");
         return this.#readRepair(object, operation.deadline, result, finish);
       }
       case "settle":
         // `settle` must ensure that no write of an earlier epoch can still take effect. A settled object ensures that, because no member holds a
         // higher ballot. An absent key has no such object, and an old tombstone may be reaped, so write a tombstone in this epoch.
         if (!exists && object?.ballot.epoch !== this.#ports.epoch) return this.#write(operation, finish);
-        return this.#confirmLeadership(this.#readResult(object), finish);
+        return finish(this.#readResult(object), "read");
       case "create":
         if (!exists) return this.#write(operation, finish);
-        return this.#confirmLeadership(refused("the key exists", object), finish);
+        return finish(refused("the key exists", object), "read");
       case "update":
       case "safeDelete":
         if (exists && object.version === version) return this.#write(operation, finish);
-        return this.#confirmLeadership(
-          refused(exists ? "the version is another" : "the key is absent", object),
-          finish,
-        );
+        return finish(refused(exists ? "the version is another" : "the key is absent", object), "read");
       case "modify":
         return this.#modify(operation, exists ? object : null, finish);
       default:
@@ -437,7 +505,7 @@ export class KvLeader {
   #decideInFeature(operation: Operation, object: StoredObject | null, finish: Finish): void {
     const decision = this.#features.operations.decide(operation, object, this.#peekBallot());
     const { result, value, written } = decision;
-    if (value === undefined) return this.#confirmLeadership(result, finish);
+    if (value === undefined) return finish(result, "read");
     const ended: Finish = (end) => {
       written?.(end.code === "ok");
       finish(end.code === "ok" ? result : end);
@@ -446,7 +514,7 @@ export class KvLeader {
   }
 
   /**
-   * Runs a modifier once on the settled value, and writes its output like any other value. If the modifier refuses or changes nothing, the response
+   * Runs a modifier once on the present value, and writes its output like any other value. If the modifier refuses or changes nothing, the response
    * is a read of that value, so the leadership has to be confirmed. Source: riak_ensemble `do_kmodify`.
    */
   #modify(operation: Operation, object: StoredObject | null, finish: Finish): void {
@@ -456,15 +524,17 @@ export class KvLeader {
     const present = object === null || object.value === null ? null : valueIn(object.value);
     const end = runModifier(this.#ports.modifiers, modification, present, this.#peekBallot());
     if (end.kind === "refused")
-      return this.#confirmLeadership({ code: end.code, value: null, version: "", message: end.message }, finish);
+      return finish({ code: end.code, value: null, version: "", message: end.message }, "read");
     if (end.kind === "unchanged" && object !== null)
-      return this.#confirmLeadership({ code: "ok", value: present, version: object.version, message: "" }, finish);
+      return finish({ code: "ok", value: present, version: object.version, message: "" }, "read");
     const { value } = end;
     const { maxValueBytes } = this.#ports.settings();
     if (value.length > maxValueBytes) {
       const size = `a value of ${value.length} bytes; at most ${maxValueBytes} are allowed`;
-      return finish(invalidArgument(`modifier ${modification.name} made ${size}`));
+      return finish(invalidArgument(`modifier ${modification.name} made ${size}`), "read");
     }
+    if (isExpiring(value) && this.#unsettled.has(request.key) && object !== null)
+      return finish(unavailable("an expiring value cannot follow an unfinished write; ask again"));
     return this.#write({ ...operation, request: { ...request, value } }, (result) =>
       finish(result.code === "ok" ? { ...result, value } : result),
     );
@@ -490,11 +560,15 @@ export class KvLeader {
    * Responds with a result that was read from local state: at once under a valid lease, and otherwise after a quorum has confirmed that this peer
    * still leads (PROTOCOL R19).
    */
-  #confirmLeadership(result: Result, finish: Finish): void {
-    if (this.#ports.settings().trustLease && this.#ports.lease.isValid()) return finish(result);
+  #confirmLeadership(result: Result, finish: (result: Result) => void): void {
+    if (this.#trustsLease()) return finish(result);
     return this.#checks.request((end) =>
       finish(end === "quorum" ? result : unavailable("no quorum confirmed the leader; ask again")),
     );
+  }
+
+  #trustsLease(): boolean {
+    return this.#ports.settings().trustLease && this.#ports.lease.isValid();
   }
 
   /**
@@ -524,11 +598,13 @@ export class KvLeader {
     if (shortage) return finish(shortage);
     const object = this.#newObject(request.key, expiry.stamp(value), decision?.version);
     expiry.written(request.key, object.value);
-    return this.#replicate(object, deadline, "write", (end) => {
+    const queue = this.#replicate(object, deadline, "write", (end) => {
       if (end === "unknown") return finish(inDoubt);
       expiry.written(request.key, object.value);
       return finish(isSettle ? readResult(object) : { code: "ok", value: null, version: object.version, message: "" });
     });
+    if (queue.chain !== null) queue.chain.isOpen = value !== null && !isExpiring(value);
+    return this.#extendChain(queue);
   }
 
   #newObject(key: string, value: Uint8Array | null, keptVersion?: string): StoredObject {
@@ -556,8 +632,11 @@ export class KvLeader {
       expiry.written(object.key, object.value);
       return done(true);
     };
-    const timeoutMs = Math.max(minHeldRoundMs, 4 * this.#ports.timeouts().quorumTimeoutMs);
-    return this.#replicate(object, this.#ports.clock.now() + timeoutMs, "held", ended, isStored);
+    return void this.#replicate(object, this.#resendDeadline(), "held", ended, isStored);
+  }
+
+  #resendDeadline(): number {
+    return this.#ports.clock.now() + Math.max(minHeldRoundMs, 4 * this.#ports.timeouts().quorumTimeoutMs);
   }
 
   /** The ballot that the next write in this turn will get. */
@@ -628,9 +707,8 @@ export class KvLeader {
   }
 
   #settleWith(object: StoredObject, deadline: number, purpose: WritePurpose, then: (settled: Settled) => void): void {
-    const result = unavailable("the stored object could not be settled by a quorum; ask again");
     this.#replicate(object, deadline, purpose, (end) =>
-      then(end === "quorum" ? { kind: "object", object } : { kind: "failed", result }),
+      then(end === "quorum" ? { kind: "object", object } : { kind: "failed", result: notSettled }),
     );
   }
 
@@ -672,33 +750,34 @@ export class KvLeader {
     purpose: WritePurpose,
     then: (end: ReplicationResult) => void,
     isStored = purpose === "resend",
-  ): void {
+  ): KeyQueue<Operation> {
     const { key, ballot } = object;
-    const { objects, epoch, budget } = this.#ports;
-    const { writes } = this.#features;
+    const { objects, epoch } = this.#ports;
+    const queue = this.#queues.get(key);
     invariant(!this.#stopped, "R6: nothing is written after the epoch has ended");
-    invariant(this.#queues.isBusy(key), "R2: a write runs in the queue of its key");
+    invariant(queue !== undefined, "R2: a write runs in the queue of its key");
     invariant(ballot.epoch === epoch && ballot.seq <= this.#seq, "R5, R17: a leader sends only its own ballots");
     const present = isStored ? null : objects.leaf(key);
     if (present !== null) objects.write(object, present);
-    this.#unsettled.set(key, ballot.seq);
-    writes.began(object, present?.kind === "absent" && purpose !== "held");
+    queue.chain ??= new Chain(this.#chainPorts, queue);
+    queue.chain.append(object, purpose, present?.kind === "absent" && purpose !== "held", deadline, then);
+    return queue;
+  }
+
+  #startRound(object: StoredObject, deadline: number, then: (end: RoundResult) => void): number {
+    const { budget, clock } = this.#ports;
     const bytes = objectOverheadBytes + (object.value?.length ?? 0);
     this.#replicatingBytes += bytes;
     budget.charge(bytes);
-    const beganMs = this.#ports.clock.now();
+    const beganMs = clock.now();
     const ended = (end: RoundResult): void => {
-      this.#shedding.roundTime.record(beganMs, this.#ports.clock);
+      this.#shedding.roundTime.record(beganMs, clock);
       this.#releaseBudget(bytes);
-      if (end === "quorum") {
-        this.#unsettled.delete(key);
-        if (object.value === null) this.#reaper.deleted(key);
-        writes.reachedQuorum(object, purpose);
-      } else writes.outcomeUnknown(key);
-      then(end === "quorum" ? "quorum" : "unknown");
+      then(end);
     };
     const req = this.#rounds.start(new Replication(this.#replicationPorts, this.#electorate, object, deadline, ended));
-    return this.#voteWhenDurable(req);
+    this.#voteWhenDurable(req);
+    return req;
   }
 
   #releaseBudget(bytes: number): void {

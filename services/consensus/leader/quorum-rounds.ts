@@ -109,6 +109,12 @@ export class QuorumRounds {
     this.#count(req, round);
   }
 
+  /** Ends a round whose quorum is no longer needed, as `failed`. */
+  cancel(req: number): void {
+    const round = this.#open.get(req);
+    if (round !== undefined) this.#end(req, round, "failed");
+  }
+
   /** Adds new views to the open rounds, which then need a quorum in the old and in the new views (PROTOCOL R13). */
   changeViews(views: Views): void {
     for (const [req, round] of this.#open) {

@@ -81,7 +81,7 @@ export class Counters {
     this.#ports = ports;
   }
 
-  /** @param value the counter's settled record. */
+  /** @param value the counter's record. All ids in it are settled, because an addition with an id runs alone. */
   add(key: string, value: Uint8Array | null, { by, once, saved }: LockCommand & { do: "add" }): Sum {
     const wallMs = this.#ports.wallMs();
     const isRecent = ([, , atMs]: Addition): boolean => wallMs - atMs < rememberedMs;

@@ -258,6 +258,14 @@ export class LockOperations {
   }
 }
 
+/** Whether this reads a counter, or adds to it without an id. An id needs a quorum before it may get a receipt. */
+export function isPlainCounterCall({ request: { op, key, value } }: Operation): boolean {
+  if ((op !== "lock" && op !== "holders") || kindOfLock(key) !== "counter") return false;
+  if (op === "holders") return true;
+  const command = readLockCommand(value);
+  return command?.do === "add" && command.once === "" && command.saved === undefined;
+}
+
 /** Whether the command applies to this kind of key. Only counters take `add`, and only semaphores have their own number of permits. */
 function isFitting(command: LockCommand, kind: LockKind | null): boolean {
   if (command.do === "add") return kind === "counter";

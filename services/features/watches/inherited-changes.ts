@@ -6,6 +6,7 @@ import { type Result, versionOf } from "../../consensus/leader/results.ts";
 import { firstOf } from "./history.ts";
 import { holdAll } from "../../consensus/leader/operation.ts";
 import type { RecentWrites, Write } from "./recent-writes.ts";
+import { unseenWrites } from "./unseen-writes.ts";
 
 export interface InheritedPorts {
   readonly leader: LeaderContext;
@@ -36,12 +37,8 @@ export function inheritedChanges(
   if (all === null) return then(null);
   // An object that a new leader has only replicated again has a new ballot but its old version. It is not a change, so it is filtered out.
   const writes = all.filter(({ key, version, ballot }) => isData(key) && version === versionOf(ballot));
-  // `newest` is the highest seq that the watcher knows of. A key has one write in flight at a time, so of the writes up to `newest`, the watcher can
-  // have missed only the last one of each key.
-  const last = new Map(writes.filter(({ ballot }) => ballot.seq <= newest).map((write) => [write.key, write]));
-  const changes = writes.flatMap((write) => {
+  const changes = unseenWrites(writes, newest).flatMap((write) => {
     const { key, version, ballot, value } = write;
-    if (ballot.seq <= newest && last.get(key) !== write) return [];
     return (
       show({ key, version, isDeleted: value === null, value: ports.visibleValue(write), position: ballot.seq }) ?? []
     );

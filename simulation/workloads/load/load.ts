@@ -13,6 +13,7 @@ import { drawConnections, maxRoundTripMs, spread } from "../draws.ts";
 import { codeOf, pause, type Stage } from "../stage.ts";
 import { Waits } from "../waits.ts";
 import type { Workload, WorkloadKind } from "../workload.ts";
+import { BusyKeys } from "./busy-keys.ts";
 import { callMs, offer, type Offer, type Served } from "./open-loop.ts";
 
 export const load: WorkloadKind = {
@@ -69,6 +70,7 @@ class Load implements Workload {
     if (kind === "surge") await this.#surge(random);
     else if (kind === "crowd") await this.#crowd(leader, random);
     else if (kind === "hotKey") await this.#hotKey(random);
+    else if (kind === "hotFailover") await this.#hotFailover(leader, random);
     else if (kind === "fullLink") await this.#fullLink(random);
     else if (kind === "shortOutage") await this.#shortOutage(follower, random);
     else if (kind === "longHang") await this.#longHang(follower, random);
@@ -99,6 +101,11 @@ class Load implements Workload {
     ]);
     const offered = { perSecond: random.between(3, 4) * capacity, forMs: overloadMs, call };
     return this.#measure("writes of one key", offered, minServedShare * capacity);
+  }
+
+  #hotFailover(leader: NodeName, random: SeededRandom): Promise<void> {
+    const keys = new BusyKeys(this.#stage, this.#client, random, `busy${(this.#keys += 1)}`);
+    return keys.run(leader, this.#roundTripMs, this.#waits, this.counts);
   }
 
   /** The writes fit into the leader's link, but their copies for the followers do not. */

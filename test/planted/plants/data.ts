@@ -96,6 +96,9 @@ const r2: Plant = {
           super(begin);
           this.#run = begin;
         }
+        override get(key: string): KeyQueue<T> {
+          return new original.KeyQueue(key);
+        }
         override add(key: string, operation: T): boolean {
           ran();
           this.#run(operation, new original.KeyQueue(key));

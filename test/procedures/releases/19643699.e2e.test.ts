@@ -1,10 +1,11 @@
 /** The upgrade from 19643699 and its rollback, as docs/operations/upgrading/0.4.0.md prints them. */
 import { it } from "vitest";
 import { firstStart } from "../support/first-start.ts";
-import { commandsOf, operations, from040 } from "../support/pages.ts";
+import { withHotKey } from "../support/hot-key.ts";
+import { commandsOf, operations, from030, from040 } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectSingleCopies, writeSingleCopies } from "../support/rollbacks.ts";
-import { expectFinalized, expectNodesOf, installRelease } from "../support/upgrades.ts";
+import { expectFinalized, expectNodesOf, installRelease, upgradeNodes } from "../support/upgrades.ts";
 
 const procedure = proceduresOn(
   useSite(async (site) => {
@@ -14,19 +15,36 @@ const procedure = proceduresOn(
 );
 
 it(
-  "Upgrade from 19643699: nothing is lost",
-  procedure(operations, "Upgrade", async (site, blocks) => {
-    await site.run(...blocks);
-    await expectFinalized(site);
-  }),
+  "Roll back to 0.4.0 before finalize: nothing is lost",
+  procedure(from040, "Roll back to 0.4.0", (site, blocks) =>
+    withHotKey(site, "first", async () => {
+      await upgradeNodes(site);
+      await writeSingleCopies(site, "first");
+      await site.run(...blocks);
+      expectNodesOf(site, site.oldBuild);
+      await expectSingleCopies(site, "first");
+    }),
+  ),
 );
 
 it(
-  "Roll back to 0.4.0: nothing is lost",
-  procedure(from040, "Roll back to 0.4.0", async (site, blocks) => {
-    await writeSingleCopies(site, "first");
+  "Upgrade from 19643699: nothing is lost",
+  procedure(operations, "Upgrade", (site, blocks) =>
+    withHotKey(site, "second", async () => {
+      await site.run(...blocks);
+      await expectFinalized(site);
+      // The old client's watch now meets a change of leader with write chains.
+      await site.ledger.client.admin.stepDown("hot", { timeoutMs: 120_000 });
+    }),
+  ),
+);
+
+it(
+  "Roll back to 0.4.0 after finalize, through a backup: nothing is lost",
+  procedure(from030, "Roll back through a backup", async (site, blocks) => {
+    await writeSingleCopies(site, "second");
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);
-    await expectSingleCopies(site, "first");
+    await expectSingleCopies(site, "second");
   }),
 );

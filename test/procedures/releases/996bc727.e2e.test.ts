@@ -27,10 +27,9 @@ const door = createMachine({
   states: { closed: { on: { open: "opening" } }, opening: { after: { 1: "open" } }, open: {} },
 });
 
-/** Upgrades and finalizes. It leaves single copies, and in a keyspace an actor whose timer no worker has fired. */
+/** Upgrades the nodes. It leaves single copies, and in a keyspace an actor whose timer no worker has fired. */
 async function upgradeAndWrite(site: Site, id: string): Promise<void> {
   await upgradeNodes(site);
-  await site.runLines(["quorate cluster finalize --cluster shop"]);
   await writeSingleCopies(site, id);
   await withClient(site, thisBuild, async (client) => {
     await client.admin.ensureKeyspace("wide", { shards: 2, replicas: 3 });
@@ -66,6 +65,7 @@ it(
   "Roll back to 0.3.0 through a backup: nothing is lost",
   procedure(from030, "Roll back through a backup", async (site, blocks) => {
     await upgradeAndWrite(site, "first");
+    await site.runLines(["quorate cluster finalize --cluster shop"]);
     await site.run(...blocks);
     await expectRolledBack(site, "first");
   }),

@@ -48,6 +48,7 @@ export class LeaderHarness {
   leaseLost = 0;
   isSettled = false;
   usesFloor = false;
+  usesChains = false;
   reaped = 0;
   settings: Settings;
   readonly leader: KvLeader;
@@ -78,7 +79,7 @@ export class LeaderHarness {
       lease: this.lease,
       budget: new ByteBudget(clock),
       modifiers: this.modifiers,
-      uses: () => this.usesFloor,
+      uses: (feature) => (feature === "write-chains" ? this.usesChains : this.usesFloor),
       settings: () => this.settings,
       timeouts: () => this.settings,
       createFeatures: (context) => features.lead(context, leaderEpoch - 1),

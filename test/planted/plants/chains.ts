@@ -1,0 +1,47 @@
+/** The chains of busy keys (decision 0043). These plants need no script: the workload `load` finds them. */
+import type { ChainQueue, ReplicationResult } from "#services/consensus/leader/chain";
+import { type Plant, replace } from "../plant.ts";
+import { firstSeeds } from "../script.ts";
+
+type ChainModule = typeof import("#services/consensus/leader/chain");
+type Unseen = typeof import("#services/features/watches/unseen-writes");
+
+const seeds = firstSeeds(8);
+const run: Plant["run"] = () => ({ nodes: 3, minutes: 0.03, workloads: ["load"], nemesis: ["hotFailover"] });
+
+const earlyAnswer: Plant = {
+  name: "R2 early",
+  what: "a read of a busy key does not wait for the quorum of the write that it saw",
+  variant: [
+    replace<ChainModule>("#services/consensus/leader/chain", (original, ran) => ({
+      Chain: class<Queue extends ChainQueue> extends original.Chain<Queue> {
+        override afterLast(then: (end: ReplicationResult) => void): void {
+          ran();
+          then("quorum");
+        }
+      },
+    })),
+  ],
+  run,
+  seeds,
+  judge: "counters",
+};
+
+const missedEvent: Plant = {
+  name: "W5 chain",
+  what: "a new leader assumes that each key had only one write in flight",
+  variant: [
+    replace<Unseen>("#services/features/watches/unseen-writes", (_, ran) => ({
+      unseenWrites: (writes, newest) => {
+        ran();
+        const last = new Map(writes.filter(({ ballot }) => ballot.seq <= newest).map((write) => [write.key, write]));
+        return writes.filter((write) => write.ballot.seq > newest || last.get(write.key) === write);
+      },
+    })),
+  ],
+  run,
+  seeds,
+  judge: "watches",
+};
+
+export const chains = [earlyAnswer, missedEvent];
