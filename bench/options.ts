@@ -59,7 +59,7 @@ sizes, with the parts that use them:
   --concurrency L       throughput: callers, default ${flags.concurrency.default}
   --operations L        throughput: default ${flags.operations.default}; also update; insert puts new keys
   --bytes L             sizes: the size of a value, default ${flags.bytes.default}
-  --keys L              memory: stored keys, default ${flags.keys.default}
+  --keys L              memory: stored keys; footprint: jobs, and a quarter as many keys; default ${flags.keys.default}
   --overwrites N        memory: how often each key of this checkout is overwritten, default ${flags.overwrites.default}
   --store-keys L        store: default ${flags["store-keys"].default}
   --memory-systems L    memory: its systems

@@ -3,6 +3,7 @@ import process from "node:process";
 import type { StartNode } from "./commands/node.ts";
 import type { Parent } from "./node/parent.ts";
 import { connect } from "#api/client";
+import { ownProcess } from "#api/wiring/own-process";
 import type { Inspect } from "./commands/inspect.ts";
 import { optimizeEarly } from "./node/optimize-early.ts";
 import { runCli } from "./program.ts";
@@ -29,6 +30,7 @@ const parent: Parent | undefined =
 
 // Each command loads only what it needs, so that it starts quickly.
 const startNode: StartNode = async (options) => {
+  ownProcess.isDedicated = true;
   (await import("./node/heap-growth.ts")).tuneHeapGrowth();
   const node = await (parent === undefined
     ? (await import("#api/quorate")).startNode(options)

@@ -29,6 +29,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} will reach its reserve within a day, and then refuse writes."
+      - alert: QuorateMemoryFilling
+        expr: quorate_memory_filling == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is filling. Add memory or delete keys."
+      - alert: QuorateMemoryFull
+        expr: quorate_memory_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is full, so it takes no new keys."
+      - alert: QuorateScrubOverdue
+        expr: quorate_scrub_age_seconds > 259200
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has not verified its data for three days. Its log says why."
       - alert: QuorateReplicasMissing
         expr: max by (job, namespace) (quorate_replicas_missing) > 0
         for: 30m

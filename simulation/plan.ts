@@ -42,6 +42,8 @@ export interface Setup {
   readonly zones?: Readonly<Record<NodeName, string>>;
   /** The size of each node's disk. By default disks have no limit. */
   readonly diskBytes?: Readonly<Record<NodeName, number>>;
+  /** The memory limit of each node that has one, in bytes. The simulator enforces limits from 64 KiB on. */
+  readonly memoryBytes?: Readonly<Record<NodeName, number>>;
   /** Whether the nodes store the ring. */
   readonly hasRing?: boolean;
   /** The options of the requests of the workload `ring`. */

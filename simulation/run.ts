@@ -153,6 +153,7 @@ function clusterOf(options: SimulateOptions, setup: Setup, recording: TraceRecor
     shards: setup.shards,
     zones: setup.zones,
     diskBytes: setup.diskBytes,
+    memoryBytes: setup.memoryBytes,
     upgradedAtMs: setup.upgradedAtMs ?? 0,
     modifiers,
     variesStores: setup.variesStores === true,

@@ -28,6 +28,7 @@ import {
   type ClientResponse,
   type Commit,
   type DiskState,
+  type MemoryState,
   type EnsembleHistory,
   type ExchangeRequest,
   type Fetch,
@@ -70,7 +71,7 @@ import {
   type Stall,
   type Want,
 } from "#machines/protocol/cluster/placement";
-import type { DiskRoom } from "#machines/protocol/cluster/room";
+import type { DiskRoom, IndexSize, MemoryRoom } from "#machines/protocol/cluster/room";
 import { clientOps } from "#machines/protocol/operations/operations";
 import type { LockGranted } from "#machines/protocol/operations/lock";
 import { maxMembers } from "#machines/protocol/consensus/quorum";
@@ -205,6 +206,8 @@ const repairReport = f.tuple<RepairReport>({
   lost: f.list(f.name, maxListed),
   stalls: f.list(f.tuple<Stall>({ ensemble: f.name, node: f.name }), maxListed),
   disk: f.optional(f.tuple<DiskRoom>({ freeBytes: f.uint, totalBytes: f.uint, reserveBytes: f.uint })),
+  memory: f.optional(f.tuple<MemoryRoom>({ freeBytes: f.uint, capacityBytes: f.uint })),
+  indexes: f.optional(f.list(f.tuple<IndexSize>({ name: f.name, bytes: f.uint }), maxListed)),
 });
 
 /** Whole, as `validateState` judges it: a manager may merge what comes out of here. */
@@ -437,6 +440,7 @@ const shapes = {
   ...transferShapes,
   diskState: { isFull: f.bool } satisfies f.MessageFields<DiskState>,
   linkMark: { sentAtMs: f.uint, queuedMs: f.uint, frameMs: f.uint } satisfies f.MessageFields<LinkMark>,
+  memoryState: { isFull: f.bool } satisfies f.MessageFields<MemoryState>,
 } satisfies { readonly [T in MessageType]: object };
 
 /** Types in the order of their numbers: never reorder, only append. */

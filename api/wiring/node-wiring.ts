@@ -12,13 +12,13 @@ import { openIfVolatile } from "#services/storage/database/user-backend";
 import { DirectoryGuard } from "#services/storage/disk/directory-guard";
 import { DirectoryLock } from "#services/storage/lock/directory-lock";
 import { metadataFileNames } from "#services/storage/metadata/metadata-file";
-import { nodeFiles } from "#services/storage/disk/node-files";
-import { openStorage, openVnodes } from "#services/node/open-stores";
+import { reportingFiles } from "#services/storage/disk/node-files";
+import { openStorage, type OpenStorageOptions, openVnodes } from "#services/node/open-stores";
 import { logOf, type MakeBus } from "./assemble-client.ts";
 import { wireDisk } from "./disk-wiring.ts";
 import { watchEventLoop } from "./event-loop.ts";
 import { makeLog } from "./log.ts";
-import { memoryLimitOf } from "./memory-limit.ts";
+import { wireMemory } from "./memory-wiring.ts";
 import { toPublicNode } from "./public-node.ts";
 import { makeId, systemClock, systemRandom } from "./system-ports.ts";
 
@@ -32,14 +32,11 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
   const bus = await makeBus(name, boot, log, nodesUser);
   const lock = new DirectoryLock(dataDir);
   let releaseDirectory: (() => Promise<void>) | undefined;
+  const { memorySpace, stop: stopMeasuring } = wireMemory(settings);
   try {
-    const { backend: given = "level" } = options;
-    const db = typeof given === "function" ? await openIfVolatile(given, dataDir) : undefined;
-    const backend = db === undefined ? given : "memory";
-    if (backend === "memory" && metadataFileNames.some((file) => existsSync(`${dataDir}/${file}`)))
-      log.write("warn", `${dataDir} holds the data of a node, but the backend is not permanent and ignores it`);
+    const { backend, db } = await chooseBackend(options, log);
     const guard = new DirectoryGuard(dataDir);
-    const files = guard.protect(nodeFiles);
+    const files = guard.protect(reportingFiles((path, what) => log.write("warn", `${path} ${what}`)));
     const disk = backend === "memory" ? undefined : await wireDisk(dataDir, files, settings, log);
     // The node locks its directory before it serves any request. It keeps the lock while it reopens its store after a disk error.
     if (backend !== "memory") releaseDirectory = await lock.hold();
@@ -48,6 +45,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     const storage = openStorage({
       dir: dataDir,
       files,
+      memorySpace,
       space,
       lock,
       cluster,
@@ -84,7 +82,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       storage,
       vnodes,
       space,
-      memoryLimit: memoryLimitOf(systemClock),
+      memorySpace,
       releaseDirectory,
       stopsAtOnce: releaseDirectory === undefined,
       log,
@@ -96,13 +94,27 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     if (options.join !== undefined) void join(node, options.join, leaving.signal, log);
     return toPublicNode(node, bus, () => {
       unwatch();
+      stopMeasuring();
       unguard?.();
       leaving.abort();
     });
   } catch (error) {
+    stopMeasuring();
     await Promise.allSettled([releaseDirectory?.(), bus.close()]);
     throw error;
   }
+}
+
+/** A backend that is not permanent counts as `memory`, with its own database. */
+async function chooseBackend(
+  { backend: given = "level", dataDir }: NodeOptions,
+  log: Log,
+): Promise<Pick<OpenStorageOptions, "backend"> & NonNullable<OpenStorageOptions["memory"]>> {
+  const db = typeof given === "function" ? await openIfVolatile(given, dataDir) : undefined;
+  const backend = db === undefined ? given : "memory";
+  if (backend === "memory" && metadataFileNames.some((file) => existsSync(`${dataDir}/${file}`)))
+    log.write("warn", `${dataDir} holds the data of a node, but the backend is not permanent and ignores it`);
+  return { backend, db };
 }
 
 const directoryCheckMs = 1000;

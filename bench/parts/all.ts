@@ -4,6 +4,7 @@ import { actors } from "./actors/actors.ts";
 import { rate } from "./actors/rate.ts";
 import { workers } from "./actors/workers.ts";
 import { ensembles } from "./ensembles.ts";
+import { footprint } from "./footprint.ts";
 import { gateway } from "./gateway.ts";
 import { imports } from "./imports.ts";
 import { inspector } from "./inspector.ts";
@@ -47,6 +48,6 @@ export const defaultParts: readonly Part[] = [
 ];
 
 /** These parts run only if `--parts` names them. */
-export const extraParts: readonly Part[] = [quiet, warmUp, scale, store];
+export const extraParts: readonly Part[] = [quiet, warmUp, scale, store, footprint];
 
 export const parts: readonly Part[] = [...defaultParts, ...extraParts];

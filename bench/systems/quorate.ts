@@ -28,6 +28,8 @@ export interface QuorateOptions {
   readonly nodes?: number;
   /** The number of ensembles, each on all nodes, over which the keys are spread. The default is 1. */
   readonly ensembles?: number;
+  /** Further arguments of each `quorate node`. */
+  readonly nodeArgs?: readonly string[];
   /** Gives each of three nodes its own nats-server, and carries the routes between those. */
   readonly links?: Links | undefined;
 }
@@ -149,6 +151,8 @@ function unlessItExists(error: unknown): void {
 export interface RunningQuorate extends Running {
   readonly cluster: Watch;
   readonly client: QuorateClient;
+  /** The folder that has the data directory of each node, under its name. */
+  readonly dir: string;
   /** Of its NATS server. */
   readonly url: string;
   /** When the nodes had formed their cluster, and the first ensemble was asked for: `performance.now()`. */
@@ -187,7 +191,7 @@ export async function startQuorate(
     ]);
   const startNode = (name: string): Member => {
     const args = ["node", "--name", name, "--data", join(dir, name), "--members", namesOf(nodes).join(",")];
-    return new Member(name, () => spawn(name, [...args, "--log-level", "error"]));
+    return new Member(name, () => spawn(name, [...args, ...(options.nodeArgs ?? []), "--log-level", "error"]));
   };
   const names = Array.from({ length: ensembles }, (_, n) => `bench${n}`);
   const began = performance.now();
@@ -208,6 +212,7 @@ export async function startQuorate(
       store: storeOf(names.map((name) => client.ensemble<Uint8Array>(name))),
       cluster: watch,
       client,
+      dir,
       url: nats.urlOf(),
       formedAtMs,
       names,

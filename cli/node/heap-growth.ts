@@ -5,9 +5,13 @@
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { ownProcess } from "#api/wiring/own-process";
 import { sentFrameBytes } from "#transport/nats-bus";
 
-const spareBytes = 80 * 2 ** 20;
+const maxSpareBytes = 80 * 2 ** 20;
+/** Under a low memory limit, the garbage may take only this share of it. */
+const spareShare = 1 / 16;
+const smallLimitBytes = 384 * 2 ** 20;
 const minPercent = 40;
 const largeFrameBytes = 32 * 1024;
 /** With 1 MiB, large puts were a tenth slower. */
@@ -15,6 +19,9 @@ const maxGarbageBytes = 8 * 2 ** 20;
 
 export function tuneHeapGrowth(): void {
   const tune = (): void => {
+    const spareBytes = Math.min(maxSpareBytes, spareShare * ownProcess.limitBytes);
+    // The young generation would grow to 32 MiB and more.
+    if (ownProcess.limitBytes < smallLimitBytes) setFlagsFromString("--semi-space-growth-factor=1");
     const old = getHeapSpaceStatistics().find((space) => space.space_name === "old_space");
     const percent = Math.round((100 * spareBytes) / (old?.space_used_size ?? spareBytes));
     setFlagsFromString(`--heap-growing-percent=${Math.max(minPercent, percent)}`);

@@ -157,7 +157,12 @@ export type ReplyBody =
    * reap floor in that epoch (reap-floor.ts). Older versions send neither, here and below. `nextReq` comes from a leader: its tree has all
    * puts with a lower id.
    */
-  | { readonly kind: "exchanging"; readonly copiedEpoch?: number; readonly reapFloor?: number; readonly nextReq?: number | undefined }
+  | {
+      readonly kind: "exchanging";
+      readonly copiedEpoch?: number;
+      readonly reapFloor?: number;
+      readonly nextReq?: number | undefined;
+    }
   /** The requested pages, in request order. The reply may have only a prefix of them, but has at least one. */
   | { readonly kind: "pages"; readonly pages: readonly InnerPage[] }
   | { readonly kind: "segments"; readonly pages: readonly SegmentPage[] }
@@ -383,6 +388,12 @@ export interface StoreFailed {
 /** A node tells all others that its disk is full, or has room again. Older nodes skip this message. */
 export interface DiskState {
   readonly type: "diskState";
+  readonly isFull: boolean;
+}
+
+/** A node tells all others that its memory is full, or has room again. Older nodes skip this message. */
+export interface MemoryState {
+  readonly type: "memoryState";
   readonly isFull: boolean;
 }
 
@@ -676,6 +687,7 @@ export type Message =
   | StoreFailed
   | DiskState
   | LinkMark
+  | MemoryState
   | AdminRequest
   | AdminDone
   | TraceRequest

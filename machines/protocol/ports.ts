@@ -10,6 +10,7 @@ import type { InnerPage, SegmentPage } from "./consensus/tree.ts";
 import type { EnsembleSize } from "./consensus/size.ts";
 import type { KeySum } from "./operations/key-sum.ts";
 import type { Message } from "./messages.ts";
+import type { KeyDeadlines } from "./consensus/key-deadlines.ts";
 
 // ---------------------------------------------------------------------------------------------------------------- time
 
@@ -249,6 +250,10 @@ export interface Storage {
   indexBytes?(): number;
   /** The size of the rows in the ensemble's index, which has a limit. It is 0 while the store is closed. */
   rowBytes?(ensemble: EnsembleName): number;
+  /** The deadlines in the ensemble's index, or undefined while it has no index. */
+  deadlines?(ensemble: EnsembleName): KeyDeadlines | undefined;
+  /** The time since all stored data was last verified, or else since the store was opened. */
+  scrubAgeMs?(): number | undefined;
   /** Whether the ensemble has no object, not even a tombstone. */
   isEmpty(ensemble: EnsembleName): boolean;
   /** Reads inner pages (tree.ts). They reflect every batch that was passed to `persist`. */

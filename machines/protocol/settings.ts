@@ -71,6 +71,12 @@ export interface Settings {
    * of a smaller one. 0 turns the reserve off.
    */
   readonly diskReserveBytes: number;
+  /**
+   * The memory that the node's process may use. Near this limit, writes of new keys fail with NO_SPACE. The default,
+   * or 0, is the lowest limit of the process's cgroups, or else the machine's memory. In an embedded node, the
+   * application's own memory causes refusals only if this setting is given.
+   */
+  readonly memoryLimitBytes?: number;
   /** The maximum number of requests queued for one key at its leader. Further requests fail with UNAVAILABLE. */
   readonly maxQueuedPerKey: number;
   /**
@@ -137,6 +143,7 @@ export const defaultSettings: Settings = {
   requestTimeoutMs: 5000,
   maxValueBytes: defaultMaxValueBytes,
   diskReserveBytes: 256 * 2 ** 20,
+  memoryLimitBytes: 0,
   maxQueuedPerKey: 4096,
   maxClients: 10_000,
   clientMemoryMs: 30_000,
@@ -169,6 +176,9 @@ export function restartWaitMs(settings: Settings): number {
 export function drainTimeoutMs(settings: Settings): number {
   return 2 * settings.quorumTimeoutMs;
 }
+
+/** The memory that an empty node needs to serve requests. */
+export const minMemoryLimitBytes = 128 * 2 ** 20;
 
 interface Relation {
   readonly text: string;
@@ -209,6 +219,10 @@ export const settingRelations: readonly Relation[] = [
   {
     text: "diskReserveBytes = 0 (no reserve), or diskReserveBytes >= 33554432",
     holds: (s) => s.diskReserveBytes === 0 || s.diskReserveBytes >= 2 ** 25,
+  },
+  {
+    text: "memoryLimitBytes = 0 (detected), or memoryLimitBytes >= 134217728 (what an empty node needs)",
+    holds: ({ memoryLimitBytes = 0 }) => memoryLimitBytes === 0 || memoryLimitBytes >= minMemoryLimitBytes,
   },
   { text: "gossipMs >= tickMs", holds: (s) => s.gossipMs >= s.tickMs },
   {

@@ -73,6 +73,13 @@ export type NodeVitals = {
   readonly uptimeMs: number;
   /** Null if the size of the file system is unknown. */
   readonly disk: { readonly freeBytes: number; readonly totalBytes: number; readonly reserveBytes: number } | null;
+  /** Older nodes send none. `freeBytes` is the room for new keys, or null if the limit is too low to be enforced. */
+  readonly memory?: {
+    readonly usedBytes: number;
+    readonly limitBytes: number;
+    readonly freeBytes: number | null;
+    readonly isFull: boolean;
+  } | null;
   /** Null until two reports have enclosed an interval. `meanMs` is null if that had no read, write or commit. */
   readonly load: { readonly perSecond: number; readonly meanMs: number | null } | null;
 };

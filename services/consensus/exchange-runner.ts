@@ -66,7 +66,7 @@ const exchangesPerBoot = 2 ** 17;
 /** An unanswered request is sent this many times within the exchange's timeout. */
 const triesBeforeTimeout = 4;
 
-const noRoom = "the disk has no room for the missing objects";
+const noRoom = "the node has no room for the missing objects";
 
 /** Returns the first request id of the exchange with the number `count`. */
 export function firstReqOf(firstReq: number, count: number): number {
@@ -200,6 +200,10 @@ export class ExchangeRunner {
     else if (params.sync && context.reason === missingReason(context))
       ports.failed(job, context.reason, context.peers[0]);
     else ports.failed(job, context.reason);
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null;
   }
 
   cancel(): void {

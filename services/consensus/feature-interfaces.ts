@@ -53,7 +53,7 @@ export interface LeaderContext {
   /** Asks for the disk space of a write that adds data. @returns the refusal, or null if the write may begin. */
   admit(bytes: number): Result | null;
   /** Returns the refusal of a value for this key if the key is new and the index is full, and otherwise null. */
-  admitKey(key: string): Result | null;
+  admitKey(key: string, isDeletion?: boolean): Result | null;
   /** Responds with a result that was read from local state, once a lease or a quorum has confirmed the leadership (PROTOCOL R19). */
   respondConfirmed(operation: Operation, result: Result): void;
   /** Reads a key in the background. The read repairs a damaged copy, and resolves a write whose outcome is unknown. */

@@ -33,6 +33,10 @@ export interface FollowerPorts {
   isBackedUp?(): boolean;
   /** See `MissedWrites.note`. */
   missed?(epoch: number, req: number): number;
+  /** The orders to remove tombstones that have arrived during an exchange. */
+  readonly lateReaps?: Reap[];
+  /** Whether this peer lacks objects for want of room, and runs no exchange now. */
+  awaitsRoom?(): boolean;
   /** The limit on the total size of the values in one reply. */
   maxReplyBytes(): number;
 }
@@ -134,26 +138,47 @@ function fitting<T>(items: readonly T[], size: (item: T) => number, bytes: numbe
 }
 
 /**
+ * A peer that waits for room copies nothing, and only the removal of tombstones can make that room. Its next exchange
+ * reads only the leader, and begins after the check, so it cannot find an object that is older than a tombstone.
+ */
+function isCopying(ports: FollowerPorts): boolean {
+  return ports.gate().exchanging && ports.awaitsRoom?.() !== true;
+}
+
+/**
  * Tells the leader which of the listed tombstones this peer holds. The peer refuses while it is untrusted or runs an exchange, because the exchange
  * could still fetch an older object that would resurrect a reaped key (PROTOCOL R10).
  */
 export function checkReap(ports: FollowerPorts, message: ReapCheck): void {
   const { from, req, epoch, tombstones } = message;
   const gate = ports.gate();
-  const refusal = rejectLeaderReason(gate, from, epoch) ?? (gate.exchanging || !gate.trusted ? "state" : null);
+  const refusal = rejectLeaderReason(gate, from, epoch) ?? (isCopying(ports) || !gate.trusted ? "state" : null);
   if (refusal !== null) return ports.reply(from, req, { kind: "nack", reason: refusal });
   const reapFloor = ports.objects.reapFloor.seqIn(epoch);
   return ports.reply(from, req, { kind: "holding", keys: heldOf(ports.objects, tombstones), reapFloor });
 }
 
 /**
- * Removes each tombstone whose ballot matches, unless an exchange is running (PROTOCOL R10). A member that misses this message keeps its tombstones.
+ * Removes each tombstone whose ballot matches. During an exchange the message waits (PROTOCOL R10), as it could have in
+ * the network. A member that misses it keeps its tombstones.
  */
 export function reap(ports: FollowerPorts, message: Reap): void {
   const gate = ports.gate();
-  if (rejectLeaderReason(gate, message.from, message.epoch) !== null || gate.exchanging) return;
+  if (rejectLeaderReason(gate, message.from, message.epoch) !== null) return;
+  if (isCopying(ports)) {
+    if (ports.lateReaps !== undefined && ports.lateReaps.length < maxLateReaps) ports.lateReaps.push(message);
+    return;
+  }
   for (const { key, ballot } of message.tombstones)
     if (holdsExactly(ports.objects, key, ballot)) ports.objects.remove(key);
+}
+
+/** This covers one page of the reaper. No further one is confirmed during the exchange. */
+const maxLateReaps = 128;
+
+/** Carries out the orders that have waited for the end of an exchange. */
+export function reapLate(ports: FollowerPorts): void {
+  if (!isCopying(ports)) for (const message of ports.lateReaps?.splice(0) ?? []) reap(ports, message);
 }
 
 /** Replies with as many of the requested objects as fit into the reply and the read budget. The requester fetches the rest with another request. A lost object is sent as a placeholder (PROTOCOL R26). */

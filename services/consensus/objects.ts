@@ -3,6 +3,7 @@ import { type Ballot, compareBallots } from "#machines/protocol/consensus/ballot
 import { invariant } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
+import type { KeyDeadlines } from "#machines/protocol/consensus/key-deadlines";
 import type { KeySum } from "#machines/protocol/operations/key-sum";
 import type {
   KeyRange,
@@ -96,6 +97,21 @@ export class PeerObjects {
     this.#observer?.changed(key, this.leaf(key), null);
     this.#outbox.removeObject(this.#ensemble, key);
     if (key === reapFloorKey) this.reapFloor.invalidate();
+  }
+
+  /** Whether a change of the key has not reached the store yet. */
+  isPending(key: string): boolean {
+    return this.#outbox.pending(this.#ensemble, key) !== undefined;
+  }
+
+  /** See `Storage.deadlines`. */
+  get deadlines(): KeyDeadlines | undefined {
+    return this.#storage.deadlines?.(this.#ensemble);
+  }
+
+  /** The number of stored tombstones. */
+  get tombstones(): number {
+    return this.#storage.size?.(this.#ensemble)?.tombstones ?? 0;
   }
 
   /** See `Storage.rowBytes`. */

@@ -39,7 +39,16 @@ import { closedGate, gateOf, hasMoved, type Gate } from "./gate.ts";
 import { redirected, type Result } from "./leader/results.ts";
 import { KvLeader } from "./leader/leader.ts";
 import { leaderMessages } from "./leader/leader-ports.ts";
-import { checkEpoch, checkReap, answerFetch, reap, replicate, showTree, type FollowerPorts } from "./follower.ts";
+import {
+  checkEpoch,
+  checkReap,
+  answerFetch,
+  reap,
+  reapLate,
+  replicate,
+  showTree,
+  type FollowerPorts,
+} from "./follower.ts";
 import type { Requester } from "./leader/operation.ts";
 import { Lease } from "./lease/lease.ts";
 import { readInstant, type Instant } from "../runtime/instant.ts";
@@ -220,6 +229,8 @@ export class PeerHost {
       reply: (to, req, body) => this.#reply(to, req, this.#gate.epoch, body),
       damaged: (reason) => this.#damage.foundInTree(reason),
       damagedKey: (key, what) => this.#damage.foundByReplica(key, what),
+      lateReaps: [],
+      awaitsRoom: () => this.#room?.replica.hasLeftOut === true && !this.#exchange.isRunning,
       isLost: (key) => this.#kv?.isLost(key) === true,
       isBackedUp: () => outbox.isBackedUp,
       missed: (epoch, req) => {
@@ -305,6 +316,11 @@ export class PeerHost {
     let reason: string | null = null;
     if (this.#gate.serving) this.#guard(() => (reason = this.#kv?.refusal(this.#damage.keys.size > 0) ?? null));
     return reason;
+  }
+
+  /** The members that keep this leader from removing tombstones. */
+  get reapBlockers(): readonly PeerId[] {
+    return this.#kv?.reapBlockers ?? [];
   }
 
   /** The number of keys whose objects are known to be damaged, and have not been replaced since. */
@@ -468,8 +484,9 @@ export class PeerHost {
       id: `peer:${this.label}`,
       // When the timer of the state `election` fires, this peer becomes a candidate. So that timer's callback first waits in the node's election
       // queue, which limits the concurrent elections.
-      clock: guardedClock(patientClock(this.#clock, (delayMs) => this.#queueingMs(delayMs)), (run) =>
-        this.#gate.state === "election" ? options.elections.add(this.#beats, () => this.#guard(run)) : run(),
+      clock: guardedClock(
+        patientClock(this.#clock, (delayMs) => this.#queueingMs(delayMs)),
+        (run) => (this.#gate.state === "election" ? options.elections.add(this.#beats, () => this.#guard(run)) : run()),
       ),
       input: { self: this.self, settings: options.settings(), firstReq: options.firstReq, seed: options.seed },
       stepped: () => this.#stepped(),
@@ -482,7 +499,9 @@ export class PeerHost {
     const { link, settings } = this.#options;
     const { replicating, leader } = this.#gate;
     if (replicating) return delayMs >= settings().followerTimeoutMs ? link.extensionMs(nodeOf(leader)) : 0;
-    return this.#kv !== null && this.#actor.getSnapshot().matches({ leading: { commit: "committing" } }) ? link.extensionMs() : 0;
+    return this.#kv !== null && this.#actor.getSnapshot().matches({ leading: { commit: "committing" } })
+      ? link.extensionMs()
+      : 0;
   }
 
   #send(event: PeerEvent): void {
@@ -523,6 +542,7 @@ export class PeerHost {
     else this.#beats.lead(snapshot.context);
     this.#options.timeouts.observe(snapshot.context, this.#gate.replicating && !this.#gate.exchanging);
     this.#damage.schedule();
+    reapLate(this.#follower);
     if (!this.#noteReadiness() && !hasMoved(before, this.#gate)) return;
     this.#options.elections.moved(this.#beats, this.#gate.state, this.#gate.serving);
     this.#options.changed();
@@ -588,15 +608,22 @@ export class PeerHost {
     // A member that reads this peer's data needs to know how to weigh it. The chart holds neither number.
     if (body.kind === "objects") body = { ...body, copiedEpoch: this.#copiedEpoch };
     else if (body.kind === "exchanging")
-      body = { ...body, copiedEpoch: this.#copiedEpoch, reapFloor: this.#objects.reapFloor.seqIn(epoch), nextReq: this.#followers?.offer(to) };
+      body = {
+        ...body,
+        copiedEpoch: this.#copiedEpoch,
+        reapFloor: this.#objects.reapFloor.seqIn(epoch),
+        nextReq: this.#followers?.offer(to),
+      };
     this.#options.outbox.send({ type: "reply", ensemble: this.id, from: this.self, to, req, epoch, body });
   }
 
   #receiveReply(message: Reply): void {
     const { from, req, epoch, body } = message;
     const { firstReq, clock } = this.#options;
-    if (req >= firstReq + kvReqs) { this.#followers?.reply(from, req, epoch, body); this.#kv?.reply(from, req, epoch, body); }
-    else if (req >= firstReq + exchangeReqs) this.#exchange.reply(from, req, epoch, body);
+    if (req >= firstReq + kvReqs) {
+      this.#followers?.reply(from, req, epoch, body);
+      this.#kv?.reply(from, req, epoch, body);
+    } else if (req >= firstReq + exchangeReqs) this.#exchange.reply(from, req, epoch, body);
     else {
       const sent = this.#gate.serving ? undefined : this.#sentAt.find((round) => round.req === req);
       if (sent !== undefined) this.#options.timeouts.replied(clock.now() - sent.at.now);
@@ -623,6 +650,7 @@ export class PeerHost {
       objects: this.#objects,
       budget: this.#options.budget,
       admit: this.#room?.admit,
+      keyRoom: this.#room,
       modifiers: this.#options.modifiers,
       chart: {
         knowsViews: (peer) => holdsViews(this.context, peer),
@@ -734,7 +762,10 @@ export class PeerHost {
         whenDurable: (callback) => this.#whenDurable(callback),
         repaired: () => void (options.metrics.repairs += 1),
         fetched: (objects) => this.#copy.fetched(objects),
-        complete: (params, base, offeredReq) => { this.#missed.exchangeCompleted(offeredReq); this.#completeExchange(params, base); },
+        complete: (params, base, offeredReq) => {
+          this.#missed.exchangeCompleted(offeredReq);
+          this.#completeExchange(params, base);
+        },
         failed: (job, reason, holder) => {
           options.log.write("debug", "exchange failed", { peer: this.label, reason });
           if (holder === undefined) this.#send({ type: "exchangeFailed", job, reason });

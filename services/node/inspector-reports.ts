@@ -5,11 +5,13 @@ import type { NodeVitals } from "#machines/protocol/trace";
 import type { DiskSpace } from "../storage/space/disk-space.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Tracer } from "../runtime/tracer.ts";
+import type { MemorySpace } from "../storage/space/memory-space.ts";
 
 export interface ReportPorts {
   readonly name: string;
   readonly metrics: Metrics;
   readonly space: DiskSpace | undefined;
+  readonly memorySpace?: MemorySpace | undefined;
   uptimeMs(): number;
   state(): ClusterState | null;
 }
@@ -26,7 +28,12 @@ export function reportToInspectors(tracer: Tracer, ports: ReportPorts): void {
       totalBytes: space.size.totalBytes,
       reserveBytes: space.reserveBytes,
     };
-    return { uptimeMs: Math.floor(ports.uptimeMs()), disk: disk ?? null, load: metrics.load() };
+    return {
+      uptimeMs: Math.floor(ports.uptimeMs()),
+      disk: disk ?? null,
+      memory: memoryOf(ports.memorySpace),
+      load: metrics.load(),
+    };
   });
   // Each line has the name of an ensemble, and then those of its nodes.
   tracer.report(`members:${name}`, chartless, () => {
@@ -36,4 +43,10 @@ export function reportToInspectors(tracer: Tracer, ports: ReportPorts): void {
       .map((one) => [one.name, ...(one.views[0] ?? []).map(nodeOf)].join(" "));
     return lines && { lines };
   });
+}
+
+function memoryOf(memory: MemorySpace | undefined): NonNullable<NodeVitals["memory"]> | null {
+  if (memory === undefined || memory.limitBytes === Infinity) return null;
+  const { usedBytes, limitBytes, isFull } = memory;
+  return { usedBytes, limitBytes, isFull, freeBytes: memory.room()?.freeBytes ?? null };
 }

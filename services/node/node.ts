@@ -24,7 +24,7 @@ import { Identity } from "../cluster/identity/identity.ts";
 import { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
 import { PlacementDriver } from "../cluster/placement/driver.ts";
 import { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
-import { FullNodes } from "../storage/space/full-nodes.ts";
+import type { FullNodes } from "../storage/space/full-nodes.ts";
 import { Manager } from "../cluster/manager/manager.ts";
 import { isPresent, type PeerChange, type PeerPlacement } from "../cluster/manager/membership.ts";
 import { MembersClient } from "../cluster/manager/members-client.ts";
@@ -56,7 +56,7 @@ import type {
   ReplicaCount,
 } from "../types/public-types.ts";
 import { messageOf } from "#common/realms";
-import { publishAll } from "../runtime/publish.ts";
+import { isShortOfRoom, makeFullNodes, storeMetrics } from "./room-reports.ts";
 import { Quota } from "../runtime/quota.ts";
 import { RequestMemories, RequestDedup } from "./request-dedup.ts";
 import { outlastLeases, RestartWaits } from "./restart-wait.ts";
@@ -146,7 +146,7 @@ class Node implements RunningNode {
     const tracer = this.#tracer;
     this.#liveness = this.#makeHeartbeats();
     this.#quota = new Quota(clock, () => deps.bus.flush());
-    this.#fullNodes = this.#makeFullNodes();
+    this.#fullNodes = makeFullNodes(deps, bus);
     this.#peers = new PeerSet({
       fullNodes: this.#fullNodes,
       ...{ clock, random, storage, tracer, log, settings, outbox, liveness: this.#liveness, metrics: this.#metrics },
@@ -202,19 +202,6 @@ class Node implements RunningNode {
     this.#supervisor = this.#makeSupervisor();
   }
 
-  #makeFullNodes(): FullNodes {
-    const { name: self, clock, space, log } = this.#deps;
-    let wasFull = false;
-    const announce = (isFull: boolean): void => {
-      const text = diskFindings(self, space).problems?.[0]?.message ?? `the disk of ${self} has room again`;
-      if (isFull !== wasFull) log.write("warn", text);
-      wasFull = isFull;
-      // The outbox would hold the message back until the pending writes are on the disk.
-      publishAll(this.#identity.bus, { kind: "gossip" }, [{ type: "diskState", isFull }], () => undefined);
-    };
-    return new FullNodes({ self, clock, space, announce });
-  }
-
   #makeHeartbeats(): NodeHeartbeats {
     const { name, boot, clock } = this.#deps;
     return new NodeHeartbeats({
@@ -239,7 +226,7 @@ class Node implements RunningNode {
         const gate = this.#peers.get(rootEnsemble)?.gate;
         return gate?.serving === true && this.#stopping === null ? gate.epoch : null;
       },
-      isShort: () => this.#deps.space?.isFilling === true,
+      isShort: () => isShortOfRoom(this.#deps),
       survey: () => this.#calls.survey(),
       change: (command) => this.#calls.change(command),
     });
@@ -281,6 +268,7 @@ class Node implements RunningNode {
       name,
       metrics: this.#metrics,
       space: this.#deps.space,
+      memorySpace: this.#deps.memorySpace,
       uptimeMs,
       state: () => this.#manager?.state ?? null,
     });
@@ -379,7 +367,11 @@ class Node implements RunningNode {
     const indexBytes = storage.indexBytes?.();
     const disk = space?.size && { freeBytes: space.size.freeBytes, reserveBytes: space.reserveBytes };
     const copying = countCopying(this.#facts(status.membership));
-    return this.#metrics.format(status, traffic, copying, this.#ring?.sent, disk, indexBytes) + this.#driver.metrics();
+    return (
+      this.#metrics.format(status, traffic, copying, this.#ring?.sent, disk, indexBytes) +
+      storeMetrics(this.#deps) +
+      this.#driver.metrics()
+    );
   }
 
   #facts(membership: NodeStatus["membership"]): NodeFacts {
@@ -731,7 +723,7 @@ class Node implements RunningNode {
         this.#driver.onGossipTick();
       },
       heard: (node, boot, isShort) => this.#driver.heard(node, boot, isShort),
-      isShort: () => this.#deps.space?.isFilling === true,
+      isShort: () => isShortOfRoom(this.#deps),
     });
     try {
       manager.start();

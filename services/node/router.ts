@@ -253,6 +253,7 @@ export class Router {
       if (message.type === "linkMark") this.#ports.link.receive(batch.sender, message);
       if (message.type === "askCluster") this.#ports.manager()?.receive(batch, message);
       if (message.type === "diskState") this.#ports.fullNodes.receive(batch.sender, message.isFull);
+      else if (message.type === "memoryState") this.#ports.fullNodes.memory?.receive(batch.sender, message.isFull);
     }
   }
 

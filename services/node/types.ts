@@ -11,6 +11,7 @@ import type { PeerChange, PeerMembership } from "../cluster/manager/membership.t
 import type { MembersOutcome } from "../consensus/member-changes.ts";
 import type { TimeSkips } from "../features/expiry/time-skips.ts";
 import type { DiskSpace } from "../storage/space/disk-space.ts";
+import type { MemorySpace } from "../storage/space/memory-space.ts";
 
 export interface NodeDeps {
   readonly name: NodeName;
@@ -32,8 +33,8 @@ export interface NodeDeps {
   readonly vnodes?: VnodeStore;
   /** The gauge of the file system that holds both stores. Without it, this node has room for every write. */
   readonly space?: DiskSpace | undefined;
-  /** Returns the bytes of memory that the process may use. Without it, the node never warns that its memory fills. */
-  readonly memoryLimit?: (() => number) | undefined;
+  /** The gauge of the process's memory. Without it, every key has room. */
+  readonly memorySpace?: MemorySpace | undefined;
   /** Unlocks the data directory. It is called once, when the node has stopped for any reason and its stores are closed. */
   readonly releaseDirectory?: (() => Promise<void>) | undefined;
   /** True if `stop` is not to wait out the node's leases, because its store is in memory. The next start waits instead (PROTOCOL R11). */

@@ -7,6 +7,7 @@ import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/objec
 import type { Clock, ReadResult } from "#machines/protocol/ports";
 import type { Database } from "./database/database.ts";
 import { EnsembleIndex } from "./index/ensemble-index.ts";
+import { PagePool } from "./index/page-pool.ts";
 import type { Row } from "./index/rows.ts";
 import { StoreUsage } from "./index/usage.ts";
 import { BatchedReads } from "./log/batched-reads.ts";
@@ -32,6 +33,7 @@ export class Contents {
   readonly reads: BatchedReads;
   readonly ensembles = new Map<EnsembleName, EnsembleIndex>();
   readonly usage = new StoreUsage();
+  readonly pool = new PagePool();
   readonly #readLog: ReadValue;
   readonly #objects: ObjectCache;
 
@@ -52,8 +54,19 @@ export class Contents {
   /** Returns the ensemble's index. If there is none, adds an empty one. */
   of(ensemble: EnsembleName): EnsembleIndex {
     let index = this.ensembles.get(ensemble);
-    if (index === undefined) this.ensembles.set(ensemble, (index = new EnsembleIndex(ensemble, this.usage)));
+    if (index === undefined) this.ensembles.set(ensemble, (index = new EnsembleIndex(ensemble, this.usage, this.pool)));
     return index;
+  }
+
+  /** Discards the index of an ensemble. */
+  drop(ensemble: EnsembleName): void {
+    this.ensembles.get(ensemble)?.discard();
+    this.ensembles.delete(ensemble);
+  }
+
+  /** Gives up all indexes, so that the next contents of this process use their memory. */
+  release(): void {
+    for (const index of this.ensembles.values()) index.release();
   }
 
   /** @param pending the key's object in a batch that is not durable, and that may not be in the log yet. */

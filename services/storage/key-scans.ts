@@ -15,13 +15,15 @@ export async function scanKeys(contents: Contents, ensemble: EnsembleName, scan:
   const lastKey = last === 0 ? null : index.rows.key(last);
   const entries = selected.map((row) => index.rows.entry(row));
   const places = selected.map((row) => index.placeOf(row));
+  const { generation } = index.rows;
   const records = await contents.reads.readAll(places);
   const values = places.some((place) => place?.isLarge)
     ? await contents.reads.readAll(entries.map(({ key }, at) => largePlaceIn(ensemble, key, records[at])))
     : undefined;
   const found = entries.map((entry, at): ScannedKey => {
     // A key that was written or moved during the read is left to the reader.
-    const isCurrent = index.isAt(selected[at] as Row, places[at] as RecordPlace);
+    const row = index.rows.generation === generation ? (selected[at] as Row) : index.find(entry.key);
+    const isCurrent = row !== 0 && index.isAt(row, places[at] as RecordPlace);
     const read = verifyObject(ensemble, entry, records[at], values && (() => values[at]));
     const object = isCurrent && read.kind === "found" ? read.object : undefined;
     return { key: entry.key, isDeleted: isTombstoneHash(entry.hash), object };

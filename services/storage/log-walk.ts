@@ -28,6 +28,9 @@ export interface WalkedObject extends Located {
   readonly read: ReadResult;
 }
 
+/** For each index, the window at which its walk begins. */
+type Starts = Map<EnsembleIndex, number>;
+
 export interface Walk {
   readonly indexes: readonly EnsembleIndex[];
   /** Limits the walk to these log files. */
@@ -38,24 +41,43 @@ export interface Walk {
   check(): void;
 }
 
+/** An object can be yielded twice if an index is packed during the walk. */
 export async function* walkLog(contents: Contents, walk: Walk): AsyncGenerator<WalkedObject[]> {
+  let left: Starts = new Map(walk.indexes.map((index) => [index, 0]));
+  while (left.size > 0) left = yield* walkFrom(contents, { ...walk, indexes: [...left.keys()] }, left);
+}
+
+/** @returns the indexes whose rows have moved meanwhile, and have to be searched again. */
+async function* walkFrom(contents: Contents, walk: Walk, starts: Starts): AsyncGenerator<WalkedObject[], Starts> {
+  const generations = new Map(walk.indexes.map((index) => [index, index.rows.generation]));
+  const moved: Starts = new Map();
+  const noteMoves = (window: number): void => {
+    for (const [index, start] of starts)
+      if (index.rows.generation !== generations.get(index) && !moved.has(index))
+        moved.set(index, Math.max(start, window));
+  };
   const windows = await findRows(contents, walk);
+  noteMoves(0);
   let [step, bytes]: [Located[], number] = [[], 0];
   for (const window of [...windows.keys()].sort((a, b) => a - b)) {
+    if (moved.size === starts.size) break;
     for (const id of windows.get(window) ?? []) {
       const index = walk.indexes[Math.floor(id / rowSpan)] as EnsembleIndex;
+      if (moved.has(index) || window < (starts.get(index) as number)) continue;
       const row = (id % rowSpan) | 0;
       const place = index.placeOf(row);
       if (place === undefined || walk.files?.has(place.file) === false) continue;
       step.push({ index, row, entry: index.rows.entry(row), place });
       if ((bytes += place.length + (place.isLarge ? place.valueBytes : 0)) < stepBytes) continue;
       yield await readStep(contents, walk, step);
+      noteMoves(window);
       [step, bytes] = [[], 0];
     }
     // The deletion only frees memory, because the walk of a large store takes long.
     windows.delete(window);
   }
   if (step.length > 0) yield await readStep(contents, walk, step);
+  return moved;
 }
 
 /** Returns the wanted rows by window. Each is one number, which combines it with the position of its index in the walk. */
@@ -63,6 +85,7 @@ async function findRows({ db }: Contents, { indexes, files, check }: Walk): Prom
   const windows = new Map<number, number[]>();
   let pages = 0;
   for (const [number, { rows }] of indexes.entries()) {
+    const { generation } = rows;
     const add = (row: Row, view: DataView, at: number): void => {
       const file = view.getUint32(at + fileAt, true);
       if (files?.has(file) === false) return;
@@ -73,7 +96,9 @@ async function findRows({ db }: Contents, { indexes, files, check }: Walk): Prom
     };
     for (let page = 0; page < rows.pages; page++) {
       rows.visitPage(page, add);
-      if (++pages % pagesPerPause === 0) await db.pause().then(check);
+      if (++pages % pagesPerPause !== 0) continue;
+      await db.pause().then(check);
+      if (rows.generation !== generation) break;
     }
   }
   return windows;

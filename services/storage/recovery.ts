@@ -8,6 +8,7 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import { Contents } from "./contents.ts";
 import type { OpenedDatabase } from "./disk/disk.ts";
+import { isSparse, pack, type Slack } from "./index/packing.ts";
 import type { Mark } from "./log/high-water.ts";
 import { logStart, readTail, type Tail, type TailSource } from "./log/tail.ts";
 import { findLostFiles, type LostFile } from "./lost-files.ts";
@@ -46,6 +47,8 @@ export interface Recovered extends Losses {
 export const noCheckpoint = "the object store has no checkpoint";
 /** The hashing of all segments yields to the event loop after this many pages of rows. */
 const pagesPerPause = 8;
+/** Without packing, the history of an index could need more memory than the index ever had. */
+const slack: Slack = { bytes: 2 ** 20, share: 1 / 4 };
 
 /** @param isThorough hashes all segments, instead of taking their hashes from the snapshot. */
 export async function recover(source: Source, isThorough = source.lost !== undefined): Promise<Recovered> {
@@ -80,7 +83,7 @@ export async function recover(source: Source, isThorough = source.lost !== undef
   if (isRebuilt && problems.size === 0) restored.push(`${cause}; the log has restored the index`);
   else if (isChanged && problems.size === 0) restored.push("the stored index has a wrong hash of a segment");
   for (const [ensemble, index] of contents.ensembles)
-    if (index.rows.count === 0 && !index.hasChanges) contents.ensembles.delete(ensemble);
+    if (index.rows.count === 0 && !index.hasChanges) contents.drop(ensemble);
   const problem = checkpoint === undefined ? incomplete(noCheckpoint) : tail.problem;
   const isLoaded = checkpoint !== undefined && !isRebuilt && !isChanged;
   const lostFiles = await findLostFiles(contents, log);
@@ -111,6 +114,8 @@ async function load(
       });
     if (stripe?.isRestored === true) restored.push(`${what}; its parity has restored it`);
     await contents.db.pause();
+    for (const index of contents.ensembles.values())
+      if (isSparse(index, slack) && index.loaded()) await pack(index, () => contents.db.pause());
   }
   for (const index of contents.ensembles.values())
     if (!index.loaded()) lost ??= `a key of ${index.ensemble} is damaged in the stored index`;
@@ -136,16 +141,19 @@ async function rehash({ ensembles, db }: Contents): Promise<boolean> {
  * the newest place of each, because a lost chunk may have recorded the moves of a compaction.
  */
 async function rebuild(source: Source, contents: Contents, wrong: ReadonlySet<EnsembleName>): Promise<void> {
-  for (const ensemble of wrong) {
-    contents.of(ensemble).discard();
-    contents.ensembles.delete(ensemble);
-  }
-  await readTail(source, logStart, (frame) =>
+  for (const ensemble of wrong) contents.drop(ensemble);
+  await readTail(source, logStart, async (frame) => {
     contents.apply(frame, (ensemble, object) => {
       if (wrong.has(ensemble) || object === undefined) return wrong.has(ensemble);
       const index = contents.of(ensemble);
       const row = index.find(object.key);
       return row !== 0 && index.names(row, object);
-    }),
-  );
+    });
+    for (const ensemble of frame.sums.keys()) {
+      const index = contents.of(ensemble);
+      // A new snapshot follows, so the list of changes would only keep every removed key in memory.
+      index.takeChanges(() => undefined);
+      if (wrong.has(ensemble) && isSparse(index, slack)) await pack(index, () => contents.db.pause());
+    }
+  });
 }

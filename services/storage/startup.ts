@@ -2,10 +2,12 @@
 import { QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { OpenReport } from "#machines/protocol/ports";
+import { orUndo } from "../runtime/run-all.ts";
 import type { Contents } from "./contents.ts";
 import { clearRanges, type Database, hasRecords } from "./database/database.ts";
 import type { Disk, OpenedDatabase } from "./disk/disk.ts";
-import { checkRoomForMigration, completeMigration, copyOldStore } from "./format-5/migrate.ts";
+import { checkBeforeOpening, checkOpened } from "./format-5/checks.ts";
+import { completeMigration, copyOldStore } from "./format-5/migrate.ts";
 import { hasOldObjects } from "./format-5/old-store.ts";
 import type { ChainPosition } from "./log/frame.ts";
 import { checkGeneration, HighWater, type Mark, readMark } from "./log/high-water.ts";
@@ -35,6 +37,7 @@ export interface Started {
   /** The ensembles that may have damaged objects. */
   readonly damaged: Set<EnsembleName>;
   readonly checkFiles: OpenedDatabase["check"];
+  readonly recheckFiles: OpenedDatabase["check"];
 }
 
 export interface Startup extends StorageOptions, Pick<WriterPorts, "failed" | "checkpointed"> {
@@ -59,7 +62,7 @@ export async function start(startup: Startup): Promise<Started> {
   else if (mark !== undefined) throw lostPromisesError(dir);
   checkGeneration(dir, generation, mark);
   const format = blob === undefined ? formats.current : formatOf(blob);
-  if (format !== formats.current) await checkRoomForMigration(startup, format);
+  if (format !== formats.current) await checkBeforeOpening(startup, format);
   // The file goes before the database is opened. If damage that was not checked for then crashes the process, the next start checks everything.
   const wasClosed = (await files.list(dir)).includes(closedName);
   await files.remove(`${dir}/${closedName}`);
@@ -78,6 +81,11 @@ export async function start(startup: Startup): Promise<Started> {
     return found.size > 0;
   };
   if (format !== formats.current) {
+    await orUndo(
+      () => checkOpened(startup, db, format),
+      // The earlier release must find the directory as it has left it.
+      async () => void (wasClosed && (await (await files.open(`${dir}/${closedName}`)).close())),
+    );
     const firstTurn = (last: ChainPosition): number => highestTurn(last, mark, peers);
     react(await copyOldStore(startup, { ...opened, files, mark, wasClosed, format }, firstTurn));
     // This save switches to the copy, together with the trust that it lacks.
@@ -88,6 +96,7 @@ export async function start(startup: Startup): Promise<Started> {
   onClose(() => log.close());
   const recovered = await recover({ ...opened, files, log, mark, wasClosed, cacheBytes: tuning.cacheBytes, clock });
   const { contents, checkpoint, tail } = recovered;
+  onClose(async () => contents.release());
   if (blob === undefined && (tail.last.turn > 0 || lost !== undefined || (await hasObjects(db))))
     throw lostPromisesError(dir);
   for (const { path, what } of recovered.lostFiles) onEvent?.({ type: "valueDamaged", what: `${path} ${what}` });
@@ -115,6 +124,7 @@ export async function start(startup: Startup): Promise<Started> {
   await files.syncDirectory(dir);
   return {
     ...{ peers, metadataFile, highWater, contents, log, stored, writer, checkFiles: opened.check },
+    recheckFiles: opened.recheck,
     report: { fresh: blob === undefined, distrusted },
     damaged: lost === undefined ? damaged : new Set(contents.ensembles.keys()),
   };

@@ -1,6 +1,7 @@
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { DiskSpace } from "./space/disk-space.ts";
+import type { MemorySpace } from "./space/memory-space.ts";
 
 /** An event that a store reports for the log. `what` is a human-readable description. */
 export interface StorageEvent {
@@ -12,6 +13,7 @@ export interface StorageEvent {
    * - `notClean`: the final checkpoint could not be written, so the next open replays the log.
    * - `valueDamaged`: a value of an ensemble is missing or damaged.
    * - `compactionFailed`: space in the log or the database could not be freed.
+   * - `scrubFailed`: the stored data could not be verified.
    * - `salvaged`: LevelDB had damaged blocks, and was rebuilt from its valid records.
    * - `migration`: the start, progress or end of a migration from an earlier format.
    */
@@ -23,6 +25,7 @@ export interface StorageEvent {
     | "notClean"
     | "valueDamaged"
     | "compactionFailed"
+    | "scrubFailed"
     | "salvaged"
     | "migration";
   readonly what: string;
@@ -48,5 +51,7 @@ export interface StorageOptions {
   readonly tuning?: Partial<Tuning> | undefined;
   /** The gauge of the file system, which the store tells about its writes. */
   readonly space?: DiskSpace | undefined;
+  /** The gauge of the process's memory, which the store tells about its indexes. */
+  readonly memorySpace?: MemorySpace | undefined;
   readonly onEvent?: ((event: StorageEvent) => void) | undefined;
 }

@@ -17,6 +17,7 @@ import type { PeerRecord } from "#machines/protocol/consensus/fact";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Ballot } from "#machines/protocol/consensus/ballot";
 import type { LeafEntry } from "#machines/protocol/consensus/object";
+import type { KeyDeadlines } from "#machines/protocol/consensus/key-deadlines";
 import type { KeySum } from "#machines/protocol/operations/key-sum";
 import type {
   KeyRange,
@@ -47,6 +48,9 @@ import { tuningFor } from "./space/sizes.ts";
 import { closedName, start, type Started } from "./startup.ts";
 import type { StorageOptions } from "./storage-options.ts";
 import { Upkeep } from "./upkeep.ts";
+import { Scrubs } from "./scrubs.ts";
+import { trailerBytes } from "./index/rows.ts";
+import type { IndexMemory } from "./space/memory-space.ts";
 
 /** The scrub begins this long after a start, so that it does not delay the first election. */
 const scrubDelayMs = 1000;
@@ -62,6 +66,7 @@ interface Opened extends Started {
   readonly watcher: StorageWatcher | undefined;
   /** False if nothing was persisted since `reclaim` freed all that it could. */
   mayHaveGarbage: boolean;
+  wasScrubbed: boolean;
   filesChecked: Promise<void> | undefined;
 }
 
@@ -71,6 +76,7 @@ export class Store implements Storage {
   readonly #options: StorageOptions;
   #peers: PeerRecords;
   #opened: Opened | undefined;
+  #scrubs: Scrubs | undefined;
   /** The steps that close what `open` has opened, last first. */
   #closers: (() => Promise<unknown>)[] = [];
 
@@ -85,7 +91,7 @@ export class Store implements Storage {
   async open(watcher?: StorageWatcher): Promise<OpenReport> {
     invariant(this.#opened === undefined, "a store is opened once");
     const closers = [await this.#disk.lock()] as (() => Promise<unknown>)[];
-    const tuning = { ...tuningFor(this.#options.space), ...this.#options.tuning };
+    const tuning = { ...tuningFor(this.#options.space, this.#options.memorySpace), ...this.#options.tuning };
     let opened: Opened | undefined;
     const begin = (): Promise<Started> =>
       start({
@@ -100,18 +106,21 @@ export class Store implements Storage {
     );
     const upkeep = new Upkeep({
       ...{ ...started, tuning, space: this.#options.space },
+      memory: this.#options.memorySpace,
       damaged: (ensemble, keys) => this.#reportDamage(opened as Opened, ensemble, keys),
       persist: (objects) => this.#persist(opened as Opened, { records: new Map(), objects, removed: [] }),
       failed: (error) => this.#options.onEvent?.({ type: "compactionFailed", what: String(error) }),
     });
-    const state = { overlay: new Overlay(), filesChecked: undefined };
+    const state = { overlay: new Overlay(), filesChecked: undefined, wasScrubbed: false };
     this.#opened = opened = { ...started, ...state, upkeep, watcher, mayHaveGarbage: true };
     [this.#peers, this.#closers] = [started.peers, closers];
     upkeep.schedule();
     const { clock } = this.#options;
     const delayMs = scrubDelayMs * (1 + Math.floor(started.contents.rowBytes / rowBytesPerDelay));
-    const timer = clock?.setTimer(() => void this.scrub().catch(() => undefined), delayMs);
-    closers.unshift(async () => clock?.clearTimer(timer));
+    const failed = (error: unknown): void =>
+      this.#options.onEvent?.({ type: "scrubFailed", what: `the scrub has failed, and is repeated: ${String(error)}` });
+    this.#scrubs = clock && new Scrubs({ clock, scrub: () => this.scrub(), failed }, delayMs);
+    this.#options.memorySpace?.watch(() => this.indexMemory());
     return started.report;
   }
 
@@ -172,8 +181,23 @@ export class Store implements Storage {
     return [...(this.#opened?.contents.ensembles.values() ?? [])].reduce((sum, index) => sum + index.memoryBytes, 0);
   }
 
+  indexMemory(): IndexMemory {
+    const contents = this.#opened?.contents;
+    const byEnsemble = new Map([...(contents?.ensembles ?? [])].map(([name, index]) => [name, index.neededBytes]));
+    return { heldBytes: this.indexBytes() + (contents?.pool.spareBytes ?? 0), byEnsemble };
+  }
+
   rowBytes(ensemble: EnsembleName): number {
-    return this.#opened?.contents.ensembles.get(ensemble)?.rows.usedBytes ?? 0;
+    const rows = this.#opened?.contents.ensembles.get(ensemble)?.rows;
+    return rows === undefined ? 0 : rows.usedBytes + trailerBytes * rows.count;
+  }
+
+  deadlines(ensemble: EnsembleName): KeyDeadlines | undefined {
+    return this.#opened?.contents.ensembles.get(ensemble)?.deadlines;
+  }
+
+  scrubAgeMs(): number | undefined {
+    return this.#scrubs?.ageMs;
   }
 
   isEmpty(ensemble: EnsembleName): boolean {
@@ -215,6 +239,11 @@ export class Store implements Storage {
     const opened = this.#requireOpen();
     const { contents, stored, upkeep, writer } = opened;
     await this.#checkFiles(opened);
+    if (opened.wasScrubbed) {
+      opened.filesChecked = undefined;
+      await this.#checkFiles(opened, opened.recheckFiles);
+    }
+    opened.wasScrubbed = true;
     const { firstChunks } = stored;
     const isReplaced = (): boolean => this.#opened !== opened || stored.firstChunks !== firstChunks;
     const [chunk] = await writer.betweenCheckpoints(() =>
@@ -259,6 +288,7 @@ export class Store implements Storage {
     await this.#persist(opened, batch);
     if (batch.objects.length + batch.removed.length === 0) return;
     opened.mayHaveGarbage = true;
+    if (batch.removed.length > 0) opened.upkeep.shrink();
     const bytes = bytesOf(batch);
     this.#options.space?.wrote(bytes);
     const compacted = opened.upkeep.pressure(bytes);
@@ -269,6 +299,7 @@ export class Store implements Storage {
     const opened = this.#opened;
     if (opened === undefined) return;
     this.#opened = undefined;
+    this.#scrubs?.stop();
     await runAll([
       () => Promise.allSettled([opened.upkeep.stop(), opened.filesChecked]),
       () => opened.writer.drained(),
@@ -315,7 +346,7 @@ export class Store implements Storage {
         if (!damaged.has(index.ensemble)) damaged.set(index.ensemble, []);
         damaged.get(index.ensemble)?.push(entry.key);
       }
-    return damaged;
+    return new Map([...damaged].map(([ensemble, keys]) => [ensemble, [...new Set(keys)]]));
   }
 
   #reportDamage({ damaged, watcher }: Opened, ensemble: EnsembleName, keys: readonly string[]): void {
@@ -326,9 +357,13 @@ export class Store implements Storage {
   }
 
   /** Damaged files fail the store. It is not closed cleanly then, so the next open salvages them. */
-  #checkFiles(opened: Opened): Promise<void> {
+  #checkFiles(opened: Opened, checkFiles = opened.checkFiles): Promise<void> {
     const check = async (): Promise<void> => {
-      const what = await opened.checkFiles?.(() => this.#opened !== opened);
+      const what = await checkFiles?.(() => this.#opened !== opened).catch((error: unknown) => {
+        // The next call tries again.
+        opened.filesChecked = undefined;
+        throw error;
+      });
       if (what !== undefined)
         throw opened.writer.fail(new QuorateError("CORRUPT", `the object store is damaged (${what})`));
     };

@@ -5,13 +5,20 @@ import { Compaction, type CompactionPorts } from "./compaction.ts";
 import type { StoredIndex } from "./snapshot/stored-index.ts";
 import type { DiskSpace } from "./space/disk-space.ts";
 import { compactionLimitsFor } from "./space/sizes.ts";
+import type { EnsembleIndex } from "./index/ensemble-index.ts";
+import { isSparse, pack, type Slack } from "./index/packing.ts";
+import type { MemorySpace } from "./space/memory-space.ts";
 
 /** Deleted chunks that take less than this share of the free space are left to the database's own compactions. */
 const ampleShare = 1 / 16;
+/** The stored index is written again, and its old chunks are freed, when the rows have shrunk to this share. */
+const shrunkShare = 3 / 5;
+const minShrunkBytes = 65_536;
 
 export interface UpkeepPorts extends Omit<CompactionPorts, "check"> {
   readonly stored: StoredIndex;
   readonly space: DiskSpace | undefined;
+  readonly memory?: MemorySpace | undefined;
   failed(error: unknown): void;
 }
 
@@ -21,6 +28,9 @@ export class Upkeep {
   #queue: Promise<unknown> = Promise.resolve();
   #isDue = false;
   #isStopped = false;
+  #isShrinkDue = false;
+  /** The largest size of the rows since the stored index was last shrunk. */
+  #peakRowBytes = 0;
 
   constructor(ports: UpkeepPorts) {
     this.#ports = ports;
@@ -31,6 +41,7 @@ export class Upkeep {
   schedule(): void {
     const { writer, stored, tuning, space } = this.#ports;
     space?.holdBack(stored.neededBytes);
+    this.shrink();
     if (this.#isDue) return;
     this.#isDue = true;
     this.#run(async () => {
@@ -40,6 +51,21 @@ export class Upkeep {
       if (stored.isPending) await writer.checkpoint();
       else if (stored.uncompactedBytes < ampleShare * (space?.size?.freeBytes ?? Infinity)) stored.uncompactedBytes = 0;
       else if (stored.uncompactedBytes > tuning.checkpointBytes / 2) await this.#compactChunks();
+    }).catch((error: unknown) => (this.#isStopped ? undefined : this.#ports.failed(error)));
+  }
+
+  /** Frees the memory and the stored rows of removed keys, if they are many. */
+  shrink(): void {
+    const { contents } = this.#ports;
+    if (this.#isShrinkDue || (this.#sparseIndexes().length === 0 && !this.#hasShrunk())) return;
+    this.#isShrinkDue = true;
+    // The queue keeps rows from moving during a compaction, which holds their addresses.
+    this.#run(async () => {
+      this.#isShrinkDue = false;
+      for (const index of this.#sparseIndexes()) await pack(index, () => contents.db.pause().then(this.#check));
+      if (!this.#hasShrunk()) return;
+      this.#peakRowBytes = contents.rowBytes;
+      if (!(await this.#packIndex())) await this.#compactChunks();
     }).catch((error: unknown) => (this.#isStopped ? undefined : this.#ports.failed(error)));
   }
 
@@ -61,7 +87,7 @@ export class Upkeep {
       if (index.rows.count > 0) return;
       // The ensemble's removals must reach the database before its index is dropped, and its frames must leave the newest log file.
       if (hasRemoved || index.hasChanges) await Promise.all([writer.roll(), writer.checkpoint()]);
-      if (index.rows.count === 0 && !index.hasChanges) contents.ensembles.delete(ensemble);
+      if (index.rows.count === 0 && !index.hasChanges) contents.drop(ensemble);
       if (!hasRemoved) return;
       await this.#compaction.afterDeletion();
       await this.#packIndex();
@@ -80,13 +106,28 @@ export class Upkeep {
     });
   }
 
-  /** Replaces the stored index by a new snapshot, if that frees space. */
-  async #packIndex(): Promise<void> {
+  #sparseIndexes(): EnsembleIndex[] {
+    const { contents, tuning, memory } = this.#ports;
+    const slack: Slack =
+      memory?.isFilling === true ? { bytes: 0, share: 1 / 12 } : { bytes: tuning.checkpointBytes / 32, share: 1 / 3 };
+    return [...contents.ensembles.values()].filter((index) => isSparse(index, slack));
+  }
+
+  #hasShrunk(): boolean {
+    const { rowBytes } = this.#ports.contents;
+    this.#peakRowBytes = Math.max(this.#peakRowBytes, rowBytes);
+    const minBytes = Math.max(minShrunkBytes, this.#ports.tuning.checkpointBytes / 8);
+    return rowBytes < Math.min(shrunkShare * this.#peakRowBytes, this.#peakRowBytes - minBytes);
+  }
+
+  /** Replaces the stored index by a new snapshot, if that frees space. @returns whether it has. */
+  async #packIndex(): Promise<boolean> {
     const { writer, stored } = this.#ports;
-    if (!stored.hasGarbage || !stored.hasRoom) return;
+    if (!stored.hasGarbage || !stored.hasRoom) return false;
     if (!stored.isPending) stored.renew();
     await writer.completeSnapshot(this.#check);
     await this.#compactChunks();
+    return true;
   }
 
   /** Frees the space of the deleted chunks at once. That doubles what LevelDB writes for a snapshot. */

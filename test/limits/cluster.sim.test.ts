@@ -66,6 +66,12 @@ limit("data on a node", async ({ figure, at, past }) => {
   await past(putWith(figure() - 1), "reserve|full");
 });
 
+limit("memory limit of a node", async ({ figure, at, past }) => {
+  const settingsWith = async (memoryLimitBytes: number) => makeSettings({ memoryLimitBytes });
+  await at(settingsWith(figure()));
+  await past(settingsWith(figure() - 1), String(figure()));
+});
+
 limit("index of an ensemble", async ({ figure, at, past }) => {
   const { cluster, store, end } = await oneNode();
   padIndex(cluster.member("n1").storage, "demo", figure() - 1);

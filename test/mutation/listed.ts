@@ -12,7 +12,11 @@ const bugs = {
     "of [...log.sizes.keys()].filter((one) => !usage.files.has(one)))",
   ],
   earlyCheckpoint: ["services/storage/writer.ts", "await durable;", "durable.catch(() => undefined);"],
-  unbookedMove: ["services/cluster/placement/surveyed-layout.ts", "disks.incoming(step.add, bytes)", "void 0"],
+  unbookedMove: [
+    "services/cluster/placement/surveyed-layout.ts",
+    "disks.incoming(step.add, bytes, ensemble)",
+    "void 0",
+  ],
   droppedCopy: ["machines/protocol/cluster/planner.ts", "free.length === 0", "withRoom.length === 0"],
 } as const;
 

@@ -45,6 +45,36 @@ tests:
       - expr: *firing
         eval_time: 200m
         exp_samples: [{ labels: '{alertname="QuorateDiskFilling"}', value: 1 }]
+  - name: MemoryFilling
+    interval: 1m
+    input_series:
+      - { series: 'quorate_memory_filling{job="pods", instance="n1"}', values: 0x10 1x90 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+      - expr: *firing
+        eval_time: 22m
+        exp_samples: [{ labels: '{alertname="QuorateMemoryFilling"}', value: 1 }]
+  - name: MemoryFull
+    interval: 1m
+    input_series:
+      - { series: 'quorate_memory_full{job="pods", instance="n1"}', values: 0x10 1x90 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: *firing
+        eval_time: 13m
+        exp_samples: [{ labels: '{alertname="QuorateMemoryFull"}', value: 1 }]
+  - name: ScrubOverdue
+    interval: 1m
+    input_series:
+      - { series: 'quorate_scrub_age_seconds{job="pods", instance="n1"}', values: 0x10 300000x90 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 70m
+      - expr: *firing
+        eval_time: 72m
+        exp_samples: [{ labels: '{alertname="QuorateScrubOverdue"}', value: 1 }]
   - name: ReplicasMissing
     interval: 1m
     input_series:

@@ -7,6 +7,7 @@ import type * as Watch from "#services/cluster/placement/node-watch";
 import { type Fault, warmUpMs } from "#simulation/faults";
 import type { Setup } from "#simulation/plan";
 import { simulate } from "#simulation/run";
+import { planRun } from "#simulation/workload-plan";
 import { nodeNamesOf } from "#simulation/workloads/draws";
 import { roomyBytes } from "#simulation/workloads/placement/roster";
 import { sized } from "#test/support/short-run";
@@ -59,6 +60,23 @@ it.each(seeds)("seed %i ends whole", async (seed) => {
   expect(violations).toEqual([]);
   expect(counts["entries"]).toBeGreaterThanOrEqual(3);
   movesBySeed.set(seed, counts["moves"] ?? 0);
+});
+
+it("seeds with memory limits that fill end whole", async () => {
+  const nemesis = ["grow", "diskFills", "outage"] as const;
+  const fillsMemory = (seed: number): boolean => {
+    const { setup, faults } = planRun({ seed, nodes: 3, minutes: 0.03, workloads: ["placement"], nemesis });
+    return setup.memoryBytes !== undefined && faults.some(({ kind }) => kind === "diskFills");
+  };
+  let fills = 0;
+  for (let seed = 1, left = sized(3, 30); left > 0; seed++) {
+    if (!fillsMemory(seed)) continue;
+    left -= 1;
+    const { violations, counts } = await runAlone("placement", { seed, nemesis });
+    expect(violations, `seed ${seed}`).toEqual([]);
+    fills += counts["memoryFills"] ?? 0;
+  }
+  expect(fills).toBeGreaterThan(0);
 });
 
 // Two moves balance a single new node, and none is needed if that node dies first.

@@ -294,6 +294,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
   beat: record({ type: constant("beat"), number: count, sums: bytesOf(beatBuckets * beatSumBytes) }),
   storeFailed: record({ type: constant("storeFailed"), reason: name }),
   linkMark: record({ type: constant("linkMark"), sentAtMs: fc.nat(), queuedMs: fc.nat(30_000), frameMs: fc.nat(5000) }),
+  memoryState: record({ type: constant("memoryState"), isFull: fc.boolean() }),
   diskState: record({ type: constant("diskState"), isFull: fc.boolean() }),
   lockGranted: record({
     type: constant("lockGranted"),

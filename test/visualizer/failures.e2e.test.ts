@@ -207,6 +207,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       writeFileSync(marker, "");
       await followFinding("disk-full", "n2", "tbody[aria-current]");
       await see('[data-placed-node="n2"] [data-disk="full"]', "reserve");
+      await see('[data-placed-node="n2"] [data-memory="free"]', "left for keys");
       await pictureTabs("disk");
       rmSync(marker);
     });

@@ -18,7 +18,7 @@ import {
   type PlanEnsemble,
   type PlanNode,
 } from "./planner.ts";
-import { afterWriting, bytesAbove } from "./room.ts";
+import { afterIndexing, afterWriting, bytesAbove, memoryAbove } from "./room.ts";
 import { formatList } from "./root-operations.ts";
 
 /** A list has at most this many findings of one kind, because a cluster can have thousands of ensembles. */
@@ -33,11 +33,16 @@ export function placementWarnings(layout: Layout, stalls: readonly Stall[]): Fin
   );
 }
 
-/** Returns the findings that explain why a plan leaves the nodes uneven. Health has them as `disk-filling`. */
+/** Returns the findings that explain why a plan leaves the nodes uneven. Health has them under the same kinds. */
 export function spaceShortages({ nodes }: Layout): Finding[] {
-  const short = nodes.filter(isShort);
+  const short = nodes.filter((node) => isShort({ ...node, memory: undefined }));
+  const low = nodes.filter((node) => isShort({ ...node, disk: undefined }));
+  const ofMemory = `memory is short on ${namesOf(low)}, and replicas move only to nodes with ample room: add memory or a node, or delete keys`;
   const message = `space is short on ${namesOf(short)}, and replicas move only to nodes with ample room: add disk space or a node, or delete data`;
-  return short.length === 0 ? [] : [{ kind: "disk-filling", message }];
+  return [
+    ...(short.length === 0 ? [] : [{ kind: "disk-filling", message }]),
+    ...(low.length === 0 ? [] : [{ kind: "memory-filling", message: ofMemory }]),
+  ];
 }
 
 /** Returns why the ensemble cannot get a new member in place of `source`, with the remedy, or null if it can. */
@@ -59,6 +64,9 @@ export function obstacleTo({ nodes }: Layout, ensemble: PlanEnsemble, source: No
   const [down, up] = [free.filter(isDown), free.filter((node) => !isDown(node))];
   if (up.some(isTarget) && ensemble.bytes === undefined) return "the members still count their data: wait";
   const cramped = up.filter((node) => !fits(ensemble, node, "repair"));
+  const withoutMemory = cramped.filter((node) => fits(ensemble, { ...node, memory: undefined }, "repair"));
+  if (withoutMemory.length > 0)
+    return `there is no room in the memory of ${namesOf(withoutMemory)}: add memory or a node, or delete keys`;
   if (cramped.length > 0)
     return `there is no room on the disk of ${namesOf(cramped)}: add disk space or a node, or delete data`;
   if (up.length > 0) return `the free nodes are not ready: solve the problems of ${namesOf(up)}, or add a node`;
@@ -103,14 +111,16 @@ function stalledMoves(stalls: readonly Stall[]): Finding[] {
 function unabsorbedLosses({ nodes, ensembles }: Layout): Finding[] {
   const up = nodes.filter((node) => !isDown(node) && !node.isLeaving);
   const leastBytes = Math.min(...up.map(({ disk }) => bytesAbove(disk, "repair")));
+  const leastMemory = Math.min(...up.map(({ memory }) => memoryAbove(memory, "repair")));
   const movable = ensembles.filter(
     ({ isPlaced, members, bytes }) => isPlaced && members.length > 2 && bytes !== undefined,
   );
   return up.flatMap(({ name: node }) => {
     const held = movable.filter(({ members }) => members.includes(node));
-    if (held.reduce((sum, { bytes = 0 }) => sum + bytes, 0) <= leastBytes) return [];
+    const hasMemory = held.reduce((sum, { indexBytes = 0 }) => sum + indexBytes, 0) <= leastMemory;
+    if (hasMemory && held.reduce((sum, { bytes = 0 }) => sum + bytes, 0) <= leastBytes) return [];
     const left = withoutRoom(held, up);
-    const message = `if ${node} were lost, the other nodes would have no room for its replicas of ${namesOf(left)}: add disk space or a node`;
+    const message = `if ${node} were lost, the other nodes would have no room for its replicas of ${namesOf(left)}: add ${hasMemory ? "disk space" : "memory, disk space"} or a node`;
     return left.length === 0 ? [] : { kind: "no-spare-room", node, message };
   });
 }
@@ -120,10 +130,11 @@ function withoutRoom(ensembles: readonly PlanEnsemble[], nodes: readonly PlanNod
   const drafts = nodes.map((node) => ({ ...node }));
   const roomOf = ({ disk }: PlanNode): number => Math.min(Number.MAX_SAFE_INTEGER, bytesAbove(disk, "repair"));
   return ensembles.toSorted(largestFirst).filter((ensemble) => {
-    const [target] = drafts.filter((node) => isFreeFor(ensemble, node)).sort((a, b) => roomOf(b) - roomOf(a));
-    if (target === undefined) return false;
-    if (!fits(ensemble, target, "repair")) return true;
+    const free = drafts.filter((node) => isFreeFor(ensemble, node)).sort((a, b) => roomOf(b) - roomOf(a));
+    const target = free.find((node) => fits(ensemble, node, "repair"));
+    if (target === undefined) return free.length > 0;
     target.disk = afterWriting(target.disk, ensemble.bytes ?? 0);
+    target.memory = afterIndexing(target.memory, ensemble.indexBytes);
     return false;
   });
 }

@@ -4,7 +4,7 @@
  */
 import { type Ballot, zeroBallot } from "../consensus/ballot.ts";
 import { type EnsembleName, isName, isPeerId, type NodeName, type PeerId } from "../identifiers.ts";
-import type { DiskRoom } from "./room.ts";
+import type { DiskRoom, IndexSize, MemoryRoom } from "./room.ts";
 
 /** The feature that lets a cluster store this part, and move replicas and leaders by itself. */
 export const placementFeature = "placement";
@@ -87,6 +87,10 @@ export interface RepairReport {
   readonly stalls: readonly Stall[];
   /** Absent if the size of the file system is unknown. */
   readonly disk?: DiskRoom | undefined;
+  /** Absent if the node enforces no limit. */
+  readonly memory?: MemoryRoom | undefined;
+  /** The indexes of the ensembles that the node leads. */
+  readonly indexes?: readonly IndexSize[] | undefined;
 }
 
 /** Returns why the entries are invalid, or null. Their names and their order are validated in cluster-state.ts. */

@@ -9,7 +9,15 @@ import { invariant } from "#common/errors";
 import type { EnsembleName, NodeName } from "../identifiers.ts";
 import { rootEnsemble } from "./cluster-state.ts";
 import type { MoveReason } from "./placement.ts";
-import { afterWriting, bytesAbove, type DiskRoom, type RoomLevel } from "./room.ts";
+import {
+  afterIndexing,
+  afterWriting,
+  bytesAbove,
+  type DiskRoom,
+  memoryAbove,
+  type MemoryRoom,
+  type RoomLevel,
+} from "./room.ts";
 
 export type NodeCondition =
   /** The node is ready, and has been up for a while. Only such a node is given work for the sake of balance. */
@@ -30,6 +38,8 @@ export interface PlanNode {
   readonly isLeaving: boolean;
   /** The disk as it will be after the running copies. It is absent if its size is unknown. */
   readonly disk?: DiskRoom | undefined;
+  /** The same for its memory. */
+  readonly memory?: MemoryRoom | undefined;
   /** The bytes that the node is about to free. They count against a lack of space, but make no room for a copy yet. */
   readonly outgoingBytes?: number;
   /** The number of recent copies to this node that have stalled. */
@@ -51,6 +61,8 @@ export interface PlanEnsemble {
   readonly leftOut: readonly NodeName[];
   /** The disk space of one copy. It is absent while no member has counted its objects. */
   readonly bytes?: number | undefined;
+  /** The memory of one copy. */
+  readonly indexBytes?: number | undefined;
   /** The members whose disk was replaced by one that has no room for their copy. */
   readonly evicted?: readonly NodeName[];
 }
@@ -157,13 +169,18 @@ export function isSettled({ members, complete, leader, isChanging }: PlanEnsembl
   return leader !== null && !isChanging && complete.length === members.length;
 }
 
-/** Whether a copy leaves the node's free space above this level. The root ensemble is stored even on a full disk. */
-export function fits({ name, bytes = Infinity }: PlanEnsemble, { disk }: PlanNode, level: RoomLevel): boolean {
-  return name === rootEnsemble || bytes <= bytesAbove(disk, level);
+/** Whether a copy leaves the node's disk and memory above this level. Even a full node stores the root ensemble. */
+export function fits(
+  { name, bytes = Infinity, indexBytes = 0 }: PlanEnsemble,
+  { disk, memory }: PlanNode,
+  level: RoomLevel,
+): boolean {
+  return name === rootEnsemble || (bytes <= bytesAbove(disk, level) && indexBytes <= memoryAbove(memory, level));
 }
 
-export function isShort({ disk, outgoingBytes = 0 }: PlanNode): boolean {
-  return bytesAbove(disk, "short") + outgoingBytes < 0;
+/** A node that is short of memory gives one replica away at a time, and is then measured again. */
+export function isShort({ disk, memory, outgoingBytes = 0 }: PlanNode): boolean {
+  return bytesAbove(disk, "short") + outgoingBytes < 0 || (outgoingBytes === 0 && memoryAbove(memory, "short") < 0);
 }
 
 /**
@@ -209,6 +226,7 @@ interface DraftNode extends PlanNode {
   /** The number of replicas of pinned ensembles. It only decides between nodes that are otherwise equal. */
   pinned: number;
   disk?: DiskRoom | undefined;
+  memory?: MemoryRoom | undefined;
   outgoingBytes?: number;
 }
 
@@ -293,6 +311,7 @@ class Draft {
         "a move's target is free, and has room",
       );
       target.disk = afterWriting(target.disk, ensemble.bytes ?? 0);
+      target.memory = afterIndexing(target.memory, ensemble.indexBytes);
     }
     if (step.remove !== null) this.#release(this.node(step.remove), ensemble.bytes ?? 0);
     if (step.reason === "zone") this.#zoneMoves.set(ensemble, this.moves.length);
@@ -311,7 +330,7 @@ class Draft {
     for (const ensemble of source.placed) {
       const at = this.#zoneMoves.get(ensemble) ?? -1;
       const move = at === -1 ? undefined : this.moves[at];
-      if (move?.remove !== target.name || bytesAbove(target.disk, "short") < 0) continue;
+      if (move?.remove !== target.name || isShort({ ...target, outgoingBytes: 0 })) continue;
       this.#release(target, -(ensemble.bytes ?? 0));
       this.#release(source, ensemble.bytes ?? 0);
       this.moves[at] = { ...move, remove: source.name };
@@ -396,7 +415,7 @@ function relieve(draft: Draft, source: DraftNode): void {
     if (ensemble.name === rootEnsemble) continue;
     const others = ensemble.members.filter((member) => member !== source.name);
     const isFull = source.condition === "unfit" && bytesAbove(source.disk, "abandon") + (source.outgoingBytes ?? 0) < 0;
-    const most = isFull ? Infinity : draft.inZone(others, source.zone);
+    const most = isFull || memoryAbove(source.memory, "abandon") < 0 ? Infinity : draft.inZone(others, source.zone);
     const candidates = draft
       .freeFor(ensemble)
       .filter((node) => isSteady(node) && fits(ensemble, node, "ample") && draft.inZone(others, node.zone) <= most);

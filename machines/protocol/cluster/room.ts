@@ -46,3 +46,41 @@ export function afterWriting(disk: DiskRoom | undefined, bytes: number): DiskRoo
 export function copyBytesOf({ keys, tombstones, bytes }: EnsembleSize): number {
   return Math.ceil((9 / 8) * (bytes + recordOverheadBytes * (keys + tombstones)));
 }
+
+/** The memory that a node has for the indexes of its ensembles. */
+export interface MemoryRoom {
+  readonly freeBytes: number;
+  readonly capacityBytes: number;
+}
+
+/** The memory that one member's index of an ensemble takes. */
+export interface IndexSize {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** The levels of free memory, as shares of the capacity. Health warns with `memory-filling` below `short`. */
+export const memoryLevels: Readonly<Record<RoomLevel, number>> = {
+  abandon: 1 / 64,
+  repair: 1 / 16,
+  short: 1 / 4,
+  ample: 5 / 16,
+};
+
+/** The estimated memory of a key in an index, without the key itself. */
+export const keyOverheadBytes = 100;
+
+/** Like `bytesAbove`, for memory. */
+export function memoryAbove(memory: MemoryRoom | undefined, level: RoomLevel): number {
+  return memory === undefined ? Infinity : memory.freeBytes - memoryLevels[level] * memory.capacityBytes;
+}
+
+/** Returns the memory as it is after an index of this size was added. */
+export function afterIndexing(memory: MemoryRoom | undefined, bytes = 0): MemoryRoom | undefined {
+  return memory && { ...memory, freeBytes: memory.freeBytes - bytes };
+}
+
+/** Bounds the memory of a copy whose members, of an earlier release, do not report it. A key has at most 1 KiB. */
+export function indexBytesOf({ keys, tombstones, bytes }: EnsembleSize): number {
+  return keyOverheadBytes * (keys + tombstones) + Math.min(bytes, 1024 * (keys + tombstones));
+}

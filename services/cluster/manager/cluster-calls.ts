@@ -266,7 +266,8 @@ export class ClusterCalls {
 
   /** @throws QuorateError NO_SPACE unless `needed` of these nodes have room for data. */
   #checkRoom(nodes: readonly NodeName[], needed: number): void {
-    const shortage = this.#ports.fullNodes.shortage(nodes, needed);
+    const { fullNodes } = this.#ports;
+    const shortage = fullNodes.shortage(nodes, needed) ?? fullNodes.memory?.shortage(nodes, needed) ?? null;
     if (shortage !== null) throw new QuorateError("NO_SPACE", shortage);
   }
 

@@ -34,7 +34,7 @@ export interface DriverPorts extends MovePorts {
   state(): ClusterState | null;
   /** Returns the epoch in which this node serves the root ensemble, or null. */
   rootEpoch(): number | null;
-  /** Whether this node is short of disk space. */
+  /** Whether this node is short of disk space or memory. */
   isShort(): boolean;
   /** Surveys all ensembles. */
   survey(): Promise<SurveyReplies>;

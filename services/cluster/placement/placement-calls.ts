@@ -11,6 +11,7 @@ import type { Log } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { checkName, invalid } from "../../rpc/arguments.ts";
 import { type Discovery, servingPeer, surveyMs } from "../../rpc/discovery/discovery.ts";
+import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
 import type { FullNodes } from "../../storage/space/full-nodes.ts";
 import type { CallOptions, ReplicaCount } from "../../types/public-types.ts";
 import { checkReplicaCount } from "../cluster-arguments.ts";
@@ -69,7 +70,7 @@ export class PlacementCalls {
     const nodes = membersIn(state()).map(({ name }) => name);
     this.#readyNodes ??= discovery.surveyOnce(rootEnsemble, surveyMs, surveyMs, nodes).then((replies) => {
       this.#readyNodes = null;
-      return [...replies.keys()].filter((node) => !fullNodes.has(node));
+      return [...replies.keys()].filter((node) => !fullNodes.has(node) && fullNodes.memory?.has(node) !== true);
     });
     return this.#readyNodes;
   }
@@ -133,7 +134,21 @@ export class PlacementCalls {
         want.name === rootEnsemble && driver !== null ? { ...want, replicas: driver.rootReplicas } : want,
       );
     const { lost = [], stalls = [] } = driver ?? {};
-    const repair = { kept, isDeleting, lost, stalls, disk: this.#ports.fullNodes.space?.room() };
+    const memory = this.#ports.fullNodes.memory?.space;
+    const indexes =
+      memory &&
+      [...memory.indexes()]
+        .map(([id, bytes]) => ({ name: ensembleNameOf(id), bytes }))
+        .filter(({ name }) => led.includes(name));
+    const repair = {
+      kept,
+      isDeleting,
+      lost,
+      stalls,
+      disk: this.#ports.fullNodes.space?.room(),
+      memory: memory?.room(),
+      indexes,
+    };
     return { vsn, isPaused, moves, zones, zone: this.#ports.zone, wants, leftOut, repair };
   }
 

@@ -3,7 +3,7 @@ import { invariant } from "#common/errors";
 import { find, rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { maxMoves, type Move } from "#machines/protocol/cluster/placement";
 import { isDown, type Layout, planMoves } from "#machines/protocol/cluster/planner";
-import { bytesAbove } from "#machines/protocol/cluster/room";
+import { bytesAbove, memoryAbove } from "#machines/protocol/cluster/room";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { Bookings, type RunningCopy } from "./survey.ts";
 import type { SurveyedLayout } from "./surveyed-layout.ts";
@@ -37,13 +37,15 @@ export function schedule(layout: SurveyedLayout, running: readonly Move[]): Sche
 }
 
 /** Returns the copies that no longer fit, because their ensembles have grown or other data has taken the room. */
-export function overflowing({ nodes, copies }: SurveyedLayout): RunningCopy[] {
+export function overflowing({ nodes, copies, ensembles }: SurveyedLayout): RunningCopy[] {
   const disks = new Bookings(nodes);
   return copies
     .toSorted((a, b) => b.remainingBytes - a.remainingBytes)
     .filter(({ ensemble, node, copiedBytes, remainingBytes, isJoint }) => {
-      if (isJoint || ensemble === rootEnsemble || bytesAbove(disks.get(node)?.disk, "abandon") >= 0) return false;
-      disks.incoming(node, -copiedBytes - remainingBytes);
+      const { disk, memory } = disks.get(node) ?? {};
+      const hasRoom = bytesAbove(disk, "abandon") >= 0 && memoryAbove(memory, "abandon") >= 0;
+      if (isJoint || ensemble === rootEnsemble || hasRoom) return false;
+      disks.incoming(node, -copiedBytes - remainingBytes, find(ensembles, ensemble));
       return true;
     });
 }

@@ -7,7 +7,7 @@ import {
   type PlanEnsemble,
   type PlanNode,
 } from "#machines/protocol/cluster/planner";
-import { afterWriting, copyBytesOf } from "#machines/protocol/cluster/room";
+import { afterIndexing, afterWriting, copyBytesOf, indexBytesOf } from "#machines/protocol/cluster/room";
 import { isRecoveredBetween } from "#machines/protocol/consensus/recovery";
 import { type EnsembleName, type NodeName, nodeOf, type PeerId } from "#machines/protocol/identifiers";
 import type { Located, PeerStatus } from "#machines/protocol/messages";
@@ -29,7 +29,7 @@ export interface Survey extends Layout {
   readonly copies: readonly RunningCopy[];
 }
 
-/** Books bytes on the disks of a layout's nodes. */
+/** Books bytes on the disks and in the memory of a layout's nodes. */
 export class Bookings {
   readonly #nodes: Map<NodeName, PlanNode>;
 
@@ -45,9 +45,12 @@ export class Bookings {
     return this.#nodes.get(name);
   }
 
-  incoming(name: NodeName, bytes: number): void {
+  /** Books a part of a copy of this ensemble, and the same part of its index. */
+  incoming(name: NodeName, bytes: number, copy?: Pick<PlanEnsemble, "bytes" | "indexBytes">): void {
     const node = this.get(name);
-    if (node !== undefined) this.#nodes.set(name, { ...node, disk: afterWriting(node.disk, bytes) });
+    if (node === undefined) return;
+    const memory = afterIndexing(node.memory, ((copy?.indexBytes ?? 0) * bytes) / (copy?.bytes || 1));
+    this.#nodes.set(name, { ...node, disk: afterWriting(node.disk, bytes), memory });
   }
 
   outgoing(name: NodeName, bytes: number): void {
@@ -69,6 +72,8 @@ export function applySurvey(
     .map(({ node, placement }) => ({ node, names: new Set(placement?.leftOut) }))
     .filter(({ names }) => names.size > 0);
   const disks = new Bookings(known.nodes.map((node) => surveyedNode(node, replies.get(node.name))));
+  const reported = [...replies.values()].flatMap(({ placement }) => placement?.repair?.indexes ?? []);
+  const indexes = new Map(reported.map(({ name, bytes }) => [name, bytes]));
   const leaders = new Map<EnsembleName, PeerStatus>();
   const copies: RunningCopy[] = [];
   const surveyed = known.ensembles.map((stored): PlanEnsemble => {
@@ -79,7 +84,7 @@ export function applySurvey(
     const kept = name === rootEnsemble ? [] : keepers.flatMap(({ node, names }) => (names.has(name) ? node : []));
     const ensemble = {
       ...stored,
-      ...surveyedMembers(stored, newest, peers),
+      ...surveyedMembers(stored, newest, peers, indexes.get(name)),
       leftOut: [...kept, ...unawareOfRecovery(peers)],
     };
     if (newest === undefined || ensemble.leader === null) return ensemble;
@@ -95,7 +100,7 @@ export function applySurvey(
     for (const node of replaced.flatMap((peer) => disks.get(nodeOf(peer)) ?? [])) {
       if (bytes === undefined || copies.some((copy) => copy.ensemble === name && copy.node === node.name)) continue;
       if (isPlaced && !fits(ensemble, node, "repair")) evicted.push(node.name);
-      else disks.incoming(node.name, bytes);
+      else disks.incoming(node.name, bytes, ensemble);
     }
     return evicted.length === 0 ? ensemble : { ...ensemble, evicted };
   });
@@ -105,7 +110,7 @@ export function applySurvey(
 /** Books what the ensemble's peers still have to copy or to delete. @returns the copies of its new members. */
 function bookCopies(
   disks: Bookings,
-  { name: ensemble, bytes = 0, isChanging }: PlanEnsemble,
+  { name: ensemble, bytes = 0, indexBytes, isChanging }: PlanEnsemble,
   leader: PeerStatus,
   peers: readonly PeerStatus[],
 ): RunningCopy[] {
@@ -115,7 +120,7 @@ function bookCopies(
     if (isOld && (trusted || size === undefined)) return [];
     const copiedBytes = size === undefined ? 0 : copyBytesOf(size);
     const remainingBytes = Math.max(0, bytes - copiedBytes);
-    if (isOld || isChanging) disks.incoming(node, remainingBytes);
+    if (isOld || isChanging) disks.incoming(node, remainingBytes, { bytes, indexBytes });
     else if (!isRecoveredBetween(epoch, leader.epoch)) disks.outgoing(node, copiedBytes);
     return isOld || !isChanging
       ? []
@@ -127,6 +132,7 @@ function surveyedMembers(
   { members }: PlanEnsemble,
   newest: PeerStatus | undefined,
   peers: readonly PeerStatus[],
+  indexBytes: number | undefined,
 ): Partial<PlanEnsemble> {
   const view = newest?.views[0];
   if (newest?.serving !== true || view === undefined)
@@ -141,6 +147,7 @@ function surveyedMembers(
     leader: nodeOf(newest.peer),
     isChanging: newest.isChanging ?? newest.views.length > 1,
     bytes: size && copyBytesOf(size),
+    indexBytes: indexBytes ?? (size && indexBytesOf(size)),
   };
 }
 
@@ -148,7 +155,14 @@ function surveyedNode(node: PlanNode, reply: Located | undefined): PlanNode {
   const { zone = node.zone, repair } = reply?.placement ?? {};
   const condition = surveyedCondition(node.condition, reply);
   // A node that is deleting a copy gives no other one away until its disk shows the result.
-  return { ...node, zone, condition, disk: repair?.disk, outgoingBytes: repair?.isDeleting === true ? Infinity : 0 };
+  return {
+    ...node,
+    zone,
+    condition,
+    disk: repair?.disk,
+    memory: repair?.memory,
+    outgoingBytes: repair?.isDeleting === true ? Infinity : 0,
+  };
 }
 
 /** Returns the nodes that still run a member from before a recovery, because they have not heard of it. */

@@ -56,10 +56,11 @@ export class SurveyedLayout implements Layout {
       const step = nodesOf(move);
       const copy = this.copies.find((one) => one.ensemble === name && one.node === step.add);
       if (withdrawn.includes(move)) {
-        if (copy !== undefined) disks.incoming(copy.node, -copy.remainingBytes);
+        if (copy !== undefined) disks.incoming(copy.node, -copy.remainingBytes, ensemble);
         return { ...ensemble, isChanging: false };
       }
-      if (step.add !== null && copy === undefined && !members.includes(step.add)) disks.incoming(step.add, bytes);
+      if (step.add !== null && copy === undefined && !members.includes(step.add))
+        disks.incoming(step.add, bytes, ensemble);
       if (step.remove !== null) disks.outgoing(step.remove, bytes);
       return { ...ensemble, members: changed(members, step), isChanging: true };
     });

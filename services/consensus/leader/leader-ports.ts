@@ -10,6 +10,7 @@ import type { LeaderContext, LeaderFeatures } from "../feature-interfaces.ts";
 import type { Lease } from "../lease/lease.ts";
 import type { PeerObjects } from "../objects.ts";
 import type { Followers } from "../progress/followers.ts";
+import type { PeerRoom } from "../space/peer-room.ts";
 import type { SpaceNeed } from "../space/leader-room.ts";
 import type { ModifierTable } from "./modifiers.ts";
 import type { Tombstone } from "./reaper.ts";
@@ -27,6 +28,8 @@ export interface LeaderPorts {
   readonly objects: PeerObjects;
   /** Limits the total size of the writes that are waiting for a quorum. All leaders of a node share one budget. */
   readonly budget: ByteBudget;
+  /** If it is undefined, memory has room for every key. */
+  readonly keyRoom?: Pick<PeerRoom, "isMemoryShort" | "admitKey"> | undefined;
   /** Returns the refusal of a write for which the disks have no room, or null. If it is undefined, every write has room. */
   readonly admit?: ((views: Views, need: SpaceNeed, bytes: number) => Result | null) | undefined;
   readonly modifiers: ModifierTable;
@@ -103,8 +106,10 @@ export function leaderMessages(
 ): LeaderMessages {
   return {
     nextReq,
-    sendPut: (to, req, object) => { if (followers.admit(to, req, object)) outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object }); },
- skipPut: (to, req, object) => followers.skipped(to, req, object),
+    sendPut: (to, req, object) => {
+      if (followers.admit(to, req, object)) outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object });
+    },
+    skipPut: (to, req, object) => followers.skipped(to, req, object),
     sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ensemble, from, to, req, epoch }),
     sendFetch: (to, req, key) => outbox.send({ type: "fetch", ensemble, from, to, req, epoch, keys: [key] }),
     sendReapCheck: (to, req, tombstones) =>

@@ -200,7 +200,7 @@ export class KvLeader {
             : this.#ports.turn.withNextTurn(() => this.#replicateHeld(object, done)),
       },
       admit: (bytes) => this.#ports.admit?.(this.#views, "grows", bytes) ?? null,
-      admitKey: (key) => refuseNewKey(this.#ports.objects, key),
+      admitKey: (key, isDeletion) => refuseNewKey(this.#ports, this.#views, key, isDeletion),
       respondConfirmed: (operation, result) => this.#confirmLeadership(result, (final) => operation.respond(final)),
       repairKey: (key) => this.repairKey(key),
     };
@@ -226,6 +226,11 @@ export class KvLeader {
     if (this.#hasServed || !this.#ports.chart.isServing()) return;
     this.#hasServed = true;
     this.#features.expiry.start();
+  }
+
+  /** See `Reaper.blockers`. */
+  get reapBlockers(): readonly PeerId[] {
+    return this.#reaper.blockers;
   }
 
   get isDraining(): boolean {
@@ -592,9 +597,11 @@ export class KvLeader {
     // The leader's own writes, such as the reap floor, finish what it has already admitted.
     const need = value === null || request.id === 0 ? undefined : decision === undefined ? "grows" : decision.space;
     const shortage =
-      need &&
-      (refuseNewKey(this.#ports.objects, request.key) ??
-        this.#ports.admit?.(this.#views, need, diskBytesOf(request.key, value)));
+      request.op === "delete"
+        ? refuseNewKey(this.#ports, this.#views, request.key, true)
+        : need &&
+          (refuseNewKey(this.#ports, this.#views, request.key) ??
+            this.#ports.admit?.(this.#views, need, diskBytesOf(request.key, value)));
     if (shortage) return finish(shortage);
     const object = this.#newObject(request.key, expiry.stamp(value), decision?.version);
     expiry.written(request.key, object.value);

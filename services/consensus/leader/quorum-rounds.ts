@@ -38,6 +38,8 @@ export interface RoundTask {
   isVote(body: ReplyBody): boolean;
   /** Called for each reply that counts as a vote. */
   onReply?(from: PeerId, body: ReplyBody): void;
+  /** Called for each other reply. */
+  onRefusal?(from: PeerId): void;
   /** Whether this reply alone completes the round, without a quorum. `onReply` is not called for such a reply. */
   decides?(body: ReplyBody): boolean;
   ended(end: RoundResult): void;
@@ -162,6 +164,7 @@ export class QuorumRounds {
       round.task.onReply?.(from, body);
     } else {
       round.nacks |= bit;
+      round.task.onRefusal?.(from);
     }
     this.#count(req, round);
     return true;

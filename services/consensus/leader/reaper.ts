@@ -7,25 +7,16 @@
  */
 import { sameBallot, type Ballot } from "#machines/protocol/consensus/ballot";
 import type { PeerId } from "#machines/protocol/identifiers";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { TimerHandle } from "#machines/protocol/ports";
 import type { Electorate } from "#machines/protocol/consensus/quorum";
 import type { PeerObjects } from "../objects.ts";
 import { isTombstoneHash } from "../../storage/objects/content-hash.ts";
-import type { QuorumRounds } from "./quorum-rounds.ts";
-import { ReapBacklog } from "./reap-backlog.ts";
+import { checkMembers, inMessages, type ReapCheckPorts, type Tombstone } from "./reap-check.ts";
+import { pageEntries, ReapBacklog } from "./reap-backlog.ts";
 
-/** Identifies a tombstone by its key and ballot. */
-export interface Tombstone {
-  readonly key: string;
-  readonly ballot: Ballot;
-}
+export type { Tombstone };
 
-export interface ReaperPorts {
-  readonly self: PeerId;
-  readonly epoch: number;
-  readonly clock: Clock;
-  readonly objects: PeerObjects;
-  readonly rounds: QuorumRounds;
+export interface ReaperPorts extends ReapCheckPorts {
   /** The members of the single current view; null during a membership change, and before the leader has synced. */
   electorate(): Electorate | null;
   /** Whether the cluster uses reap floors. Without them, tombstones of this epoch stay. */
@@ -37,8 +28,6 @@ export interface ReaperPorts {
   /** Returns the keys whose tombstones a feature still needs. */
   pinnedKeys(): ReadonlySet<string>;
   tickMs(): number;
-  timeoutMs(): number;
-  sendCheck(to: PeerId, req: number, tombstones: readonly Tombstone[]): void;
   sendReap(to: PeerId, tombstones: readonly Tombstone[]): void;
   reaped(count: number): void;
 }
@@ -47,6 +36,15 @@ export interface ReaperPorts {
 const collectTicks = 5;
 /** The pause doubles after each round that a member has refused or missed, up to this many ticks. */
 const maxPauseTicks = 64;
+/**
+ * A page doubles after each success, up to this many keys, which is far more than a leader deletes within a round trip.
+ * It starts small again after a failure, so that a narrow link is not flooded.
+ */
+const maxPageEntries = 64 * pageEntries;
+/** A member counts as blocking after this many failed rounds in a row, which take a few seconds. */
+const blockingFailures = 5;
+/** The pause before a walk for tombstones that a member has lacked. It doubles with each walk in vain. */
+const rewalkTicks = { first: 64, most: 8192 };
 
 export class Reaper {
   readonly #ports: ReaperPorts;
@@ -56,12 +54,25 @@ export class Reaper {
   /** The number of rounds in a row that have failed. */
   #failures = 0;
   #timer: TimerHandle | null = null;
+  #pageSize = pageEntries;
+  /** The members that have not confirmed the last failed round. */
+  #silent: readonly PeerId[] = [];
+  /** Whether that round has failed only by its timeout. */
+  #isPatient = false;
+  #rewalkTimer: TimerHandle | null = null;
+  #rewalkTicks = rewalkTicks.first;
   #isIdle = true;
   #isStopped = false;
 
   constructor(ports: ReaperPorts) {
     this.#ports = ports;
     this.#backlog = new ReapBacklog(ports.objects);
+  }
+
+  /** The members whose absence or refusal has stopped all reaping for some seconds. */
+  get blockers(): readonly PeerId[] {
+    const members = this.#failures >= blockingFailures ? this.#ports.electorate()?.members : undefined;
+    return this.#silent.filter((peer) => members?.includes(peer) === true);
   }
 
   start(): void {
@@ -71,6 +82,7 @@ export class Reaper {
   stop(): void {
     this.#isStopped = true;
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
+    if (this.#rewalkTimer !== null) this.#ports.clock.clearTimer(this.#rewalkTimer);
   }
 
   /** Called when a tombstone of this epoch has reached a quorum. */
@@ -90,7 +102,7 @@ export class Reaper {
 
   #takePage(): void {
     if (this.#ports.electorate() === null) return this.#pause(1);
-    this.#backlog.page().then(
+    this.#backlog.page(this.#pageSize).then(
       // The clock's callback is guarded, so an error of the store crashes this peer instead of becoming an unhandled rejection.
       (keys) => this.#ports.clock.defer(() => this.#begin(keys)),
       // The read fails only if the store has closed, which ends this peer too.
@@ -111,7 +123,10 @@ export class Reaper {
       if (pinned.has(key)) this.#backlog.park(key);
       else if (ballot.epoch < epoch || usesFloor()) tombstones.push({ key, ballot });
     }
-    if (tombstones.length === 0) return this.#finishPage(false);
+    if (tombstones.length === 0) {
+      this.#growPage();
+      return this.#finishPage(false);
+    }
     // After a failed round the members are asked first. Otherwise each retry would write a floor for as long as one of them is down.
     if (this.#failures > 0 || tombstones.every((one) => this.#isCovered(one))) return this.#askMembers(tombstones);
     return raiseFloor(() => this.#askMembers(tombstones));
@@ -123,35 +138,39 @@ export class Reaper {
 
   #askMembers(tombstones: readonly Tombstone[]): void {
     if (this.#isStopped) return undefined;
-    const { rounds, clock, objects, epoch, sendCheck, timeoutMs } = this.#ports;
     const electorate = this.#ports.electorate();
     if (electorate === null) return this.#pause(1);
-    /** The keys whose tombstones all replies so far have confirmed. */
-    let held = new Set(tombstones.map(({ key }) => key));
-    let floor = objects.reapFloor.seqIn(epoch);
-    rounds.start({
-      electorate: { ...electorate, required: "all" },
-      countsSelf: true,
-      deadline: clock.now() + timeoutMs(),
-      retries: false,
-      send: (to, req) => sendCheck(to, req, tombstones),
-      isVote: (body) => body.kind === "holding",
-      onReply: (_, body) => {
-        if (body.kind !== "holding") return;
-        held = new Set(body.keys.filter((key) => held.has(key)));
-        floor = Math.min(floor, body.reapFloor ?? 0);
-      },
-      ended: (end) => {
-        if (this.#isStopped || end === "stopped") return undefined;
-        // If a member is down, or the members have changed since the check, nothing is reaped, and the same page is tried again later.
-        if (end !== "quorum" || this.#ports.electorate() !== electorate)
-          return this.#pause(Math.min(2 ** this.#failures++, maxPauseTicks));
-        [this.#floor, this.#failures] = [floor, 0];
-        const confirmed = tombstones.filter(({ key }) => held.has(key));
-        return this.#finishPage(this.#reap(electorate, confirmed) > 0);
-      },
+    return checkMembers(this.#ports, electorate, tombstones, this.#isPatient, (checked) => {
+      const { isComplete, held, floor, silent, refusers } = checked;
+      if (this.#isStopped) return undefined;
+      // If a member is down, or the members have changed since the check, nothing is reaped, and the same keys are tried again later.
+      if (!isComplete || this.#ports.electorate() !== electorate) {
+        this.#isPatient = refusers.length === 0;
+        this.#silent = this.#isPatient ? silent : refusers;
+        this.#pageSize = pageEntries;
+        return this.#pause(Math.min(2 ** this.#failures++, maxPauseTicks));
+      }
+      [this.#floor, this.#failures] = [floor, 0];
+      this.#growPage();
+      if (held.length < tombstones.length) this.#planRewalk(held.length > 0);
+      return this.#finishPage(this.#reap(electorate, held) > 0);
     });
-    return undefined;
+  }
+
+  #growPage(): void {
+    this.#pageSize = Math.min(2 * this.#pageSize, maxPageEntries);
+  }
+
+  /** A member that has lacked tombstones may fetch them later, as one does that had no room for them. */
+  #planRewalk(hasProgress: boolean): void {
+    if (hasProgress) this.#rewalkTicks = rewalkTicks.first;
+    const { clock, tickMs } = this.#ports;
+    this.#rewalkTimer ??= clock.setTimer(() => {
+      this.#rewalkTimer = null;
+      this.#rewalkTicks = Math.min(2 * this.#rewalkTicks, rewalkTicks.most);
+      this.#backlog.walkAgain();
+      if (this.#isIdle) this.#pause(0);
+    }, this.#rewalkTicks * tickMs());
   }
 
   /** Removes the confirmed tombstones here and on the other members. @returns their number. */
@@ -166,7 +185,8 @@ export class Reaper {
     }
     if (reaping.length === 0) return 0;
     for (const { key } of reaping) objects.remove(key);
-    for (const peer of electorate.members) if (peer !== self) sendReap(peer, reaping);
+    for (const peer of electorate.members)
+      if (peer !== self) for (const part of inMessages(reaping)) sendReap(peer, part);
     reaped(reaping.length);
     return reaping.length;
   }
@@ -175,7 +195,7 @@ export class Reaper {
   #finishPage(hasReaped: boolean): void {
     const next = this.#backlog.advance();
     if (next === "nothing") this.#isIdle = true;
-    else if (next === "pass") this.#pause(collectTicks);
+    else if (next === "pass") this.#pause(hasReaped && this.#backlog.isLong ? 0 : collectTicks);
     else this.#pause(hasReaped || next === "keys" ? 0 : 1);
   }
 }

@@ -1,10 +1,11 @@
 /**
- * Refuses new keys while an ensemble's index is nearly at its limit, at which a new key would fail the store. Every
- * member has the same keys, so the leader's own index decides.
+ * Refuses new keys while memory is full, or an ensemble's index is nearly at its limit, at which a new key would fail
+ * the store. Every member has the same keys, so for that limit the leader's own index decides.
  */
+import type { Views } from "#machines/protocol/consensus/fact";
 import { maxIndexBytes } from "../../storage/index/rows.ts";
 import { noSpace, type Result } from "../leader/results.ts";
-import type { PeerObjects } from "../objects.ts";
+import type { LeaderPorts } from "../leader/leader-ports.ts";
 
 /** The rest of the limit is left for the unused ends of pages, and for the rows of locks, deletions and counters' receipts, which are never refused. */
 export const fullIndexBytes = (15 / 16) * maxIndexBytes;
@@ -13,7 +14,18 @@ const indexFull = noSpace(
   `the index of the ensemble has reached ${fullIndexBytes / 2 ** 30} GiB, so it takes no new keys: delete keys, or spread them over a keyspace`,
 );
 
-/** Returns the refusal of a write that would add this key to a full index, or null. */
-export function refuseNewKey(objects: Pick<PeerObjects, "rowBytes" | "leaf">, key: string): Result | null {
-  return objects.rowBytes() >= fullIndexBytes && objects.leaf(key).kind === "absent" ? indexFull : null;
+/**
+ * Returns the refusal of a write that would add this key, or null.
+ * @param isDeletion the write is a tombstone. That of an absent key takes memory too, until it is reaped.
+ */
+export function refuseNewKey(
+  { objects, keyRoom }: Pick<LeaderPorts, "objects" | "keyRoom">,
+  views: Views,
+  key: string,
+  isDeletion = false,
+): Result | null {
+  const isIndexFull = !isDeletion && objects.rowBytes() >= fullIndexBytes;
+  if (!isIndexFull && keyRoom?.isMemoryShort !== true) return null;
+  if (objects.leaf(key).kind !== "absent") return null;
+  return isIndexFull ? indexFull : (keyRoom?.admitKey(views, key, isDeletion ? "rewrites" : "grows") ?? null);
 }

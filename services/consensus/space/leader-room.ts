@@ -1,12 +1,13 @@
 /**
- * Decides whether a leader starts a write that needs disk space. It does so while a majority of each view has room, so a full minority stops
- * nothing. A leader stores every write itself, so one that runs out of room alone hands the ensemble over. See decision 0035.
+ * Decides whether a leader starts a write that needs disk space or memory. It does so while a majority of each view has
+ * room, so a full minority stops nothing. A leader stores every write itself, so one that runs out of room alone hands
+ * the ensemble over. See decision 0035.
  */
 import type { View, Views } from "#machines/protocol/consensus/fact";
 import { nodeOf, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import type { DiskSpace } from "../../storage/space/disk-space.ts";
 import { noSpace, type Result, unavailable } from "../leader/results.ts";
-import { describeFull, type FullNodes, majorityOf } from "../../storage/space/full-nodes.ts";
+import { describeFull, type FullNodes, type Gauge, majorityOf } from "../../storage/space/full-nodes.ts";
 
 /**
  * - `grows`: the write adds data.
@@ -16,13 +17,11 @@ export type SpaceNeed = "grows" | "rewrites";
 
 export interface LeaderRoomPorts {
   readonly self: PeerId;
-  readonly fullNodes: FullNodes;
+  readonly fullNodes: FullNodes<Gauge>;
   silentNodes(): readonly NodeName[];
   /** Makes the leader step down in favour of a member with room. */
   handOver(): void;
 }
-
-const handsOver = unavailable("the leader's disk is full, and another member takes over; ask again");
 
 /**
  * Limits the bytes that the leaders of a node replicate at a time to a part of its reserve. The limit falls when the node is full: disks of equal size
@@ -40,10 +39,10 @@ export function admitWrite(ports: LeaderRoomPorts, views: Views, need: SpaceNeed
   if (shortage !== null) return shortage;
   if (fullNodes.space?.admit(bytes, need === "grows" ? "usual" : "urgent") !== false) return null;
   // A leader that is not full yet has refused one very large value.
-  if (!fullNodes.has(nodeOf(self))) return noSpace(describeFull([nodeOf(self)]));
+  if (!fullNodes.has(nodeOf(self))) return noSpace(describeFull([nodeOf(self)], fullNodes.resource));
   const refusal = shortageOf(ports, views);
   if (refusal === null) ports.handOver();
-  return refusal ?? handsOver;
+  return refusal ?? unavailable(`the leader's ${fullNodes.resource} is full, and another member takes over; ask again`);
 }
 
 /** Returns the members that answer and have room. */
@@ -61,7 +60,7 @@ function shortageOf(ports: LeaderRoomPorts, views: Views): Result | null {
     // A silent member may be back in a moment, so the client repeats the write. If the full member had to store it, its disk would run out.
     const full = nodes.find((node) => fullNodes.has(node));
     if (full !== undefined && withRoom(ports, view).length < majority)
-      return unavailable(`the disk of ${full} is full, and too few other members answer`);
+      return unavailable(`the ${fullNodes.resource} of ${full} is full, and too few other members answer`);
   }
   return null;
 }

@@ -1,4 +1,4 @@
-/** Connects the rules for full disks (leader-room.ts, replica-room.ts) to one peer's chart. */
+/** Connects the rules for full disks and full memory (leader-room.ts, replica-room.ts) to one peer's chart. */
 import type { PeerEvent } from "#machines/peer/types";
 import type { View, Views } from "#machines/protocol/consensus/fact";
 import type { PeerId } from "#machines/protocol/identifiers";
@@ -7,8 +7,11 @@ import type { Gate } from "../gate.ts";
 import type { Result } from "../leader/results.ts";
 import { admitWrite, type LeaderRoomPorts, type SpaceNeed, withRoom } from "./leader-room.ts";
 import { ReplicaRoom } from "./replica-room.ts";
+import type { FullNodes, Resource } from "../../storage/space/full-nodes.ts";
+import { memoryBytesOf } from "../../storage/space/memory-space.ts";
 
 export interface PeerRoomPorts extends Omit<LeaderRoomPorts, "handOver"> {
+  readonly fullNodes: FullNodes;
   readonly clock: Clock;
   gate(): Gate;
   members(): View;
@@ -18,26 +21,40 @@ export interface PeerRoomPorts extends Omit<LeaderRoomPorts, "handOver"> {
   send(event: PeerEvent): void;
 }
 
-const reason = "its disk is full";
+const reasonFor = (resource: Resource): string => `its ${resource} is full`;
 
 export class PeerRoom {
-  /** Undefined if the node keeps its data in memory. */
-  readonly replica: ReplicaRoom | undefined;
+  readonly replica: ReplicaRoom;
   readonly #ports: PeerRoomPorts & LeaderRoomPorts;
+  readonly #memoryPorts: LeaderRoomPorts | undefined;
 
   constructor(ports: PeerRoomPorts) {
     const { clock, fullNodes, gate, successor, drain, send } = ports;
-    const { space } = fullNodes;
+    const { space, memory } = fullNodes;
     // The step is deferred, so that it does not end the leader in the middle of an operation.
-    this.#ports = { ...ports, handOver: () => clock.defer(() => drain(reason)) };
-    this.replica =
-      space &&
-      new ReplicaRoom({
-        ...{ space, clock },
-        // A follower fetches a write that it has refused in the same way as a damaged object. A running exchange ends as incomplete by itself.
-        missedWrite: () => void (gate().exchanging || send({ type: "objectsDamaged" })),
-        cannotLead: () => send({ type: "stepDown", reason, successor: successor() }),
-      });
+    const handOver = (resource: Resource): void => clock.defer(() => drain(reasonFor(resource)));
+    this.#ports = { ...ports, handOver: () => handOver("disk") };
+    this.#memoryPorts = memory && { ...ports, fullNodes: memory, handOver: () => handOver("memory") };
+    this.replica = new ReplicaRoom({
+      space,
+      memory: memory?.space,
+      clock,
+      // A follower fetches a write that it has refused in the same way as a damaged object. A running exchange ends as
+      // incomplete by itself.
+      missedWrite: () => void (gate().exchanging || send({ type: "objectsDamaged" })),
+      cannotLead: (resource) => send({ type: "stepDown", reason: reasonFor(resource), successor: successor() }),
+    });
+  }
+
+  /** While this is false, a leader need not find out whether a key is new. */
+  get isMemoryShort(): boolean {
+    const { memory } = this.#ports.fullNodes;
+    return memory !== undefined && (memory.mayHaveAny || memory.space?.isFilling === true);
+  }
+
+  /** Returns the refusal of a key that the leader does not have, or null. */
+  admitKey(views: Views, key: string, need: SpaceNeed): Result | null {
+    return this.#memoryPorts === undefined ? null : admitWrite(this.#memoryPorts, views, need, memoryBytesOf(key));
   }
 
   /** Implements `LeaderPorts.admit`. */
@@ -47,8 +64,10 @@ export class PeerRoom {
   /** Replaces the chart's choice of a successor by a member with room, if that is needed and possible. */
   successor(best: PeerId | ""): PeerId | "" {
     const { self, fullNodes, members } = this.#ports;
-    if (!fullNodes.mayHaveAny) return best;
-    const candidates = withRoom(this.#ports, members()).filter((peer) => peer !== self);
+    if (!fullNodes.mayHaveAny && fullNodes.memory?.mayHaveAny !== true) return best;
+    const withDisk = withRoom(this.#ports, members()).filter((peer) => peer !== self);
+    const withBoth = this.#memoryPorts === undefined ? [] : withRoom(this.#memoryPorts, withDisk);
+    const candidates = withBoth.length > 0 ? withBoth : withDisk;
     return candidates.includes(best) ? best : (candidates[0] ?? best);
   }
 }

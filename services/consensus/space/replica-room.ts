@@ -1,6 +1,7 @@
 /**
- * Decides which objects of other members a peer stores while its disk is full. It leaves out new values, unless the ensemble cannot do without its
- * copy, and fetches them when it has room again. It always stores deletions and locks. See decision 0035.
+ * Decides which objects of other members a peer stores while its disk or its memory is full. It leaves out new values,
+ * or new keys, unless the ensemble cannot do without its copy, and fetches them when it has room again. It always stores
+ * locks, and the deletions of its keys. See decision 0035.
  */
 import type { Ballot } from "#machines/protocol/consensus/ballot";
 import { isHoldable, sessionAgesKey } from "#machines/protocol/operations/lock";
@@ -9,15 +10,18 @@ import type { Clock, LeafResult } from "#machines/protocol/ports";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
 import { isInternalKey } from "#machines/protocol/operations/stored-key";
 import { sameHash } from "../../storage/objects/content-hash.ts";
-import { type DiskSpace, diskBytesOf } from "../../storage/space/disk-space.ts";
+import { type DiskSpace, diskBytesOf, type Priority } from "../../storage/space/disk-space.ts";
+import type { Resource } from "../../storage/space/full-nodes.ts";
+import { memoryBytesOf, type MemorySpace } from "../../storage/space/memory-space.ts";
 
 export interface ReplicaRoomPorts {
-  readonly space: DiskSpace;
+  readonly space: DiskSpace | undefined;
+  readonly memory?: MemorySpace | undefined;
   readonly clock: Clock;
   /** Called when the peer has refused a write of its leader. */
   missedWrite(): void;
   /** Called when a new leader has no room for the objects that it lacks. It would win each election again unless it names a successor. */
-  cannotLead(): void;
+  cannotLead(resource: Resource): void;
 }
 
 /** The number of refused writes that are remembered. A leader has about a quarter as many in flight. */
@@ -43,9 +47,9 @@ export class ReplicaRoom {
 
   /** Whether to store a leader's write. A leader sends a write again only if it has no quorum without this peer, which makes that write urgent. */
   admitsPut(object: StoredObject, present: LeafResult): boolean {
-    if (this.#admits(object, present)) return true;
+    if (this.#admits(object, present, "usual")) return true;
     const name = nameOf(object.ballot);
-    if (this.#refused.has(name) && this.#ports.space.admit(bytesOf(object), "urgent")) return true;
+    if (this.#refused.has(name) && this.#admits(object, present, "urgent")) return true;
     if (this.#refused.add(name).size > maxRefused) this.#refused.delete(this.#refused.values().next().value ?? "");
     if (!this.hasLeftOut) this.#pause(minPauseMs);
     this.hasLeftOut = true;
@@ -55,21 +59,21 @@ export class ReplicaRoom {
 
   /** Whether to store an object that an exchange has fetched. @param isSync the peer is a new leader. */
   admitsFetched(object: StoredObject, present: LeafResult, isSync: boolean): boolean {
-    if (this.#admits(object, present)) return true;
+    if (this.#admits(object, present, "usual")) return true;
     const bytes = bytesOf(object);
-    if (isSync && this.#syncedBytes < syncAllowanceBytes && this.#ports.space.admit(bytes, "urgent")) {
+    if (isSync && this.#syncedBytes < syncAllowanceBytes && this.#admits(object, present, "urgent")) {
       this.#syncedBytes += bytes;
       return true;
     }
     this.hasLeftOut = true;
-    if (isSync) this.#ports.cannotLead();
+    if (isSync) this.#ports.cannotLead(this.#ports.memory?.isFull === true ? "memory" : "disk");
     return false;
   }
 
   /** @returns false if a follower's exchange has to wait. */
   beginExchange(isSync: boolean): boolean {
-    const { space, clock } = this.#ports;
-    if (!space.isFull) this.#syncedBytes = 0;
+    const { space, memory, clock } = this.#ports;
+    if (space?.isFull !== true && memory?.isFull !== true) this.#syncedBytes = 0;
     else if (!isSync && clock.now() < this.#pausesUntilMs) return false;
     this.hasLeftOut = false;
     this.#exchangeSinceMs = clock.now();
@@ -82,11 +86,23 @@ export class ReplicaRoom {
     return !this.hasLeftOut;
   }
 
-  #admits(object: StoredObject, present: LeafResult): boolean {
+  #admits(object: StoredObject, present: LeafResult, priority: Priority): boolean {
+    if (this.#fitsMemory(object, present, priority) && this.#fitsDisk(object, present, priority)) return true;
+    const { key } = object;
+    return isHoldable(key) || key === reapFloorKey || key === sessionAgesKey;
+  }
+
+  #fitsMemory({ key, value }: StoredObject, present: LeafResult, priority: Priority): boolean {
+    const { memory } = this.#ports;
+    if (present.kind === "found" || memory?.isFilling !== true) return true;
+    // No member can remove a tombstone before this one has it too (PROTOCOL R10).
+    return memory.admit(memoryBytesOf(key), value === null ? "urgent" : priority);
+  }
+
+  #fitsDisk(object: StoredObject, present: LeafResult, priority: Priority): boolean {
     const { space } = this.#ports;
-    if (object.value === null || space.admit(bytesOf(object), "usual")) return true;
+    if (space === undefined || object.value === null || space.admit(bytesOf(object), priority)) return true;
     const { key, hash } = object;
-    if (isHoldable(key) || key === reapFloorKey || key === sessionAgesKey) return true;
     // A counter, the commit record and a value with a new ballot only replace their earlier copy.
     const isRewrite = present.kind === "found" && (isInternalKey(key) || sameHash(hash, present.entry.hash));
     return isRewrite && space.admit(bytesOf(object), "urgent");

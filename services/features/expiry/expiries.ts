@@ -15,6 +15,7 @@ import type { Operation } from "../../consensus/leader/operation.ts";
 import { invalidArgument, refused, type Result, unavailable } from "../../consensus/leader/results.ts";
 import { Backfill } from "./backfill.ts";
 import { ExpiryClock, type ExpiryClockPorts } from "./expiry-clock.ts";
+import { type ExpiryTime, ParkedEntries } from "./parked-entries.ts";
 
 export interface ExpiryPorts extends ExpiryClockPorts {
   readonly objects: PeerObjects;
@@ -37,22 +38,19 @@ const readPauseMs = 10;
 /** A crash can leave a stamp this far ahead of the clock, or 1 % of its TTL. A stamp that is further ahead belongs to a clock that was lost. */
 const maxAheadMs = 1000;
 const notBegun = unavailable("the write was not begun; ask again");
-
-/** The conditions under which an entry expires. */
-interface ExpiryTime {
-  /** The deadline in the time of `ExpiryClock.now`, or null if the entry expires only with its session. */
-  readonly atMs: number | null;
-  /** The binary logarithm of the TTL, rounded down. */
-  readonly magnitude: number;
-  readonly needsStamp: boolean;
-  readonly session: string;
-  readonly sessionTtlMs: number;
-}
+/** This many entries of an ensemble, and of each session, are not parked. So a small session ends without a search. */
+const minUnparked = 8;
+/** No parked entries are fetched while this many wait for their deletion or their stamp. */
+const maxWaiting = 1024;
 
 export class Expiries implements ExpiryPolicy {
   readonly #ports: ExpiryPorts;
   readonly #time: ExpiryClock;
   readonly #backfill: Backfill;
+  readonly #parked: ParkedEntries;
+  /** The keys of `#entries` that were written since the last timer step, which parks them. */
+  #fresh = new Set<string>();
+  /** The entries that are not parked: those that are new, and those that need a deletion or a stamp. */
   readonly #entries = new Map<string, ExpiryTime>();
   /** Two indexes of the expiring keys: by the `stepMs` interval in which their deadline falls, and by their session. */
   readonly #bySteps = new Map<number, Set<string>>();
@@ -79,6 +77,7 @@ export class Expiries implements ExpiryPolicy {
   constructor(ports: ExpiryPorts) {
     this.#ports = ports;
     this.#time = new ExpiryClock(ports);
+    this.#parked = new ParkedEntries(ports.objects, this.#time.now());
     this.#backfill = new Backfill({ ...ports, stamped: (object) => this.#withMissingStamp(object) });
   }
 
@@ -99,6 +98,7 @@ export class Expiries implements ExpiryPolicy {
   close(): void {
     this.#isClosed = true;
     this.#time.close();
+    this.#parked.close();
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
   }
 
@@ -108,13 +108,16 @@ export class Expiries implements ExpiryPolicy {
     const due = new Set([...this.#entries].flatMap(([key, { atMs }]) => (atMs !== null && atMs <= nowMs ? key : [])));
     if (this.#overdue.size === 0) this.#markOverdue(due);
     this.#ports.clock.defer(() => this.#work());
-    return this.#isScanned && due.size === 0 && this.#deleting.size === 0 && this.#backfill.keys.size === 0;
+    const isAnyParked = this.#parked.find(nowMs, ({ needsStamp }) => needsStamp, 1) !== null;
+    return (
+      this.#isScanned && !isAnyParked && due.size === 0 && this.#deleting.size === 0 && this.#backfill.keys.size === 0
+    );
   }
 
   /** Whether the entry has expired. The leader must then delete it before it reports the key as absent. */
   isExpired({ key, value }: StoredObject): boolean {
     if (!isExpiring(value) || this.#ports.isPaused?.() === true) return false;
-    return this.#hasEnded(this.#entries.get(key) ?? this.#dueOf(value, this.#time.inheritedMs));
+    return this.#hasEnded(this.#get(key) ?? this.#dueOf(value, this.#time.inheritedMs));
   }
 
   #hasEnded(due: ExpiryTime | null): boolean {
@@ -136,25 +139,36 @@ export class Expiries implements ExpiryPolicy {
   }
 
   written(key: string, value: Uint8Array | null): void {
-    if (this.#entries.size === 0 && !isExpiring(value)) return;
+    if (this.#size === 0 && !isExpiring(value)) return;
     this.#set(key, this.#dueOf(value, this.#time.now()));
   }
 
   /** Returns the value as a client receives it: with the remaining lifetime, and a flag if it belongs to a session, so that backups can omit it. */
   visibleValue({ key, value }: Pick<StoredObject, "key" | "value">): Uint8Array | null {
     if (!isExpiring(value)) return value;
-    const due = this.#entries.get(key) ?? this.#dueOf(value, this.#time.inheritedMs);
+    const due = this.#get(key) ?? this.#dueOf(value, this.#time.inheritedMs);
     if (due === null) return valueIn(value);
     const { atMs, session } = due;
     // The allowance for clock drift is left out, because a write of this TTL would add it once more.
-    const ttlMs = atMs === null ? 0 : Math.max(1, Math.round((atMs - this.#time.now()) / this.#time.stretch));
+    const leftMs = atMs === null ? 0 : Math.max(1, Math.round((atMs - this.#time.now()) / this.#time.stretch));
+    // The deadline of a parked entry is rounded up, which must not show as more than its TTL.
+    const ttlMs = Math.min(leftMs, expiryIn(value)?.ttlMs || leftMs);
     // A client that knows a session's name can end it, so readers learn only that the entry has a session.
     return withExpiry({ ttlMs, session: session && "hidden", sessionTtlMs: 0 }, valueIn(value));
   }
 
   /** Returns the keys of the entries that expire with this session, as far as this leader's scan has found them. */
-  entriesOf(session: string): Iterable<string> {
-    return this.#bySession.get(session) ?? [];
+  *entriesOf(session: string): Iterable<string> {
+    yield* this.#bySession.get(session) ?? [];
+    yield* this.#parked.keys((entry) => entry.session === session);
+  }
+
+  get #size(): number {
+    return this.#entries.size + this.#parked.size;
+  }
+
+  #get(key: string): ExpiryTime | undefined {
+    return this.#entries.get(key) ?? this.#parked.get(key);
   }
 
   #isSessionAlive({ session, sessionTtlMs }: ExpiryTime): boolean {
@@ -192,32 +206,78 @@ export class Expiries implements ExpiryPolicy {
   }
 
   #set(key: string, due: ExpiryTime | null): void {
-    const before = this.#entries.get(key);
-    if (before !== undefined) {
-      this.#entries.delete(key);
-      if (before.atMs !== null) {
-        invariant(this.#bySteps.get(stepOf(before.atMs))?.has(key) === true, "an entry is indexed by its deadline");
-        remove(this.#bySteps, stepOf(before.atMs), key);
-        count(this.#magnitudes, before.magnitude, -1);
-      }
-      remove(this.#bySession, before.session, key);
-      if (before.needsStamp) this.#backfill.keys.delete(key);
-    }
+    const before = this.#unlist(key) ?? this.#parked.delete(key);
+    if (before !== undefined && before.atMs !== null) count(this.#magnitudes, before.magnitude, -1);
     if (due === null) return;
-    this.#entries.set(key, due);
     this.#schedule();
-    if (due.session !== "") add(this.#bySession, due.session, key);
+    this.#list(key, due);
+    this.#fresh.add(key);
     if (due.atMs === null) return;
-    add(this.#bySteps, stepOf(due.atMs), key);
     count(this.#magnitudes, due.magnitude, 1);
     // The stored clock may be too old for this TTL. Its write goes out with the entry's, but not between that entry's ballot and its round.
     if (2 ** due.magnitude < this.#keptTtlMs) {
       this.#keptTtlMs = 2 ** due.magnitude;
       this.#ports.clock.defer(() => this.#keepClock());
     }
+  }
+
+  /** Removes a key from `#entries` and its indexes. @returns its entry, if it was there. */
+  #unlist(key: string): ExpiryTime | undefined {
+    const due = this.#entries.get(key);
+    if (due === undefined) return undefined;
+    this.#entries.delete(key);
+    if (due.atMs !== null) {
+      invariant(this.#bySteps.get(stepOf(due.atMs))?.has(key) === true, "an entry is indexed by its deadline");
+      remove(this.#bySteps, stepOf(due.atMs), key);
+    }
+    remove(this.#bySession, due.session, key);
+    if (due.needsStamp) this.#backfill.keys.delete(key);
+    return due;
+  }
+
+  #list(key: string, due: ExpiryTime): void {
+    this.#entries.set(key, due);
+    if (due.session !== "") add(this.#bySession, due.session, key);
+    if (due.atMs === null) return;
+    add(this.#bySteps, stepOf(due.atMs), key);
     if (due.needsStamp) this.#backfill.keys.add(key);
     // A new leader's scan can find an entry whose deadline is in an interval that the timer has already processed, so queue it as a retry.
     if (stepOf(due.atMs) < this.#nextStep) this.#retries.add(key);
+  }
+
+  #parkFresh(): void {
+    const keys = this.#fresh;
+    this.#fresh = new Set();
+    for (const key of keys) {
+      const due = this.#entries.get(key);
+      if (due === undefined || this.#isStampWanted(due)) continue;
+      if ((this.#bySession.get(due.session) ?? this.#entries).size <= minUnparked) continue;
+      if (this.#parked.add(key, due)) {
+        this.#unlist(key);
+        this.#retries.delete(key);
+      } else this.#fresh.add(key);
+    }
+  }
+
+  #isStampWanted({ needsStamp }: ExpiryTime): boolean {
+    return needsStamp && this.#backfill.keys.size < maxWaiting;
+  }
+
+  /** Fetches some parked entries that have ended or need a stamp. @returns false if there are none for now. */
+  #unpark(): boolean {
+    if (this.#retries.size >= maxWaiting) return false;
+    const isWanted = (due: ExpiryTime): boolean => this.#isStampWanted(due) || !this.#isSessionAlive(due);
+    const keys = this.#parked.find(this.#time.now(), isWanted, maxAtOnce);
+    const ended = new Set<string>();
+    for (const key of keys ?? []) {
+      const due = this.#parked.delete(key);
+      invariant(due !== undefined, "a search finds only parked entries");
+      this.#list(key, due);
+      this.#retries.delete(key);
+      if (this.#hasEnded(due)) ended.add(key);
+    }
+    this.#markOverdue(ended);
+    return keys !== null;
   }
 
   #schedule(): void {
@@ -233,7 +293,8 @@ export class Expiries implements ExpiryPolicy {
 
   #step(): void {
     this.#timer = null;
-    if (this.#entries.size > 0 || !this.#isScanned) this.#schedule();
+    if (this.#size > 0 || !this.#isScanned) this.#schedule();
+    this.#parkFresh();
     this.#keepClock();
     if (!this.#time.isConfirmed && this.#backfill.keys.size > 0) this.#time.flush();
     else if (this.#ports.isPaused?.() !== true) this.#backfill.work();
@@ -269,6 +330,14 @@ export class Expiries implements ExpiryPolicy {
         else this.#delete(next.value);
       }
     }
+    if (this.#unpark()) this.#workSoon();
+  }
+
+  /** The next deletions start in a later turn, so that waiting requests run first. */
+  #workSoon(): void {
+    if (this.#isWorkDue) return;
+    this.#isWorkDue = true;
+    this.#ports.clock.defer(() => this.#work());
   }
 
   #delete(key: string): void {
@@ -278,10 +347,7 @@ export class Expiries implements ExpiryPolicy {
       invariant(this.#deleting.has(key), "the deletion of an expired entry ends once");
       this.#deleting.delete(key);
       if (this.#hasEnded(this.#entries.get(key) ?? null)) this.#retries.add(key);
-      if (this.#overdue.size === 0 || this.#isWorkDue) return;
-      // The next deletions start in a later turn, so that waiting requests run first.
-      this.#isWorkDue = true;
-      this.#ports.clock.defer(() => this.#work());
+      if (this.#overdue.size > 0) this.#workSoon();
     });
   }
 
@@ -295,7 +361,7 @@ export class Expiries implements ExpiryPolicy {
         for (const { key } of leaves) {
           if (objects.pacing.isOverdrawn) break;
           reached = key;
-          if (this.#entries.has(key)) continue;
+          if (this.#get(key) !== undefined) continue;
           const read = objects.read(key);
           if (read.kind === "found" && isExpiring(read.object.value))
             this.#set(key, this.#dueOf(read.object.value, this.#time.inheritedMs));

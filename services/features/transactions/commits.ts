@@ -144,13 +144,13 @@ export class Commits {
     return null;
   }
 
-  /** A commit that only deletes needs no room. Any other one stores each value twice: in the commit record, and under its key. */
+  /** A commit that only deletes needs no disk space. Any other one stores each value twice: in the commit record, and under its key. */
   #shortageOf({ writes }: Commit): Result | null {
-    if (writes.every(({ value }) => value === null)) return null;
     for (const { key, value } of writes) {
-      const refusal = value === null ? null : this.#ports.leader.admitKey(key);
+      const refusal = this.#ports.leader.admitKey(key, value === null);
       if (refusal !== null) return refusal;
     }
+    if (writes.every(({ value }) => value === null)) return null;
     return this.#ports.leader.admit(writes.reduce((sum, { key, value }) => sum + 2 * diskBytesOf(key, value), 0));
   }
 

@@ -24,7 +24,7 @@ import { storedKey, userKeyOf } from "#machines/protocol/operations/stored-key";
 import { compareVersions } from "#machines/protocol/operations/watch";
 import { convertManager } from "../format-2/convert.ts";
 import { findObjects } from "../leveldb/open.ts";
-import { nodeFiles } from "../disk/node-files.ts";
+import { reportingFiles } from "../disk/node-files.ts";
 import { checkTables } from "../leveldb/salvage.ts";
 import { formats, type Metadata } from "../metadata/record-codec.ts";
 import type { Finding } from "./findings.ts";
@@ -63,21 +63,26 @@ export interface Directory {
 export async function readDirectory(dir: string): Promise<Directory> {
   if (!(await isStore(dir))) throw new QuorateError("INVALID_ARGUMENT", await describeNonStore(dir));
   const temp = await openTempDirectory(dir);
+  const unreadable: DumpItem[] = [];
+  const files = reportingFiles((path, what) => unreadable.push({ lacks: `${path} ${what}` }));
   try {
-    const objects = await findObjects(nodeFiles, dir);
-    const promises = await checkPromises(nodeFiles, dir, () => undefined);
+    const objects = await findObjects(files, dir);
+    const promises = await checkPromises(files, dir, () => undefined);
     const { metadata } = promises;
     if (metadata === undefined) throw noMetadataError(dir);
     let isDamaged = false;
-    for await (const { damages } of checkTables(nodeFiles, objects)) isDamaged ||= damages.length > 0;
-    const copy = await openReadCopy(nodeFiles, objects, temp.dir, isDamaged);
+    for await (const { damages } of checkTables(files, objects)) isDamaged ||= damages.length > 0;
+    const copy = await openReadCopy(files, objects, temp.dir, isDamaged);
     const stored = await orUndo(
-      () => openObjects(nodeFiles, dir, copy.db, promises),
+      () => openObjects(files, dir, copy.db, promises),
       () => copy.db.close(),
     );
     return {
       cluster: metadata.cluster,
-      read: () => readAll(metadata, stored, promises.format === formats.previous),
+      async *read() {
+        yield* readAll(metadata, stored, promises.format === formats.previous);
+        yield* unreadable;
+      },
       close: () => runAll([() => stored.close(), () => copy.db.close(), () => temp.close()]),
     };
   } catch (error) {

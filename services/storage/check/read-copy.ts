@@ -5,7 +5,7 @@
  *
  * The caller holds the directory's lock meanwhile, so that no node writes to the files being read.
  */
-import { copyFile, mkdir, mkdtemp, realpath, rm, symlink } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, realpath, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { QuorateError } from "#common/errors";
@@ -64,7 +64,7 @@ export async function openReadCopy(files: Files, path: string, scratch: string, 
     const [from, to] = [`${path}/${name}`, join(copy, name)];
     // Windows allows symbolic links only to privileged users.
     if (tableName.test(name)) await symlink(await realpath(from), to).catch(() => copyFile(from, to));
-    else if (copiedName.test(name)) await copyFile(from, to);
+    else if (copiedName.test(name)) await writeFile(to, (await files.read(from)) ?? "");
   }
   try {
     return { db: new LevelDatabase(await openLevel(copy, false), copy), refused: undefined };

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { Files } from "../disk/files.ts";
 import { checkFormat2Trees } from "../format-2/check.ts";
 import { newLogFolder } from "../format-5/migrate.ts";
-import { nodeFiles } from "../disk/node-files.ts";
+import { nodeFiles, type OnUnreadable, reportingFiles } from "../disk/node-files.ts";
 import { findObjects } from "../leveldb/open.ts";
 import { checkLogs, checkTables, readLiveTables } from "../leveldb/salvage.ts";
 import { metadataFileNames } from "../metadata/metadata-file.ts";
@@ -56,8 +56,11 @@ export async function describeNonStore(dir: string): Promise<string> {
 
 /** @throws QuorateError LOCKED if a process has the store open, CONFIG on an operating system error. */
 export async function checkStore(dir: string, options: CheckOptions = {}): Promise<StoreReport> {
-  const { files = nodeFiles, onProgress = () => undefined } = options;
   const findings: Finding[] = [];
+  // The checksums show whether an unreadable sector has held anything that is needed.
+  const unreadable: OnUnreadable = (where, what) =>
+    findings.push({ part: partOf(where), severity: "note", where, what });
+  const { files = reportingFiles(unreadable), onProgress = () => undefined } = options;
   const temp = await openTempDirectory(dir);
   const report = (finding: Finding): void => void findings.push(finding);
   try {
@@ -83,6 +86,13 @@ export async function checkStore(dir: string, options: CheckOptions = {}): Promi
   } finally {
     await temp.close();
   }
+}
+
+function partOf(path: string): Finding["part"] {
+  if (/\.(ldb|sst)$/.test(path)) return "table";
+  if (/\.(wal|v?log)$/.test(path)) return "log";
+  if (/(CURRENT|MANIFEST-\d+)$/.test(path)) return "manifest";
+  return path.endsWith("high-water") ? "high-water" : "promises";
 }
 
 async function checkObjects(

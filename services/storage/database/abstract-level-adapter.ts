@@ -77,6 +77,7 @@ export class LevelDatabase implements Database {
   }
 
   batch(): DatabaseBatch {
+    if (this.#level.compactRange !== undefined) return this.#arrayBatch();
     const batch = this.#level.batch();
     const options = this.#options;
     return {
@@ -85,9 +86,26 @@ export class LevelDatabase implements Database {
       // Each batch is synced. In LevelDB 1.20, a synced write does not cover unsynced batches in an earlier log file.
       write: async () => {
         await batch.write(synced);
-        if (this.#location !== undefined) await nodeFiles.syncDirectory(this.#location);
+        await this.#syncFolder();
       },
     };
+  }
+
+  /** classic-level frees the native copy of a chained batch only when V8, which does not know its size, collects it. */
+  #arrayBatch(): DatabaseBatch {
+    const writes: ({ type: "put"; key: Buffer; value: Buffer } | { type: "del"; key: Buffer })[] = [];
+    return {
+      put: (key, value) => void writes.push({ type: "put", key, value }),
+      del: (key) => void writes.push({ type: "del", key }),
+      write: async () => {
+        await this.#level.batch(writes.splice(0), { ...this.#options, ...synced });
+        await this.#syncFolder();
+      },
+    };
+  }
+
+  async #syncFolder(): Promise<void> {
+    if (this.#location !== undefined) await nodeFiles.syncDirectory(this.#location);
   }
 
   async compact({ gte, lt }: Range): Promise<void> {

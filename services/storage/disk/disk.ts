@@ -15,6 +15,8 @@ export interface OpenedDatabase {
   readonly acknowledge?: () => Promise<void>;
   /** Verifies the files that the open has not verified. @returns a description of their damage, if any. */
   readonly check?: ((isCancelled: () => boolean) => Promise<string | undefined>) | undefined;
+  /** Like `check`, but verifies all files, for damage that has occurred since. */
+  readonly recheck?: OpenedDatabase["check"];
 }
 
 export interface Disk {

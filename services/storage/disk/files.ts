@@ -32,7 +32,7 @@ export interface Files {
   /** Returns the names in a directory, or an empty list if it does not exist. */
   list(path: string): Promise<string[]>;
   /**
-   * Reads a whole file. Returns undefined if it does not exist.
+   * Reads a whole file. Returns undefined if it does not exist. An unreadable sector reads as damaged bytes.
    * @param buffer avoids an allocation for each of many large files. The result is then valid only until the next read
    * into it.
    */

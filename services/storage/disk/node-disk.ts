@@ -65,7 +65,7 @@ export class NodeDisk implements Disk {
   }
 
   async openDatabase(isKnown: boolean, wasClosed: boolean): Promise<OpenedDatabase> {
-    const { dir, files, backend, space } = this.#options;
+    const { dir, files, backend, space, memorySpace } = this.#options;
     if (backend !== undefined) return { db: await openBackend(backend, dir, isKnown) };
     const path = `${dir}/objects`;
     const isDeferred = wasClosed && (await hasManyTables(files, path));
@@ -77,12 +77,13 @@ export class NodeDisk implements Disk {
       owner,
       isChainKey,
       !isDeferred,
-      objectLevelSizesFor(space),
+      objectLevelSizesFor(space, memorySpace),
     );
     return {
       ...damage,
       db: new LevelDatabase(db, path),
       acknowledge: () => clearDamageMarker(files, path),
+      recheck: (isCancelled) => describeTableDamage(files, path, isCancelled),
       check: isDeferred ? (isCancelled) => describeTableDamage(files, path, isCancelled) : undefined,
     };
   }

@@ -5,7 +5,7 @@
 import { close, closeSync, fdatasync, fstat, fsync, open, openSync, read, readSync, write, writeSync } from "node:fs";
 import { chmod, mkdir, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { Files, OpenFile, ReadBuffer } from "./files.ts";
+import type { Files, OpenFile, ReadableFile, ReadBuffer } from "./files.ts";
 
 type Callback = (error: Error | null) => void;
 
@@ -150,6 +150,85 @@ function readSome(descriptor: number, into: Uint8Array, start: number, end: numb
   });
 }
 
+/** The page cache reads and fails in blocks of this size. */
+const blockBytes = 4096;
+/** More unreadable blocks than this in one file point to a failure of the device, which may pass. */
+const maxBadBlocks = 64;
+/** This byte stands in for unreadable ones. Zeros would look like space that was never written. */
+const filler = 0xa5;
+
+/** Receives the path of a file, and the text that follows it in a message. */
+export type OnUnreadable = (path: string, what: string) => void;
+
+/** Fills `into`, and continues after a short read. @returns false if the file ends first, or on an I/O error. */
+function readFully(descriptor: number, into: Uint8Array, position: number, failed?: () => void): boolean {
+  for (let at = 0; at < into.length;) {
+    const count = unlessLost(() => readSync(descriptor, into, at, into.length - at, position + at));
+    if (count === undefined) failed?.();
+    if (count === undefined || count === 0) return false;
+    at += count;
+  }
+  return true;
+}
+
+/** Reads a file block by block after an I/O error. Its checksums then show what the unreadable blocks have held. */
+async function readAroundErrors(path: string, report: OnUnreadable | undefined): Promise<Uint8Array> {
+  const descriptor = await openDescriptor(path, "r");
+  try {
+    const bytes = Buffer.alloc(await sizeOf(descriptor));
+    const bad: number[] = [];
+    for (let at = 0; at < bytes.length && bad.length <= maxBadBlocks; at += blockBytes) {
+      const block = bytes.subarray(at, at + blockBytes);
+      if (readFully(descriptor, block, at)) continue;
+      block.fill(filler);
+      bad.push(at);
+    }
+    if (bad.length > maxBadBlocks || (bad.length > 1 && bad.length * blockBytes >= bytes.length))
+      throw Object.assign(new Error(`EIO: i/o error, read '${path}'`), { code: "EIO", syscall: "read", path });
+    if (bad.length > 0) report?.(path, `has an unreadable sector (EIO) at byte ${bad.join(", ")}`);
+    return bytes;
+  } finally {
+    await promisify((done) => close(descriptor, done));
+  }
+}
+
+async function readWhole(path: string, buffer?: ReadBuffer, report?: OnUnreadable): Promise<Uint8Array | undefined> {
+  try {
+    return await unlessMissing<Uint8Array | undefined>(buffer ? readInto(buffer, path) : readFile(path), undefined);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EIO") throw error;
+    return readAroundErrors(path, report);
+  }
+}
+
+function openReadable(path: string, report?: OnUnreadable): ReadableFile | undefined {
+  const descriptor = unlessLost(() => openSync(path, "r"));
+  if (descriptor === undefined) return undefined;
+  return {
+    readAt: (position, length) => {
+      const bytes = Buffer.allocUnsafe(length);
+      const failed = (): void =>
+        report?.(path, `has an unreadable sector (EIO) in the ${length} bytes from byte ${position}`);
+      return readFully(descriptor, bytes, position, failed) ? bytes : undefined;
+    },
+    close: () => closeSync(descriptor),
+  };
+}
+
+/** Returns `nodeFiles` with a report of each file that has an unreadable sector. A file is reported once. */
+export function reportingFiles(onUnreadable: OnUnreadable): Files {
+  const reported = new Set<string>();
+  const report: OnUnreadable = (path, what) => {
+    if (!reported.has(path)) onUnreadable(path, what);
+    reported.add(path);
+  };
+  return {
+    ...nodeFiles,
+    read: (path, buffer) => readWhole(path, buffer, report),
+    openReadable: (path) => openReadable(path, report),
+  };
+}
+
 export const nodeFiles: Files = {
   async makeDirectory(path) {
     const first = await makeDirectories(path);
@@ -166,20 +245,9 @@ export const nodeFiles: Files = {
 
   list: (path) => unlessMissing(readdir(path), []),
 
-  read: (path, buffer) =>
-    unlessMissing<Uint8Array | undefined>(buffer === undefined ? readFile(path) : readInto(buffer, path), undefined),
+  read: (path, buffer) => readWhole(path, buffer),
 
-  openReadable(path) {
-    const descriptor = unlessLost(() => openSync(path, "r"));
-    if (descriptor === undefined) return undefined;
-    return {
-      readAt: (position, length) => {
-        const bytes = Buffer.allocUnsafe(length);
-        return unlessLost(() => readSync(descriptor, bytes, 0, length, position)) === length ? bytes : undefined;
-      },
-      close: () => closeSync(descriptor),
-    };
-  },
+  openReadable: (path) => openReadable(path),
 
   size: async (path) => (await unlessMissing<{ readonly size: number }>(stat(path), { size: 0 })).size,
 

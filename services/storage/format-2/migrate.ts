@@ -24,7 +24,8 @@ import { decodeOwnMetadata } from "../metadata/peer-records.ts";
 import { formatOf, formats, type Metadata, swappingBlob } from "../metadata/record-codec.ts";
 import { runAll } from "../../runtime/run-all.ts";
 import { inspectMetadataFile, MetadataFile, metadataFileNames } from "../metadata/metadata-file.ts";
-import { checkRoom, NoRoomError } from "../space/migration-room.ts";
+import { indexBytesFor } from "../format-5/checks.ts";
+import { checkMemory, checkRoom, NoRoomError } from "../space/migration-room.ts";
 import type { StorageEvent, StorageOptions } from "../storage-options.ts";
 import { checkChain, isChainKey } from "../format-3/commit-chain.ts";
 import { type Copied, copyStore, type PreviousStore } from "./copy.ts";
@@ -130,13 +131,15 @@ async function buildNew(
   metadata: Metadata,
   mark: Mark | undefined,
 ): Promise<Copied> {
-  const { files, restartWaitMs } = migration;
+  const { dir, files, restartWaitMs, memorySpace } = migration;
   const report = (event: StorageEvent): void => migration.onEvent?.(event);
   await files.makeDirectory(`${staging}/source`);
   const source = await openSource(migration, `${staging}/source`, metadata, mark);
   const target = migration.makeStore(`${staging}/new`);
   let copied: Copied;
   try {
+    if (memorySpace !== undefined)
+      checkMemory({ dir, format: formats.previous, memorySpace }, await indexBytesFor(source.db));
     await target.open();
     copied = await copyStore(source, target, restartWaitMs, report);
   } finally {

@@ -11,7 +11,6 @@
 import { QuorateError } from "#common/errors";
 import { Contents } from "../contents.ts";
 import { clearRanges, type Database } from "../database/database.ts";
-import { backendFolder } from "../database/user-backend.ts";
 import type { Disk } from "../disk/disk.ts";
 import type { ChainPosition } from "../log/frame.ts";
 import { Log, logFolder } from "../log/log.ts";
@@ -19,7 +18,6 @@ import { formats } from "../metadata/record-codec.ts";
 import type { Losses } from "../recovery.ts";
 import { StoredIndex } from "../snapshot/stored-index.ts";
 import { allStripes } from "../snapshot/stripes.ts";
-import { checkRoom } from "../space/migration-room.ts";
 import type { StorageOptions, Tuning } from "../storage-options.ts";
 import { Writer } from "../writer.ts";
 import { copyObjects } from "./copy.ts";
@@ -32,15 +30,6 @@ export interface Migration extends StorageOptions {
 
 export const newLogFolder = "log.new";
 const objectsPerReport = 100_000;
-
-/** @throws QuorateError CONFIG if the disk has no room for the copy. */
-export async function checkRoomForMigration({ disk, space }: Migration, format: number): Promise<void> {
-  const { files, dir } = disk;
-  await files.remove(`${dir}/${newLogFolder}`);
-  // A small object and its row take up to twice as much as its two records in the database, and the deletion of those
-  // records rewrites their tables. A large value keeps its size.
-  await checkRoom({ files, dir, space, format }, { objects: 3, [backendFolder]: 3, [logFolder]: 1, [valuesFolder]: 1 });
-}
 
 /**
  * Writes the copy. The caller then saves the metadata file in the current format, and calls `completeMigration`.
@@ -57,10 +46,10 @@ export async function copyOldStore(
   report(`migrating ${dir} from format ${format} to format ${formats.current}`);
   const old = await openOldStore(dir, source);
   const log = new Log(files, `${dir}/${newLogFolder}`);
+  const contents = new Contents(db, log.read, 0);
   try {
     await clearRanges(db, [allStripes]);
     await files.makeDirectory(`${dir}/${newLogFolder}`);
-    const contents = new Contents(db, log.read, 0);
     const stored = new StoredIndex(contents, tuning, undefined, false);
     const ports = { contents, log, stored, tuning, failed: () => undefined, checkpointed: () => undefined };
     // The new chain begins above the high-water mark, and above each turn on which the trust of a peer depends.
@@ -90,6 +79,7 @@ export async function copyOldStore(
     const message = `the migration of ${dir} from format ${format} has stopped: ${(cause as Error).message}`;
     throw new QuorateError("CONFIG", `${message}. Nothing is lost, and the next start begins it again`, { cause });
   } finally {
+    contents.release();
     await Promise.all([log.close(), old.log.close()]);
   }
 }

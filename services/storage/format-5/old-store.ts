@@ -92,9 +92,9 @@ export async function openOldStore(dir: string, source: OldSource): Promise<OldS
 }
 
 /** Yields the records of a range in lists. A range that the database cannot finish just ends, and the sums reveal what is missing. */
-export async function* readableRecords(db: Database, range: Range): ReturnType<Database["scan"]> {
+export async function* readableRecords(db: Database, range: Range, values = true): ReturnType<Database["scan"]> {
   try {
-    yield* db.scan(range);
+    yield* db.scan(range, values);
   } catch (error) {
     if (!(error instanceof QuorateError && error.code === "CORRUPT")) throw error;
   }

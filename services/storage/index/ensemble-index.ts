@@ -5,6 +5,7 @@
  * The index is also the ensemble's Merkle tree, with which two peers find their differences without listing all keys.
  * Source: riak_ensemble "Peer trees", `synctree`.
  */
+import { invariant } from "#common/errors";
 import { type Ballot, zeroBallot } from "#machines/protocol/consensus/ballot";
 import type { LeafEntry } from "#machines/protocol/consensus/object";
 import type { SegmentPage } from "#machines/protocol/consensus/tree";
@@ -36,7 +37,9 @@ import {
   tailBytes,
   tailIn,
 } from "./row.ts";
-import { offsetOf, type Row, Rows } from "./rows.ts";
+import { PagePool } from "./page-pool.ts";
+import { RowDeadlines } from "./row-deadlines.ts";
+import { offsetOf, pageOf, type Row, Rows } from "./rows.ts";
 import { SegmentTable } from "./segment-table.ts";
 import { SortedRows } from "./sorted-rows.ts";
 import { type StoreUsage, Usage } from "./usage.ts";
@@ -48,9 +51,10 @@ const nowhere: RecordPlace = { file: 0, offset: 0, length: 0, valueBytes: 0, isL
 
 export class EnsembleIndex {
   readonly ensemble: EnsembleName;
-  readonly rows = new Rows();
-  readonly table = new SegmentTable(this.rows);
-  readonly sorted = new SortedRows(this.rows);
+  readonly rows: Rows;
+  readonly table: SegmentTable;
+  readonly sorted: SortedRows;
+  readonly deadlines: RowDeadlines;
   readonly pages = new InnerPages((index, target) => this.table.copyPage(index, target));
   readonly usage: Usage;
   readonly #store: StoreUsage;
@@ -61,7 +65,11 @@ export class EnsembleIndex {
   readonly #newest = { epoch: 0, seq: 0 };
   readonly #newestBefore = { epoch: 0, seq: 0 };
 
-  constructor(ensemble: EnsembleName, store: StoreUsage) {
+  constructor(ensemble: EnsembleName, store: StoreUsage, pool = new PagePool()) {
+    this.rows = new Rows(pool);
+    this.table = new SegmentTable(this.rows);
+    this.sorted = new SortedRows(this.rows);
+    this.deadlines = new RowDeadlines(this.rows, (key) => this.find(key));
     this.ensemble = ensemble;
     this.#store = store;
     this.usage = new Usage(this.rows, store, putEntryBytes(ensemble));
@@ -78,6 +86,11 @@ export class EnsembleIndex {
     return (
       this.rows.allocatedBytes + this.table.allocatedBytes + this.sorted.allocatedBytes + this.pages.allocatedBytes
     );
+  }
+
+  /** The memory that the index takes after the next election, which hashes the upper levels of its tree. */
+  get neededBytes(): number {
+    return this.memoryBytes - this.pages.allocatedBytes + InnerPages.bytesFor(this.rows.count);
   }
 
   get hasChanges(): boolean {
@@ -175,9 +188,36 @@ export class EnsembleIndex {
     });
   }
 
-  /** Removes the rows from the totals of the store, before the index is discarded. */
+  /** Moves the rows of a retired page to other pages, and releases it. */
+  evacuate(page: number): void {
+    const { rows, table } = this;
+    const changed = this.#changed.filter((row) => pageOf(row) !== page);
+    rows.visitPage(page, (row, view, at) => {
+      const found = table.find(view, at);
+      invariant(found === row, "each row of an index is in its table");
+      const copy = rows.add(view, at);
+      table.replace(copy);
+      this.sorted.replace(copy);
+      this.deadlines.moved(row, copy);
+      if (hasFlag(view, at, changedFlag)) changed.push(copy);
+      rows.free(row);
+    });
+    this.#changed = changed;
+    rows.release(page);
+  }
+
+  /** Frees the memory of an index that is given up. A reader that still has the index finds no key in it. */
+  release(): void {
+    this.rows.clear();
+    this.table.clear();
+    this.sorted.clear();
+    this.#changed = [];
+  }
+
+  /** Removes the rows from the totals of the store, and releases the index. */
   discard(): void {
     for (let page = 0; page < this.rows.pages; page++) this.rows.visitPage(page, (row) => this.usage.add(row, -1));
+    this.release();
   }
 
   // -------------------------------------------------------------------------------------------------------- snapshots

@@ -68,6 +68,34 @@ export class SegmentTable {
     this.sum.subtract(this.#rows.bytes(row), offsetOf(row) + segmentHashAt);
   }
 
+  /** Puts the copy of a row in the place of the original, which the last `find` has returned. */
+  replace(copy: Row): void {
+    this.#relink(copy, copy);
+  }
+
+  /** Shrinks the table if it has at least four buckets for each row. */
+  shrink(): void {
+    const rows = this.#rows;
+    const old = this.#buckets;
+    const shift = segmentBits - Math.ceil(Math.log2(Math.max(4, rows.count)));
+    if (shift < this.#shift + 2) return;
+    this.#buckets = new Int32Array(segmentCount >>> shift);
+    this.#shift = shift;
+    let last = 0;
+    for (const head of old) {
+      if (head === 0) continue;
+      const bucket = this.#bucketOf(head);
+      if (this.#buckets[bucket] === 0) this.#buckets[bucket] = head;
+      else rows.setNext(last, head);
+      for (last = head; rows.next(last) !== 0;) last = rows.next(last);
+    }
+  }
+
+  clear(): void {
+    this.#buckets = new Int32Array(4);
+    this.#shift = segmentBits - 2;
+  }
+
   /** Grows the table for this many rows. */
   reserve(count: number): void {
     const [rows, old] = [this.#rows, this.#buckets];

@@ -139,12 +139,36 @@ export class SortedRows {
     leaf.rows.copyWithin(slot, slot + 1, leaf.count);
     leaf.count -= 1;
     leaf.summary = undefined;
-    if (leaf.count === 0) this.#leaves.splice(position >>> slotBits, 1);
+    const index = position >>> slotBits;
+    if (leaf.count === 0) this.#leaves.splice(index, 1);
+    else if (!this.#mergeWithNext(index) && index > 0) this.#mergeWithNext(index - 1);
+  }
+
+  /** Puts the copy of a row in the place of the original. */
+  replace(copy: Row): void {
+    const position = this.#positionOf(copy);
+    this.#leafAt(position).rows[position % leafRows] = copy;
+  }
+
+  clear(): void {
+    this.#leaves.length = 0;
   }
 
   /** Called when a row has got another ballot or content. */
   changed(row: Row): void {
     if (this.#hasSummaries) this.#leafAt(this.#positionOf(row)).summary = undefined;
+  }
+
+  /** Merges two leaves that together fill at most half of one. @returns whether it has. */
+  #mergeWithNext(index: number): boolean {
+    const left = this.#leaves[index] as Leaf;
+    const right = this.#leaves[index + 1];
+    if (right === undefined || left.count + right.count > leafRows / 2) return false;
+    left.rows.set(right.rows.subarray(0, right.count), left.count);
+    left.count += right.count;
+    left.summary = undefined;
+    this.#leaves.splice(index + 1, 1);
+    return true;
   }
 
   #leafAt(position: Position): Leaf {

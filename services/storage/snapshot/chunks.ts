@@ -28,6 +28,8 @@ export function chunkName(kind: ChunkKind, number: number): Buffer {
   return name;
 }
 
+export const isBaseChunk = (name: Buffer): boolean => name.toString("latin1", 0, 1) === "b";
+
 /** Returns the database's ranges for the chunks with a number below `end`. */
 export function chunksBefore(kind: ChunkKind, end: number): Range[] {
   return end === 0 ? [] : shardRanges({ gte: chunkName(kind, 0), lt: chunkName(kind, end) });

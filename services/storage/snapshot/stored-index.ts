@@ -13,7 +13,15 @@ import type { ChainPosition, LogPlace } from "../log/frame.ts";
 import type { DiskSpace } from "../space/disk-space.ts";
 import type { Tuning } from "../storage-options.ts";
 import { type Checkpoint, putCheckpoint } from "./checkpoint.ts";
-import { type ChunkKind, type ChunkList, chunkName, ChunkPacker, chunksBefore, chunksFrom } from "./chunks.ts";
+import {
+  type ChunkKind,
+  type ChunkList,
+  chunkName,
+  ChunkPacker,
+  chunksBefore,
+  chunksFrom,
+  isBaseChunk,
+} from "./chunks.ts";
 import { putStripe, stripeFactor } from "./stripes.ts";
 
 type Lists = Record<ChunkKind, ChunkList>;
@@ -36,6 +44,7 @@ export interface Cut {
 
 const noChunks: ChunkList = { first: 0, end: 0, bytes: 0 };
 const minSliceBytes = 4096;
+const minBatchBytes = 2 ** 19;
 
 const following = ({ end }: ChunkList): ChunkList => ({ first: end, end, bytes: 0 });
 
@@ -132,13 +141,22 @@ export class StoredIndex {
     return { chunks, checkpoint, replacedBytes };
   }
 
-  /** Stores a cut atomically. All turns that it shows must be durable. */
+  /** Stores a cut, whose deltas and checkpoint are one atomic batch. All turns that it shows must be durable. */
   async write({ chunks, checkpoint, replacedBytes }: Cut): Promise<void> {
     const { db } = this.#contents;
-    const batch = db.batch();
-    for (const [at, [name, content]] of chunks.entries()) {
+    const batchBytes = Math.max(minBatchBytes, this.#tuning.checkpointBytes / 12);
+    let batch = db.batch();
+    let bytes = 0;
+    // The database copies a batch twice, so a long slice goes ahead in parts. No checkpoint refers to those yet.
+    const slice = chunks.filter(([name]) => isBaseChunk(name));
+    for (const [at, [name, content]] of [...slice, ...chunks.filter(([one]) => !isBaseChunk(one))].entries()) {
       if (at > 0) await db.pause();
       putStripe(batch, name, content);
+      bytes += content.length;
+      if (at >= slice.length || bytes < batchBytes) continue;
+      await batch.write();
+      batch = db.batch();
+      bytes = 0;
     }
     if (checkpoint !== undefined) putCheckpoint(batch, checkpoint, db.blockBytes);
     await batch.write();

@@ -1,31 +1,44 @@
 /**
- * Knows which nodes have a full disk. A node announces that to all others at once, and repeats it while it lasts. A
- * node that announces nothing, such as one of an earlier release, counts as having room.
+ * Knows which nodes have a full disk, or a full memory. A node announces that to all others at once, and repeats it
+ * while it lasts. A node that announces nothing, such as one of an earlier release, counts as having room.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { DiskSpace } from "./disk-space.ts";
+import type { MemorySpace } from "./memory-space.ts";
 
-export interface FullNodesOptions {
+export type Resource = "disk" | "memory";
+/** What the gauges of both resources have in common. */
+export type Gauge = Pick<DiskSpace, "isFull" | "listen" | "admit">;
+
+export interface FullNodesOptions<Space> {
+  /** The default is the disk. */
+  readonly resource?: Resource;
+  readonly memory?: FullNodes<MemorySpace>;
   readonly self: NodeName;
   readonly clock: Clock;
-  /** Undefined if the node keeps its data in memory. */
-  readonly space: DiskSpace | undefined;
+  /** Undefined if the node does not measure this resource. */
+  readonly space: Space | undefined;
   announce(isFull: boolean): void;
 }
 
 /** An announcement is forgotten after this time, because its end may be lost, or its node may stop. */
 const validMs = 5000;
 
-export class FullNodes {
-  /** This node's own disk. */
-  readonly space: DiskSpace | undefined;
+export class FullNodes<Space extends Gauge = DiskSpace> {
+  readonly resource: Resource;
+  /** This node's own gauge. */
+  readonly space: Space | undefined;
+  /** On the list for disks: the list for memory. */
+  readonly memory: FullNodes<MemorySpace> | undefined;
   readonly #self: NodeName;
   readonly #clock: Clock;
   /** The other nodes that are full, with the time of their last announcement. */
   readonly #heardAtMs = new Map<NodeName, number>();
 
-  constructor({ self, clock, space, announce }: FullNodesOptions) {
+  constructor({ self, clock, space, announce, resource = "disk", memory }: FullNodesOptions<Space>) {
+    this.resource = resource;
+    this.memory = memory;
     this.space = space;
     this.#self = self;
     this.#clock = clock;
@@ -59,11 +72,15 @@ export class FullNodes {
    */
   shortage(nodes: readonly NodeName[], needed: number): string | null {
     const full = nodes.filter((node) => this.has(node));
-    return full.length === 0 || nodes.length - full.length >= needed ? null : describeFull([...new Set(full)].sort());
+    return full.length === 0 || nodes.length - full.length >= needed
+      ? null
+      : describeFull([...new Set(full)].sort(), this.resource);
   }
 }
 
-export function describeFull(nodes: readonly NodeName[]): string {
+export function describeFull(nodes: readonly NodeName[], resource: Resource = "disk"): string {
+  if (resource === "memory")
+    return `the memory of ${nodes.join(", ")} is full, so no new key is taken, and nothing was written. Delete keys or add memory (memoryLimitBytes), and try again`;
   const what = nodes.length === 1 ? `the disk of ${nodes.join()} is` : `the disks of ${nodes.join(", ")} are`;
   return `${what} full, so nothing was written. Delete data or add disk space, and try again; no node needs a restart`;
 }

@@ -1,7 +1,8 @@
-/** Refuses a migration for whose copy the disk has no room, before it changes anything. */
+/** Refuses a migration for whose copy the disk or the memory has no room, before it changes anything. */
 import { QuorateError } from "#common/errors";
 import type { Files } from "../disk/files.ts";
 import type { DiskSpace } from "./disk-space.ts";
+import type { MemorySpace } from "./memory-space.ts";
 
 export interface Migrated {
   readonly files: Files;
@@ -33,5 +34,20 @@ export async function checkRoom(
     "CONFIG",
     `the migration of ${dir} from format ${format} needs ${Math.ceil(inMebibytes(neededBytes))} MiB of free disk space, ` +
       `but ${Math.floor(inMebibytes(freeBytes))} MiB are free. Nothing was changed: add space, or start the node with its earlier version`,
+  );
+}
+
+/** @throws QuorateError CONFIG if indexes of this size would fill the node's memory. */
+export function checkMemory(
+  { dir, format, memorySpace }: Pick<Migrated, "dir" | "format"> & { readonly memorySpace: MemorySpace },
+  indexBytes: number,
+): void {
+  const { capacityBytes, limitBytes } = memorySpace;
+  if (indexBytes <= capacityBytes) return;
+  throw new NoRoomError(
+    "CONFIG",
+    `the migration of ${dir} from format ${format} needs ${Math.ceil(inMebibytes(indexBytes))} MiB of memory for its keys, ` +
+      `but the limit of ${Math.floor(inMebibytes(limitBytes))} MiB (memoryLimitBytes) leaves ${Math.floor(inMebibytes(capacityBytes))} MiB for them. ` +
+      "Nothing was changed: add memory, or start the node with its earlier version",
   );
 }

@@ -34,6 +34,11 @@ export class InnerPages {
     return this.#pages.size * pageMemoryBytes;
   }
 
+  /** Estimates the memory that the pages of a tree with this many keys take after a `refresh`. */
+  static bytesFor(keys: number): number {
+    return Math.min(keys, treeWidth ** (lowest - 1)) * pageMemoryBytes;
+  }
+
   /** Marks a page of the lowest level as changed. */
   touch(index: number): void {
     const mask = this.#stale.get(parentOf(index)) ?? 0;

@@ -14,7 +14,7 @@ import { reserveFor } from "#services/storage/space/disk-space";
 import type { Cluster } from "../../cluster.ts";
 import { reserveBytes } from "../../storage.ts";
 import type { Stage } from "../stage.ts";
-import { replicas, roomyBytes } from "./roster.ts";
+import { replicas, isRoomy } from "./roster.ts";
 
 interface Outage {
   readonly node: NodeName;
@@ -118,7 +118,7 @@ export class MoveChecker {
   #canTake(node: NodeName): boolean {
     const { cluster, stage } = this.#options;
     const { disk, running } = cluster.host(node);
-    const hasRoom = (stage.setup.diskBytes?.[node] ?? Infinity) >= roomyBytes && disk.foreignBytes === 0;
+    const hasRoom = isRoomy(stage.setup, node) && !cluster.foreignMemory.has(node) && disk.foreignBytes === 0;
     const isSteady = (this.#unfitMs.get(node) ?? -Infinity) < cluster.nowMs - surveyAgeMs - writeMs;
     // After a recovery, a node may keep a copy that blocks a new replica (M9).
     return running?.bus.isConnected === true && hasRoom && isSteady && stage.losses === 0;

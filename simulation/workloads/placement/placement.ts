@@ -1,12 +1,13 @@
 /**
  * The workload `placement`: a cluster that keeps itself whole. It grows under writes, while nodes flap, fail in the
- * middle of a move, stay away, are lost for good, and run short of disk space. No command helps it.
+ * middle of a move, stay away, are lost for good, and run short of disk space or memory. No command helps it.
  */
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { nodeLoads } from "#services/client/placement-status";
 import type { ClusterStatus } from "#services/types/public-types";
 import { type Fault, type FaultKind, procedures, warmUpMs } from "../../faults.ts";
+import { minMemoryBytes, roomyMemoryBytes } from "../../memory.ts";
 import { calmNetwork } from "../../network.ts";
 import type { Setup } from "../../plan.ts";
 import type { SeededRandom } from "../../random.ts";
@@ -51,11 +52,15 @@ function shape(random: SeededRandom, { nodes }: Setup): Partial<Setup> {
   const small = random.chance(0.5) ? names[nodes + random.below(2)] : undefined;
   const sizeOf = (name: NodeName): number =>
     name === small ? random.pick([0.5, 1, 2]) * reserveBytes : random.between(1, 4) * roomyBytes;
+  const limitOf = (name: NodeName): number =>
+    name === small ? random.pick([1, 2, 3]) * minMemoryBytes : random.between(1, 2) * roomyMemoryBytes;
   return {
     spareNodes,
     settings: { ...placementSettings, rootPeers: random.pick([3, 3, 5]) },
     ...(random.chance(0.3) && { zones: Object.fromEntries(names.map((name, at) => [name, "xxyyzz"[at % 6] ?? ""])) }),
-    ...(random.chance(0.7) && { diskBytes: Object.fromEntries(names.map((name) => [name, sizeOf(name)])) }),
+    ...(random.chance(0.7)
+      ? { diskBytes: Object.fromEntries(names.map((name) => [name, sizeOf(name)])) }
+      : { memoryBytes: Object.fromEntries(names.map((name) => [name, limitOf(name)])) }),
   };
 }
 
@@ -129,7 +134,8 @@ class Placement implements Workload {
     const { cluster } = this.#stage;
     this.#inMove.length = 0;
     for (const name of cluster.nodeNames) cluster.host(name).disk.foreignBytes = 0;
-    // A small disk, or a copy that a recovery has left out, can forbid a balance.
+    cluster.foreignMemory.clear();
+    // A small node, or a copy that a recovery has left out, can forbid a balance.
     const canBalance = this.#roster.roomy.length === cluster.present.length && this.#stage.losses === 0;
     await this.#roster.untilWhole((status) => (canBalance ? imbalanceOf(status, cluster.present) : ""));
     for (const history of this.#entries.values()) history.stop();
@@ -166,7 +172,7 @@ class Placement implements Workload {
   /** Another program fills most disks until little more than the reserve is free. */
   async #fillDisks(random: SeededRandom): Promise<boolean> {
     const { cluster, setup } = this.#stage;
-    if (setup.diskBytes === undefined) return false;
+    if (setup.diskBytes === undefined) return this.#fillMemory(random);
     for (const name of this.#roster.roomy.filter(() => random.chance(0.8))) {
       const { disk } = cluster.host(name);
       const freeBytes = reserveBytes + random.between(2, 20) * entryBytes;
@@ -176,6 +182,22 @@ class Placement implements Workload {
     this.#checker.filledMs = cluster.nowMs;
     this.#stage.disturb(filledMs);
     await this.#roster.waits.pass(random.between(500, 3500));
+    return true;
+  }
+
+  /** An application fills the memory of most nodes, up to a few keys before the reserve or into it, and keys arrive. */
+  async #fillMemory(random: SeededRandom): Promise<boolean> {
+    const { cluster, setup } = this.#stage;
+    if (setup.memoryBytes === undefined) return false;
+    for (const name of this.#roster.roomy.filter(() => random.chance(0.6))) {
+      cluster.foreignMemory.set(name, (setup.memoryBytes[name] ?? 0) * random.pick([0.865, 0.88, 0.91]));
+      this.#stage.after(filledMs, () => cluster.foreignMemory.delete(name));
+    }
+    count(this.#counts, "memoryFills");
+    this.#checker.filledMs = cluster.nowMs;
+    this.#stage.disturb(filledMs);
+    await this.#roster.waits.pass(random.between(500, 3500));
+    for (const history of this.#entries.values()) history.create(20);
     return true;
   }
 

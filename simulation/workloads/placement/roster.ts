@@ -7,6 +7,8 @@ import type { AdminClient, ClusterStatus } from "#services/types/public-types";
 import type { Violation } from "../../checkers/verdict.ts";
 import type { SimulatedClient } from "../../cluster.ts";
 import type { FaultKind } from "../../faults.ts";
+import { roomyMemoryBytes } from "../../memory.ts";
+import type { Setup } from "../../plan.ts";
 import { reserveBytes } from "../../storage.ts";
 import type { Stage } from "../stage.ts";
 import { Waits } from "../waits.ts";
@@ -29,6 +31,11 @@ export const plainFaults: readonly FaultKind[] = [
 
 /** The time after which the operator wants to know what a removal waits for. */
 const removalMs = 15_000;
+
+/** Whether a node's disk and memory have room for all data of a run. */
+export function isRoomy({ diskBytes, memoryBytes }: Setup, name: NodeName): boolean {
+  return (diskBytes?.[name] ?? Infinity) >= roomyBytes && (memoryBytes?.[name] ?? Infinity) >= roomyMemoryBytes;
+}
 
 export class Roster {
   readonly waits: Waits;
@@ -106,7 +113,7 @@ export class Roster {
   }
 
   #isRoomy(name: NodeName): boolean {
-    return (this.#stage.setup.diskBytes?.[name] ?? Infinity) >= roomyBytes;
+    return isRoomy(this.#stage.setup, name);
   }
 
   /** Returns why the cluster is not whole without its absent nodes, or "". */

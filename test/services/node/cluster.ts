@@ -13,6 +13,7 @@ import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
 import type { Modifier, QuorateClient } from "#services/types/public-types";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
+import type { MemorySpace } from "#services/storage/space/memory-space";
 import type { DiskSpace } from "#services/storage/space/disk-space";
 import { coldDisk } from "#simulation/cold-disk";
 import { Store } from "#services/storage/store";
@@ -105,8 +106,8 @@ export interface ClusterOptions {
   readonly vnodes?: (name: NodeName) => VnodeStore;
   /** Called at each start of a node. Without it, disks have no limit. */
   readonly space?: (name: NodeName) => DiskSpace;
-  /** The memory that a node may use. Without it, there is no limit. */
-  readonly memoryLimit?: (name: NodeName) => number;
+  /** Makes the gauge of a node's memory, at each of its starts. */
+  readonly memory?: (name: NodeName) => MemorySpace;
   /** Makes each read of the log slow. */
   readonly coldDisk?: { readonly readMs: number; onRead(name: NodeName): void };
   /** How often `until` looks at its condition; 10 unless given. */
@@ -192,6 +193,7 @@ export class TestCluster {
       storage.isWriting = false;
       await new Promise<void>((resolve) => this.clock.setTimer(resolve, this.commitMs));
     };
+    const memorySpace = this.#options.memory?.(name);
     const space = this.#options.space?.(name);
     const [attached, slow] = [disk.attach(sync), this.#options.coldDisk];
     const cold = slow && coldDisk(attached.files, this.clock, () => (slow.onRead(name), slow.readMs));
@@ -203,6 +205,7 @@ export class TestCluster {
         node: name,
         tuning: { cacheBytes: 0 },
         space,
+        memorySpace,
       },
     );
     const bus = this.#counted(name, this.network.bus(name, boot, nodesUser));
@@ -231,7 +234,7 @@ export class TestCluster {
       bus,
       storage,
       space,
-      memoryLimit: () => this.#options.memoryLimit?.(name) ?? Infinity,
+      memorySpace,
       ...(this.#options.vnodes === undefined ? {} : { vnodes: this.#options.vnodes(name) }),
       log: {
         write: (level, message, fields) => {

@@ -14,9 +14,7 @@ const [mebibyte, gibibyte] = [2 ** 20, 2 ** 30];
 const names = ["n1", "n2", "n3"];
 
 async function started() {
-  const limits = new Map<string, number>();
-  const memoryLimit = (name: string): number => limits.get(name) ?? Infinity;
-  const cluster = new TestCluster(names, { ensembles: [], first: names, memoryLimit });
+  const cluster = new TestCluster(names, { ensembles: [], first: names });
   cluster.start();
   const client = cluster.client();
   await cluster.result(client.admin.ensureEnsemble("demo", { members: names }));
@@ -25,23 +23,17 @@ async function started() {
   const fill = (count: number) =>
     cluster.result(Promise.all(Array.from({ length: count }, (_, n) => store.put(`k${n}`, 1))));
   const health = () => cluster.result(client.health());
-  return { cluster, store, limits, fill, health };
+  return { cluster, store, fill, health };
 }
 
-it("a node warns when its indexes take more than half of its memory, and a gauge has their size", async () => {
-  const { cluster, limits, fill, health } = await started();
+it("a gauge has the size of the indexes", async () => {
+  const { cluster, fill } = await started();
   const gauge = async (): Promise<number> =>
     Number(/^quorate_index_bytes (\d+)$/m.exec(await cluster.member("n2").node.metrics())?.[1]);
   await cluster.clock.advance(3000);
   const before = await gauge();
-  limits.set("n2", 2 * before);
-  expect(await health()).toEqual({ healthy: true, problems: [], warnings: [] });
   await fill(1000);
   expect((await gauge()) - before).toBeGreaterThan(80 * 1000);
-  const warning = { kind: "memory-filling", node: "n2", message: expect.stringContaining("Add memory") };
-  expect(await health()).toEqual({ healthy: true, problems: [], warnings: [warning] });
-  limits.set("n2", gibibyte);
-  expect((await health()).warnings).toEqual([]);
 });
 
 it("an ensemble warns from half of its limit on", async () => {

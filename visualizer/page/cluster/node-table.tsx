@@ -1,4 +1,4 @@
-/** The nodes of one zone, each with its load, its disk and its problems. */
+/** The nodes of one zone, each with its load, its disk, its memory and its problems. */
 import type { NodeVitals } from "#machines/protocol/trace";
 import type { PlacedNode } from "../../cluster/placement-view.ts";
 import { FindingList, type RatedFinding } from "./findings.tsx";
@@ -15,7 +15,18 @@ interface Facts {
   readonly silent: readonly string[];
 }
 
-const columns = ["node", "state", "replicas", "leaders", "disk", "requests/s", "latency", "uptime", "version"];
+const columns = [
+  "node",
+  "state",
+  "replicas",
+  "leaders",
+  "disk",
+  "memory",
+  "requests/s",
+  "latency",
+  "uptime",
+  "version",
+];
 
 export function NodeTable({ zone, nodes, ...facts }: Facts & Readonly<{ zone: string; nodes: readonly PlacedNode[] }>) {
   return (
@@ -33,7 +44,7 @@ export function NodeTable({ zone, nodes, ...facts }: Facts & Readonly<{ zone: st
 
 function NodeRows({ node, state, replicas, leaders, release, findings, silent }: Facts & PlacedNode) {
   const vitals = useDerived(node, () => world.value.actors.get(`vitals:${node}`)?.context);
-  const { uptimeMs, disk, load } = (state === "down" ? {} : (vitals ?? {})) as Partial<NodeVitals>;
+  const { uptimeMs, disk, memory, load } = (state === "down" ? {} : (vitals ?? {})) as Partial<NodeVitals>;
   const held = replicas + silent.filter((name) => members.value.get(name)?.includes(node) === true).length;
   const own = findings.filter((one) => one.node === node);
   const isChosen = route.value.node === node;
@@ -47,6 +58,7 @@ function NodeRows({ node, state, replicas, leaders, release, findings, silent }:
         <td data-label="replicas">{held}</td>
         <td data-label="leaders">{leaders}</td>
         <td class="disk">{disk ? <Disk {...disk} /> : "–"}</td>
+        <td class="disk">{memory ? <Memory {...memory} /> : "–"}</td>
         <td data-label="requests/s" data-rate>
           {load ? Math.ceil(load.perSecond).toLocaleString("en-US") : "–"}
         </td>
@@ -75,6 +87,21 @@ function Disk({ freeBytes, totalBytes, reserveBytes }: NonNullable<NodeVitals["d
     <div class={isFull ? "problem" : undefined} data-disk={isFull ? "full" : "free"}>
       {`${sizeText(freeBytes)} of ${sizeText(totalBytes)} free`}{" "}
       <span class="hint">{`reserve ${sizeText(reserveBytes)}`}</span>
+      <span class="gauge" aria-hidden="true">
+        <span class="share" style={{ width: `${100 * used}%` }} />
+      </span>
+    </div>
+  );
+}
+
+/** The bar is full when no room is left for new keys. */
+function Memory({ usedBytes, limitBytes, freeBytes, isFull }: NonNullable<NodeVitals["memory"]>) {
+  const used = usedBytes / (usedBytes + (freeBytes ?? 0));
+  const room = freeBytes === null ? "limit too low" : `${sizeText(freeBytes)} left for keys`;
+  return (
+    <div class={isFull ? "problem" : undefined} data-memory={isFull ? "full" : "free"}>
+      {`${sizeText(usedBytes)} of ${sizeText(limitBytes)} used`}{" "}
+      <span class="hint">{isFull ? "no new keys" : room}</span>
       <span class="gauge" aria-hidden="true">
         <span class="share" style={{ width: `${100 * used}%` }} />
       </span>

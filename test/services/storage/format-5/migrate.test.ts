@@ -4,11 +4,12 @@ import { describe, expect, it } from "vitest";
 import { MemoryDisk, MemoryFile } from "#services/storage/disk/memory-disk";
 import { newestBlobIn } from "#services/storage/metadata/metadata-file";
 import { formatOf, formats } from "#services/storage/metadata/record-codec";
+import { MemorySpace } from "#services/storage/space/memory-space";
 import { copyOf, owner } from "#test/releases/fixtures";
 import { leavesOf, shown } from "#test/suites/storage-parts";
 import { copyDisk } from "#test/support/copy-disk";
 import { withObjects } from "#test/support/damage";
-import { durable, StoreRig } from "../rigs.ts";
+import { durable, gaugeOf, StoreRig } from "../rigs.ts";
 
 async function inMemory(release: string, name = "n1"): Promise<MemoryDisk> {
   const [dir, disk] = [copyOf(release, name), new MemoryDisk()];
@@ -56,13 +57,38 @@ async function migrated(disk: MemoryDisk) {
 it("makes the copy durable, switches, deletes the old store, and renames the copy last", async () => {
   const rig = new StoreRig(owner, await inMemory("format-5"));
   const steps = durable(await rig.trace.of(() => rig.open())).filter((step) => !/^(pause|compact)/.test(step));
-  expect(steps.filter((step, at) => step !== steps[at - 1]).slice(0, 17)).toEqual([
-    ...["mkdir .", "remove log.new", "remove closed", "mkdir log.new"],
+  expect(steps.filter((step, at) => step !== steps[at - 1]).slice(0, 16)).toEqual([
+    ...["mkdir .", "remove closed", "mkdir log.new"],
     ...["sync log.new/000001.wal", "& syncdir log.new", "sync log.new/000001.wal", "batch"],
     ...["sync facts.a", "sync facts.b"],
     ...["remove log", "remove values", "syncdir .", "batch", "rename log.new log", "syncdir ."],
     expect.anything(),
   ]);
+  await rig.store.close();
+});
+
+it("refuses keys for which the memory has no room, and leaves the directory as it was", async () => {
+  const original = await inMemory("format-5");
+  const disk = copyDisk(original);
+  const memorySpace = new MemorySpace({
+    limitBytes: () => 400,
+    usedBytes: () => 0,
+    isShared: () => false,
+    minLimitBytes: 400,
+  });
+  const refusal = { code: "CONFIG", message: expect.stringContaining("of memory for its keys") };
+  await expect(new StoreRig({ ...owner, memorySpace }, disk).open()).rejects.toMatchObject(refusal);
+  expect([oldPart(disk), new Set(disk.files.keys())]).toEqual([oldPart(original), new Set(original.files.keys())]);
+});
+
+it("does not count what an interrupted copy has left in the database", async () => {
+  const disk = await inMemory("format-5");
+  disk.files.set("memory/log.new/000001.wal", new MemoryFile());
+  disk.records.set("0left", Buffer.alloc(9));
+  const { space, volume } = gaugeOf(0);
+  Object.defineProperty(volume, "freeBytes", { get: () => (disk.records.has("0left") ? 0 : 1e11) });
+  const rig = new StoreRig({ ...owner, space }, disk);
+  expect([await rig.open(), isSwitched(disk)]).toEqual([[], true]);
   await rig.store.close();
 });
 

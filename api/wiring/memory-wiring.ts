@@ -1,0 +1,73 @@
+/** Connects the gauge of a node's memory to the real process, and collects garbage where V8 would wait too long. */
+import { clearInterval, setInterval } from "node:timers";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import type { Settings } from "#machines/protocol/settings";
+import { MemorySpace } from "#services/storage/space/memory-space";
+import { spaceTickMs } from "#services/storage/space/space-keeper";
+import { anonymousBytes, memoryLimitOf } from "./memory-limit.ts";
+import { ownProcess } from "./own-process.ts";
+import { systemClock } from "./system-ports.ts";
+
+export interface WiredMemory {
+  readonly memorySpace: MemorySpace;
+  stop(): void;
+}
+
+/** A collection follows when the indexes have shrunk by this much, because an idle process has none by itself. */
+const shrunkBytes = 8 * 2 ** 20;
+/** After a collection, the next one waits this many times as long as it took. */
+const restPerWork = 8;
+/** Near the limit, a process that does not grow is collected at this interval. */
+const idleMs = 10_000;
+
+export function wireMemory({ memoryLimitBytes = 0 }: Settings): WiredMemory {
+  const { isDedicated } = ownProcess;
+  const isShared = !isDedicated && memoryLimitBytes === 0;
+  const memorySpace = new MemorySpace({
+    limitBytes: memoryLimitBytes > 0 ? () => memoryLimitBytes : memoryLimitOf(systemClock),
+    usedBytes: () => anonymousBytes(),
+    isShared: () => isShared,
+  });
+  if (isDedicated) ownProcess.limitBytes = memorySpace.workingLimitBytes;
+  if (!isShared) memorySpace.listen(collectorFor(memorySpace));
+  const timer = setInterval(() => memorySpace.tick(), spaceTickMs).unref();
+  return { memorySpace, stop: () => clearInterval(timer) };
+}
+
+/** V8 knows neither the limit nor the size of the indexes, so garbage could count as a full memory for ever. */
+function collectorFor(memory: MemorySpace): () => void {
+  let peakIndexBytes = 0;
+  let lowestBytes = 0;
+  let restsUntilMs = 0;
+  return () => {
+    const nowMs = systemClock.now();
+    peakIndexBytes = Math.max(peakIndexBytes, memory.indexBytes);
+    lowestBytes = Math.min(lowestBytes, memory.usedBytes);
+    // `malloc` rarely returns what it has once taken for dead buffers, so the collections begin well before the limit.
+    const hasGrown =
+      memory.usedBytes > Math.max(lowestBytes + memory.reserveBytes / 4, (5 / 8) * memory.workingLimitBytes);
+    const hasShrunk = memory.indexBytes < peakIndexBytes - shrunkBytes;
+    const isDue = hasGrown || hasShrunk || (memory.isTight && nowMs > restsUntilMs + idleMs);
+    if (!isDue || nowMs < restsUntilMs) return;
+    collectGarbage();
+    peakIndexBytes = memory.indexBytes;
+    lowestBytes = memory.usedBytes;
+    restsUntilMs = nowMs + restPerWork * (systemClock.now() - nowMs);
+  };
+}
+
+let collect: (() => void) | undefined;
+
+function collectGarbage(): void {
+  if (collect === undefined) {
+    try {
+      setFlagsFromString("--expose-gc");
+      collect = runInNewContext("gc") as () => void;
+    } catch {
+      // Other runtimes than Node.js collect on their own schedule.
+      collect = () => undefined;
+    }
+  }
+  collect();
+}
