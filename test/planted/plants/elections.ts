@@ -1,6 +1,7 @@
 /** Who leads, and until when: PROTOCOL R3, R4, R5, R6, R15. */
 import type { Fact, PeerRecord } from "#machines/protocol/consensus/fact";
 import { changeState, rechart, replace, type Plant } from "../plant.ts";
+import { withoutChains } from "./chains.ts";
 import { firstSeeds, isOf, isReply, readers, restartAccepter, scripted, withCommits } from "../script.ts";
 import { withoutRisingBallots } from "./assertions.ts";
 
@@ -167,6 +168,7 @@ const r6: Plant = {
   name: "R6",
   what: "a deposed leader keeps its rounds, its queue and its lease",
   variant: [
+    withoutChains,
     replace<Machine>("#machines/peer/machine", (original, ran) => ({
       peerMachine: rechart(original.peerMachine, (config) =>
         changeState(config, "leading", (leading) => {
