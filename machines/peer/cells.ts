@@ -110,7 +110,13 @@ export const peerEmptyCells: { readonly [T in PeerEvent["type"]]: readonly Empty
       except(...copying, ...copied),
     ),
   ],
-  writesMissed: [ignored("ignoreMissedWrites", "a copy is running or will follow, and the host repeats the event after it if needed", except(...copied))],
+  writesMissed: [
+    ignored(
+      "ignoreMissedWrites",
+      "a copy is running or will follow, and the host repeats the event after it if needed",
+      except(...copied),
+    ),
+  ],
   backendReset: afterStop(),
   higherEpochSeen: afterStop(),
   commitDue: [ignored("ignoreOldBeat", "only a leader commits, and this one leads no more", except(...leading))],

@@ -156,7 +156,14 @@ function ensembleStatus(name: EnsembleName, replies: SurveyReplies): EnsembleSta
   }));
   for (const peer of membersOf(newest?.views ?? [])) {
     if (statuses.some((status: PeerStatus) => status.peer === peer)) continue;
-    peers.push({ id: peerLabel(name, peer), node: nodeOf(peer), state: unansweredState, epoch: 0, trusted: false, ...lagOf(peer) });
+    peers.push({
+      id: peerLabel(name, peer),
+      node: nodeOf(peer),
+      state: unansweredState,
+      epoch: 0,
+      trusted: false,
+      ...lagOf(peer),
+    });
   }
   peers.sort((one, other) => (one.id < other.id ? -1 : 1));
   return {

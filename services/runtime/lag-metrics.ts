@@ -16,7 +16,10 @@ export function formatLags(peers: readonly PeerStatus[]): string {
   for (const { ensemble, peer: leader, views, lags } of peers) {
     if (lags === undefined) continue;
     for (const member of membersOf(views).filter((peer) => peer !== leader))
-      series.set(`{ensemble="${ensemble}",replica="${nodeOf(member)}"}`, lags.find(({ peer }) => peer === member));
+      series.set(
+        `{ensemble="${ensemble}",replica="${nodeOf(member)}"}`,
+        lags.find(({ peer }) => peer === member),
+      );
   }
   return gauges
     .flatMap(([name, help, read]) => [

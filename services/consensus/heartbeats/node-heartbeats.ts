@@ -283,7 +283,10 @@ export class NodeHeartbeats {
       pair.answered = number - 1;
       actor.send({ type: "began" });
     }
-    if (isIn(pair, "answering") && number - pair.answered > maxUnanswered) { this.#options.link?.measure(); actor.send({ type: "unanswered" }); }
+    if (isIn(pair, "answering") && number - pair.answered > maxUnanswered) {
+      this.#options.link?.measure();
+      actor.send({ type: "unanswered" });
+    }
     this.#send(node, { type: "beat", number, sums: led.beat(number) });
   }
 

@@ -97,7 +97,7 @@ export class LeaderHarness {
       messages: {
         nextReq: () => (this.#req += 1),
         skipPut: () => undefined,
-sendPut: (to, req, object) => void this.sent.push({ kind: "put", to, req, object }),
+        sendPut: (to, req, object) => void this.sent.push({ kind: "put", to, req, object }),
         sendCheck: (to, req) => void this.sent.push({ kind: "check", to, req }),
         sendFetch: (to, req) => void this.sent.push({ kind: "fetch", to, req }),
         sendReapCheck: (to, req, tombstones) => void this.sent.push({ kind: "reapCheck", to, req, tombstones }),
