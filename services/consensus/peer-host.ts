@@ -499,9 +499,9 @@ export class PeerHost {
     const { link, settings } = this.#options;
     const { replicating, leader } = this.#gate;
     if (replicating) return delayMs >= settings().followerTimeoutMs ? link.extensionMs(nodeOf(leader)) : 0;
-    return this.#kv !== null && this.#actor.getSnapshot().matches({ leading: { commit: "committing" } })
-      ? link.extensionMs()
-      : 0;
+    if (this.#kv === null || !this.#actor.getSnapshot().matches({ leading: { commit: "committing" } })) return 0;
+    // A burst of requests may have extended the timeout since the round began.
+    return link.extensionMs() + Math.max(0, this.timeouts.quorumTimeoutMs - delayMs);
   }
 
   #send(event: PeerEvent): void {

@@ -1,5 +1,6 @@
 /** A full link slows calls down and deposes no leader, but it does not hide a failure either: decision 0041. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { SimulatedBus } from "#simulation/network";
 import { isOf, Script } from "#test/planted/script";
 import { beginDistant, loop, narrow } from "./distant.ts";
 
@@ -39,6 +40,19 @@ test.each([1, 8])("%i clients that offer three times the link's capacity get 80 
     await s.wait(1000 / (3 * capacity));
   }
   expect(successes / 15).toBeGreaterThan(0.8 * capacity);
+  expect(s.epochOf(leader)).toBe(epoch);
+});
+
+test("requests that queue on their way to the leader, where its pings do not, depose no leader", async () => {
+  const { s, leader, ensemble } = await beginDistant("route", 10);
+  const epoch = s.epochOf(leader);
+  // This is how a narrow route between two servers looks to a node.
+  vi.spyOn(SimulatedBus.prototype, "flush").mockResolvedValue();
+  narrow(s, 20);
+  for (let n = 0; n < 300; n += 1) {
+    void ensemble.put(`k${n}`, "x".repeat(100_000)).catch(() => undefined);
+    await s.wait(27);
+  }
   expect(s.epochOf(leader)).toBe(epoch);
 });
 

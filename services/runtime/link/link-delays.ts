@@ -57,6 +57,7 @@ export class LinkDelays {
   #lastPing = noDelay;
   #largestFrame = noDelay;
   #activeUntilMs = -Infinity;
+  #markingUntilMs = -Infinity;
   #fullUntilMs = -Infinity;
   #timer: TimerHandle | null = null;
   #isClosed = false;
@@ -72,7 +73,7 @@ export class LinkDelays {
       },
       subscribe: (channel, onBatch) =>
         bus.subscribe(channel, (batch) => {
-          if (this.#isBulk("received", bytesOf(batch.messages))) this.measure();
+          if (this.#isBulk("received", bytesOf(batch.messages))) this.#receivedBulk();
           onBatch(batch);
         }),
       subscribeTraces: (onBatch) => bus.subscribeTraces(onBatch),
@@ -140,6 +141,14 @@ export class LinkDelays {
     return isBulk;
   }
 
+  /** The marks of a receiver show its senders a queue on the way back, which their clients' requests can cause. */
+  #receivedBulk(): void {
+    const nowMs = this.#clock.now();
+    if (nowMs >= this.#markingUntilMs) this.#sendMark(nowMs);
+    this.#markingUntilMs = nowMs + fullForMs;
+    this.measure();
+  }
+
   #announce(bytes: number): void {
     const nowMs = this.#clock.now();
     const ms = Math.min(maxFrameMs, Math.ceil(bytes / slowestBytesPerMs));
@@ -196,11 +205,12 @@ export class LinkDelays {
     }
     const queueMs = this.#ownQueueMs(nowMs);
     if (queueMs > fullMs) this.#fullUntilMs = nowMs + fullForMs;
-    if (queueMs > coveredMs) this.#sendMark(nowMs);
+    if (queueMs > coveredMs || nowMs < this.#markingUntilMs) this.#sendMark(nowMs);
     if (nowMs < this.#activeUntilMs || current(this.#lastPing, nowMs) > coveredMs) this.#ping(nowMs);
     const untilMs = Math.max(
       this.#activeUntilMs,
       this.#fullUntilMs,
+      this.#markingUntilMs,
       this.#lastPing.untilMs,
       this.#largestFrame.untilMs,
     );
