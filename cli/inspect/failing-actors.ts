@@ -1,6 +1,7 @@
-/** Finds the first failing actors of a whole cluster, so that nobody has to open each ensemble and kind. */
+/** Finds the failing actors and the waiting jobs of a whole cluster, so that nobody has to open each kind. */
 import { Call } from "#actors/call";
 import { idOf } from "#actors/keys";
+import { measureJobs } from "#actors/metrics";
 import { failingAddresses, kindsIn } from "#actors/overview";
 import { Records } from "#actors/records";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
@@ -8,13 +9,17 @@ import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { keyspaceOf } from "#machines/protocol/cluster/keyspace";
 import { storeNamed } from "#services/client/stores";
 import type { QuorateClient } from "#services/types/public-types";
-import type { FailingActors } from "#visualizer/cluster/actor-views";
+import type { Backlog, FailingActors } from "#visualizer/cluster/actor-views";
 
 const maxActors = 12;
 /** One actor has a key for each failing job of its family, so far more keys are read than actors are named. */
 const maxKeys = 1000;
 const timeoutMs = 3000;
 const storesAtOnce = 16;
+/** A worker with a free slot takes a due job well within this time. */
+const maxWaitMs = 5000;
+
+type KindTrouble = Pick<FailingActors, "actors" | "backlogs">;
 
 export async function failingActors(client: QuorateClient): Promise<FailingActors> {
   const { ensembles, keyspaces = {} } = await client.status({ timeoutMs });
@@ -22,22 +27,30 @@ export async function failingActors(client: QuorateClient): Promise<FailingActor
   const names = Object.keys(ensembles).filter((name) => name !== rootEnsemble);
   const unread = new Set(names.filter((name) => ensembles[name]?.leader === null).map(storeOf));
   const stores = [...new Set(names.map(storeOf))].filter((name) => !unread.has(name));
-  const actors: FailingActors["actors"][number][] = [];
-  while (stores.length > 0 && actors.length <= maxActors) {
+  const kinds: KindTrouble[] = [];
+  while (stores.length > 0) {
     const found = stores
       .splice(0, storesAtOnce)
       .map((name) => failingIn(client, name).catch(() => void unread.add(name)));
-    actors.push(...(await Promise.all(found)).flatMap((some) => some ?? []));
+    kinds.push(...(await Promise.all(found)).flatMap((some) => some ?? []));
   }
-  return { actors: actors.slice(0, maxActors), isCut: actors.length > maxActors, unread: [...unread] };
+  const actors = kinds.flatMap((one) => one.actors);
+  const backlogs = kinds.flatMap((one) => one.backlogs).sort((a, b) => b.oldestDueMs - a.oldestDueMs);
+  return { actors: actors.slice(0, maxActors), isCut: actors.length > maxActors, backlogs, unread: [...unread] };
 }
 
-async function failingIn(client: QuorateClient, ensemble: string): Promise<FailingActors["actors"]> {
+async function failingIn(client: QuorateClient, ensemble: string): Promise<KindTrouble[]> {
   const store = await storeNamed(client, ensemble, { timeoutMs });
   const kinds = await kindsIn(store, new Call(systemClock, { timeoutMs }));
-  const found = kinds.map(async (kind) => {
-    const addresses = await failingAddresses(new Records(store, kind, systemClock, systemRandom), maxKeys);
-    return Array.from(new Set(addresses.map(idOf)), (id) => ({ ensemble, kind, id }));
+  const found = kinds.map(async (kind): Promise<KindTrouble> => {
+    const records = new Records(store, kind, systemClock, systemRandom);
+    const { due, oldestDueMs, failing } = await measureJobs(records, new Call(systemClock, { timeoutMs }));
+    const addresses = failing === 0 ? [] : await failingAddresses(records, maxKeys);
+    const actors = Array.from(new Set(addresses.map(idOf)), (id) => ({ ensemble, kind, id }));
+    if (oldestDueMs < maxWaitMs) return { actors, backlogs: [] };
+    const paced = await store.list({ prefix: records.keys.paced }, { limit: 1, timeoutMs }).toArray();
+    const backlog: Backlog = { ensemble, kind, due, oldestDueMs, hasRate: paced.length > 0 };
+    return { actors, backlogs: [backlog] };
   });
-  return (await Promise.all(found)).flat();
+  return Promise.all(found);
 }

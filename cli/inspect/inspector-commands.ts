@@ -1,4 +1,4 @@
-/** What the inspector's page may ask for: the verdict and keys through a client, a leader's step down, and faults of a local cluster. */
+/** What the inspector's page may ask for: keys through a client, a leader's step down, and faults of a local cluster. */
 import { createHash } from "node:crypto";
 import { QuorateError } from "#common/errors";
 import { type AdminCode, adminRequest } from "#machines/protocol/messages";
@@ -7,9 +7,9 @@ import type { Json } from "#machines/protocol/trace";
 import type { QuorateClient } from "#services/types/public-types";
 import { type Store, storeNamed } from "#services/client/stores";
 import type { CommandArgs, CommandPort } from "#visualizer/server/commands";
-import { healthCommand } from "#visualizer/history/stream";
 import type { NodeFaults } from "../node/fault-bus.ts";
 import { parseValue, valueJson } from "#services/rpc/values/value-text";
+import { listedEntries } from "./listed-entries.ts";
 
 type CommandsByName = Readonly<Record<string, CommandPort>>;
 
@@ -69,17 +69,6 @@ export function kvCommands(client: QuorateClient): CommandsByName {
   };
 }
 
-/** The page shows that no node answers after this time, instead of keeping an old verdict for a client's whole timeout. */
-const healthTimeoutMs = 2000;
-
-/** Pages that ask at the same time share one survey. */
-export function healthCommands(client: QuorateClient): CommandsByName {
-  let running: Promise<unknown> | undefined;
-  const run = (): Promise<Json> =>
-    (running ??= client.health({ timeoutMs: healthTimeoutMs }).finally(() => (running = undefined))) as Promise<Json>;
-  return { [healthCommand]: { changes: false, args: [], run } };
-}
-
 const listed = { entries: 100, characters: 1_000_000 };
 /** Shorter than a page waits for an answer. */
 const longestWatchMs = 8000;
@@ -91,15 +80,21 @@ async function listOnChange(store: Store<unknown>, { prefix, seen }: CommandArgs
   const list = async () => {
     const entries: Json[] = [];
     const hash = createHash("sha256");
-    let [characters, isCut] = [0, false];
-    for await (const entry of store.list(selector, { limit: listed.entries + 1 })) {
+    let characters = 0;
+    let isCut = false;
+    let omitsActors = false;
+    for await (const entry of listedEntries(store, prefix, listed.entries + 1)) {
+      if (entry === "actors") {
+        omitsActors = true;
+        continue;
+      }
       hash.update(`${entry.version} ${entry.key}\n`);
       isCut = entries.length === listed.entries || characters > listed.characters;
       if (isCut) break;
       entries.push(shown(entry));
       characters += valueJson(entry).length;
     }
-    return { entries, isCut, seen: hash.digest("hex") };
+    return { entries, isCut, omitsActors, seen: hash.digest("hex") };
   };
   if (seen === undefined) return list();
   const watch = store.watch(selector, { from: "now", values: false });

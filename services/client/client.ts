@@ -12,7 +12,7 @@ import { backupCalls } from "./backup-calls.ts";
 import { checkName, checkTimeout } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";
 import { ConnectionWatch } from "./connection-watch.ts";
-import { clusterHealth, clusterStatus, currentLeader, ensembleNames } from "./cluster-view.ts";
+import { clusterStatus, currentLeader, ensembleNames, surveyHealth } from "./cluster-view.ts";
 import { Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { DefaultTimeout } from "../rpc/timeouts/default-timeout.ts";
 import { OpenClaims } from "../features/transactions/client/open-claims.ts";
@@ -129,7 +129,7 @@ export function createClient(options: ClientPorts): QuorateClient {
     ...quorumCalls(requests, discovery),
     admin: admin.calls,
     status: (call) => clusterStatus({ cluster, discovery, failures }, call),
-    health: (call) => clusterHealth({ cluster, discovery, failures }, call),
+    health: async (call) => (await surveyHealth({ cluster, discovery, failures }, call)).health,
     ...backupCalls(() => client, { cluster, clock, log, closing: ending.signal }),
     watchLeader: (ensemble, listener) => watch.add(checkedEnsemble(ensemble), listener),
     watchConnection: (listener) => connection.add(listener),
@@ -139,6 +139,7 @@ export function createClient(options: ClientPorts): QuorateClient {
   return withInternals(client, {
     ports,
     ping: async (call) => void (await discovery.survey("looking for the nodes", "root", call, undefined, () => true)),
+    surveyHealth: (call) => surveyHealth({ cluster, discovery, failures }, call),
     isKeyspace: (name, call) => keyspaces.directory.isKeyspace(name, call),
   });
 }

@@ -3,9 +3,9 @@ import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import { membersOf } from "#machines/protocol/consensus/fact";
 import type { ReplicaLag } from "#machines/protocol/consensus/lag";
-import type { ClusterHealth } from "#machines/protocol/cluster/health";
 import { type EnsembleName, type NodeName, nodeOf, type PeerId, peerLabel } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
+import type { HealthSurvey } from "../cluster/client-internals.ts";
 import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";
 import type { CallOptions, ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 import { mergeLeaderChanges } from "#machines/protocol/consensus/leader-change";
@@ -42,14 +42,16 @@ export async function clusterStatus(ports: ClusterViewPorts, options: CallOption
   return { ...status, health: verdictOf(status, replies, (node) => ports.failures.of(node)) };
 }
 
-export async function clusterHealth(ports: ClusterViewPorts, options: CallOptions | undefined): Promise<ClusterHealth> {
+export async function surveyHealth(ports: ClusterViewPorts, options: CallOptions | undefined): Promise<HealthSurvey> {
   try {
     const replies = await ports.discovery.survey("cluster health", null, options, healthSurveyMs);
-    return verdictOf(summary(ports.cluster, replies), replies, (node) => ports.failures.of(node));
+    const status = summary(ports.cluster, replies);
+    return { health: verdictOf(status, replies, (node) => ports.failures.of(node)), status };
   } catch (error) {
     if (!(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
     const failed = ports.failures.nodes.map((node) => silenceOf(node, ports.failures.of(node)));
-    return failed.length > 0 ? unhealthy(...failed) : unhealthy({ kind: "no-answer", message: error.message });
+    const health = failed.length > 0 ? unhealthy(...failed) : unhealthy({ kind: "no-answer", message: error.message });
+    return { health, status: null };
   }
 }
 

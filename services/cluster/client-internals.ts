@@ -4,6 +4,7 @@
  * `services/backup` uses them.
  */
 import { invariant } from "#common/errors";
+import type { ClusterHealth } from "#machines/protocol/cluster/health";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { EnsembleHistory } from "#machines/protocol/messages";
 import type { SavedCounter, SavedReceipt, SavedSemaphore } from "#machines/protocol/operations/saved-locks";
@@ -12,7 +13,14 @@ import type { Occupancy } from "../features/lists/client/occupancy.ts";
 import type { LockAccess } from "../features/locks/client/calls.ts";
 import type { SnapshotSink } from "../features/watches/client/snapshot.ts";
 import type { ClientWatchPorts } from "../features/watches/client/watch.ts";
-import type { AdminClient, CallOptions, EnsembleClient, QuorateClient, Selector } from "../types/public-types.ts";
+import type {
+  AdminClient,
+  CallOptions,
+  ClusterStatus,
+  EnsembleClient,
+  QuorateClient,
+  Selector,
+} from "../types/public-types.ts";
 import type { ClusterPlan } from "./placement/plan.ts";
 
 /** Ensembles and keyspaces both implement this interface. */
@@ -70,11 +78,19 @@ export interface AdminInternals {
   raiseEpoch(ensemble: EnsembleName, epoch: number): Promise<void>;
 }
 
+export interface HealthSurvey {
+  readonly health: ClusterHealth;
+  /** The status is null if no node has sent one. */
+  readonly status: ClusterStatus | null;
+}
+
 export interface ClientInternals {
   /** The gateway uses these ports for locks and watches that keep no state in the client. */
   readonly ports: ClientWatchPorts & { readonly locks: LockAccess; readonly timeoutMs: number };
   /** Asks all nodes, and resolves at the first reply. @throws QuorateError UNAVAILABLE, SPLIT_CLUSTER */
   ping(options: CallOptions): Promise<void>;
+  /** Like `QuorateClient.health`, and also returns the status from which the verdict was made. */
+  surveyHealth(options: CallOptions): Promise<HealthSurvey>;
   isKeyspace(name: string, options: CallOptions | undefined): Promise<boolean>;
 }
 

@@ -1,5 +1,8 @@
 /** What the panes make of entries: arrows, causes, stories, filters, differences. Source 3, 4, 5, 7. */
 import { beforeEach, describe, expect, it } from "vitest";
+import { peerMachine } from "#machines/peer/machine";
+import { chartDefinition } from "#visualizer/chart/definition";
+import { reasonFor } from "#visualizer/cluster/transition-reasons";
 import { Causes } from "#visualizer/cluster/causes";
 import { differences } from "#visualizer/history/difference";
 import { parseFilter } from "#visualizer/history/filter";
@@ -223,6 +226,25 @@ describe("the story of a leader change", () => {
     expect(story.lines[1]?.text).toContain("n1, which led, fell silent");
     expect(story.lines[2]?.text).toContain("nobody is there to answer for the leader");
     expect(story.lines.map(({ entry }) => entry.serial)).toEqual([2, 8, 3, 4, 5, 6, 7]);
+  });
+
+  it("has plain words for every transition between the peer's top-level states", () => {
+    const top = (path: string): string => path.split(".")[0]!;
+    const moves = chartDefinition(peerMachine).transitions.filter(({ source, targets }) =>
+      targets.some((target) => top(target) !== top(source)),
+    );
+    expect(moves).not.toEqual([]);
+    expect(moves.filter(({ source, label, guard }) => reasonFor(top(source), label, guard) === undefined)).toEqual([]);
+  });
+
+  it("says why a leader went to prefollow", () => {
+    script.move("n1", "prelead", "leading");
+    script.move("n1", "leading", "prefollow", { event: "prepare" });
+    elect("n2");
+    const [election] = elections(script.entries, "demo");
+    expect(explainElection(election!, script.entries, find).lines[0]?.text).toBe(
+      "n1, which led, went to prefollow: it had voted for another candidate in a newer election.",
+    );
   });
 
   it("names a restart that was too quick for the old leader to fall silent", () => {

@@ -40,10 +40,21 @@ export interface ActorCensus {
   readonly chartVersion: string;
 }
 
-/** The first failing actors of all stores. */
+/** The due jobs of a kind of actor whose oldest one has waited unusually long. */
+export interface Backlog {
+  readonly ensemble: string;
+  readonly kind: string;
+  readonly due: number;
+  readonly oldestDueMs: number;
+  /** Whether some jobs belong to an effect with a `rate`. Those can wait although a worker runs. */
+  readonly hasRate: boolean;
+}
+
+/** The first failing actors of all stores, and the backlogs with the oldest first. */
 export interface FailingActors {
   readonly actors: readonly { readonly ensemble: string; readonly kind: string; readonly id: string }[];
   readonly isCut: boolean;
+  readonly backlogs: readonly Backlog[];
   /** The stores that did not answer. */
   readonly unread: readonly string[];
 }

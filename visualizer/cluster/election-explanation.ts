@@ -3,6 +3,7 @@ import { Causes, isMessageRecord } from "./causes.ts";
 import { groupOf, isAbdication, isElection, isMove, placeOf } from "../history/active-state.ts";
 import type { ChartTransition } from "../chart/definition.ts";
 import type { StreamEntry, LogEntry } from "../history/stream.ts";
+import { reasonFor } from "./transition-reasons.ts";
 
 export interface ExplanationLine {
   readonly entry: StreamEntry;
@@ -182,21 +183,6 @@ function describeEnd(entry: StreamEntry, find: FindTransition): string {
   }
 }
 
-/** Plain-language phrases for the protocol's events. An event without a phrase is shown by its name. */
-const phrases: Readonly<Record<string, string>> = {
-  "after followerTimeout": "it had heard nothing from the leader for as long as a follower waits",
-  leaderGone: "the bus said that nobody is there to answer for the leader",
-  "after electionTimeout": "nobody else had come forward while it waited",
-  "after prefollowTimeout": "the candidate that it had promised did not come back",
-  timeout: "no quorum answered in time",
-  "always [isOutside]": "the members have changed, and it is none of them any more",
-  handover: "the leader handed over",
-  leaseLost: "its lease had run out, and no quorum confirmed it",
-  ready: "it had read its disk",
-  exchangeComplete: "its data is as new as a trusted quorum's",
-  exchangeFailed: "it could not compare with a trusted quorum",
-};
-
 function describeStep(entry: LogEntry, causes: Causes, find: FindTransition): string {
   const { record } = entry;
   const text = eventText(entry, find);
@@ -211,13 +197,5 @@ function describeStep(entry: LogEntry, causes: Causes, find: FindTransition): st
 function eventText({ record }: LogEntry, find: FindTransition): string {
   const transition = find(record.machine, record.transitions[0] ?? "");
   const label = transition?.label ?? record.event;
-  if (label === "quorumMet") {
-    const goal = { prepare: "a quorum promised", prelead: "a quorum accepted the new epoch" }[placeOf(record.before)];
-    if (goal !== undefined) return goal;
-    return transition?.guard === "else" || transition?.guard === undefined
-      ? "a quorum answered and named no leader"
-      : `a quorum answered [${transition.guard}]`;
-  }
-  const guard = transition === undefined || transition.guard === "" ? "" : ` [${transition.guard}]`;
-  return phrases[`${label}${guard}`] ?? phrases[label] ?? `of ${label}${guard}`;
+  return reasonFor(placeOf(record.before), label, transition?.guard ?? "") ?? `the event "${label}" had occurred`;
 }

@@ -14,7 +14,6 @@ import { LogPane } from "./history/log-pane.tsx";
 import { hello, isCutOff, isLive, hasNoNodes, link, nodes, phase } from "./state/model.ts";
 import { nodeNames } from "./state/members.ts";
 import { actors, chart, chosenActor, cluster, hasOtherOwner, isProgram } from "./state/selection.ts";
-import { colourOf } from "./widgets/palette.ts";
 import { PeerList } from "./cluster/peer-list.tsx";
 import { PlacementPanes } from "./cluster/placement-panes.tsx";
 import { go, route, type PageView, views } from "./state/route.ts";
@@ -274,7 +273,7 @@ function Nodes() {
     <ul class="nodes" aria-label="Nodes">
       {list.length < all.length && <li>{`${all.length - list.length} nodes live`}</li>}
       {list.map(({ node, state }) => (
-        <li key={node} class={`node c${colourOf(node)} ${state}`} data-node={node} data-node-state={state}>
+        <li key={node} class={`node ${state}`} data-node={node} data-node-state={state}>
           <span class="dot" aria-hidden="true" />
           {`${node}: ${state}`}
         </li>

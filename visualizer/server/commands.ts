@@ -81,7 +81,8 @@ function withoutValues(result: Json): Json {
   if (Array.isArray(entries)) return { ...(result as CommandArgs), entries: entries.map(withoutValues) };
   if (!("value" in result)) return result;
   const { value, ...rest } = result as { readonly [key: string]: Json };
-  return { ...rest, hidden: `${JSON.stringify(value ?? null).length} characters` };
+  const { length } = JSON.stringify(value ?? null);
+  return { ...rest, hidden: length === 1 ? "1 character" : `${length} characters` };
 }
 
 const maxDepth = 6;

@@ -10,7 +10,9 @@ const ofMoves = new Set(["move-stalled", "moves-paused", "repair-blocked"]);
 const maxListed = 200;
 
 export function rated({ problems, warnings }: Findings): RatedFinding[] {
-  return [...problems, ...warnings].map((one, at) => ({ ...one, isWarning: at >= problems.length }));
+  const all = [...problems, ...warnings].map((one, at) => ({ ...one, isWarning: at >= problems.length }));
+  // One fault of a node can make many members unready, and they must not push its remedy out of sight.
+  return all.sort((a, b) => Number(a.kind === "member-not-ready") - Number(b.kind === "member-not-ready"));
 }
 
 export function subjectOf({ kind, node, ensemble }: Finding): "moves" | "node" | "ensemble" | "cluster" {
@@ -31,7 +33,7 @@ export function FindingList({ findings, hasLinks }: Readonly<{ findings: readonl
       {findings.slice(0, maxListed).map((one) => (
         <li key={one.message} data-finding={one.kind} class={one.isWarning ? undefined : "problem"}>
           {hasLinks ? (
-            <button type="button" class="link" title={one.message} onClick={() => open(one)}>
+            <button type="button" class="link" onClick={() => open(one)}>
               {textOf(one)}
             </button>
           ) : (

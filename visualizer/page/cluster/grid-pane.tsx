@@ -15,6 +15,7 @@ import { shardNamed } from "../state/shards.ts";
 import { cell } from "../widgets/text.ts";
 import { Badge, TableHead } from "../widgets/widgets.tsx";
 import { members, nodeNames as allNodes } from "../state/members.ts";
+import { behindText, Lag } from "./lag.tsx";
 
 /** The minimum widths of the columns, in pixels. If they do not fit, the grid scrolls. */
 const headWidth = 80;
@@ -58,8 +59,10 @@ export function GridPane() {
   const leaderless = new Set(
     listed.filter((row) => byRow.get(row)?.some(({ at }) => placeOf(at) === "leading") !== true),
   );
-  const urgency = (row: string): number =>
-    leaderless.has(row) ? 2 : Number((byRow.get(row)?.length ?? 0) < membersIn(row).length);
+  const urgency = (row: string): number => {
+    const own = byRow.get(row) ?? [];
+    return leaderless.has(row) ? 2 : Number(own.length < membersIn(row).length || behindText(own) !== undefined);
+  };
   if (isDense.value) all.sort((a, b) => urgency(b) - urgency(a));
   const calmRows = all.filter(
     (row) => !row.startsWith("peer ") && (row.startsWith("liveness ") || byRow.get(row)?.every(isAtRest) === true),
@@ -132,7 +135,7 @@ function Search() {
         value={sought.value}
         onInput={(event) => (sought.value = event.currentTarget.value)}
       />
-      <span class="hint">★ leads ● follows ○ changes × down</span>
+      <span class="hint">★ leads ● follows ○ changes ! lags × down</span>
     </div>
   );
 }
@@ -187,6 +190,7 @@ function KeyspaceRow({
         const own = peers.filter((peer) => peer.node === node);
         const led = own.filter(({ at }) => placeOf(at) === "leading").length;
         const moving = own.filter((peer) => !isAtRest(peer)).length;
+        const behind = behindText(own);
         if (own.length === 0)
           return (
             <td key={node}>
@@ -197,7 +201,8 @@ function KeyspaceRow({
           <td key={node}>
             <button
               type="button"
-              class={`cell${led > 0 ? " leads" : ""}`}
+              class={`cell${led > 0 ? " leads" : ""}${behind === undefined ? "" : " behind"}`}
+              title={behind}
               data-shards={own.length}
               data-led={led}
               onClick={toggle}
@@ -206,6 +211,7 @@ function KeyspaceRow({
                 {isDense.value ? own.length : own.length === 1 ? "1 shard" : `${own.length} shards`}
               </span>{" "}
               <span class="cell-facts cut">{`leads ${led}${moving > 0 ? `, ${moving} changing` : ""}`}</span>
+              <span class="cell-facts lag">{behind}</span>
             </button>
           </td>
         );
@@ -256,17 +262,19 @@ function Cell({
   const isLeader = place === "leading";
   const { epoch, trusted, nodes: known, checked, total } = actor.context;
   const group = groupOf(actor.actor);
+  const behind = behindText([actor]);
+  const sign = isLeader ? "★" : isAtRest(actor) ? "●" : "○";
   return (
     <button
       type="button"
-      class={`cell${isLeader ? " leads" : ""}`}
+      class={`cell${isLeader ? " leads" : ""}${behind === undefined ? "" : " behind"}`}
       data-cell={`${row} ${node}`}
       data-cell-state={place}
-      title={`${titleOf(row)} on ${node}: ${place}`}
+      title={`${titleOf(row)} on ${node}: ${place}${behind === undefined ? "" : `, ${behind}`}`}
       onClick={() => go({ group: group === "" ? null : group, machine: actor.machine, node, view: "chart" })}
     >
       {isDense.value ? (
-        <span aria-hidden="true">{isLeader ? "★" : isAtRest(actor) ? "●" : "○"}</span>
+        <span aria-hidden="true">{behind === undefined ? sign : "!"}</span>
       ) : (
         <>
           <span class="cell-state cut">
@@ -278,6 +286,7 @@ function Cell({
             {actor.machine === "handoff" && place !== "idle" ? `${cell(checked)} of ${cell(total)}` : ""}
             {trusted === false ? " untrusted" : ""}
           </span>
+          {actor.machine === "peer" && <Lag replica={actor} />}
           <Strip actor={actor.actor} />
         </>
       )}

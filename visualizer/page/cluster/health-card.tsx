@@ -1,21 +1,25 @@
-/** The card that shows the cluster's verdict, as `quorate cluster health` gives it. The page derives no verdict from traces. */
-import type { ClusterHealth, Finding } from "#machines/protocol/cluster/health";
+/**
+ * The card that says whether users get their work done. It has the findings of `quorate cluster health`, and the durable
+ * actors that fail or wait. The page derives no verdict from traces.
+ */
+import { useEffect } from "preact/hooks";
+import type { FailingActors } from "../../cluster/actor-views.ts";
+import type { HealthView, Impact } from "../../cluster/health-view.ts";
 import { healthCommand } from "../../history/stream.ts";
-import { FailingList } from "../durable/failing-list.tsx";
+import { BacklogList, FailingList, jobsText, useFailingActors } from "../durable/failing-list.tsx";
 import { type Polled, usePolled } from "../state/polled.ts";
 import { FindingList, rated } from "./findings.tsx";
-
-const maxNamed = 3;
-/** The first screen may stay open all day, so it seldom searches for failing actors. */
-const searchPauseMs = 30_000;
-
-/** The card's tone, its headline, and the sentence below it. */
-type Shown = readonly [tone: "good" | "weak" | "bad" | "unknown", headline: string, detail?: string];
+import { lags } from "./lag.tsx";
 
 export function HealthCard() {
-  const polled = usePolled<ClusterHealth>(healthCommand);
-  const [tone, headline, detail] = show(polled);
-  const count = polled.kind === "answered" ? polled.result.problems.length : 0;
+  const polled = usePolled<HealthView>(healthCommand);
+  const health = polled.kind === "answered" ? polled.result : undefined;
+  const found = useFailingActors(health !== undefined);
+  useEffect(() => {
+    lags.value = new Map(health?.lags);
+  }, [health]);
+  const { tone, headline, detail } = show(polled, found);
+  const count = health?.problems.length ?? 0;
   return (
     <section class={`pane card ${tone}`} aria-label="Health" data-health={tone}>
       <h2>Health {count > 1 && <span class="count">{`${count} problems`}</span>}</h2>
@@ -24,43 +28,37 @@ export function HealthCard() {
         {headline}
       </p>
       {detail !== undefined && <p>{detail}</p>}
-      {polled.kind === "answered" && <FindingList findings={rated(polled.result)} hasLinks />}
-      {polled.kind === "answered" && (
-        <p class="buttons failing-actors">
-          <FailingList pauseMs={searchPauseMs} />
-        </p>
-      )}
+      <div class="troubles">
+        {health && <FindingList findings={rated(health)} hasLinks />}
+        <BacklogList backlogs={found.backlogs} />
+      </div>
+      <p class="buttons failing-actors">
+        <FailingList found={found} />
+      </p>
     </section>
   );
 }
 
-function show(polled: Polled<ClusterHealth>): Shown {
+function show(polled: Polled<HealthView>, found: FailingActors): Impact {
+  const headline = "Not known";
   switch (polled.kind) {
     case "answered":
-      return describe(polled.result);
+      return withActors(polled.result.impact, found);
     case "failed":
-      return ["bad", "Not known", polled.message];
+      return { tone: "bad", headline, detail: polled.message };
     case "waiting":
-      return ["unknown", "Not known", "The nodes have not answered yet."];
+      return { tone: "unknown", headline, detail: "The nodes have not answered yet." };
     case "unavailable":
-      return ["unknown", "Not known", "Health is checked only in the live view of a cluster."];
+      return { tone: "unknown", headline, detail: "Health is checked only in the live view of a cluster." };
   }
 }
 
-function describe({ healthy, problems, warnings }: ClusterHealth): Shown {
-  if (healthy)
-    return warnings.length === 0 ? ["good", "Healthy", "All nodes answer, and have their data."] : ["good", "Healthy"];
-  const ofKind = (...kinds: string[]): Finding[] => problems.filter(({ kind }) => kinds.includes(kind));
-  if (ofKind("no-answer").length > 0) return ["bad", "No node answers"];
-  if (ofKind("not-enabled").length > 0) return ["weak", "No ensemble yet", "Run quorate cluster enable."];
-  const idle = ofKind("no-leader").map(({ ensemble }) => ensemble);
-  if (idle.length > 0) return ["bad", `No leader for ${formatNames(idle)}`];
-  const refusing = ofKind("ensemble-refuses", "disk-full");
-  if (refusing.length > 0) return ["bad", "Requests are refused"];
-  const down = ofKind("node-down").map(({ node }) => node);
-  return ["weak", down.length > 0 ? `Working without ${formatNames(down)}` : "Not healthy"];
-}
-
-function formatNames(names: readonly (string | undefined)[]): string {
-  return `${names.slice(0, maxNamed).join(", ")}${names.length > maxNamed ? ` and ${names.length - maxNamed} more` : ""}`;
+/** Waiting jobs matter more to users than a fault that the cluster tolerates, and less than an outage. */
+function withActors(impact: Impact, { actors, backlogs }: FailingActors): Impact {
+  const due = backlogs.reduce((sum, one) => sum + one.due, 0);
+  const detail = impact.tone === "good" ? "The cluster itself is healthy." : `${impact.headline}.`;
+  if (due > 0 && impact.tone !== "bad") return { tone: "weak", headline: `${jobsText(due)} waiting`, detail };
+  return actors.length > 0 && impact.tone === "good"
+    ? { tone: "weak", headline: "Actors are failing", detail }
+    : impact;
 }

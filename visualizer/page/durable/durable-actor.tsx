@@ -6,7 +6,7 @@ import { durableChart } from "./durable-state.ts";
 import { hello } from "../state/model.ts";
 import { Problem, type Reply } from "../widgets/reply.tsx";
 import { go } from "../state/route.ts";
-import { clockText, durationText } from "../widgets/text.ts";
+import { clockText, durationText, hiddenText } from "../widgets/text.ts";
 import { reveal } from "../widgets/widgets.tsx";
 
 interface Props {
@@ -30,7 +30,7 @@ const standingOf = ({ status, state }: MemberView): string => `${status === "err
 export function DurableActor({ target, reply, member, step, showStep, showMember }: Props) {
   const operator = useOperator(target);
   const { family = [], steps = [], more = 0, value } = reply.result ?? {};
-  const textOf: TextOf = (index) => value?.[index] ?? "(hidden without --show-values)";
+  const textOf: TextOf = (index) => value?.[index] ?? hiddenText;
   const outcome = operator.outcome.value;
   return (
     <section class="pane durable durable-actor" aria-label="One actor">

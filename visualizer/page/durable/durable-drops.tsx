@@ -5,13 +5,13 @@ import { Action, useOperator } from "./durable-controls.tsx";
 import type { KindName } from "./durable-state.ts";
 import { go } from "../state/route.ts";
 import { Problem, useReply } from "../widgets/reply.tsx";
-import { durationText } from "../widgets/text.ts";
+import { durationText, hiddenText } from "../widgets/text.ts";
 
 export function DurableDrops({ ensemble, kind }: KindName) {
   const isOpen = useSignal(false);
   const reply = useReply<DropsView>("actors.drops", { ensemble, kind }, { pauseMs: isOpen.value ? 1000 : 5000 });
   const { drops = [], isCut = false, value } = reply.result ?? {};
-  const textOf = (index: ValueIndex): string => value?.[index] ?? "(hidden without --show-values)";
+  const textOf = (index: ValueIndex): string => value?.[index] ?? hiddenText;
   if (drops.length === 0 && !isOpen.value) return null;
   return (
     <details data-drops={drops.length} onToggle={(event) => (isOpen.value = event.currentTarget.open)}>

@@ -8,7 +8,7 @@ import { DurableActor } from "./durable-actor.tsx";
 import { DurableDrops } from "./durable-drops.tsx";
 import { DurableList, type ListQuery } from "./durable-list.tsx";
 import { durableActor, durableChart, type KindName, listedState, tallies } from "./durable-state.ts";
-import { FailingList } from "./failing-list.tsx";
+import { FailingList, useFailingActors } from "./failing-list.tsx";
 import { refit } from "../chart/fit.ts";
 import { isHeatShown } from "../chart/heat.ts";
 import { hello, isLive } from "../state/model.ts";
@@ -18,12 +18,10 @@ import { store, stores } from "../state/selection.ts";
 import { Choice } from "../widgets/widgets.tsx";
 import "../styles/durable.css";
 
-/** The search for failing actors reads from every store. */
-const searchPauseMs = 5000;
-
 export function DurablePane() {
   const ensemble = store.value;
   const canRead = hello.value.commands.includes("actors.kinds");
+  const failing = useFailingActors(canRead);
   const kinds = useReply<string[]>("actors.kinds", canRead && ensemble !== "" ? { ensemble } : null);
   const kind = route.value.machine ?? kinds.result?.[0];
   // The address keeps the default, so that a new kind does not take its place.
@@ -49,7 +47,7 @@ export function DurablePane() {
               choose={(machine) => go({ machine, node: null })}
             />
           )}
-          {canRead && <FailingList pauseMs={searchPauseMs} namesUnread />}
+          <FailingList found={failing} namesUnread />
         </div>
         {canRead && !isLive.value && (
           <p class="joint" role="status">

@@ -1,20 +1,50 @@
-/** Names the failing durable actors of the whole cluster. A click opens one. */
+/** Names the failing durable actors of the whole cluster, and the kinds whose jobs wait. A click opens one. */
 import { shorten } from "../../chart/text.ts";
-import type { FailingActors } from "../../cluster/actor-views.ts";
+import type { Backlog, FailingActors } from "../../cluster/actor-views.ts";
 import { go } from "../state/route.ts";
 import { store } from "../state/selection.ts";
 import { useReply } from "../widgets/reply.tsx";
+import { durationText } from "../widgets/text.ts";
+
+const nothing: FailingActors = { actors: [], isCut: false, backlogs: [], unread: [] };
+
+/** Each search reads from every store, and the page may stay open all day. So a large cluster is searched less often. */
+export function useFailingActors(isWanted: boolean): FailingActors {
+  const pauses = { pauseMs: 5000, maxPauseMs: 30_000 };
+  return useReply<FailingActors>("actors.failing", isWanted ? {} : null, pauses).result ?? nothing;
+}
+
+export function jobsText(count: number): string {
+  return count === 1 ? "1 job is" : `${count.toLocaleString("en")} jobs are`;
+}
+
+export function BacklogList({ backlogs }: { readonly backlogs: readonly Backlog[] }) {
+  if (backlogs.length === 0) return null;
+  return (
+    <ul class="findings">
+      {backlogs.map(({ ensemble, kind, due, oldestDueMs, hasRate }) => (
+        <li key={`${ensemble}/${kind}`} data-backlog={kind}>
+          <button
+            type="button"
+            class="link"
+            onClick={() => go({ view: "actors", group: ensemble, machine: kind, node: null })}
+          >
+            {`${kind} in ${ensemble}: ${jobsText(due)} waiting for a worker${hasRate ? " or for an effect's rate" : ""}, `}
+            {`the oldest for ${durationText(oldestDueMs)}. Check that a process calls work() for this kind, and keeps up.`}
+          </button>
+        </li>
+      ))}
+    </ul>
+  );
+}
 
 interface Props {
-  /** The pause between two searches, each of which reads from every store. */
-  readonly pauseMs: number;
+  readonly found: FailingActors;
   /** Also names the stores that did not answer. */
   readonly namesUnread?: true;
 }
 
-export function FailingList({ pauseMs, namesUnread }: Props) {
-  const { result } = useReply<FailingActors>("actors.failing", {}, { pauseMs });
-  const { actors = [], isCut = false, unread = [] } = result ?? {};
+export function FailingList({ found: { actors, isCut, unread }, namesUnread }: Props) {
   return (
     <>
       {actors.length > 0 && <strong class="problem">Failing actors:</strong>}

@@ -16,6 +16,7 @@ type KeyListing = {
     readonly hidden?: string;
   }[];
   readonly isCut: boolean;
+  readonly omitsActors: boolean;
   readonly seen: string;
 };
 
@@ -42,7 +43,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
     setTimeout(() => void ask({}), pauseMs);
     return () => void (isWanted = false);
   }, [ensemble, prefix.value, isWatching.value, isLive.value]);
-  const { entries = [], isCut = false } = listing.value ?? {};
+  const { entries = [], isCut = false, omitsActors = false } = listing.value ?? {};
   return (
     <>
       <div class="buttons">
@@ -75,6 +76,14 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
         </p>
       )}
       {entries.length > 0 && <KeyTable entries={entries} choose={choose} />}
+      {omitsActors && (
+        <p class="empty">
+          The internal keys of durable actors are left out.{" "}
+          <button type="button" class="link" onClick={() => (prefix.value = "actors/")}>
+            Show them
+          </button>
+        </p>
+      )}
       {isCut && <p class="empty">There are more keys. Type a longer prefix to see them.</p>}
     </>
   );
@@ -93,7 +102,7 @@ function KeyTable({ entries, choose }: Pick<KeyListing, "entries"> & { readonly 
               </button>
             </th>
             <td key={version} class="cut changed">
-              {hidden === undefined ? shorten(JSON.stringify(value), 200) : `(hidden: ${hidden})`}
+              {hidden === undefined ? shorten(JSON.stringify(value), 200) : `(${hidden}, hidden without --show-values)`}
             </td>
             <td>{version}</td>
           </tr>

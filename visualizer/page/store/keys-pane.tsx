@@ -189,7 +189,7 @@ function Result({ line }: { readonly line: OperationLine }) {
 function resultText(result: Json): string {
   if (result === null) return "absent";
   const hidden = field(result, "hidden");
-  if (typeof hidden === "string") return `(hidden: ${hidden})`;
+  if (typeof hidden === "string") return `(${hidden}, hidden without --show-values)`;
   const shown = field(result, "value");
   return shown === undefined ? "done" : JSON.stringify(shown);
 }

@@ -9,6 +9,9 @@ import { charts } from "../state/model.ts";
 import { chart, findTransition, isProgram } from "../state/selection.ts";
 import { eventName } from "../../chart/wording.ts";
 
+/** Stands for an error or a value that the inspector has not sent. */
+export const hiddenText = "(hidden without --show-values: add that flag to quorate inspect or quorate up)";
+
 const pad = (value: number, length: number): string => String(value).padStart(length, "0");
 
 /**

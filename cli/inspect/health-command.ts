@@ -1,0 +1,32 @@
+/** Answers the page's question for the cluster's health, its impact on users, and the lag of the replicas. */
+import { missedWritesFeature } from "#machines/protocol/consensus/lag";
+import type { Json } from "#machines/protocol/trace";
+import { internalsOf } from "#services/cluster/client-internals";
+import type { ClusterStatus, QuorateClient } from "#services/types/public-types";
+import type { HealthView } from "#visualizer/cluster/health-view";
+import { healthCommand } from "#visualizer/history/stream";
+import type { CommandPort } from "#visualizer/server/commands";
+import { impactOf } from "./impact.ts";
+
+/** After this time the page says that no node answers, instead of keeping an old verdict for a client's timeout. */
+const timeoutMs = 2000;
+
+/** Pages that ask at the same time share one survey. */
+export function healthCommands(client: QuorateClient): Readonly<Record<string, CommandPort>> {
+  let running: Promise<unknown> | undefined;
+  const run = (): Promise<Json> =>
+    (running ??= healthView(client).finally(() => (running = undefined))) as Promise<Json>;
+  return { [healthCommand]: { changes: false, args: [], run } };
+}
+
+async function healthView(client: QuorateClient): Promise<HealthView> {
+  const { health, status } = await internalsOf(client).surveyHealth({ timeoutMs });
+  return { ...health, impact: impactOf(health, status), lags: status === null ? [] : lagsOf(status) };
+}
+
+/** A leader that does not track its followers is left out, so that the page does not take its silence for "no lag". */
+function lagsOf({ ensembles, versions }: ClusterStatus): HealthView["lags"] {
+  return Object.entries(ensembles)
+    .filter(([, { leader }]) => leader !== null && versions[leader]?.features.includes(missedWritesFeature) === true)
+    .map(([name, { peers }]) => [name, peers.flatMap(({ node, lag }) => (lag === undefined ? [] : { ...lag, node }))]);
+}
