@@ -57,7 +57,7 @@ async function checkScreen(name: string): Promise<void> {
 
 describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)("the first screen", () => {
   beforeAll(async () => {
-    vi.stubEnv("QUORATE_SET", longTimeouts);
+    vi.stubEnv("QUORATE_SET", `${longTimeouts} memoryLimitBytes=${256 * 2 ** 20}`);
     vi.stubEnv("NODE_OPTIONS", `--require ${JSON.stringify(join(import.meta.dirname, "strained-host.cjs"))}`);
     cluster = await ProcessCluster.form(["n1", "n2", "n3"]);
     undo.push(() => cluster.stop());
@@ -136,6 +136,16 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     await see('[data-cell="peer shop n3"]', "no lag");
   });
 
+  it("shows frequent elections", async () => {
+    for (let count = 0; count < frequentElections; count += 1) {
+      await eventually("all have their data", async () => (await client.health()).healthy);
+      await client.admin.stepDown("shop", { to: (await client.leader("shop")) === "n1" ? "n2" : "n1" });
+    }
+    await seeHeadline("weak", "Frequent elections interrupt calls to shop");
+    await see('[data-finding="frequent-elections"]', /shop has had \d+ elections/);
+    await checkScreen("elections");
+  });
+
   it("says that writes are refused only when a majority of the disks is full", async () => {
     strain("n3", "full");
     await seeHeadline("weak", "Working, with a full disk on n3");
@@ -146,13 +156,17 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     await checkScreen("disks");
   });
 
-  it("shows frequent elections", async () => {
-    for (let count = 0; count < frequentElections; count += 1) {
-      await eventually("all have their data", async () => (await client.health()).healthy);
-      await client.admin.stepDown("shop", { to: (await client.leader("shop")) === "n1" ? "n2" : "n1" });
-    }
-    await seeHeadline("weak", "Frequent elections interrupt calls to shop");
-    await see('[data-finding="frequent-elections"]', /shop has had \d+ elections/);
-    await checkScreen("elections");
+  it("says that new keys are refused only when a majority has no memory left", async () => {
+    strain("n3", "ballast");
+    await seeHeadline("weak", "Working, with full memory on n3");
+    await putSurely(shop, "coupon", 1);
+    strain("n2", "ballast");
+    await seeHeadline("bad", "New keys in shop are refused");
+    await expect(shop.put("discount", 1)).rejects.toMatchObject({ code: "NO_SPACE" });
+    await putSurely(shop, "account", 2);
+    await checkScreen("memory");
+    await page.locator('[data-finding="memory-full"] button', { hasText: "n3" }).click();
+    await see('[data-placed-node="n3"] [data-memory="full"]');
+    await checkLook(page, "first-memory-nodes");
   });
 });
