@@ -43,9 +43,13 @@ function strain(node: string, fault: "hung" | "full" | "ballast"): () => void {
   return end;
 }
 
+/** A handover is refused while its target still joins or copies, and another member can win the election. */
+async function moveLeader(ensemble: string, to: string): Promise<void> {
+  await vi.waitFor(() => client.admin.stepDown(ensemble, { to }), { timeout: 300_000 });
+}
+
 async function moveLeadersToN1(): Promise<void> {
-  for (const name of ["root", "shop"])
-    if ((await client.leader(name)) !== "n1") await client.admin.stepDown(name, { to: "n1" });
+  for (const ensemble of ["root", "shop"]) await moveLeader(ensemble, "n1");
 }
 
 /** Also expects that no remedy is cut off. */
@@ -137,10 +141,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
   });
 
   it("shows frequent elections", async () => {
-    for (let count = 0; count < frequentElections; count += 1) {
-      await eventually("all have their data", async () => (await client.health()).healthy);
-      await client.admin.stepDown("shop", { to: (await client.leader("shop")) === "n1" ? "n2" : "n1" });
-    }
+    for (let count = 0; count < frequentElections; count += 1) await moveLeader("shop", count % 2 === 0 ? "n2" : "n1");
     await seeHeadline("weak", "Frequent elections interrupt calls to shop");
     await see('[data-finding="frequent-elections"]', /shop has had \d+ elections/);
     await checkScreen("elections");
