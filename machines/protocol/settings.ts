@@ -221,7 +221,7 @@ export const settingRelations: readonly Relation[] = [
     holds: (s) => s.diskReserveBytes === 0 || s.diskReserveBytes >= 2 ** 25,
   },
   {
-    text: "memoryLimitBytes = 0 (detected), or memoryLimitBytes >= 134217728 (what an empty node needs)",
+    text: "memoryLimitBytes = 0 (detected), or memoryLimitBytes >= 134217728 (128 MiB, what an empty node needs)",
     holds: ({ memoryLimitBytes = 0 }) => memoryLimitBytes === 0 || memoryLimitBytes >= minMemoryLimitBytes,
   },
   { text: "gossipMs >= tickMs", holds: (s) => s.gossipMs >= s.tickMs },
@@ -265,7 +265,7 @@ export function makeSettings(partial: Optional<Settings> = {}): Settings {
     if (!usable)
       throw new QuorateError(
         "CONFIG",
-        `setting ${name} takes a ${wanted}${wanted === "number" ? " of at least 0" : ""}, not ${String(value)}`,
+        `setting ${name} takes a ${wanted}${wanted === "number" ? " of at least 0" : ""}, not ${String(value)}${name.endsWith("Bytes") ? " (it counts bytes; the command line also takes sizes such as 512MiB)" : ""}`,
       );
     Object.assign(settings, { [name]: value });
   }

@@ -17,6 +17,8 @@ import { hasLostMajority, lostMajority } from "./recovery-plan.ts";
 /** A member's findings of these kinds follow from a problem of its whole ensemble, if there is one. */
 const consequences = new Set(["member-not-ready", "members-changing"]);
 
+const isOfElections = ({ kind }: Finding): boolean => kind === "frequent-elections";
+
 /**
  * @param status the summary of `replies`.
  * @param storeFailureOf returns the reason that a node has sent in place of a reply, or null.
@@ -32,8 +34,8 @@ export function verdictOf(
   const ofEnsembles = Object.entries(ensembles).flatMap(([name, one]) => ensembleProblems(name, one, down));
   const affected = new Set(ofEnsembles.flatMap(({ node, ensemble }) => (node === undefined ? [ensemble] : [])));
   const own = mergeFindings(nodes.flatMap((node) => replies.get(node) ?? []).map(nodeFindings));
-  // All members of an ensemble see the same elections.
-  const firstOfElections = own.warnings.find(({ kind }) => kind === "frequent-elections");
+  // All members of an ensemble see the same elections, so the warning appears once, and blames no node.
+  const elections = nodes.flatMap((node) => replies.get(node)?.findings?.warnings.filter(isOfElections) ?? []);
   const layout = layoutOf(status, replies);
   const { problems, warnings } = mergeFindings([
     { problems: down.map((node) => silenceOf(node, storeFailureOf(node))) },
@@ -42,7 +44,7 @@ export function verdictOf(
       problems: Object.entries(ensembles).flatMap(([name, one]) => missingReplicas(status, replies, layout, name, one)),
     },
     {
-      warnings: own.warnings.filter((one) => one.kind !== "frequent-elections" || one === firstOfElections),
+      warnings: [...own.warnings.filter((one) => !isOfElections(one)), ...elections.slice(0, 1)],
       problems: own.problems.filter(({ kind, ensemble }) => !(consequences.has(kind) && affected.has(ensemble))),
     },
     { problems: laggingReplicas(replies, own.problems) },

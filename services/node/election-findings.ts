@@ -31,7 +31,8 @@ export class RecentElections {
     const { ensemble, count } = worst;
     const elections = `${count === maxRemembered ? "at least " : ""}${count} elections in the last ${windowMinutes} minutes`;
     const more = others.length > 0 ? ` (other ensembles with frequent elections: ${others.length})` : "";
-    const remedy = "Look for slow disks, lost connections and paused processes; the nodes' logs give each reason";
+    const remedy =
+      "Unless these were planned handovers, look for slow disks, lost connections and paused processes; the nodes' logs give each reason";
     return {
       warnings: [
         { kind: "frequent-elections", ensemble, message: `${ensemble} has had ${elections}${more}. ${remedy}` },

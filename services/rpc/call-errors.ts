@@ -1,5 +1,6 @@
 /** The errors of calls that end without a usable response, and the classification that all retry loops share. Each message says what the caller can do. */
 import { type ErrorCode, requestError, QuorateError } from "#common/errors";
+import { isHoldable, isLockKey } from "#machines/protocol/operations/lock";
 import { type Command, formatCommand } from "./command.ts";
 import type { ClientOperation } from "./sending/operation.ts";
 
@@ -51,8 +52,16 @@ export function cancelled(command: Command, sent: "sent" | "not-sent"): QuorateE
 }
 
 export function unknown(command: Command, why: string, cause?: unknown): QuorateError {
-  const message = `${formatCommand(command)}: ${why}. It may have been applied, or may be later: settle the key before you write again: settle() returns what it holds`;
+  const message = `${formatCommand(command)}: ${why}. It may have been applied, or may be later: ${remedyFor(command)}`;
   return requestError("UNKNOWN_OUTCOME", message, { cause });
+}
+
+/** `settle` takes only the keys of entries, so it says nothing about a counter or a lock of the same name. */
+function remedyFor({ key }: Command): string {
+  if (!isLockKey(key)) return "settle the key before you write again: settle() returns what it holds";
+  return isHoldable(key)
+    ? "check who holds it before you go on"
+    : "an addition is safe to repeat only with the same id in the option once";
 }
 
 export function tooLarge(command: Command, maxMessageBytes: number): string {
