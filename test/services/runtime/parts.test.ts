@@ -209,6 +209,7 @@ describe("settings", () => {
       { quorumTimeoutMs: 99 },
       { probeDelayMs: 0 },
       { diskReserveBytes: 256 },
+      { memoryLimitBytes: 256 },
       { gossipMs: 50 },
       { rootPeers: 2.5 },
       { restartMinMs: 20_000 },
