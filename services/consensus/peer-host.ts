@@ -500,6 +500,7 @@ export class PeerHost {
     const { replicating, leader } = this.#gate;
     if (replicating) return delayMs >= settings().followerTimeoutMs ? link.extensionMs(nodeOf(leader)) : 0;
     if (this.#kv === null || !this.#actor.getSnapshot().matches({ leading: { commit: "committing" } })) return 0;
+    if (delayMs < settings().quorumTimeoutMs) return 0;
     // A burst of requests may have extended the timeout since the round began.
     return link.extensionMs() + Math.max(0, this.timeouts.quorumTimeoutMs - delayMs);
   }

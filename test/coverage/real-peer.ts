@@ -324,6 +324,12 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
           // The host tells its chart of each damaged key only once.
           deliver({ type: "fetch", req: 9, epoch: host.gate.epoch, keys: [`${damagedKey}/${(damages += 1)}`] });
           break;
+        case "writesMissed":
+          deliver(
+            { type: "checkEpoch", req: failingReq, epoch: host.gate.epoch, missedReq: (damages += 1) },
+            host.gate.leader,
+          );
+          break;
         case "leaderGone":
           host.undelivered({
             type: "reply",

@@ -131,6 +131,8 @@ export type LockCommand =
       readonly do: "add";
       readonly by: number;
       readonly once: string;
+      /** The client's wall clock. Releases up to 0.4.0 neither send nor read it. */
+      readonly atMs?: number;
       /** Marks the addition of a restore, and has the saved record's additions. Releases up to 0.3.0 ignore it. */
       readonly saved?: readonly Addition[];
     }
@@ -258,7 +260,8 @@ function readCounterCommand(found: Partial<Record<string, unknown>>): LockComman
   if (found["do"] === "receipt")
     return isAddition(["", count, atMs]) ? { do: "receipt", count: count as number, atMs: atMs as number } : null;
   if (!Number.isSafeInteger(by) || !isId(once)) return null;
-  if (saved === undefined) return { do: "add", by: by as number, once };
+  if (saved === undefined)
+    return { do: "add", by: by as number, once, ...(Number.isSafeInteger(atMs) && { atMs: atMs as number }) };
   return Array.isArray(saved) && saved.every(isAddition) ? { do: "add", by: by as number, once, saved } : null;
 }
 

@@ -16,7 +16,7 @@ import {
 import type { Clock, ReadResult } from "#machines/protocol/ports";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
 
-/** An addition's id is remembered for this long, by the leader's wall clock, so that a retry with the same id is not applied twice. */
+/** An addition's id is remembered for this long, so that a retry with the same id is not applied twice. */
 const rememberedMs = 24 * 3600 * 1000;
 /** A record with this many ids gets receipts for them. A rarely used counter therefore stays a single object. */
 const minIdsToMove = 8;
@@ -56,7 +56,7 @@ function receiptKey(counter: string, id: string): string {
 }
 
 function receiptValue(count: number, atMs: number, wallMs: number): Uint8Array {
-  const expiry = { ttlMs: Math.ceil(rememberedMs - (wallMs - atMs)), session: "", sessionTtlMs: 0 };
+  const expiry = { ttlMs: Math.ceil(rememberedMs - Math.max(0, wallMs - atMs)), session: "", sessionTtlMs: 0 };
   return withExpiry(expiry, toJsonBytes([count, atMs]));
 }
 
@@ -82,8 +82,8 @@ export class Counters {
   }
 
   /** @param value the counter's record. All ids in it are settled, because an addition with an id runs alone. */
-  add(key: string, value: Uint8Array | null, { by, once, saved }: LockCommand & { do: "add" }): Sum {
-    const wallMs = this.#ports.wallMs();
+  add(key: string, value: Uint8Array | null, { by, once, saved, atMs: clientMs }: LockCommand & { do: "add" }): Sum {
+    const { wallMs, stampMs } = this.#readClocks(clientMs);
     const isRecent = ([, , atMs]: Addition): boolean => wallMs - atMs < rememberedMs;
     const before: Counted = value === null ? { count: 0, once: [] } : (fromJsonBytes(value) as Counted);
     if (saved !== undefined) return restore(before, by, once, saved.filter(isRecent));
@@ -97,7 +97,7 @@ export class Counters {
     const kept = this.#moveToReceipts(key, recent, wallMs);
     const after: Counted = {
       count,
-      once: once === "" ? kept : [...kept, [once, count, wallMs]],
+      once: once === "" ? kept : [...kept, [once, count, stampMs]],
       restored: before.restored,
     };
     return { count, value: toJsonBytes(after) };
@@ -107,6 +107,16 @@ export class Counters {
   restoredReceipt({ count, atMs }: LockCommand & { do: "receipt" }): Uint8Array | null {
     const wallMs = this.#ports.wallMs();
     return wallMs - atMs < rememberedMs ? receiptValue(count, Math.min(atMs, wallMs), wallMs) : null;
+  }
+
+  /**
+   * An id is stamped with the later of the leader's and the client's clocks, and its age is judged by the earlier one. So
+   * one wrong clock can make a counter remember an id for longer, but cannot make it count one twice.
+   */
+  #readClocks(clientMs: number | undefined): { readonly wallMs: number; readonly stampMs: number } {
+    const leaderMs = this.#ports.wallMs();
+    const aheadMs = clientMs === undefined ? 0 : Math.trunc(clientMs - this.#ports.clock.wall());
+    return { wallMs: leaderMs + Math.min(0, aheadMs), stampMs: leaderMs + Math.max(0, aheadMs) };
   }
 
   /** A local read is enough. A receipt is true even without a quorum, and a leader has every receipt whose id has left the record. */

@@ -1,5 +1,5 @@
 /**
- * Measures how long messages wait in full links, so that timeouts can tell a queue from a failure (decision 0041).
+ * Measures how long messages wait in full links, so that timeouts can tell a queue from a failure (PROTOCOL R30).
  *
  * - A node pings its NATS server while it moves many bytes. That finds a queue in its own connection.
  * - A node puts a small `linkMark` for all nodes between its bytes. Marks that arrive further apart than they were sent

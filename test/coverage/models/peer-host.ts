@@ -145,6 +145,7 @@ export const peerHostModel = defineModel(peerMachine, {
     treeCorrupted: { damage: (at: At) => (isReadable(at) && at.context.trusted ? { reason: "test" } : undefined) },
     // A leader that serves fetches the object instead.
     objectsDamaged: { known: (at: At) => (isReadable(at) && !at.snapshot.hasTag("serving") ? {} : undefined) },
+    writesMissed: from("writesMissed", ["known"], (at) => isIn(at, "following") && !at.snapshot.hasTag("exchanging")),
     leaderGone: from("leaderGone", ["leader"], (at) => isIn(at, "following") && at.context.leader !== ""),
     stepDown: from(
       "stepDown",

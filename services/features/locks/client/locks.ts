@@ -115,7 +115,7 @@ export class ClientLocks {
   async add(ensemble: EnsembleName, name: string, by: number, once: string, options?: CallOptions): Promise<number> {
     if (!Number.isSafeInteger(by)) throw invalid(`a counter adds whole numbers, not ${formatNumber(by)}`);
     if (typeof once !== "string" || once.length > 256) throw invalid("once takes a string of at most 256 characters");
-    const value = toJsonBytes({ do: "add", by, once });
+    const value = toJsonBytes({ do: "add", by, once, atMs: Math.floor(this.#ports.clock.wall()) });
     return this.#ports.requests.call(
       commandOf(ensemble, "lock", checkedLockKey("counter", name), { value }),
       options,
