@@ -145,7 +145,16 @@ export const peerHostModel = defineModel(peerMachine, {
     treeCorrupted: { damage: (at: At) => (isReadable(at) && at.context.trusted ? { reason: "test" } : undefined) },
     // A leader that serves fetches the object instead.
     objectsDamaged: { known: (at: At) => (isReadable(at) && !at.snapshot.hasTag("serving") ? {} : undefined) },
-    writesMissed: from("writesMissed", ["known"], (at) => isIn(at, "following") && !at.snapshot.hasTag("exchanging")),
+    // A former leader is left out, because `abstract` does not tell apart what it remembers of its own epoch.
+    writesMissed: from(
+      "writesMissed",
+      ["known"],
+      (at) =>
+        isIn(at, "following") &&
+        !at.snapshot.hasTag("exchanging") &&
+        at.context.leadership.askedReq === 0 &&
+        at.context.fact.pending.views.length === 0,
+    ),
     leaderGone: from("leaderGone", ["leader"], (at) => isIn(at, "following") && at.context.leader !== ""),
     stepDown: from(
       "stepDown",
