@@ -28,7 +28,7 @@ export const imports: Part = {
   name: "imports",
   systems: ["quorate"],
   methods: () => ({
-    imports: `A round takes the median of ${pairs} new processes for each import, in turns. The CPU time is that of all threads, without the start of Node.js.`,
+    imports: `A round takes the median of ${pairs} new processes for each of the two imports, which alternate. The CPU time is that of all threads, without the start of Node.js.`,
     "test-cluster": "A new process imports `quorate/testing`, and starts a test cluster of three nodes.",
   }),
   async measure({ checkout, record }) {

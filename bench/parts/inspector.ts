@@ -17,7 +17,7 @@ export const inspector: Part = {
   systems: ["quorate"],
   methods: () => ({
     inspector: `${callers} callers put, while a WebSocket client reads the stream of \`quorate inspect\`. No browser runs.
-      Each ratio is to the mean of the same load before and after, without an inspector.`,
+      Each ratio divides the result with the inspector by the mean of two runs without it, one before and one after.`,
   }),
   async measure(turn) {
     const { ensemble, startCommand } = await turn.startQuorate();

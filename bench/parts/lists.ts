@@ -8,7 +8,8 @@ export const lists: Part = {
   systems: durableSystems,
   otherSystems: ["jetstream"],
   methods: () => ({
-    lists: "A list reads all keys of a prefix with their values. The first one has cold code and empty caches.",
+    lists:
+      "A list reads all keys of a prefix with their values. The first list runs with empty caches, and before the JIT compiler has optimised the code.",
   }),
   async measure(turn) {
     const { store } = await turn.start();

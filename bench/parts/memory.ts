@@ -31,11 +31,12 @@ export const memory: Part = {
   systems: ["quorate", "jetstream-sync"],
   otherSystems: ["etcd", "jetstream"],
   methods: ({ restMs, overwrites, ms }) => ({
-    overwritten: `Each key is then overwritten ${overwrites} times, in random order. A load on random keys lasts ${(sustained * ms) / 1000} s, and includes compactions.`,
-    restart: "All three members are killed, and started again. The time ends with the first acknowledged put.",
-    keys: `The store is filled, and its compactions end. Then each request takes a random one of its keys.
-      The first gets have no warm-up, and wait for the disk wherever the kernel has evicted a page. The _warm_ ones follow ${(sustained * ms) / 1000} s of gets.`,
-    memory: `The figures are those of the largest member, after ${restMs / 1000} s of rest. Anonymous memory excludes mapped files, which the kernel can evict.`,
+    overwritten: `Each key is then overwritten ${overwrites} times, in random order. Each measurement over all keys lasts ${(sustained * ms) / 1000} s, and includes compactions.`,
+    restart:
+      "All three members are killed, and started again. The time is measured until the first put is acknowledged.",
+    keys: `The benchmark fills the store, and waits for its compactions to finish. Each request then picks one of the stored keys at random.
+      The first gets have no warm-up, and wait for the disk wherever the kernel has evicted a page. The row marked _warm_ is measured after ${(sustained * ms) / 1000} s of gets.`,
+    memory: `The figures are those of the server that uses the most memory, after ${restMs / 1000} s of rest. Anonymous memory excludes mapped files, which the kernel can evict.`,
   }),
   async measure(turn) {
     const running = await turn.start();

@@ -114,11 +114,11 @@ export const network: Part = {
   name: "network",
   systems: durableSystems,
   methods: ({ ms }) => ({
-    distance: `Loopback proxies add the given round trip between any two members. The client is beside the leader.
-      Each node of Quorate has its own \`nats-server\`, and the proxies carry their routes.`,
+    distance: `Proxies on loopback delay the traffic between any two members by the round-trip time that each row names. The client reaches the leader without a delay.
+      Each node of Quorate has its own \`nats-server\`, and the connections between these servers pass through the proxies.`,
     narrow: `All traffic between the members shares ${narrow.mbit} Mbit/s, with round trips of ${narrow.roundTripMs} ms. Values are random, and calls time out after ${requestTimeoutMs / 1000} s.
-      The writers run for ${(writersLength * ms) / 1000} s. The overload starts ${3 * capacity} puts of ${overloadBytes / 1000} kB a second for ${(overloadLength * ms) / 1000} s, three times what the link carries, and its second half counts.
-      Recovery is the time from its end until a put of ${overloadBytes / 10_000} kB takes less than ${recoveredMs} ms, and is cut off at ${maxRecoveryMs / 1000} s.`,
+      The writers run for ${(writersLength * ms) / 1000} s. The overload test starts ${3 * capacity} puts of ${overloadBytes / 1000} kB a second for ${(overloadLength * ms) / 1000} s, which is three times what the link can carry. Successes are counted in the second half of that time.
+      Recovery is the time from the end of the overload until a put of ${overloadBytes / 10_000} kB takes less than ${recoveredMs} ms. The benchmark stops waiting after ${maxRecoveryMs / 1000} s.`,
   }),
   measure: (turn) => {
     const links = new Links();

@@ -42,7 +42,7 @@ export const failover: Part = {
   rounds,
   methods: () => ({
     failover: `A put starts every ${paceMs} ms, regardless of earlier ones, so the figure shows the outage and not a client's timeout.
-      It ends with the first acknowledged put that started after the signal. Quorate's \`nats-server\` stays up. The circuit breaker of etcd's client is off.`,
+      The outage ends when a put that started after the SIGKILL is acknowledged. Quorate's \`nats-server\` stays up. The circuit breaker of etcd's client is off.`,
   }),
   measure: (turn) => causeOutages(turn, "SIGKILL"),
 };
@@ -52,6 +52,8 @@ export const stop: Part = {
   systems: ["quorate"],
   otherSystems: ["jetstream-sync", "etcd", "jetstream"],
   rounds,
-  methods: () => ({ stop: `The leader hands over and exits, while a put starts every ${paceMs} ms.` }),
+  methods: () => ({
+    stop: `The leader transfers its leadership to another node and exits, while a put starts every ${paceMs} ms.`,
+  }),
   measure: (turn) => causeOutages(turn, "SIGTERM"),
 };

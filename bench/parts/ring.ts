@@ -21,7 +21,7 @@ export const ring: Part = {
   methods: () => ({
     ring: "Each key has three copies. A put and a get each wait for two of them.",
     "ring-move": `A fourth node joins an idle cluster, at the default \`ringHandoffRate\`.
-      The time runs from the start of its process until the former owners have handed off their copies.`,
+      The time runs from the start of its process until the other nodes have sent it its share of the keys.`,
   }),
   async measure(turn) {
     const { client, addNode } = await turn.startQuorate();

@@ -10,7 +10,9 @@ export const sizes: Part = {
   name: "sizes",
   systems: ["quorate", "jetstream-sync"],
   otherSystems: ["etcd", "jetstream"],
-  methods: () => ({ sizes: `The values are incompressible. The keys in use hold at most ${totalMebibytes} MiB.` }),
+  methods: () => ({
+    sizes: `The values are incompressible. The number of keys is chosen so that their values total at most ${totalMebibytes} MiB.`,
+  }),
   async measure(turn) {
     const { store } = await turn.start();
     const [put, get] = [required(store.put), required(store.get)];

@@ -71,7 +71,7 @@ export const throughput: Part = {
   systems: [...durableSystems, "jetstream"],
   otherSystems: ["limit", "round-trip"],
   methods: () => ({
-    throughput: `_Cold_ is the first load on a new cluster, from a new client. New keys never repeat, and come in random order.
+    throughput: `The row marked _cold_ measures the first requests of a new client to a new cluster, without a warm-up. In the rows for new keys, each put creates another key, in random order.
       A commit checks the versions of two keys and puts both, without conflicts. etcd does that with one \`txn\`.`,
     latency: "These are the same loads as above. The CPU time of Quorate's servers includes `nats-server`.",
   }),

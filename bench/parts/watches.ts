@@ -15,7 +15,8 @@ export const watches: Part = {
   name: "watches",
   systems: ["quorate"],
   methods: () => ({
-    watches: "One client watches a prefix, and puts a key again as soon as all its watches have the last change.",
+    watches:
+      "One client opens all watches on the same prefix. It puts a key, waits until every watch has reported that change, and then puts the key again.",
   }),
   async measure(turn) {
     const { ensemble } = await turn.startQuorate();

@@ -11,8 +11,8 @@ export const rate: Part = {
   name: "rate",
   systems: ["quorate"],
   methods: ({ effects }) => ({
-    rate: `${Math.ceil(effects / 2).toLocaleString("en")} charges are due when ${workerCount} workers begin, and have a \`rate\` of ${limit} a second. Each charge notes when it begins.
-      Meanwhile, and again afterwards, one caller places an order with three other effects four times a second.`,
+    rate: `${Math.ceil(effects / 2).toLocaleString("en")} charges are due when ${workerCount} workers begin, and have a \`rate\` of ${limit} a second. A charge is an effect that records its start time.
+      While the workers clear this backlog, and again afterwards, one caller starts four orders a second. Each order runs three effects that have no rate limit.`,
   }),
   async measure(turn) {
     // Earlier releases have no rates, and no `at` either.

@@ -41,7 +41,7 @@ export const workers: Part = {
   systems: ["quorate"],
   methods: () => ({
     workers: `Each actor has one job, and all jobs are due when the workers begin. Each worker is a process.
-      The commits include those that lose against another worker's.`,
+      The count of commits includes those that fail because another worker has changed the actor first.`,
   }),
   async measure(turn) {
     const running = await turn.startQuorate();
