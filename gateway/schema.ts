@@ -42,14 +42,17 @@ function closed(required: Properties, optional: Properties = {}): Schema {
 }
 
 export const commonFields = {
-  ensemble: text("The name of the ensemble."),
-  timeoutMs: integer("How long the gateway tries, beyond `waitMs`. Default: the nodes' `requestTimeoutMs`.", {
+  ensemble: text("The name of the ensemble or keyspace."),
+  timeoutMs: integer("The timeout of the call, in addition to any `waitMs`. Default: the nodes' `requestTimeoutMs`.", {
     minimum: 1,
     maximum: maxWaitMs,
   }),
-  maxReplyBytes: integer("The `max_payload` of your NATS server. It replaces the gateway's own setting.", {
-    minimum: minReplyBytes,
-  }),
+  maxReplyBytes: integer(
+    "The size limit for the reply, which overrides the gateway's own. Pass your NATS server's `max_payload`.",
+    {
+      minimum: minReplyBytes,
+    },
+  ),
 };
 
 function request(required: Properties, optional: Properties = {}): Schema {
@@ -62,19 +65,25 @@ const value: Schema = { description: "The value." };
 const type: Schema = {
   type: "string",
   enum: ["json", "text", "bytes", "tagged", "tagged-text"],
-  description: "How `value` is written. Default: `json`.",
+  description: "How `value` is encoded in this request. Default: `json`.",
 };
 const ttlMs = integer("The entry expires after this time.", { minimum: 1, maximum: maxTtlMs });
-const guard = text("A `lock` of `acquire`. The write fails with `LOCK_LOST` unless the lock is held.");
+const guard = text("The `lock` that `acquire` has returned. The write fails with `LOCK_LOST` unless the lock is held.");
 const prefix = text('The keys that begin with this text. `""` selects all.');
 const cursor: Schema = { type: ["string", "null"], description: "The `cursor` of the previous reply." };
 const once = text("An idempotency key. Within 24 hours, calls with the same one take effect once.");
-const lock = text("The `lock` of `acquire`.");
+const lock = text("The `lock` that `acquire` has returned.");
 const validForMs = integer("How long the lock is yours, counted from the moment when you sent the request.");
-const actor = { name: text("The kind of actor: the `name` of `durable`, or the machine's id."), id: text("Its id.") };
+const actor = {
+  name: text("The kind of actor: the `name` of `durable`, or the machine's id."),
+  id: text("The id of the actor."),
+};
 const waitMs = (description: string): Schema => integer(description, { minimum: 0, maximum: maxWaitMs, default: 0 });
 const warned = {
-  warnings: arrayOf({ type: "string" }, "What was changed in a value, such as the microseconds of a date."),
+  warnings: arrayOf(
+    { type: "string" },
+    "Says where a value could not be stored exactly, as when a date loses its microseconds.",
+  ),
 };
 const written = open({ version: text("The entry's new version.") }, warned);
 
@@ -121,9 +130,9 @@ const event = open(
 
 export const errorSchema = open({
   error: {
-    description: "It takes the place of all other fields.",
+    description: "The only field in the reply of a failed call.",
     ...open(
-      { code: text("Quorate's error code."), message: text("The cause, for people.") },
+      { code: text("Quorate's error code."), message: text("A human-readable description of the cause.") },
       {
         keys: arrayOf({ type: "string" }, "From `commit`: the keys whose checks have failed."),
         cursor: text("From `list` and `changes`: the cursor that skips an entry which is too large for a reply."),
@@ -161,18 +170,32 @@ export const callSchemas = {
   },
   delete: {
     summary: "Deletes a key. Without `version`, an absent key is no error.",
-    request: request({ key }, { version: text("The call fails with `PRECONDITION_FAILED` for any other."), guard }),
+    request: request(
+      { key },
+      { version: text("If the key does not have this version, the call fails with `PRECONDITION_FAILED`."), guard },
+    ),
     reply: open({}),
   },
   list: {
-    summary: "Reads a page of entries, in the order of their keys. Pages are from different moments.",
+    summary:
+      "Reads a page of entries, in the order of their keys. Each page is read separately, so several pages do not form a snapshot.",
     request: request(
       { prefix },
-      { limit: integer("The most entries in the page.", { minimum: 1, maximum: maxListLimit, default: 1000 }), cursor },
+      {
+        limit: integer("The maximum number of entries in the page.", {
+          minimum: 1,
+          maximum: maxListLimit,
+          default: 1000,
+        }),
+        cursor,
+      },
     ),
     reply: open({
-      entries: arrayOf(entrySchema, "A page may be shorter than `limit` before the end."),
-      cursor: { type: ["string", "null"], description: "Null at the end." },
+      entries: arrayOf(entrySchema, "The entries. There can be fewer than `limit` even if more pages follow."),
+      cursor: {
+        type: ["string", "null"],
+        description: "Pass it in the next request to get the next page. It is null on the last page.",
+      },
     }),
   },
   commit: {
@@ -181,11 +204,12 @@ export const callSchemas = {
     reply: open({ versions: { type: "object", description: "The new version of each key that was put." } }, warned),
   },
   changes: {
-    summary: "Follows a prefix: first the present entries, then `synced`, then the changes.",
+    summary:
+      "Watches a prefix by long polling. Repeated calls return the existing entries, then the event `synced`, and then each change.",
     request: request({ prefix }, { cursor, waitMs: waitMs("How long to wait for an event.") }),
     reply: open({
-      events: arrayOf(event, "Empty if there was none within `waitMs`."),
-      cursor: text("For the next call, also after a reply without events."),
+      events: arrayOf(event, "Empty if no event occurred within `waitMs`."),
+      cursor: text("Pass it in the next request, even if this reply has no events."),
     }),
   },
   acquire: {
@@ -201,7 +225,7 @@ export const callSchemas = {
       { waitMs: waitMs("How long to wait in the lock's queue.") },
     ),
     reply: open({
-      lock: text("For `renew`, `release` and `guard`. It works only for the same user."),
+      lock: text("A handle to pass to `renew` and `release`, or as `guard`. Only the user who acquired it can use it."),
       token: text("The fencing token: a 63-bit integer in decimal, which is higher for each later grant."),
       validForMs,
     }),
@@ -212,7 +236,7 @@ export const callSchemas = {
     reply: open({ validForMs }),
   },
   release: {
-    summary: "Releases a lock. One that is lost or released is no error.",
+    summary: "Releases a lock. The call also succeeds if the lock was already lost or released.",
     request: request({ lock }),
     reply: open({}),
   },
@@ -220,7 +244,7 @@ export const callSchemas = {
     summary: "Adds to a counter, which starts at 0.",
     request: request(
       { name: text("The name of the counter.") },
-      { amount: integer("It may be negative, or 0.", { default: 1 }), once },
+      { amount: integer("The number to add, which may be negative or 0.", { default: 1 }), once },
     ),
     reply: open({ total: integer("The counter's value.") }),
   },
@@ -229,11 +253,18 @@ export const callSchemas = {
     request: request(
       {
         ...actor,
-        event: { ...open({ type: text("The type of the event.") }), description: "It may have any other fields." },
+        event: {
+          ...open({ type: text("The type of the event.") }),
+          description: "The XState event, which may have any fields besides `type`.",
+        },
       },
       {
         once,
-        type: { type: "string", enum: ["json", "tagged"], description: "How `event` is written. Default: `json`." },
+        type: {
+          type: "string",
+          enum: ["json", "tagged"],
+          description: "How `event` is encoded in this request. Default: `json`.",
+        },
       },
     ),
     reply: open({}, warned),
@@ -242,7 +273,7 @@ export const callSchemas = {
     summary: "Reads a durable actor, or waits for its next snapshot.",
     request: request(actor, {
       cursor: { ...cursor, description: "The `cursor` of the actor in an earlier reply." },
-      waitMs: waitMs("How long to wait while the actor is active and has the snapshot of `cursor`."),
+      waitMs: waitMs("How long to wait for the actor to change since `cursor`. A finished actor is returned at once."),
     }),
     reply: open({
       actor: {
@@ -251,21 +282,21 @@ export const callSchemas = {
             id: actor.id,
             status: text("`active`, `done`, `error` or `stopped`."),
             state: text("The state, such as `paid.packing`."),
-            value: { description: "The state as XState has it." },
+            value: { description: "The state in the form of XState's `snapshot.value`." },
           },
           {
-            cursor: text("Differs for each snapshot."),
+            cursor: text("Identifies this snapshot. Pass it in the next request to wait for a change."),
             context: { description: "The context." },
             result: { description: "The output or the error of a finished actor." },
             tagged: {
               type: ["object", "null"],
               description:
-                "`context` and `result` in the form `tagged`, unless they are plain JSON. Null if the reply has no room for them.",
+                "`context` and `result` in the encoding `tagged`, which keeps types such as dates. Absent if they are plain JSON. Null if the reply has no room for them.",
             },
           },
         ),
         type: ["object", "null"],
-        description: "The object of `quorate actors get --json`, or null if there is no such actor.",
+        description: "The actor as `quorate actors get --json` prints it, or null if there is no such actor.",
       },
     }),
   },

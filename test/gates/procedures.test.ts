@@ -49,6 +49,8 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   [recovery]: {
     Recovery: { reference: "It introduces the page." },
     Troubleshooting: { reference: "It leads from symptoms to the procedures." },
+    "A disk hangs": { reference: "It explains a finding, which test/scenarios/lagging.sim.test.ts causes." },
+    "A replica lags": { reference: "It explains a finding, which test/scenarios/lagging.sim.test.ts causes." },
   },
   [monitoring]: {
     Monitoring: { reference: "It introduces the page." },

@@ -54,11 +54,11 @@ function page(): string {
   return `# Calls of the gateway
 
 The subject is \`quorate.CLUSTER.api.USER.CALL\`. A request and its reply are JSON objects in UTF-8. [The guide](../guides/GATEWAY.md) shows how to use them, and
-[Limits](LIMITS.md) has their limits. \`npm run docs:gateway\` makes this page and [the AsyncAPI file](gateway.asyncapi.json) of \`gateway/schema.ts\`.
+[Limits](LIMITS.md) has their limits. \`npm run docs:gateway\` generates this page and [the AsyncAPI file](gateway.asyncapi.json) from \`gateway/schema.ts\`.
 
 The calls are ${callNames.map((name) => `[\`${name}\`](#${name})`).join(", ")}.
 
-An unknown field in a request is an error, and so is null unless the type has it. Ignore unknown fields in a reply, because later releases may add some.
+An unknown field in a request is an error, and so is a null value, unless the field's type below allows null. Ignore unknown fields in a reply, because later releases may add some.
 
 ${tableOf("Every request", { properties: commonFields, required: ["ensemble"] })}
 
@@ -76,7 +76,7 @@ ${tableOf("Field", entrySchema)}
 
 ${tableOf("Reply", errorSchema)}
 
-Such a reply also has the two headers of NATS services. \`Nats-Service-Error\` has the code and the start of the message. \`Nats-Service-Error-Code\` is a number:
+An error reply also has the two standard error headers of NATS services. \`Nats-Service-Error\` has the code and the start of the message. \`Nats-Service-Error-Code\` is a number:
 ${numbers.join(", ")}, and 500 for the others.
 `;
 }
