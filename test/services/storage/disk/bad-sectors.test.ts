@@ -1,33 +1,18 @@
 /** Real files, of which the system returns a part only in pieces or not at all. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire, syncBuiltinESMExports } from "node:module";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { writeFileSync } from "node:fs";
+import { expect, it } from "vitest";
 import { nodeFiles, reportingFiles } from "#services/storage/disk/node-files";
+import { tempDir } from "../trace.ts";
+import { failReads } from "./failing-reads.ts";
 
-const fs = createRequire(import.meta.url)("node:fs") as typeof import("node:fs");
 const content = Buffer.alloc(20_000, "content");
 
 /** Makes a file whose reads return at most 1,000 bytes, and fail between these offsets. */
 function fileWith(badFrom: number, badTo: number): string {
-  const dir = mkdtempSync(join(tmpdir(), "quorate-sectors-"));
-  writeFileSync(join(dir, "file"), content);
-  const eio = Object.assign(new Error("EIO: i/o error, read"), { code: "EIO" });
-  const { readSync } = fs;
-  const read = (descriptor: number, into: Buffer, at: number, length: number, from: number): number => {
-    if (from < badTo && from + length > badFrom) throw eio;
-    return readSync(descriptor, into, at, Math.min(length, 1000), from);
-  };
-  vi.spyOn(fs, "readSync").mockImplementation(read as typeof readSync);
-  vi.spyOn(fs.promises, "readFile").mockRejectedValue(eio);
-  syncBuiltinESMExports();
-  onTestFinished(() => {
-    vi.restoreAllMocks();
-    syncBuiltinESMExports();
-    rmSync(dir, { recursive: true });
-  });
-  return join(dir, "file");
+  const path = `${tempDir()}/file`;
+  writeFileSync(path, content);
+  failReads(path, badFrom, badTo);
+  return path;
 }
 
 it("a short read is no damage", () => {
