@@ -23,6 +23,7 @@ import {
   valueBytesIn,
   verifyObject,
 } from "./objects/object-codec.ts";
+import { IndexCount } from "./space/index-count.ts";
 import { segmentOf } from "./tree/shape.ts";
 
 const absent: ReadResult = { kind: "absent" };
@@ -34,6 +35,7 @@ export class Contents {
   readonly ensembles = new Map<EnsembleName, EnsembleIndex>();
   readonly usage = new StoreUsage();
   readonly pool = new PagePool();
+  readonly memory: IndexCount = new IndexCount(this);
   readonly #readLog: ReadValue;
   readonly #objects: ObjectCache;
 
@@ -62,6 +64,7 @@ export class Contents {
   drop(ensemble: EnsembleName): void {
     this.ensembles.get(ensemble)?.discard();
     this.ensembles.delete(ensemble);
+    this.memory.invalidate();
   }
 
   /** Gives up all indexes, so that the next contents of this process use their memory. */
@@ -93,6 +96,7 @@ export class Contents {
   /** @param isWanted selects the changes to apply. `object` is undefined for a removal. */
   apply(changes: Changes, isWanted?: (ensemble: EnsembleName, object?: LeafEntry) => boolean): void {
     const { removed, objects, records, recordsAt, isBodyIntact } = changes;
+    this.memory.invalidate();
     for (const { ensemble, key } of removed) if (isWanted?.(ensemble) !== false) this.of(ensemble).remove(key);
     for (let at = 0, { offset } = recordsAt; at < objects.length; offset += (records[at++] as Buffer).length) {
       const { ensemble, object } = objects[at] as Changes["objects"][number];

@@ -182,9 +182,7 @@ export class Store implements Storage {
   }
 
   indexMemory(): IndexMemory {
-    const contents = this.#opened?.contents;
-    const byEnsemble = new Map([...(contents?.ensembles ?? [])].map(([name, index]) => [name, index.neededBytes]));
-    return { heldBytes: this.indexBytes() + (contents?.pool.spareBytes ?? 0), byEnsemble };
+    return this.#opened?.contents.memory.read() ?? { heldBytes: 0, byEnsemble: new Map() };
   }
 
   rowBytes(ensemble: EnsembleName): number {
@@ -206,11 +204,11 @@ export class Store implements Storage {
 
   /** The hash of the whole tree. It is all zeros if the tree is empty. */
   topHash(ensemble: EnsembleName): Uint8Array {
-    return this.#index(ensemble).pages.topHash();
+    return this.#treeOf(ensemble).topHash();
   }
 
   pages(ensemble: EnsembleName, level: number, indices: readonly number[]): InnerPage[] {
-    const { pages } = this.#index(ensemble);
+    const pages = this.#treeOf(ensemble);
     return indices.map((index) => pages.read(level, index));
   }
 
@@ -220,10 +218,11 @@ export class Store implements Storage {
   }
 
   async hashPages(ensemble: EnsembleName): Promise<void> {
-    const [{ pages }, { db }] = [this.#index(ensemble), this.#requireOpen().contents];
+    const [{ pages }, { db, memory }] = [this.#index(ensemble), this.#requireOpen().contents];
     // Pages that become stale meanwhile are left to the caller's read, so that steady writes cannot keep this from ending.
     for (let left = pages.stalePages; Math.min(left, pages.stalePages) > pagesPerPause; left -= pagesPerPause) {
       pages.refresh(pagesPerPause);
+      memory.invalidate();
       await db.pause();
     }
   }
@@ -385,6 +384,13 @@ export class Store implements Storage {
 
   #index(ensemble: EnsembleName): EnsembleIndex {
     return this.#requireOpen().contents.of(ensemble);
+  }
+
+  /** Returns the pages of a tree for a read, which allocates those that are stale. */
+  #treeOf(ensemble: EnsembleName): EnsembleIndex["pages"] {
+    const { pages } = this.#index(ensemble);
+    if (pages.stalePages > 0) this.#requireOpen().contents.memory.invalidate();
+    return pages;
   }
 
   /** Throws if the store was closed since `opened`, even if it is open again. */

@@ -62,7 +62,12 @@ export class Upkeep {
     // The queue keeps rows from moving during a compaction, which holds their addresses.
     this.#run(async () => {
       this.#isShrinkDue = false;
-      for (const index of this.#sparseIndexes()) await pack(index, () => contents.db.pause().then(this.#check));
+      const pause = (): Promise<void> => {
+        contents.memory.invalidate();
+        return contents.db.pause().then(this.#check);
+      };
+      for (const index of this.#sparseIndexes()) await pack(index, pause);
+      contents.memory.invalidate();
       if (!this.#hasShrunk()) return;
       this.#peakRowBytes = contents.rowBytes;
       if (!(await this.#packIndex())) await this.#compactChunks();

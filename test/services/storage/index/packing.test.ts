@@ -98,3 +98,22 @@ it("a store shrinks its index and compacts its database after many removals", as
     [],
   ]);
 });
+
+it("a store counts its indexes again after each change of their size, and not while it is idle", async () => {
+  const keys = times(1000, (n) => keyOf(n).padEnd(1000, "x"));
+  const rig = await StoreRig.with({}, { tuning: { checkpointBytes: 2 ** 22 } });
+  const steps = [
+    () => rig.put(valuesFor(keys)),
+    () => rig.store.hashPages("a"),
+    () => rig.store.topHash("a"),
+    () => rig.persist({ removed: keys.map((key) => ["a", key]) }),
+    () => rig.idle(),
+    () => rig.store.release("a", true),
+  ];
+  for (const step of steps) {
+    const counted = rig.store.indexMemory();
+    expect(rig.store.indexMemory()).toBe(counted);
+    await step();
+    expect(rig.store.indexMemory().heldBytes).toBe(rig.store.indexBytes());
+  }
+});
