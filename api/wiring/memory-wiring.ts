@@ -2,7 +2,9 @@
 import { clearInterval, setInterval } from "node:timers";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import type { Log } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
+import { inMebibytes } from "#services/node/disk-findings";
 import { MemorySpace } from "#services/storage/space/memory-space";
 import { spaceTickMs } from "#services/storage/space/space-keeper";
 import { anonymousBytes, memoryLimitOf } from "./memory-limit.ts";
@@ -21,7 +23,7 @@ const restPerWork = 8;
 /** Near the limit, a process that does not grow is collected at this interval. */
 const idleMs = 10_000;
 
-export function wireMemory({ memoryLimitBytes = 0 }: Settings): WiredMemory {
+export function wireMemory({ memoryLimitBytes = 0 }: Settings, log: Log): WiredMemory {
   const { isDedicated } = ownProcess;
   const isShared = !isDedicated && memoryLimitBytes === 0;
   const memorySpace = new MemorySpace({
@@ -29,10 +31,22 @@ export function wireMemory({ memoryLimitBytes = 0 }: Settings): WiredMemory {
     usedBytes: () => anonymousBytes(),
     isShared: () => isShared,
   });
+  if (memoryLimitBytes > 0) warnIfUnreachable(memorySpace, log);
   if (isDedicated) ownProcess.limitBytes = memorySpace.workingLimitBytes;
   if (!isShared) memorySpace.listen(collectorFor(memorySpace));
   const timer = setInterval(() => memorySpace.tick(), spaceTickMs).unref();
   return { memorySpace, stop: () => clearInterval(timer) };
+}
+
+/** The setting still applies, because the machine may have swap space. */
+function warnIfUnreachable({ limitBytes, reserveBytes }: MemorySpace, log: Log): void {
+  const allowedBytes = memoryLimitOf(systemClock)();
+  if (limitBytes - reserveBytes <= allowedBytes) return;
+  log.write(
+    "warn",
+    `memoryLimitBytes is ${inMebibytes(limitBytes)}, but the machine or its cgroup allows only ${inMebibytes(allowedBytes)}, ` +
+      "so the system can kill the node before it refuses new keys. Lower the setting, or leave it out",
+  );
 }
 
 /** V8 knows neither the limit nor the size of the indexes, so garbage could count as a full memory for ever. */
@@ -40,6 +54,7 @@ function collectorFor(memory: MemorySpace): () => void {
   let peakIndexBytes = 0;
   let lowestBytes = 0;
   let restsUntilMs = 0;
+  let repeatsAtMs = Infinity;
   return () => {
     const nowMs = systemClock.now();
     peakIndexBytes = Math.max(peakIndexBytes, memory.indexBytes);
@@ -48,9 +63,11 @@ function collectorFor(memory: MemorySpace): () => void {
     const hasGrown =
       memory.usedBytes > Math.max(lowestBytes + memory.reserveBytes / 4, (5 / 8) * memory.workingLimitBytes);
     const hasShrunk = memory.indexBytes < peakIndexBytes - shrunkBytes;
-    const isDue = hasGrown || hasShrunk || (memory.isTight && nowMs > restsUntilMs + idleMs);
+    const isDue = hasGrown || hasShrunk || nowMs > repeatsAtMs || (memory.isTight && nowMs > restsUntilMs + idleMs);
     if (!isDue || nowMs < restsUntilMs) return;
     collectGarbage();
+    // V8 shrinks its heap only in a collection that follows some quiet seconds.
+    repeatsAtMs = hasShrunk ? nowMs + idleMs : Infinity;
     peakIndexBytes = memory.indexBytes;
     lowestBytes = memory.usedBytes;
     restsUntilMs = nowMs + restPerWork * (systemClock.now() - nowMs);

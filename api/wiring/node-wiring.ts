@@ -32,7 +32,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
   const bus = await makeBus(name, boot, log, nodesUser);
   const lock = new DirectoryLock(dataDir);
   let releaseDirectory: (() => Promise<void>) | undefined;
-  const { memorySpace, stop: stopMeasuring } = wireMemory(settings);
+  const { memorySpace, stop: stopMeasuring } = wireMemory(settings, log);
   try {
     const { backend, db } = await chooseBackend(options, log);
     const guard = new DirectoryGuard(dataDir);
