@@ -91,6 +91,9 @@ class Trial {
     await forEachOf(0, more, writers, (at) => repeated(() => this.#write(this.#batches + at)));
     this.#report(`${more * batchKeys} new keys are written`);
     this.#report(`all ${await this.#verify()} acknowledged keys are there, and no deleted one`);
+    const { ensembles } = await repeated(() => this.#running.client.status());
+    const peers = ensembles[this.#store.name]?.peers ?? [];
+    console.log(`the last epoch is ${Math.max(...peers.map(({ epoch }) => epoch))}; the start and the kills explain 3`);
   }
 
   #report(what: string): void {
