@@ -54,6 +54,8 @@ export interface LeaderContext {
   admit(bytes: number): Result | null;
   /** Returns the refusal of a value for this key if the key is new and the index is full, and otherwise null. */
   admitKey(key: string, isDeletion?: boolean): Result | null;
+  /** Whether the deletion of this key is to write nothing, because the key is absent and memory is full. */
+  omitsTombstone(key: string): boolean;
   /** Responds with a result that was read from local state, once a lease or a quorum has confirmed the leadership (PROTOCOL R19). */
   respondConfirmed(operation: Operation, result: Result): void;
   /** Reads a key in the background. The read repairs a damaged copy, and resolves a write whose outcome is unknown. */

@@ -318,6 +318,16 @@ export class PeerHost {
     return reason;
   }
 
+  /** False for a peer that has lost data, or that is still being added. */
+  get isEstablished(): boolean {
+    return this.#gate.trusted && isMember(this.self, exchangeViews(this.context.fact.views));
+  }
+
+  /** Whether this peer cannot complete its copy, because its node's memory is full. */
+  get awaitsMemory(): boolean {
+    return this.#room?.replica.awaitsMemory === true;
+  }
+
   /** The members that keep this leader from removing tombstones. */
   get reapBlockers(): readonly PeerId[] {
     return this.#kv?.reapBlockers ?? [];
@@ -755,7 +765,7 @@ export class PeerHost {
         tracer: options.tracer,
         timeoutMs: () => this.timeouts.exchangeTimeoutMs,
         copiedEpoch: () => this.#copiedEpoch,
-        isRepairSource: () => this.#gate.trusted && isMember(this.self, exchangeViews(this.context.fact.views)),
+        isRepairSource: () => this.isEstablished,
         ask: (params: ExchangeAsk) => {
           for (const to of params.to)
             options.outbox.send({ ensemble: this.id, from: this.self, to, req: params.req, ...params.ask });

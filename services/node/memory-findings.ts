@@ -40,7 +40,9 @@ export function memoryWarnings(node: NodeName, memory: MemorySpace | undefined):
     return [{ kind: "memory-filling", message: `the memory of ${node} is too small: ${process}, and ${need}` }];
   }
   const keys = `its keys take ${inMebibytes(indexBytes)} of at most ${inMebibytes(capacityBytes)}`;
-  const remedy = "Add memory, delete keys, or spread them over more nodes";
+  const remedy = memory.isDueToKeys
+    ? "Add memory, delete keys, or spread them over more nodes"
+    : "Deleting keys would not free enough: add memory, or reduce the load or what else runs in the process";
   const state = memory.isFull ? "full" : "filling";
   const end = memory.isFull
     ? "It takes new keys again by itself when it has room"

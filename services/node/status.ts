@@ -7,7 +7,10 @@ import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { MembershipStatus, NodeStatus } from "../types/public-types.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 
-type PeerFacts = Pick<PeerHost, "ensemble" | "readiness" | "gate" | "refusal" | "damagedKeys">;
+type PeerFacts = Pick<
+  PeerHost,
+  "ensemble" | "readiness" | "gate" | "refusal" | "damagedKeys" | "awaitsMemory" | "isEstablished"
+>;
 
 export interface NodeFacts extends Pick<NodeStatus, "node" | "connected" | "membership"> {
   readonly peers: readonly PeerFacts[];
@@ -77,7 +80,8 @@ export function countCopying(facts: NodeFacts): number {
 }
 
 /** Returns the reason why a peer is not ready, or null if it is ready. */
-export function problemOf({ ensemble, readiness, gate }: PeerFacts): string | null {
+export function problemOf(peer: PeerFacts): string | null {
+  const { ensemble, readiness, gate } = peer;
   const noLeader = `${ensemble} has no leader here (state ${gate.state}): are most of its members up?`;
   switch (readiness) {
     case "ready":
@@ -87,6 +91,7 @@ export function problemOf({ ensemble, readiness, gate }: PeerFacts): string | nu
     case "leaderless":
       return noLeader;
     case "copying":
+      if (gate.replicating && peer.awaitsMemory) return describeLackingKeys(peer);
       if (gate.replicating || gate.state === "leading") return `${ensemble} still copies its data`;
       if (gate.trusted) return `${noLeader} This member still has to copy its data`;
       return `${noLeader} This member has lost data. If no complete members are left, see "quorate cluster recover"`;
@@ -95,6 +100,16 @@ export function problemOf({ ensemble, readiness, gate }: PeerFacts): string | nu
     case "changing":
       return `${ensemble} is changing its members`;
   }
+}
+
+/** No tombstone is removed while a member is untrusted or being added (PROTOCOL R10), so deletions make no room. */
+function describeLackingKeys({ ensemble, isEstablished }: PeerFacts): string {
+  const cause = `${ensemble} lacks keys, because the memory of this node is full`;
+  if (isEstablished) return `${cause}. It copies them by itself when it has room`;
+  return (
+    `${cause}. Deleting keys frees nothing in ${ensemble} before this copy is complete. Add memory (memoryLimitBytes), ` +
+    'or stop this node, remove it with "quorate cluster remove", delete keys, and add it again with an empty directory'
+  );
 }
 
 function notRunning({ peers, membership, fixed }: NodeFacts): EnsembleName[] {

@@ -29,7 +29,7 @@ export interface LeaderPorts {
   /** Limits the total size of the writes that are waiting for a quorum. All leaders of a node share one budget. */
   readonly budget: ByteBudget;
   /** If it is undefined, memory has room for every key. */
-  readonly keyRoom?: Pick<PeerRoom, "isMemoryShort" | "admitKey"> | undefined;
+  readonly keyRoom?: Pick<PeerRoom, "isMemoryShort" | "hasFullMemory" | "admitKey"> | undefined;
   /** Returns the refusal of a write for which the disks have no room, or null. If it is undefined, every write has room. */
   readonly admit?: ((views: Views, need: SpaceNeed, bytes: number) => Result | null) | undefined;
   readonly modifiers: ModifierTable;

@@ -56,7 +56,7 @@ import {
   unavailable,
   versionOf,
 } from "./results.ts";
-import { refuseNewKey } from "../space/index-room.ts";
+import { omitsTombstone, refuseNewKey } from "../space/index-room.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
 import { Shedding, tooManyBytes } from "./shedding.ts";
 
@@ -201,6 +201,7 @@ export class KvLeader {
       },
       admit: (bytes) => this.#ports.admit?.(this.#views, "grows", bytes) ?? null,
       admitKey: (key, isDeletion) => refuseNewKey(this.#ports, this.#views, key, isDeletion),
+      omitsTombstone: (key) => omitsTombstone(this.#ports, this.#views, key),
       respondConfirmed: (operation, result) => this.#confirmLeadership(result, (final) => operation.respond(final)),
       repairKey: (key) => this.repairKey(key),
     };
@@ -588,6 +589,8 @@ export class KvLeader {
     const refusal = operation.precondition?.() ?? null;
     // A failed precondition is based on local state, which is stale if a newer leader exists. So confirm the leadership before responding.
     if (refusal !== null) return this.#confirmLeadership(refusal, finish);
+    if (request.op === "delete" && omitsTombstone(this.#ports, this.#views, request.key))
+      return finish({ code: "ok", value: null, version: "", message: "" }, "read");
     const isSettle = request.op === "settle";
     const value = request.op === "delete" || request.op === "safeDelete" || isSettle ? null : request.value;
     const isDelayed = expiry.delaysWrite(value, (failed) =>

@@ -4,7 +4,7 @@
  */
 import type { Views } from "#machines/protocol/consensus/fact";
 import { maxIndexBytes } from "../../storage/index/rows.ts";
-import { noSpace, type Result } from "../leader/results.ts";
+import { noSpace, type Result, unavailable } from "../leader/results.ts";
 import type { LeaderPorts } from "../leader/leader-ports.ts";
 
 /** The rest of the limit is left for the unused ends of pages, and for the rows of locks, deletions and counters' receipts, which are never refused. */
@@ -13,6 +13,22 @@ export const fullIndexBytes = (15 / 16) * maxIndexBytes;
 const indexFull = noSpace(
   `the index of the ensemble has reached ${fullIndexBytes / 2 ** 30} GiB, so it takes no new keys: delete keys, or spread them over a keyspace`,
 );
+
+const awaitsCopy = unavailable(
+  "the memory is full, and the deletion of an absent key needs some until a quorum has copied the leader; ask again",
+);
+
+/**
+ * Whether a deletion is answered like a read, because its key is absent and a member has no memory for a tombstone.
+ * Until a quorum has copied the leader, the tombstone is needed to override a write of an earlier epoch (PROTOCOL R24).
+ */
+export function omitsTombstone(
+  { objects, keyRoom, chart }: Pick<LeaderPorts, "objects" | "keyRoom" | "chart">,
+  views: Views,
+  key: string,
+): boolean {
+  return keyRoom?.hasFullMemory(views) === true && objects.leaf(key).kind === "absent" && chart.isCopied();
+}
 
 /**
  * Returns the refusal of a write that would add this key, or null.
@@ -27,5 +43,7 @@ export function refuseNewKey(
   const isIndexFull = !isDeletion && objects.rowBytes() >= fullIndexBytes;
   if (!isIndexFull && keyRoom?.isMemoryShort !== true) return null;
   if (objects.leaf(key).kind !== "absent") return null;
-  return isIndexFull ? indexFull : (keyRoom?.admitKey(views, key, isDeletion ? "rewrites" : "grows") ?? null);
+  if (isIndexFull) return indexFull;
+  const refusal = keyRoom?.admitKey(views, key, isDeletion ? "rewrites" : "grows") ?? null;
+  return isDeletion && refusal?.noSpace === true ? awaitsCopy : refusal;
 }

@@ -1,7 +1,7 @@
 /** Connects the rules for full disks and full memory (leader-room.ts, replica-room.ts) to one peer's chart. */
 import type { PeerEvent } from "#machines/peer/types";
 import type { View, Views } from "#machines/protocol/consensus/fact";
-import type { PeerId } from "#machines/protocol/identifiers";
+import { nodeOf, type PeerId } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { Gate } from "../gate.ts";
 import type { Result } from "../leader/results.ts";
@@ -50,6 +50,12 @@ export class PeerRoom {
   get isMemoryShort(): boolean {
     const { memory } = this.#ports.fullNodes;
     return memory !== undefined && (memory.mayHaveAny || memory.space?.isFilling === true);
+  }
+
+  /** Whether the memory of any member is full. */
+  hasFullMemory(views: Views): boolean {
+    const { memory } = this.#ports.fullNodes;
+    return memory?.mayHaveAny === true && views.some((view) => view.some((peer) => memory.has(nodeOf(peer))));
   }
 
   /** Returns the refusal of a key that the leader does not have, or null. */

@@ -37,12 +37,19 @@ export class ReplicaRoom {
   readonly #ports: ReplicaRoomPorts;
   /** The ballots of the last refused writes, oldest first. */
   readonly #refused = new Set<string>();
+  /** Whether a key was refused for want of memory since the last complete exchange. */
+  #hasRefusedKey = false;
   #syncedBytes = 0;
   #exchangeSinceMs = 0;
   #pausesUntilMs = 0;
 
   constructor(ports: ReplicaRoomPorts) {
     this.#ports = ports;
+  }
+
+  /** Whether the peer lacks keys, and still has no memory for them. */
+  get awaitsMemory(): boolean {
+    return this.#hasRefusedKey && this.#ports.memory?.isFull === true;
   }
 
   /** Whether to store a leader's write. A leader sends a write again only if it has no quorum without this peer, which makes that write urgent. */
@@ -83,6 +90,7 @@ export class ReplicaRoom {
   /** @returns false if the peer still lacks objects. */
   endExchange(): boolean {
     if (this.hasLeftOut) this.#pause(Math.max(minPauseMs, 10 * (this.#ports.clock.now() - this.#exchangeSinceMs)));
+    else this.#hasRefusedKey = false;
     return !this.hasLeftOut;
   }
 
@@ -94,9 +102,12 @@ export class ReplicaRoom {
 
   #fitsMemory({ key, value }: StoredObject, present: LeafResult, priority: Priority): boolean {
     const { memory } = this.#ports;
-    if (present.kind === "found" || memory?.isFilling !== true) return true;
+    // Each new key is counted, because a copy can bring many between two measurements.
+    if (present.kind === "found" || memory === undefined) return true;
     // No member can remove a tombstone before this one has it too (PROTOCOL R10).
-    return memory.admit(memoryBytesOf(key), value === null ? "urgent" : priority);
+    const fits = memory.admit(memoryBytesOf(key), value === null ? "urgent" : priority);
+    if (!fits) this.#hasRefusedKey = true;
+    return fits;
   }
 
   #fitsDisk(object: StoredObject, present: LeafResult, priority: Priority): boolean {

@@ -4,11 +4,12 @@ import {
   type Commit,
   type CommitCheck,
   type CommitConflict,
+  type CommitWrite,
   type Contender,
   decodeCommit,
 } from "#machines/protocol/operations/commit";
 import { isExpiring } from "#machines/protocol/operations/expiry";
-import { toJsonBytes } from "#machines/protocol/operations/lock";
+import { fromJsonBytes, toJsonBytes } from "#machines/protocol/operations/lock";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Clock } from "#machines/protocol/ports";
 import type { ExpiryPolicy, LeaderContext } from "../../consensus/feature-interfaces.ts";
@@ -20,7 +21,10 @@ import type { CommitRecord } from "./commit-record.ts";
 
 export interface CommitPorts {
   readonly clock: Clock;
-  readonly leader: Pick<LeaderContext, "hold" | "isLate" | "admit" | "admitKey" | "respondConfirmed">;
+  readonly leader: Pick<
+    LeaderContext,
+    "hold" | "isLate" | "admit" | "admitKey" | "omitsTombstone" | "respondConfirmed"
+  >;
   readonly record: CommitRecord;
   readonly expiry: Pick<ExpiryPolicy, "isExpired" | "delaysWrite">;
   /** Calls `then` with a write precondition that the claim `id` holds the lock, or with a refusal if the lock cannot be read. */
@@ -96,23 +100,25 @@ export class Commits {
 
   #evaluate(held: HeldCommit, fence: Precondition): void {
     const { operation, commit, release } = held;
-    const { expiry, record, respond } = this.#ports;
+    const { expiry, leader, record, respond } = this.#ports;
     const isHeld = ({ key }: { readonly key: string }): boolean => held.objects.has(key);
     invariant(commit.checks.every(isHeld) && commit.writes.every(isHeld), "X2: a commit holds all of its keys");
     const result = fence() ?? this.#conflictOf(held) ?? this.#lapseOf(held);
-    if (result !== null || commit.writes.length === 0) return this.#finishRead(held, result ?? passed);
+    // The key of an omitted deletion stays held, so it acts as a check that the key is absent.
+    const writes = commit.writes.filter(({ key, value }) => value !== null || !leader.omitsTombstone(key));
+    if (result !== null || writes.length === 0) return this.#finishRead(held, result ?? passed);
     invariant(operation.request.op !== "check", "a request that is not deduplicated writes nothing");
     const mayBegin = (): boolean => {
-      const refusal = fence() ?? this.#lapseOf(held) ?? this.#shortageOf(commit);
+      const refusal = fence() ?? this.#lapseOf(held) ?? this.#shortageOf(writes);
       if (refusal !== null) this.#finishRead(held, refusal);
       return refusal === null;
     };
     const add = (): void =>
       record.add({
-        writes: commit.writes,
+        writes,
         bytes: operation.request.value?.length ?? 0,
         mayBegin,
-        respond: (final) => respond(operation, final),
+        respond: (final) => respond(operation, withAllVersions(final, commit.writes, writes)),
         release,
       });
     const expiring = commit.writes.find(({ value }) => isExpiring(value))?.value ?? null;
@@ -145,7 +151,7 @@ export class Commits {
   }
 
   /** A commit that only deletes needs no disk space. Any other one stores each value twice: in the commit record, and under its key. */
-  #shortageOf({ writes }: Commit): Result | null {
+  #shortageOf(writes: readonly CommitWrite[]): Result | null {
     for (const { key, value } of writes) {
       const refusal = this.#ports.leader.admitKey(key, value === null);
       if (refusal !== null) return refusal;
@@ -164,6 +170,14 @@ export class Commits {
 
 function holds({ version }: CommitCheck, object: StoredObject | null): boolean {
   return version === (object === null || object.value === null ? "" : object.version);
+}
+
+/** A client finds each version by the position of its write, so an omitted deletion gets an empty one. */
+function withAllVersions(result: Result, all: readonly CommitWrite[], written: readonly CommitWrite[]): Result {
+  if (written.length === all.length || result.code !== "ok") return result;
+  const versions = fromJsonBytes(result.value) as string[];
+  const byWrite = new Map(written.map((write, at) => [write, versions[at]]));
+  return { ...result, value: toJsonBytes(all.map((write) => byWrite.get(write) ?? "")) };
 }
 
 function conflict(details: CommitConflict): Result {

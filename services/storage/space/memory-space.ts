@@ -46,6 +46,8 @@ export class MemorySpace {
   isFull = false;
   /** Whether an operator should be warned. */
   isFilling = false;
+  /** Whether the memory would not be full, or not be filling, without its keys. */
+  isDueToKeys = false;
   readonly #process: ProcessMemory;
   readonly #minLimitBytes: number;
   readonly #listeners: (() => void)[] = [];
@@ -154,5 +156,7 @@ export class MemorySpace {
     this.#roomBytes = this.#process.isShared() ? counted : measured;
     this.isFull = this.#roomBytes < (this.isFull ? gapBytes : 0);
     this.isFilling = measured < memoryLevels.short * capacityBytes + (this.isFilling ? gapBytes : 0);
+    const surplusBytes = this.isFull ? this.#roomBytes : measured - memoryLevels.short * capacityBytes;
+    this.isDueToKeys = surplusBytes + indexBytes >= gapBytes;
   }
 }

@@ -123,3 +123,64 @@ it("deadlines lie in the index, and hold through overwrites and a change of lead
   cluster.kill(leader);
   expect([await keysAfter(15_000), await keysAfter(4000)]).toEqual([200, 100]);
 });
+
+it.each([[names], [["n1"]]])("deleting absent keys goes on, and takes no memory, when %j have none", async (nodes) => {
+  const { cluster, store, foreign, leader, fill, end, sizeOn } = await smallMemory(nodes);
+  await fill(50);
+  for (const name of nodes) foreign.set(name, 0.99 * 2 ** 30);
+  await cluster.clock.advance(2000);
+  expect(await end(() => store.delete("absent"))).toBe("ok");
+  expect(await end(() => store.atomic().delete("a").delete("b").commit())).toBe("ok");
+  expect(await end(() => store.atomic().check(keyOf(0), undefined).delete("a").commit())).toBe("PRECONDITION_FAILED");
+  expect(sizeOn(leader)?.tombstones).toBe(0);
+  const mixed = store.atomic().delete("a").put(keyOf(0), "new").delete(keyOf(1));
+  const { versions } = await cluster.result(mixed.commit());
+  expect(await cluster.result(store.getMany([keyOf(0), keyOf(1)]))).toMatchObject([
+    { value: "new", version: versions.get(keyOf(0)) },
+    undefined,
+  ]);
+});
+
+it("health advises deleting keys only if that can end the warning", async () => {
+  const { cluster, limits, foreign, fill, warnings } = await smallMemory(["n1"]);
+  const message = () => cluster.clock.advance(2000).then(async () => (await warnings())[0]?.message);
+  for (const share of [0.8, 0.92]) {
+    foreign.set("n1", share * 2 ** 30);
+    expect(await message()).toContain("Deleting keys would not free enough");
+  }
+  foreign.clear();
+  limits.set("n1", smallBytes);
+  await message();
+  await fill(1000);
+  expect(await message()).toContain("Add memory, delete keys");
+});
+
+it("a follower that lacks keys names its memory, and a remedy that also works after a lost disk", async () => {
+  const { cluster, client, limits, leader, followers, fill, remove, sizeOn, untilReady } = await smallMemory();
+  const [small] = followers;
+  const problems = async () => (await cluster.result(client.health())).problems.map(({ message }) => message).join();
+  limits.set(small, smallBytes);
+  await fill(1200);
+  expect(await problems()).toMatch(/demo lacks keys, because the memory of this node is full\. It copies/);
+
+  cluster.kill(small);
+  cluster.disks.delete(small);
+  cluster.start([small]);
+  await cluster.clock.advance(10_000);
+  await remove(range(0, 1000));
+  await cluster.clock.advance(10_000);
+  expect(await problems()).toMatch(
+    /memory of this node is full\. Deleting keys frees nothing .* stop this node, remove it/,
+  );
+  expect(sizeOn(leader)?.tombstones).toBe(1000);
+  cluster.kill(small);
+  const removed = client.admin.remove(small, { timeoutMs: 120_000 });
+  await cluster.until(() => sizeOn(leader)?.tombstones === 0, 120_000);
+  await cluster.result(removed);
+  cluster.disks.delete(small);
+  cluster.start([small]);
+  await untilReady();
+  await cluster.result(client.admin.updateMembers("demo", [{ add: small }]));
+  await untilReady();
+  expect(sizeOn(small)?.keys).toBe(200);
+});

@@ -36,6 +36,7 @@ function start() {
       isLate: ({ deadline }) => clock.now() >= deadline,
       admit: (bytes) => (world.admitted.push(bytes), world.shortage),
       admitKey: () => null,
+      omitsTombstone: () => false,
       respondConfirmed: (operation, result) => ((world.confirmations += 1), operation.respond(result)),
     },
     expiry: {
