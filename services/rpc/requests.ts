@@ -426,7 +426,9 @@ export class Requests {
   #armSilenceTimer(operation: ClientOperation, nowMs = this.#ports.clock.now()): void {
     const { deadlines } = this.#ports;
     const leftMs = operation.deadlineMs - nowMs;
-    const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3);
+    // Under overload, repeating a read within its usual time would spend the link on answering it twice.
+    const usualMs = this.#window.hasWaiting ? this.#readTime.expectedMs : 0;
+    const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3 + usualMs);
     deadlines.cancel(operation.retryTimer);
     operation.retryTimer = undefined;
     // A search at or after the deadline would be useless.
@@ -474,7 +476,7 @@ export class Requests {
     const reason = isBacklog ? callErrors.backlog : searched;
     for (const attempt of operation.open) {
       this.#recordTime(attempt);
-      this.#window.tooLate(attempt.leader.node, attempt.bytes);
+      this.#window.timedOut(attempt.leader.node, attempt.bytes, this.#open.size);
     }
     this.#fail(operation, callErrors.expired(operation, reason));
   }

@@ -8,7 +8,7 @@
 const reserveShare = 0.25;
 const maxReserveMs = 500;
 /** The service may take this much longer than it has lately. */
-const tolerance = 1.25;
+const usualTolerance = 1.25;
 /** A call may always wait for this share of its time. So an estimate that is too high cannot stop all work. */
 const minWaitShare = 0.1;
 
@@ -18,9 +18,14 @@ export function reserveMs(timeoutMs: number): number {
 
 /** Estimates how long a call takes once it has left its queue. */
 export class ServiceTime {
+  readonly #tolerance: number;
   #sampledAtMs = -Infinity;
   #lastMs = 0;
   #expectedMs = 0;
+
+  constructor(tolerance = usualTolerance) {
+    this.#tolerance = tolerance;
+  }
 
   get expectedMs(): number {
     return this.#expectedMs;
@@ -40,6 +45,8 @@ export class ServiceTime {
 
   /** Whether a call that has entered its queue with `timeoutMs` must be refused when `leftMs` remain. */
   isTooLate(leftMs: number, timeoutMs: number): boolean {
-    return leftMs <= (1 - minWaitShare) * timeoutMs && leftMs <= reserveMs(timeoutMs) + tolerance * this.#expectedMs;
+    return (
+      leftMs <= (1 - minWaitShare) * timeoutMs && leftMs <= reserveMs(timeoutMs) + this.#tolerance * this.#expectedMs
+    );
   }
 }

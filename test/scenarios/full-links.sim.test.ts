@@ -2,7 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { SimulatedBus } from "#simulation/network";
 import { isOf, Script } from "#test/planted/script";
-import { beginDistant, loop, narrow } from "./distant.ts";
+import { beginDistant, loop, narrow, openLoop } from "./distant.ts";
 
 const patient = { timeoutMs: 30_000 };
 
@@ -24,7 +24,7 @@ test.each([
   expect([failures.slice(0, 1), s.epochOf(leader)]).toEqual([[], epoch]);
 });
 
-test.each([1, 8])("%i clients that offer three times the link's capacity get 80 %% of it", async (count) => {
+test.each([1, 8])("%i clients that offer three times the link's capacity get 80 percent of it", async (count) => {
   const { s, leader } = await beginDistant("open loop", 40);
   const clients = Array.from({ length: count }, () => s.client().ensemble);
   const epoch = s.epochOf(leader);
@@ -42,6 +42,27 @@ test.each([1, 8])("%i clients that offer three times the link's capacity get 80 
   expect(successes / 15).toBeGreaterThan(0.8 * capacity);
   expect(s.epochOf(leader)).toBe(epoch);
 });
+
+test.each([
+  ["put", 1000, 5, 2],
+  ["get", 100_000, 20, 1],
+] as const)(
+  "%s: an overload with %i bytes at %i Mbit/s gets 70 percent of the link",
+  async (op, bytes, mbit, copies) => {
+    const { s, leader, ensemble } = await beginDistant("crowd", 40);
+    const clients = Array.from({ length: 4 }, () => s.client().ensemble);
+    const value = "x".repeat(bytes);
+    await s.settle(ensemble.put("k", value));
+    const epoch = s.epochOf(leader);
+    const capacity = (mbit * 1e6) / (copies * 8 * bytes);
+    narrow(s, mbit);
+    const { served } = await openLoop(s, 3 * capacity, async (n) =>
+      op === "put" ? clients[n % 4]?.put(`k${n}`, value) : clients[n % 4]?.get("k"),
+    );
+    expect(served).toBeGreaterThan(0.7 * capacity);
+    expect(s.epochOf(leader)).toBe(epoch);
+  },
+);
 
 test("requests that queue on their way to the leader, where its pings do not, depose no leader", async () => {
   const { s, leader, ensemble } = await beginDistant("route", 10);

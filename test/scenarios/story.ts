@@ -4,6 +4,7 @@ import type { NodeName } from "#machines/protocol/identifiers";
 import type { MembersCode } from "#machines/protocol/messages";
 import type { Settings } from "#machines/protocol/settings";
 import type { ViewChange } from "#machines/protocol/consensus/views";
+import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import type { EnsembleClient, Entry } from "#services/types/public-types";
 import { Cluster, ensembleName, type LogLine, type SimulatedClient } from "#simulation/cluster";
 import type { ConnectionLimits } from "#simulation/connection";
@@ -13,6 +14,7 @@ export interface StoryOptions {
   readonly nodes?: number;
   /** The connection of each node. Such nodes also get the store sizes of production, which suit more data. */
   readonly connection?: ConnectionLimits;
+  readonly hasRing?: boolean;
   readonly settings?: Partial<Settings>;
   /** Nodes that hold a peer at first; all unless given. */
   readonly members?: readonly NodeName[];
@@ -41,6 +43,7 @@ export class Story {
       nodes,
       ...(settings === undefined ? {} : { settings }),
       ...(members === undefined ? {} : { ensembles: { [ensembleName]: members } }),
+      ...(options.hasRing === true && { vnodes: (disk, defer) => new MemoryVnodeStore({ disk, defer }) }),
       onLog: (line) => void this.log.push(line),
     });
     const { connection } = options;

@@ -10,10 +10,11 @@ import type { Located } from "#machines/protocol/messages";
 import type { RingReply, RingRequest, RingResponse } from "#machines/protocol/ring/ring-messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import { QuorateError } from "#common/errors";
-import { maxInFlightBytes, nextReadBytes, smallBytes } from "../../rpc/sending/byte-window.ts";
+import { nextReadBytes, smallBytes } from "../../rpc/sending/byte-window.ts";
 import type { Deadline, Deadlines } from "../../rpc/timeouts/deadlines.ts";
 import * as callErrors from "../../rpc/call-errors.ts";
 import { PendingCalls } from "../../rpc/pending-calls.ts";
+import { RingWindow } from "./ring-window.ts";
 
 /** The pause between two `locate` requests, while no node is known. */
 const locateEveryMs = 100;
@@ -33,11 +34,8 @@ const probeTimeoutMs = 250;
  */
 const responseMarginMs = 250;
 const requestOverheadBytes = 256;
-/**
- * The coordinating node forwards each value to about this many replicas, so the limit of in-flight bytes
- * (`maxInFlightBytes`) is divided by it.
- */
-const usualReplicas = 3;
+/** The next node takes over after this many bytes of values, so that a burst uses the links of all nodes. */
+const turnBytes = 64 * 1024;
 
 export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs">;
 
@@ -63,7 +61,9 @@ interface SentRingRequest {
 }
 
 interface PendingRingCall {
+  id: number;
   readonly command: RingCommand;
+  readonly beganMs: number;
   /** Returns the call's deadline, which changes when the client learns the nodes' default timeout. */
   readonly deadlineMs: () => number;
   /** The timer that probes a silent node, or gives up on it. */
@@ -73,11 +73,23 @@ interface PendingRingCall {
   sent: SentRingRequest | undefined;
   /** Whether a silent node was given up. It may have executed the request, whatever the next node answers. */
   hasUnansweredAttempt: boolean;
-  /** The bytes that this call counts against the limit of bytes in flight. */
+  /** The window in which the call waits or counts. It is chosen when a node is known. */
+  window: RingWindow | undefined;
+  /** The bytes that this call counts against its window. */
   chargedBytes: number;
   /** The parts of a multi-part response that have arrived, by part number. */
   parts: { readonly from: NodeName; readonly byNumber: Map<number, RingResponse> } | undefined;
 }
+
+/** The result of a call that has waited in its window until it could not finish in time. */
+const shed: RingResult = {
+  end: "UNAVAILABLE",
+  message: `not applied, because ${callErrors.backlog}`,
+  partitions: 0,
+  replies: [],
+  missing: [],
+  hasUnansweredAttempt: false,
+};
 
 export class RingRequests {
   readonly #ports: RingRequestPorts;
@@ -85,7 +97,9 @@ export class RingRequests {
   /** The nodes that are considered reachable, each with the time of its last message. */
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
-  #inFlightBytes = 0;
+  /** Small requests have a window of their own, so that they do not wait behind large values. */
+  readonly #small: RingWindow;
+  readonly #large: RingWindow;
   /**
    * The size that the next read is expected to return. The initial guess is large enough to throttle a first burst of
    * reads of unknown size.
@@ -99,6 +113,8 @@ export class RingRequests {
 
   constructor(ports: RingRequestPorts) {
     this.#ports = ports;
+    this.#small = new RingWindow(ports.clock);
+    this.#large = new RingWindow(ports.clock);
   }
 
   /** The number of pending calls, for tests and status. */
@@ -111,8 +127,11 @@ export class RingRequests {
     const refusal = this.#closed ? callErrors.closed() : this.#ports.refusal();
     if (refusal !== null) return Promise.reject(refusal);
     const call: PendingRingCall = {
+      id: 0,
       command,
+      beganMs: this.#ports.clock.now(),
       deadlineMs,
+      window: undefined,
       sentTo: new Set(),
       silenceTimer: undefined,
       sent: undefined,
@@ -121,6 +140,7 @@ export class RingRequests {
       chargedBytes: 0,
     };
     return this.#pending.start(call, (id) => {
+      call.id = id;
       this.#setDeadline(id, call);
       this.#pending.rejectOnAbort(id, signal, cancelled);
       if (signal?.aborted !== true) this.#enqueue(id);
@@ -137,7 +157,7 @@ export class RingRequests {
     // Drop a response that is late, is a duplicate, or comes from a node that did not get the request.
     if (call === undefined || !call.sentTo.has(batch.sender)) return;
     this.#noteContact(batch.sender, response.leaving);
-    if (response.parts <= 1) return this.#complete(response.id, response, response.replies);
+    if (response.parts <= 1) return this.#complete(call, response, response.replies);
     // If two nodes have run the request, their parts must not be mixed.
     if (call.parts === undefined || call.parts.from !== batch.sender)
       call.parts = { from: batch.sender, byNumber: new Map() };
@@ -146,7 +166,7 @@ export class RingRequests {
     if (byNumber.size < response.parts) return undefined;
     const all = [...byNumber.values()].sort((one, other) => one.part - other.part);
     return this.#complete(
-      response.id,
+      call,
       response,
       all.flatMap(({ replies }) => replies),
     );
@@ -159,7 +179,7 @@ export class RingRequests {
   located({ node, membership, peers, leaving }: Located): void {
     if (membership === null && peers.length === 0) return;
     this.#noteContact(node, leaving);
-    if (this.#ready.length > 0) this.#schedule();
+    if (this.#hasUnsent) this.#schedule();
   }
 
   undelivered(channel: Channel, frame: number): void {
@@ -189,10 +209,12 @@ export class RingRequests {
     sinceMs = sent.atMs,
   ): void {
     const { clock, deadlines } = this.#ports;
+    // A node behind a full link is silent for longer, and a second attempt that cannot finish would only add to the load.
+    const expectedMs = call.window?.expectedMs ?? 0;
     const pauseMs = wasProbed
       ? probeTimeoutMs
-      : Math.max(probeTimeoutMs, (call.deadlineMs() - sent.atMs) * silenceFraction);
-    if (clock.now() + pauseMs >= call.deadlineMs()) return;
+      : Math.max(probeTimeoutMs, (call.deadlineMs() - call.beganMs) * silenceFraction) + expectedMs;
+    if (clock.now() + pauseMs + expectedMs >= call.deadlineMs()) return;
     call.silenceTimer = deadlines.set(clock.now() + pauseMs, () => {
       if (call.sent !== sent) return;
       const heardAtMs = this.#nodes.get(sent.node) ?? 0;
@@ -221,10 +243,14 @@ export class RingRequests {
     this.#ready = [];
   }
 
-  #complete(id: number, response: RingResponse, replies: readonly RingReply[]): void {
+  #complete(call: PendingRingCall, response: RingResponse, replies: readonly RingReply[]): void {
     const { end, partitions, missing, message, noSpace } = response;
-    const { command, hasUnansweredAttempt = false } = this.#pending.get(id) ?? {};
-    if (command?.op === "get")
+    const { id, command, hasUnansweredAttempt, window, chargedBytes, beganMs } = call;
+    const sentAtMs = call.sent?.atMs ?? beganMs;
+    // The response to an earlier attempt would seem faster than it was.
+    if (end === "timeout" || hasUnansweredAttempt) window?.wasLate(chargedBytes, sentAtMs);
+    else if (end === "met") window?.succeeded(chargedBytes, sentAtMs, call.deadlineMs() - beganMs);
+    if (command.op === "get")
       this.#readBytes = nextReadBytes(
         this.#readBytes,
         Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0))),
@@ -234,18 +260,26 @@ export class RingRequests {
 
   #setDeadline(id: number, call: PendingRingCall): void {
     this.#pending.setDeadline(id, this.#ports.deadlines, call.deadlineMs(), () => {
-      if (call.sent !== undefined) this.#nodes.delete(call.sent.node);
-      this.#pending.resolve(id, null);
+      if (call.sent !== undefined) {
+        this.#nodes.delete(call.sent.node);
+        call.window?.wasLate(call.chargedBytes, call.sent.atMs);
+      }
+      this.#pending.resolve(id, call.window?.waiting.has(id) === true ? shed : null);
     });
   }
 
-  #release({ chargedBytes, silenceTimer }: PendingRingCall): void {
-    this.#inFlightBytes -= chargedBytes;
-    if (chargedBytes > 0 && this.#ready.length > 0) this.#schedule();
+  #release({ id, window, chargedBytes, silenceTimer }: PendingRingCall): void {
+    window?.release(chargedBytes);
+    if (chargedBytes === 0) window?.waiting.delete(id);
+    else if (this.#hasUnsent) this.#schedule();
     this.#ports.deadlines.cancel(silenceTimer);
   }
 
   // ---------------------------------------------------------------------------------------------------------- sending
+
+  get #hasUnsent(): boolean {
+    return this.#ready.length + this.#small.waiting.size + this.#large.waiting.size > 0;
+  }
 
   #enqueue(id: number): void {
     this.#ready.push(id);
@@ -261,55 +295,69 @@ export class RingRequests {
     });
   }
 
-  /** Sends all queued requests to one node. The nodes are chosen round-robin. */
+  /** Sends the queued requests that have room. The nodes are chosen round-robin. */
   #flush(): void {
     if (this.#closed) return;
-    const ids = this.#ready.filter((id) => this.#pending.get(id) !== undefined);
-    this.#ready = [];
-    if (ids.length === 0) return;
+    this.#ready = this.#ready.filter((id) => this.#pending.get(id) !== undefined);
+    if (!this.#hasUnsent) return;
     const nodes = [...this.#nodes.keys()];
     if (this.#ports.clock.now() - this.#locatedAtMs > refreshEveryMs) this.#locate();
-    this.#turn += 1;
-    const node = nodes[this.#turn % nodes.length];
-    if (node === undefined) {
-      this.#ready = ids;
+    if (nodes.length === 0) {
       this.#waitForNode();
       return;
     }
+    const nextNode = (): NodeName => nodes[(this.#turn += 1) % nodes.length] as NodeName;
     const { maxFrameBytes } = this.#ports.bus;
     let batch: RingRequest[] = [];
     let bytes = 0;
-    for (const id of ids) {
-      if (!this.#admit(this.#pending.get(id) as PendingRingCall)) {
-        this.#ready.push(id);
-        continue;
-      }
+    let loadBytes = 0;
+    for (const id of this.#takeSendable()) {
       const request = this.#toRequest(id);
       const size = requestOverheadBytes + (request.value?.length ?? 0) + 3 * 2048;
       // Each batch fits into one frame, so an undelivered frame identifies exactly the requests that were lost.
-      if (bytes + size > maxFrameBytes && batch.length > 0) {
-        this.#publish(node, batch);
+      if ((bytes + size > maxFrameBytes || loadBytes > turnBytes) && batch.length > 0) {
+        this.#publish(nextNode(), batch);
         batch = [];
         bytes = 0;
+        loadBytes = 0;
       }
       batch.push(request);
       bytes += size;
+      loadBytes += this.#valueBytes(request);
     }
-    if (batch.length > 0) this.#publish(node, batch);
+    if (batch.length > 0) this.#publish(nextNode(), batch);
   }
 
-  /**
-   * Counts a large request against the limit of in-flight bytes. A request that is sent again is not counted twice.
-   * @returns false if the limit is reached, so that the request must wait.
-   */
-  #admit(call: PendingRingCall): boolean {
-    const { op, value } = call.command;
-    const bytes = op === "get" ? this.#readBytes : (value?.length ?? 0);
-    if (call.chargedBytes > 0 || bytes <= smallBytes) return true;
-    if (this.#inFlightBytes >= maxInFlightBytes / usualReplicas) return false;
-    call.chargedBytes = bytes;
-    this.#inFlightBytes += bytes;
-    return true;
+  /** Returns the calls that are sent again, and those for which their window has room. It refuses the late ones. */
+  #takeSendable(): number[] {
+    const ids: number[] = [];
+    const admit = (window: RingWindow, call: PendingRingCall): void => {
+      call.chargedBytes = requestOverheadBytes + this.#valueBytes(call.command);
+      window.charge(call.chargedBytes);
+      ids.push(call.id);
+    };
+    const nowMs = this.#ports.clock.now();
+    for (const window of [this.#small, this.#large])
+      for (const id of window.waiting) {
+        if (!window.hasRoom) break;
+        window.waiting.delete(id);
+        const call = this.#pending.get(id) as PendingRingCall;
+        const deadlineMs = call.deadlineMs();
+        if (window.isTooLate(deadlineMs - nowMs, deadlineMs - call.beganMs)) this.#pending.resolve(id, shed);
+        else admit(window, call);
+      }
+    for (const id of this.#ready.splice(0)) {
+      const call = this.#pending.get(id) as PendingRingCall;
+      call.window ??= this.#valueBytes(call.command) > smallBytes ? this.#large : this.#small;
+      if (call.chargedBytes > 0) ids.push(id);
+      else if (call.window.hasRoom) admit(call.window, call);
+      else call.window.waiting.add(id);
+    }
+    return ids;
+  }
+
+  #valueBytes({ op, value }: RingCommand): number {
+    return op === "get" ? this.#readBytes : (value?.length ?? 0);
   }
 
   #toRequest(id: number): RingRequest {
@@ -342,7 +390,7 @@ export class RingRequests {
     if (clock.now() > this.#locatedAtMs) this.#locate();
     this.#nextLocate = deadlines.set(clock.now() + locateEveryMs, () => {
       this.#nextLocate = undefined;
-      if (this.#ready.length > 0) this.#flush();
+      this.#flush();
     });
   }
 

@@ -6,6 +6,7 @@
  * link to a leader with requests that expire on their way, and with that delay its followers' acknowledgements too.
  *
  * A small request, such as the renewal of a session, overtakes the waiting requests, unless one of them has the same key.
+ * A crowd of small requests can fill a link too, so they count like large ones once some of them have timed out.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import { operations } from "#machines/protocol/operations/operations";
@@ -13,8 +14,15 @@ import type { ClientOperation } from "./operation.ts";
 
 /** A request is sent if fewer bytes than this are already in flight. Its own size is not checked, so even a larger value can be sent. */
 export const maxInFlightBytes = 4 * 1024 * 1024;
-/** Requests of up to this size do not count against `maxInFlightBytes`. Only `maxInFlight` (requests.ts) limits them. */
+/** Requests of up to this size usually count only against `maxInFlight` (requests.ts). */
 export const smallBytes = 1024;
+
+/** Small requests count after one of this many open ones has timed out. The limit then starts at `crowdedLimitBytes`. */
+const crowd = 64;
+const crowdedLimitBytes = 32 * 1024;
+/** Small requests stop counting after this many prompt responses in a row, during which no request has waited. */
+const calmResponses = 256;
+const smallOverheadBytes = 128;
 
 /** A request that succeeds within this time has met no long queue. */
 const promptMs = 500;
@@ -30,6 +38,8 @@ interface NodeWindow {
   limitBytes: number;
   /** The size that the next read is expected to return. */
   readBytes: number;
+  /** Small requests count while this is above 0. It is the number of prompt responses that will end that. */
+  crowdedFor: number;
   readonly waiting: Set<ClientOperation>;
 }
 
@@ -93,10 +103,21 @@ export class ByteWindow {
     window.limitBytes = Math.max(1, Math.min(window.limitBytes, window.inFlightBytes) - bytes);
   }
 
+  /** Records that a request got no response in time, while `openCount` requests were in flight. */
+  timedOut(node: NodeName, bytes: number, openCount: number): void {
+    this.tooLate(node, bytes);
+    if (bytes > 0 || openCount < crowd) return;
+    const window = this.#windowOf(node);
+    if (window.crowdedFor === 0) window.limitBytes = Math.min(window.limitBytes, crowdedLimitBytes);
+    window.crowdedFor = calmResponses;
+  }
+
   /** Prompt responses double the limit with each round trip, and slow ones raise it by an eighth. */
   succeeded(node: NodeName, bytes: number, durationMs: number): void {
     const window = this.#windowOf(node);
     window.limitBytes = Math.min(maxInFlightBytes, window.limitBytes + (durationMs < promptMs ? bytes : bytes / 8));
+    if (window.crowdedFor > 0)
+      window.crowdedFor = durationMs < promptMs && window.waiting.size === 0 ? window.crowdedFor - 1 : calmResponses;
   }
 
   /** Updates the expected size of reads with the size of a value that a response has carried. */
@@ -106,15 +127,20 @@ export class ByteWindow {
   }
 
   #costOf(node: NodeName, { command: { op, value } }: ClientOperation): number {
-    const { throttledBy } = operations[op];
-    const bytes = throttledBy === "response" ? (this.#nodes.get(node)?.readBytes ?? 0) : (value?.length ?? 0);
-    return bytes > smallBytes && throttledBy !== "none" ? bytes : 0;
+    const { throttledBy, waitsForBudget } = operations[op];
+    if (throttledBy === "none") return 0;
+    const window = this.#nodes.get(node);
+    const bytes = throttledBy === "response" ? (window?.readBytes ?? 0) : (value?.length ?? 0);
+    if (bytes > smallBytes) return bytes;
+    if (window === undefined || window.crowdedFor === 0) return 0;
+    // Locks and watches still overtake, because they would expire in the queue.
+    return waitsForBudget || throttledBy === "response" ? bytes + smallOverheadBytes : 0;
   }
 
   #windowOf(node: NodeName): NodeWindow {
     let window = this.#nodes.get(node);
     if (window === undefined) {
-      window = { inFlightBytes: 0, limitBytes: maxInFlightBytes, readBytes: 0, waiting: new Set() };
+      window = { inFlightBytes: 0, limitBytes: maxInFlightBytes, readBytes: 0, crowdedFor: 0, waiting: new Set() };
       this.#nodes.set(node, window);
     }
     return window;

@@ -2,6 +2,8 @@
 import type { Message } from "#machines/protocol/messages";
 
 const headerBytes = 48;
+/** Gossip is estimated from the number of its ensembles, because walking thousands of them would slow elections down. */
+const ensembleBytes = 48;
 
 export function messageBytes(message: Message): number {
   switch (message.type) {
@@ -14,6 +16,10 @@ export function messageBytes(message: Message): number {
       return headerBytes + (message.value?.length ?? 0);
     case "reply":
       return headerBytes + (message.body.kind === "stored" ? 0 : contentBytes(message.body));
+    case "gossip":
+      return (
+        headerBytes + ensembleBytes * ((message.digest?.ensembles.length ?? 0) + (message.news?.ensembles.length ?? 0))
+      );
     default:
       return contentBytes(message);
   }

@@ -23,6 +23,7 @@ export const load: WorkloadKind = {
   shape: (random, { nodes }) => ({
     connections: drawConnections(random, nodes, random.pick([20, 40, 80, maxRoundTripMs]), [50, 100, 1000]),
     checksReplicas: true,
+    hasRing: true,
     // A node that marks its directory more often than in production would reveal a hung disk by that.
     settings: { directoryAgeMs: defaultSettings.directoryAgeMs },
   }),
@@ -34,6 +35,7 @@ export const load: WorkloadKind = {
 const overloadMs = 4 * callMs;
 /** Under overload, at least this share of the capacity must still be served. */
 const minServedShare = 0.25;
+const narrowMbit = 5;
 const hangMs = 15_000;
 const largeBytes = 500_000;
 /** The ids of the crowds' operations begin above those of the workload `keys`. */
@@ -59,7 +61,7 @@ class Load implements Workload {
   /** All load comes from the procedures. */
   begin(): void {}
 
-  async perform({ kind }: Fault, random: SeededRandom): Promise<boolean> {
+  async perform({ kind, amount }: Fault, random: SeededRandom): Promise<boolean> {
     const { cluster, setup } = this.#stage;
     // The nodes adapt their timeouts to the distance first.
     await this.#waits.pass(2000);
@@ -71,7 +73,7 @@ class Load implements Workload {
     else if (kind === "crowd") await this.#crowd(leader, random);
     else if (kind === "hotKey") await this.#hotKey(random);
     else if (kind === "hotFailover") await this.#hotFailover(leader, random);
-    else if (kind === "fullLink") await this.#fullLink(random);
+    else if (kind === "fullLink") await this.#fullLink(amount, random);
     else if (kind === "shortOutage") await this.#shortOutage(follower, random);
     else if (kind === "longHang") await this.#longHang(follower, random);
     else await this.#laggard(leader, follower, random);
@@ -108,8 +110,36 @@ class Load implements Workload {
     return keys.run(leader, this.#roundTripMs, this.#waits, this.counts);
   }
 
+  #fullLink(variant: number, random: SeededRandom): Promise<void> {
+    if (variant % 4 === 0 && this.#stage.setup.hasRing === true) return this.#fullRing(random);
+    return variant % 4 === 1 ? this.#manySmallWrites() : this.#largeWrites(random);
+  }
+
+  /** Each put reaches three nodes, and first its coordinator. */
+  #fullRing(random: SeededRandom): Promise<void> {
+    const { cluster } = this.#stage;
+    const ring = this.#client.api.ring("load");
+    const value = "x".repeat(random.pick([10_000, 50_000]));
+    const capacity = (cluster.nodeNames.length * narrowMbit * 1e6) / (8 * value.length * 4);
+    for (const name of cluster.nodeNames) cluster.setBandwidth(name, narrowMbit, overloadMs);
+    const call: Offer["call"] = (number) => ring.put(String(number), value, { timeoutMs: callMs });
+    const offered = { perSecond: 3 * capacity, forMs: overloadMs, call };
+    return this.#measure(`writes of ${value.length} bytes to the ring`, offered, minServedShare * capacity);
+  }
+
+  /** The requests alone are more than the leader's link can take. */
+  #manySmallWrites(): Promise<void> {
+    const { cluster, setup } = this.#stage;
+    const value = "x".repeat(1000);
+    const perSecond = (narrowMbit * 1e6) / (8 * value.length);
+    for (const name of setup.members) cluster.setBandwidth(name, narrowMbit, overloadMs);
+    const offered = { perSecond: 1.5 * perSecond, forMs: overloadMs, call: () => this.#putNew(value) };
+    const capacity = perSecond / (setup.members.length - 1);
+    return this.#measure(`small writes at ${narrowMbit} Mbit/s`, offered, minServedShare * capacity);
+  }
+
   /** The writes fit into the leader's link, but their copies for the followers do not. */
-  #fullLink(random: SeededRandom): Promise<void> {
+  #largeWrites(random: SeededRandom): Promise<void> {
     const { cluster, setup } = this.#stage;
     const mbit = random.pick([10, 20]);
     const value = "x".repeat(random.pick([100_000, largeBytes]));
