@@ -15,7 +15,8 @@ export const ensembles: Part = {
   systems: ["quorate"],
   methods: ({ restMs }) => ({
     ensembles: `Each of three nodes is a member of every ensemble. An ensemble is available when it answers a read.
-      Idle CPU time is counted for ${(2 * restMs) / 1000} s. The killed node is the one that leads the most ensembles.`,
+      Idle CPU is measured over ${(2 * restMs) / 1000} s in which no client sends requests.
+      For the SIGKILL row, the benchmark kills the node that leads the most ensembles, and waits until those ensembles are available again.`,
   }),
   async measure(turn) {
     for (const count of turn.sizes.idleEnsembles) {

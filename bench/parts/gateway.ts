@@ -11,7 +11,10 @@ const value = "v".repeat(128);
 export const gateway: Part = {
   name: "gateway",
   systems: ["quorate"],
-  methods: () => ({ gateway: "The NATS client for Node.js sends JSON to one `quorate gateway` in its own process." }),
+  methods: () => ({
+    gateway:
+      "The callers send JSON requests with the NATS client for Node.js. One separate `quorate gateway` process serves them.",
+  }),
   async measure(turn) {
     const { url, names, startCommand } = await turn.startQuorate();
     const server = startCommand("gateway");

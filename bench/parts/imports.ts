@@ -28,7 +28,8 @@ export const imports: Part = {
   name: "imports",
   systems: ["quorate"],
   methods: () => ({
-    imports: `A round takes the median of ${pairs} new processes for each of the two imports, which alternate. The CPU time is that of all threads, without the start of Node.js.`,
+    imports: `The table compares the cost of importing Quorate's client with that of importing only the NATS client.
+      A round imports each module ${pairs} times, each time in a new process, and takes the median. The CPU time covers all threads, and excludes the start-up of Node.js itself.`,
     "test-cluster": "A new process imports `quorate/testing`, and starts a test cluster of three nodes.",
   }),
   async measure({ checkout, record }) {

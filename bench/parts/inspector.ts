@@ -16,8 +16,8 @@ export const inspector: Part = {
   name: "inspector",
   systems: ["quorate"],
   methods: () => ({
-    inspector: `${callers} callers put, while a WebSocket client reads the stream of \`quorate inspect\`. No browser runs.
-      Each ratio divides the result with the inspector by the mean of two runs without it, one before and one after.`,
+    inspector: `${callers} callers send puts while \`quorate inspect\` observes the cluster. A WebSocket client takes the place of the browser, so the cost of rendering is not included.
+      Each ratio divides the result with the inspector by the mean of two runs without it, one before and one after. A ratio of 1 means that the inspector made no difference.`,
   }),
   async measure(turn) {
     const { ensemble, startCommand } = await turn.startQuorate();

@@ -33,8 +33,8 @@ export const locks: Part = {
   systems: ["quorate", "etcd", "redis"],
   otherSystems: ["redis-sync"],
   methods: () => ({
-    locks: `An operation is an acquire and its release. Under contention, ${contenders} callers ask for one lock, and each holds it for 1 ms.
-      Quorate queues its waiters, while the callers of \`etcd3\` and \`redlock\` retry after about 200 ms. Redis is a single server without replication.`,
+    locks: `In the uncontended rows, one operation acquires a free lock and releases it. In the contended rows, ${contenders} callers ask for one lock, and each holds it for 1 ms.
+      Quorate queues the callers that wait for a lock. With the libraries for etcd (\`etcd3\`) and Redis (\`redlock\`), a caller that finds the lock taken retries after about 200 ms. Redis is a single server without replication.`,
   }),
   async measure(turn) {
     const acquire = required((await turn.start()).store.acquire);

@@ -31,12 +31,14 @@ export const memory: Part = {
   systems: ["quorate", "jetstream-sync"],
   otherSystems: ["etcd", "jetstream"],
   methods: ({ restMs, overwrites, ms }) => ({
-    overwritten: `Each key is then overwritten ${overwrites} times, in random order. Each measurement over all keys lasts ${(sustained * ms) / 1000} s, and includes compactions.`,
+    overwritten: `This table shows the same store after heavy use. Before the measurement begins, the benchmark overwrites every key ${overwrites} times, in random order.
+      Puts among all keys are then measured for ${(sustained * ms) / 1000} s, so that the figures include the cost of compaction.`,
     restart:
-      "All three members are killed, and started again. The time is measured until the first put is acknowledged.",
-    keys: `The benchmark fills the store, and waits for its compactions to finish. Each request then picks one of the stored keys at random.
-      The first gets have no warm-up, and wait for the disk wherever the kernel has evicted a page. The row marked _warm_ is measured after ${(sustained * ms) / 1000} s of gets.`,
-    memory: `The figures are those of the server that uses the most memory, after ${restMs / 1000} s of rest. Anonymous memory excludes mapped files, which the kernel can evict.`,
+      "The benchmark kills all three members of a filled cluster. The time runs from spawning them again until the first put is acknowledged.",
+    keys: `The benchmark first writes the number of keys that the row names, and waits until the servers have finished compacting their files. Each request then picks one of the stored keys at random.
+      The first row of gets has no warm-up, so it includes disk reads for values that are not in the kernel's page cache. The row marked _warm_ is measured after ${(sustained * ms) / 1000} s of gets.`,
+    memory: `The figures are those of the server that uses the most memory, after ${restMs / 1000} s without requests.
+      Resident memory is all the RAM that the process occupies. Anonymous memory leaves out memory-mapped files, which the kernel can evict when RAM is short.`,
   }),
   async measure(turn) {
     const running = await turn.start();

@@ -116,9 +116,9 @@ export const network: Part = {
   methods: ({ ms }) => ({
     distance: `Proxies on loopback delay the traffic between any two members by the round-trip time that each row names. The client reaches the leader without a delay.
       Each node of Quorate has its own \`nats-server\`, and the connections between these servers pass through the proxies.`,
-    narrow: `All traffic between the members shares ${narrow.mbit} Mbit/s, with round trips of ${narrow.roundTripMs} ms. Values are random, and calls time out after ${requestTimeoutMs / 1000} s.
-      The writers run for ${(writersLength * ms) / 1000} s. The overload test starts ${3 * capacity} puts of ${overloadBytes / 1000} kB a second for ${(overloadLength * ms) / 1000} s, which is three times what the link can carry. Successes are counted in the second half of that time.
-      Recovery is the time from the end of the overload until a put of ${overloadBytes / 10_000} kB takes less than ${recoveredMs} ms. The benchmark stops waiting after ${maxRecoveryMs / 1000} s.`,
+    narrow: `All traffic between the members shares ${narrow.mbit} Mbit/s, with round trips of ${narrow.roundTripMs} ms. Values are incompressible random bytes, and calls time out after ${requestTimeoutMs / 1000} s.
+      In the rows for writers, each writer sends one put after another for ${(writersLength * ms) / 1000} s. In the rows for overload, the client starts ${3 * capacity} puts of ${overloadBytes / 1000} kB a second for ${(overloadLength * ms) / 1000} s, which is three times what the link can carry. Successful puts are counted only in the second half of the overload, when the queues have filled.
+      Recovery is the time from the end of the overload until a put of ${overloadBytes / 10_000} kB takes less than ${recoveredMs} ms. The benchmark stops waiting after ${maxRecoveryMs / 1000} s, so a result of ${maxRecoveryMs.toLocaleString("en")} ms means that the system had not recovered by then.`,
   }),
   measure: (turn) => {
     const links = new Links();

@@ -41,8 +41,9 @@ export const failover: Part = {
   otherSystems: ["jetstream"],
   rounds,
   methods: () => ({
-    failover: `A put starts every ${paceMs} ms, regardless of earlier ones, so the figure shows the outage and not a client's timeout.
-      The outage ends when a put that started after the SIGKILL is acknowledged. Quorate's \`nats-server\` stays up. The circuit breaker of etcd's client is off.`,
+    failover: `The benchmark kills the leader, and measures how long writes are unavailable.
+      The client starts a put every ${paceMs} ms without waiting for earlier puts, so a put that hangs until its timeout does not lengthen the result.
+      The outage ends when a put that started after the SIGKILL is acknowledged. Quorate's \`nats-server\` stays up. The circuit breaker of etcd's client is turned off, so that the client keeps sending requests after failures.`,
   }),
   measure: (turn) => causeOutages(turn, "SIGKILL"),
 };
@@ -53,7 +54,8 @@ export const stop: Part = {
   otherSystems: ["jetstream-sync", "etcd", "jetstream"],
   rounds,
   methods: () => ({
-    stop: `The leader transfers its leadership to another node and exits, while a put starts every ${paceMs} ms.`,
+    stop: `On SIGTERM, the leader transfers its leadership to another node and exits.
+      Meanwhile the client starts a put every ${paceMs} ms, and records the longest time between two acknowledgements.`,
   }),
   measure: (turn) => causeOutages(turn, "SIGTERM"),
 };

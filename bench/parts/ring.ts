@@ -19,9 +19,9 @@ export const ring: Part = {
   name: "ring",
   systems: ["quorate"],
   methods: () => ({
-    ring: "Each key has three copies. A put and a get each wait for two of them.",
-    "ring-move": `A fourth node joins an idle cluster, at the default \`ringHandoffRate\`.
-      The time runs from the start of its process until the other nodes have sent it its share of the keys.`,
+    ring: "The ring stores each key on three nodes. A put or a get completes when two of those nodes have answered.",
+    "ring-move": `A fourth node joins an idle cluster. The setting \`ringHandoffRate\`, which limits how fast keys move between nodes, has its default value.
+      The time runs from the start of the new node until the other nodes have sent it its share of the keys.`,
   }),
   async measure(turn) {
     const { client, addNode } = await turn.startQuorate();

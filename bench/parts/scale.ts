@@ -5,7 +5,9 @@ import { counted, type Part, required } from "../part.ts";
 export const scale: Part = {
   name: "scale",
   systems: ["quorate"],
-  methods: () => ({ scale: "Every ensemble has a member on every node. 64 callers spread their keys over them." }),
+  methods: () => ({
+    scale: "Every ensemble has a member on every node. 64 callers spread their keys over the ensembles.",
+  }),
   async measure(turn) {
     const shapes = [
       ...turn.sizes.nodes.map((nodes) => ({ nodes, ensembles: 1 })),

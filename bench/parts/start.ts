@@ -8,7 +8,7 @@ export const start: Part = {
   otherSystems: ["jetstream"],
   rounds: ({ starts }) => starts,
   methods: () => ({
-    start: `A start lasts from spawning all three members to the first acknowledged put. Quorate's \`nats-server\` is already up.`,
+    start: `The time runs from spawning all three members to the first acknowledged put. Quorate's \`nats-server\` is already up.`,
   }),
   async measure(turn) {
     const running = await turn.start();

@@ -42,8 +42,9 @@ export const store: Part = {
   name: "store",
   systems: ["quorate"],
   methods: () => ({
-    store: `One store gets batches of ${batchKeys} puts. Its keys are added, and then 1.5 times as many random ones are overwritten, so that the log is compacted during
-      the last third, which is measured. Times are CPU times of all threads. The start follows a clean stop, in a new process.`,
+    store: `The benchmark writes to one store without a cluster, in batches of ${batchKeys} puts. It adds N keys, and then overwrites random keys 1.5 × N times.
+      Only the last third of the overwrites is measured, because by then the log is being compacted. Times are CPU times of all threads.
+      To measure the start, the benchmark closes the store cleanly, and opens it in a new process.`,
   }),
   async measure({ sizes, record }) {
     for (const count of sizes.storeKeys) {

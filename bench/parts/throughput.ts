@@ -72,8 +72,9 @@ export const throughput: Part = {
   otherSystems: ["limit", "round-trip"],
   methods: () => ({
     throughput: `The row marked _cold_ measures the first requests of a new client to a new cluster, without a warm-up. In the rows for new keys, each put creates another key, in random order.
-      A commit checks the versions of two keys and puts both, without conflicts. etcd does that with one \`txn\`.`,
-    latency: "These are the same loads as above. The CPU time of Quorate's servers includes `nats-server`.",
+      A commit is a transaction that checks the versions of two keys and writes both. No two commits conflict in this load. For etcd, a commit is one \`txn\`.`,
+    latency:
+      "These figures come from the same runs as the throughput table. The CPU time of Quorate's servers includes `nats-server`.",
   }),
   async measure(turn) {
     const { store } = await turn.start();

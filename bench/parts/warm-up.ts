@@ -29,7 +29,8 @@ export const warmUp: Part = {
   name: "warm-up",
   systems: [...durableSystems, "jetstream"],
   methods: ({ ms }) => ({
-    "warm-up": `Puts per second of ${callers} callers, in periods of ${ms / 1000} s. After the election, two members are left.`,
+    "warm-up": `The figures are the puts per second of ${callers} callers, in consecutive periods of ${ms / 1000} s.
+      The benchmark causes the election by stopping the leader, so only two members run after it.`,
   }),
   async measure(turn) {
     const cluster = required((await turn.start()).cluster);

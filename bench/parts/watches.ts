@@ -16,7 +16,7 @@ export const watches: Part = {
   systems: ["quorate"],
   methods: () => ({
     watches:
-      "One client opens all watches on the same prefix. It puts a key, waits until every watch has reported that change, and then puts the key again.",
+      "One client opens either 1 or 1,000 watches on the same prefix. It puts a key, waits until every watch has reported that change, and then puts the key again.",
   }),
   async measure(turn) {
     const { ensemble } = await turn.startQuorate();

@@ -13,9 +13,9 @@ export const actors: Part = {
   name: "actors",
   systems: ["quorate"],
   methods: ({ ms }) => ({
-    actors: `One process has ${callers} callers, and another is the worker, which runs the actors' promises and timers. A _step_ is a \`send\` to the caller's own actor.
-      An _order_ is a new actor that invokes three promises in sequence, from \`start\` until \`waitFor\` sees its end. The promises resolve at once.
-      Each rate is measured for ${(periods * ms) / 1000} s, after a warm-up that lasts until the rate has stopped rising. The counts of requests and the CPU times are sums over both processes.`,
+    actors: `One process has ${callers} callers, and another is the worker, which runs the actors' promises and timers. Each caller has an actor of its own, and a _step_ is one \`send\` to that actor.
+      An _order_ is a new actor that invokes three promises in sequence. The caller creates it with \`start\`, and waits with \`waitFor\` until it has finished. The promises resolve at once.
+      Each rate is measured for ${(periods * ms) / 1000} s, after a warm-up that lasts until the rate has stopped rising. The commits, reads, watches and CPU times are the totals of the callers' process and the worker.`,
   }),
   async measure(turn) {
     const running = await turn.startQuorate();

@@ -11,8 +11,9 @@ export const rate: Part = {
   name: "rate",
   systems: ["quorate"],
   methods: ({ effects }) => ({
-    rate: `${Math.ceil(effects / 2).toLocaleString("en")} charges are due when ${workerCount} workers begin, and have a \`rate\` of ${limit} a second. A charge is an effect that records its start time.
-      While the workers clear this backlog, and again afterwards, one caller starts four orders a second. Each order runs three effects that have no rate limit.`,
+    rate: `A _charge_ is an effect that stands for a call to a rate-limited service. Its \`rate\` option allows ${limit} starts a second across all workers.
+      When the ${workerCount} workers start, ${Math.ceil(effects / 2).toLocaleString("en")} charges are waiting to run.
+      While the workers clear this backlog, and again afterwards, one caller starts four orders a second. Each order runs three effects that have no rate limit, so its duration shows whether the backlog delays other work.`,
   }),
   async measure(turn) {
     // Earlier releases have no rates, and no `at` either.

@@ -40,7 +40,7 @@ export const workers: Part = {
   name: "workers",
   systems: ["quorate"],
   methods: () => ({
-    workers: `Each actor has one job, and all jobs are due when the workers begin. Each worker is a process.
+    workers: `Each actor has one pending _job_: either a timer, or an _effect_, which is a promise that the actor invokes. All jobs are already due when the workers start. Each worker is a process.
       The count of commits includes those that fail because another worker has changed the actor first.`,
   }),
   async measure(turn) {
