@@ -5,7 +5,7 @@ import { messageOf } from "#common/realms";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { formatList } from "#machines/protocol/cluster/root-operations";
 import { nodeOf } from "#machines/protocol/identifiers";
-import { planAllRecoveries, planRecoveries, type Recovery } from "#services/client/recovery-plan";
+import { planAllRecoveries, planRecoveries, type Recovery, statusForRecovery } from "#services/client/recovery-plan";
 import { internalsOf } from "#services/cluster/client-internals";
 import { showText } from "#services/rpc/values/value-text";
 import type { QuorateClient } from "#services/types/public-types";
@@ -96,7 +96,7 @@ async function warn(terminal: Terminal, warning: string): Promise<void> {
 
 async function recoverAll(client: QuorateClient, options: ClusterFlags, terminal: Terminal): Promise<Printed> {
   const { node, yes, timeout } = options;
-  const status = await client.status(within(timeout));
+  const status = await statusForRecovery(client, within(timeout));
   if (node !== undefined && !status.nodes.includes(node))
     throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster: ${status.nodes.join(", ")} are`);
   const lacksCopies = planRecoveries(status, node).withoutCopy.length > 0;

@@ -1,7 +1,11 @@
 /** Finds the ensembles that have lost their majority, and the copy from which each can be recovered. */
+import { QuorateError } from "#common/errors";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { type EnsembleName, type NodeName, peerLabel } from "#machines/protocol/identifiers";
-import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
+import type { CallOptions, ClusterStatus, EnsembleStatus, QuorateClient } from "../types/public-types.ts";
+
+const pingMs = 2000;
+const maxPings = 15;
 
 export interface Recovery {
   readonly ensemble: EnsembleName;
@@ -25,9 +29,34 @@ function answeringIn(ensemble: EnsembleName, { peers }: EnsembleStatus, view: re
  * its data after a start.
  */
 export function hasLostMajority(ensemble: EnsembleName, status: EnsembleStatus): boolean {
-  const { leader, views } = status;
+  return status.leader === null && (status.views.length === 0 || lacksMajority(ensemble, status));
+}
+
+function lacksMajority(ensemble: EnsembleName, status: EnsembleStatus): boolean {
   const isShort = (view: readonly string[]): boolean => 2 * answeringIn(ensemble, status, view).length <= view.length;
-  return leader === null && (views.length === 0 || views.some(isShort));
+  return status.views.some(isShort);
+}
+
+/**
+ * Returns a status to plan from. A leader outlives the loss of its followers by some seconds, and a plan that was made
+ * meanwhile would leave its ensemble out. So this waits until each such leader has shown a quorum or has stepped down.
+ * @throws QuorateError UNAVAILABLE if a leader does neither.
+ */
+export async function statusForRecovery(client: QuorateClient, options?: CallOptions): Promise<ClusterStatus> {
+  for (let attempt = 1; ; attempt += 1) {
+    const status = await client.status(options);
+    const doubtful = Object.entries(status.ensembles).flatMap(([name, one]) =>
+      one.leader !== null && lacksMajority(name, one) ? name : [],
+    );
+    const pings = await Promise.allSettled(doubtful.map((name) => client.pingQuorum(name, { timeoutMs: pingMs })));
+    const undecided = doubtful.find((_, at) => pings[at]?.status === "rejected");
+    if (undecided === undefined) return status;
+    if (attempt === maxPings)
+      throw new QuorateError(
+        "UNAVAILABLE",
+        `nothing was recovered: the leader of ${undecided} has no quorum, but has not stepped down yet. Ask again`,
+      );
+  }
 }
 
 /** The words that follow the name of an ensemble which has lost its majority. */

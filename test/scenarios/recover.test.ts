@@ -1,5 +1,6 @@
 /** When `recover` resolves, the ensemble serves, whatever its last member has lost. */
 import { expect, test } from "vitest";
+import { planRecoveries, statusForRecovery } from "#services/client/recovery-plan";
 import type { SimulatedDisk } from "#simulation/disk";
 import { loseKey } from "#test/support/stored";
 import { beginStory } from "./story.ts";
@@ -25,4 +26,14 @@ test.each(Object.entries(losses))("the only member has lost %s", async (what, lo
   s.cluster.crash("n1");
   s.cluster.start("n1");
   expect(await alice.get("after")).toBe("recovered");
+});
+
+test("a plan includes the ensemble whose leader has not noticed its loss yet", async () => {
+  const s = beginStory("recover: stale leader", { settings: { quorumTimeoutMs: 5000, followerTimeoutMs: 8000 } });
+  const leader = await s.leader();
+  const { api } = s.client().client;
+  for (const name of s.cluster.nodeNames) if (name !== leader) s.cluster.pause(name, "pause");
+  expect((await s.settle(api.status())).ensembles["demo"]?.leader).toBe(leader);
+  const { recoveries } = planRecoveries(await s.settle(statusForRecovery(api)));
+  expect(recoveries).toContainEqual({ ensemble: "demo", node: leader });
 });

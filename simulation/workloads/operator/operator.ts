@@ -6,7 +6,7 @@
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { RestorePlan } from "#services/backup/restore";
-import { planAllRecoveries, type Recovery } from "#services/client/recovery-plan";
+import { planAllRecoveries, type Recovery, statusForRecovery } from "#services/client/recovery-plan";
 import { internalsOf } from "#services/cluster/client-internals";
 import { ensembleName } from "../../cluster.ts";
 import { type Fault, type FaultKind, procedures } from "../../faults.ts";
@@ -196,7 +196,7 @@ class Operator implements Workload {
     const [{ cluster }, { waits, client }] = [this.#stage, this.#roster];
     let recoveries: readonly Recovery[] = [];
     await waits.ask(client(), "the status", async (admin) => {
-      const status = await client().api.status();
+      const status = await statusForRecovery(client().api);
       const kept = saved === undefined ? new Map<NodeName, string[]>() : await internalsOf(admin).keptCopies();
       const planned = planAllRecoveries(status, kept, { empties: saved !== undefined });
       // If every survivor keeps a former copy of an ensemble, the command advises to recover it from one of those.
