@@ -426,9 +426,7 @@ export class Requests {
   #armSilenceTimer(operation: ClientOperation, nowMs = this.#ports.clock.now()): void {
     const { deadlines } = this.#ports;
     const leftMs = operation.deadlineMs - nowMs;
-    // Under overload, repeating a read within its usual time would spend the link on answering it twice.
-    const usualMs = this.#window.hasWaiting ? this.#readTime.expectedMs : 0;
-    const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3 + usualMs);
+    const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3);
     deadlines.cancel(operation.retryTimer);
     operation.retryTimer = undefined;
     // A search at or after the deadline would be useless.

@@ -718,8 +718,8 @@ export interface Atomic<T = unknown> {
 
 /**
  * Reads and writes within one attempt of `transaction`. After that attempt, each method fails with INVALID_ARGUMENT. If
- * a call fails, or a read is not awaited, the transaction rejects and writes nothing, even if its function catches the
- * error.
+ * a call fails and the function does not catch the error, or if a read is not awaited, the transaction rejects and writes
+ * nothing.
  */
 export interface Transaction<T = unknown> {
   /**

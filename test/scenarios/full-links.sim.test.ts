@@ -46,23 +46,20 @@ test.each([1, 8])("%i clients that offer three times the link's capacity get 80 
 test.each([
   ["put", 1000, 5, 2],
   ["get", 100_000, 20, 1],
-] as const)(
-  "%s: an overload with %i bytes at %i Mbit/s gets 70 percent of the link",
-  async (op, bytes, mbit, copies) => {
-    const { s, leader, ensemble } = await beginDistant("crowd", 40);
-    const clients = Array.from({ length: 4 }, () => s.client().ensemble);
-    const value = "x".repeat(bytes);
-    await s.settle(ensemble.put("k", value));
-    const epoch = s.epochOf(leader);
-    const capacity = (mbit * 1e6) / (copies * 8 * bytes);
-    narrow(s, mbit);
-    const { served } = await openLoop(s, 3 * capacity, async (n) =>
-      op === "put" ? clients[n % 4]?.put(`k${n}`, value) : clients[n % 4]?.get("k"),
-    );
-    expect(served).toBeGreaterThan(0.7 * capacity);
-    expect(s.epochOf(leader)).toBe(epoch);
-  },
-);
+] as const)("%s: an overload with %i bytes at %i Mbit/s gets most of the link", async (op, bytes, mbit, copies) => {
+  const { s, leader, ensemble } = await beginDistant("crowd", 40);
+  const clients = Array.from({ length: 4 }, () => s.client().ensemble);
+  const value = "x".repeat(bytes);
+  await s.settle(ensemble.put("k", value));
+  const epoch = s.epochOf(leader);
+  const capacity = (mbit * 1e6) / (copies * 8 * bytes);
+  narrow(s, mbit);
+  const { served } = await openLoop(s, 3 * capacity, async (n) =>
+    op === "put" ? clients[n % 4]?.put(`k${n}`, value) : clients[n % 4]?.get("k"),
+  );
+  expect(served).toBeGreaterThan(0.7 * capacity);
+  expect(s.epochOf(leader)).toBe(epoch);
+});
 
 test("requests that queue on their way to the leader, where its pings do not, depose no leader", async () => {
   const { s, leader, ensemble } = await beginDistant("route", 10);

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { initialFact, noPromise, type PeerRecord } from "#machines/protocol/consensus/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
-import { maxHoldBackMs, Outbox } from "#services/runtime/outbox";
+import { maxHoldBackMs, maxWaitingBytes, Outbox } from "#services/runtime/outbox";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeBus, FakeStorage, objectOf } from "./fakes.ts";
 
@@ -53,6 +53,19 @@ const located: Message = {
 };
 
 describe("the outbox", () => {
+  it("drops messages once its limit of bytes waits for a hung disk, and takes them again afterwards", async () => {
+    outbox.saveRecord("demo/a", record);
+    await clock.settle();
+    const value = new Uint8Array(2 ** 20);
+    const response = { type: "response", id: 1, code: "ok", value, version: "", message: "", nodeTime: 0 } as const;
+    for (let n = 0; n < 200; n += 1) outbox.reply("client", response);
+    expect(outbox.isBackedUp).toBe(true);
+    storage.land();
+    await clock.settle();
+    expect(bus.published.flatMap(({ messages }) => messages)).toHaveLength(maxWaitingBytes / value.length);
+    expect(outbox.isBackedUp).toBe(false);
+  });
+
   it("lets nothing leave, and runs nothing, before the turn is durable (R7)", async () => {
     let durable = false;
     outbox.saveRecord("demo/a", record);
