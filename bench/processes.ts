@@ -58,9 +58,10 @@ export async function restOf(pids: readonly number[], ms: number): Promise<numbe
 }
 
 /** Resolves when none of them works much, at the latest after a minute: LevelDB merges its files for a while after many writes. */
-export async function untilQuiet(pids: readonly number[]): Promise<void> {
+export async function untilQuiet(pids: readonly number[], forSeconds = 1, share = quietShare): Promise<void> {
   const untilMs = performance.now() + 60_000;
-  while (performance.now() < untilMs && (await restOf(pids, 1000)) > quietShare);
+  for (let quiet = 0; quiet < forSeconds && performance.now() < untilMs;)
+    quiet = (await restOf(pids, 1000)) > share ? 0 : quiet + 1;
 }
 
 /** CPU time of this process, in seconds. */

@@ -1,5 +1,4 @@
 /** Measures many ensembles on three nodes: their creation, their cost at rest, and the loss of a node. */
-import { setTimeout as delay } from "node:timers/promises";
 import { forEachOf } from "#cli/bench/load";
 import { counted, elapsedMs, type Part } from "../part.ts";
 import { largestResidentOf, restOf, untilQuiet } from "../processes.ts";
@@ -29,8 +28,8 @@ export const ensembles: Part = {
 
       const pids = cluster.members.map(({ pid }) => pid);
       await cluster.settled();
-      await untilQuiet(pids);
-      await delay(2 * turn.sizes.restMs);
+      // The cluster goes on spreading its leaders in bursts, with pauses that grow with the number of ensembles.
+      await untilQuiet(pids, Math.ceil(count / 200), 0.15);
       record("idle CPU of the busiest node, % of a core", 100 * (await restOf(pids, 2 * turn.sizes.restMs)));
       record("resident memory of the largest node, MiB", (await largestResidentOf(pids)).total);
 

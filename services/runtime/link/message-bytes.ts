@@ -2,7 +2,8 @@
 import type { Message } from "#machines/protocol/messages";
 
 const headerBytes = 48;
-/** Gossip is estimated from the number of its ensembles, because walking thousands of them would slow elections down. */
+const smallReplies: ReadonlySet<string> = new Set(["stored", "granted", "probed", "promise", "ok", "exchanging"]);
+/** Gossip and status are estimated from their number of ensembles, because walking them would slow elections down. */
 const ensembleBytes = 48;
 
 export function messageBytes(message: Message): number {
@@ -15,7 +16,14 @@ export function messageBytes(message: Message): number {
     case "response":
       return headerBytes + (message.value?.length ?? 0);
     case "reply":
-      return headerBytes + (message.body.kind === "stored" ? 0 : contentBytes(message.body));
+      return headerBytes + (smallReplies.has(message.body.kind) ? 0 : contentBytes(message.body));
+    case "probe":
+    case "prepare":
+    case "newEpoch":
+    case "commit":
+      return 2 * headerBytes;
+    case "located":
+      return headerBytes + 2 * ensembleBytes * message.peers.length;
     case "gossip":
       return (
         headerBytes + ensembleBytes * ((message.digest?.ensembles.length ?? 0) + (message.news?.ensembles.length ?? 0))
