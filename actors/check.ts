@@ -56,10 +56,12 @@ export async function* checkActors(
         for (const job of record.jobs)
           if (job.kind === "action" && job.isOptional !== true && actions[job.name] === undefined)
             throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);
-        yield {
-          id,
-          doubts: [...doubtsOf(record, records.isKeyspace), ...guessedTimers.map((timer) => `get ${timer}`)],
-        };
+        const doubts = [...doubtsOf(record, records.isKeyspace), ...guessedTimers.map((timer) => `get ${timer}`)];
+        if (code.version === undefined && record.version > 1)
+          doubts.push(
+            `have the version ${record.version}, which was not checked because the file exports no version: code of a lower version cannot continue them`,
+          );
+        yield { id, doubts };
       } catch (error) {
         if (!hasCode(error, "ACTOR_MISMATCH")) throw error;
         yield { id, problem: error.message };

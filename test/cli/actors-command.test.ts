@@ -160,6 +160,14 @@ it("check names the actors that a changed machine could not continue, and change
     err: expect.stringContaining("kind other"),
   });
   expect(await one.store.list({ prefix: "actors/door/" }).toArray()).toEqual(before);
+
+  const newer = await processOf(cluster(), createMachine({ initial: "a", states: { a: {} } }), {
+    name: "gate",
+    version: 2,
+  });
+  await newer.actors.start("1");
+  const rollback = await actors("check", `${path("renamed.mjs")}#door`, "--kind", "gate");
+  expect(rollback.err).toContain("1 of 1 stored actors have the version 2, which was not checked");
 });
 
 it.each([
