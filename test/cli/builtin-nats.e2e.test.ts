@@ -1,15 +1,17 @@
 /** The built-in server of `quorate up` answers as nats-server does, and keeps the limits of docs/reference/PLATFORMS.md. */
 import { once } from "node:events";
 import { type AddressInfo, connect, type Server } from "node:net";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import { OperationParser } from "#cli/up/builtin-nats/parser";
 import { serveNats } from "#cli/up/builtin-nats/server";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 
 let real: TestNats;
 let server: Server;
-beforeAll(async () => void (real = await startTestNats()));
-afterAll(() => real.stop());
+// Each test has its own servers. A server notices a closed socket only later, and until then a subscription of an
+// earlier test would take messages, or count as a responder.
+beforeEach(async () => void (real = await startTestNats()));
+afterEach(() => real.stop());
 beforeEach(async () => void (await once((server = serveNats(0, "test")), "listening")));
 afterEach(() => void server.close());
 
