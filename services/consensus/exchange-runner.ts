@@ -66,6 +66,9 @@ const exchangesPerBoot = 2 ** 17;
 /** An unanswered request is sent this many times within the exchange's timeout. */
 const triesBeforeTimeout = 4;
 
+/** A leader that is far behind tries this many handovers. After that, its source probably cannot be elected. */
+const maxYields = 3;
+
 const noRoom = "the node has no room for the missing objects";
 
 /** Returns the first request id of the exchange with the number `count`. */
@@ -90,7 +93,7 @@ export class ExchangeRunner {
   readonly #firstReq: number;
   #count = 0;
   readonly #requests: ExchangeRequests;
-  #hasYielded = false;
+  #yields = 0;
   #running: ExchangeJob | null = null;
 
   constructor(ports: ExchangeRunnerPorts, firstReq: number) {
@@ -109,6 +112,8 @@ export class ExchangeRunner {
     const { ports, job } = { ports: this.#ports, job: params.job };
     if (ports.room?.beginExchange(params.sync) === false) return ports.failed(job, noRoom);
     this.#count += 1;
+    // This peer follows another leader, so its handover has succeeded.
+    if (!params.sync && this.#yields > 0) this.#yields = maxYields;
     // A new leader's sync skips damaged objects, because an exchange fetches from a single member, whose copy may be outdated. The leader repairs
     // them through leader/fetch-newest.ts instead.
     const damagedKeys = new Set(params.sync ? [] : ports.damagedKeys);
@@ -194,7 +199,7 @@ export class ExchangeRunner {
     else if (value === "complete" && running.isPartial) ports.failed(job, "the leader has lost an object");
     else if (value === "complete") {
       this.#forgetDamaged(damagedKeys, params.epoch);
-      this.#hasYielded = false;
+      this.#yields = 0;
       ports.complete(params, context.base, running.offeredReq);
     } else if (value === "corrupted") ports.damaged(context.reason);
     else if (params.sync && context.reason === missingReason(context))
@@ -224,13 +229,13 @@ export class ExchangeRunner {
   }
 
   /**
-   * Hands over if a new leader has much left to fetch (PROTOCOL R29). A peer does that only once before it completes an
-   * exchange, so two members that both lag cannot keep handing over to each other.
+   * Hands over if a new leader has much left to fetch (PROTOCOL R29). Until the peer completes an exchange, it repeats
+   * only a handover that has failed, so two members that both lag cannot keep handing over to each other.
    */
   #yieldIfSlow({ to: [source], ask }: ExchangeAsk, pace: SyncPace, job: number, limitMs: number): void {
-    if (this.#hasYielded || ask.type !== "fetch" || source === undefined) return;
+    if (this.#yields >= maxYields || ask.type !== "fetch" || source === undefined) return;
     if (!pace.isTooSlow(source, ask.keys[0] ?? "", this.#ports.clock.now(), limitMs)) return;
-    this.#hasYielded = true;
+    this.#yields += 1;
     this.#ports.failed(job, `it is far behind ${source}`, source);
   }
 

@@ -130,14 +130,48 @@ test.each([
 });
 
 test("a winner that is far behind hands over to the complete member", async () => {
-  const { s, leader, follower, other } = await leaveBehind("winner", 400, 50_000);
+  const { s, other, allow } = await electLaggard();
+  allow();
+  await s.until("the complete member serves", () => s.cluster.leader() === other, 4000);
+});
+
+async function electLaggard() {
+  const world = await leaveBehind("winner", 400, 50_000);
+  const { s, leader, follower, other } = world;
   s.cluster.start(follower);
   narrow(s, 20);
   s.cluster.crash(leader);
-  const allow = new Script(s.cluster).lose({ from: [other], holding: isOf("prepare") });
+  const script = new Script(s.cluster);
+  const allow = script.lose({ from: [other], holding: isOf("prepare") });
   await s.until("the lagging member wins", () => s.stateOf(follower) === "leading");
+  return { ...world, script, allow };
+}
+
+test.each([
+  [1, "prepare"],
+  [2, "prepare"],
+  [1, "handover"],
+] as const)("a winner that is far behind hands over again after %i attempts have lost their %s", async (lost, kind) => {
+  const { s, follower, other, script, allow } = await electLaggard();
+  const deliver = script.lose({ from: [kind === "prepare" ? other : follower], holding: isOf(kind) });
+  for (let left = lost; left > 0; left -= 1) {
+    await s.until("the lagging member steps down", () => s.stateOf(follower) !== "leading");
+    await s.until("the lagging member wins again", () => s.stateOf(follower) === "leading");
+  }
   allow();
+  deliver();
   await s.until("the complete member serves", () => s.cluster.leader() === other, 4000);
+});
+
+test("a winner whose source can never be elected stops handing over, and serves", async () => {
+  const { s, follower } = await electLaggard();
+  const epochs = new Set();
+  const serves = () => {
+    if (s.stateOf(follower) === "leading") epochs.add(s.epochOf(follower));
+    return s.cluster.leader() === follower;
+  };
+  await s.until("the lagging member serves", serves, 60_000);
+  expect(epochs.size).toBe(4);
 });
 
 test("health warns once of frequent elections, until they are five minutes old", async () => {
