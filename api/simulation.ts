@@ -10,6 +10,7 @@ import { givenNames } from "#services/rpc/shared-options";
 import { allFaultKinds, type FaultKind } from "#simulation/faults";
 import { type StoreKind, storeKinds } from "#simulation/plan";
 import { type Schedule, simulate as run, type SimulationResult } from "#simulation/run";
+import { checkSchedule } from "#simulation/schedule-check";
 import { shrink as shrinkRun } from "#simulation/shrink";
 import { type WorkloadName, workloadNames } from "#simulation/workloads/names";
 import { optionsOf, type Seed } from "./simulation-seed.ts";
@@ -98,9 +99,9 @@ function toRunOptions(options: SimulationOptions): Parameters<typeof run>[0] {
   if (workloads?.length === 0) refuse("workloads takes at least one name");
   if (store !== undefined && !storeKinds.includes(store)) refuse(`store takes one of ${storeKinds.join(", ")}`);
   if (settings !== undefined) makeSettings(settings);
-  if (schedule !== undefined && !(Array.isArray(schedule.faults) && Array.isArray(schedule.operations)))
+  if (schedule !== undefined && !(Array.isArray(schedule?.faults) && Array.isArray(schedule.operations)))
     refuse("schedule takes { faults, operations }, as a result has them");
-  return {
+  const runOptions = {
     ...optionsOf(
       seed,
       {
@@ -117,6 +118,8 @@ function toRunOptions(options: SimulationOptions): Parameters<typeof run>[0] {
     ...(schedule === undefined ? {} : { schedule }),
     ...(record === undefined ? {} : { record }),
   };
+  checkSchedule(runOptions);
+  return runOptions;
 }
 
 function checkList(name: string, list: unknown, known: readonly string[]): void {

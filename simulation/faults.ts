@@ -52,7 +52,7 @@ export const faultKinds = [
   ...operatorKinds,
 ] as const;
 /**
- * Further faults of the nemesis, which world-plan.ts adds. They are not in `faultKinds`, so that a program which passes
+ * Further faults of the nemesis, which default seeds draw. They are not in `faultKinds`, so that a program which passes
  * that list as `nemesis` keeps its faults.
  */
 export const worldKinds = ["hungDisk", "slowLink", "blip", "crashRemoving"] as const;
@@ -145,7 +145,7 @@ export interface Fault {
   readonly forMs: number;
   /** The targets. For `split` they are one side. For `cut` they are one node and those from which it is cut off. */
   readonly nodes: readonly FaultTarget[];
-  /** The strength of the fault: a share, a rate or milliseconds, depending on its kind. See `inflict`. */
+  /** The strength of the fault: a share, a rate or milliseconds, depending on its kind. For `slowLink` it is in Mbit/s. */
   readonly amount: number;
   /** For `weather`: the conditions of the network. */
   readonly conditions?: LinkConditions;

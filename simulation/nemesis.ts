@@ -124,7 +124,9 @@ export class Nemesis {
     const { time, hash } = this.#cluster;
     const nodes = this.#named(fault, fault.nodes, frame);
     const spared = isLoss(fault.kind) ? nodes.filter((name) => this.#hidesTwin(fault) || !this.losses.begin(name)) : [];
-    if (spared.length === 0 || spared.length < nodes.length) this.counts[fault.kind] += 1;
+    // A crash that waits for the disk is counted when it happens.
+    const isWaiting = fault.kind === "crashWriting" || fault.kind === "crashRemoving";
+    if (!isWaiting && (spared.length === 0 || spared.length < nodes.length)) this.counts[fault.kind] += 1;
     hash.text(`${fault.kind} ${nodes.join(" ")}`);
     const frames = fault.frames === undefined ? {} : { frames: this.#framesOf(fault, fault.frames, frame) };
     const hit: Hit = { ...fault, nodes, spared, ...frames };
@@ -261,6 +263,11 @@ export class Nemesis {
     return true;
   }
 
+  #crashCounted(kind: FaultKind, name: NodeName, amount?: number): void {
+    if (this.#cluster.isUp(name)) this.counts[kind] += 1;
+    this.#cluster.crash(name, amount);
+  }
+
   #inflict(kind: FaultKind, name: NodeName, amount: number): void {
     const cluster = this.#cluster;
     const { disk } = cluster.host(name);
@@ -273,9 +280,9 @@ export class Nemesis {
       case "settings":
         return this.#hold(`down ${name}`, () => cluster.crash(name, amount));
       case "crashWriting":
-        return disk.onceWriting(() => cluster.crash(name, amount));
+        return disk.onceWriting(() => this.#crashCounted(kind, name, amount));
       case "crashRemoving":
-        disk.whenRemoving = () => cluster.crash(name);
+        disk.whenRemoving = () => this.#crashCounted(kind, name);
         return undefined;
       case "hungDisk":
         return this.#hold(`hung ${name}`, () => disk.hang());

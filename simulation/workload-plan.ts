@@ -5,7 +5,7 @@ import { type Fault, type FaultKind, isCoreKind, isLoss, isWorldKind } from "./f
 import { calmNetwork } from "./network.ts";
 import { planOf, type RunPlanOptions, type Schedule, type Setup, simulationSettings, type StoreKind } from "./plan.ts";
 import { type SeededRandom, streamOf } from "./random.ts";
-import { canMeet, catalogue, faultsOf, shapesCluster } from "./workloads/catalogue.ts";
+import { canMeet, catalogue, faultsOf, shapesCluster, workloadsBringing } from "./workloads/catalogue.ts";
 import { nodeNamesOf, planSingle } from "./workloads/draws.ts";
 import { ensembleOf } from "./workloads/keys/operations.ts";
 import { type WorkloadName, workloadNames } from "./workloads/names.ts";
@@ -75,8 +75,13 @@ export function checkWorkloads({ workloads, nemesis = [], nodes = 5, fixed, stor
     refuse("placement and operator need a placed store or a keyspace");
   const allowed = faultsOf(names).filter((kind) => fitsStore(kind, store ?? "pinned"));
   const alien = nemesis.find((kind) => !allowed.includes(kind));
-  if (alien !== undefined)
-    refuse(`the workloads ${names.join(", ")} cannot have the fault ${alien}; they can have ${allowed.join(", ")}`);
+  if (alien === undefined) return;
+  const owners = workloadsBringing(alien);
+  const isOwnerMissing = owners.length > 0 && !owners.some((name) => names.includes(name));
+  const advice = isOwnerMissing ? `, which needs the workload ${owners.join(" or ")}` : "";
+  refuse(
+    `the workloads ${names.join(", ")} cannot have the fault ${alien}${advice}; they can have ${allowed.join(", ")}`,
+  );
 }
 
 function needsPlacement(name: WorkloadName): boolean {

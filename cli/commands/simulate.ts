@@ -5,11 +5,12 @@ import { join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import { allFaultKinds } from "#simulation/faults";
+import { allFaultKinds, type FaultKind } from "#simulation/faults";
 import { storeKinds } from "#simulation/plan";
 import { checkWorkloads } from "#simulation/workload-plan";
 import { workloadNames } from "#simulation/workloads/names";
 import { simulate, type Schedule, type SimulateOptions, type SimulationResult } from "#simulation/run";
+import { checkSchedule } from "#simulation/schedule-check";
 import { eventsOf, shrink } from "#simulation/shrink";
 import { profiles } from "#simulation/profiles";
 import { type Terminal, toJson } from "../terminal/output.ts";
@@ -21,7 +22,7 @@ import { minutesOf, nodesOf, optionsOf, toRun, type Seed, type SeedFlags, type S
 import { Tally } from "../simulate/totals.ts";
 import { isStream, maxDocumentBytes, readInput, textOf } from "#common/input/input-files";
 import { parseJson } from "#common/input/json-text";
-import { refuseFlags } from "../input/unused-flags.ts";
+import { refuseFlags, warnOfFlags } from "../input/unused-flags.ts";
 
 interface SimulateFlags extends SeedFlags {
   readonly seed?: string;
@@ -90,22 +91,26 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
       if (options.results !== undefined && isStream(options.results))
         throw new UsageError("--results takes a regular file, since it is read again; --json prints the same lines");
       checkCombination(flagsOf(options));
-      await run(options, terminal, version);
+      await run(options, command, terminal, version);
     });
 }
 
-/** @throws UsageError, so that flags which contradict each other have another exit code than a failed seed. */
 function checkCombination(flags: SeedFlags): void {
+  for (const nodes of flags.nodes) checkUsage(() => checkWorkloads(optionsOf(1, { ...flags, nodes: [nodes] })));
+}
+
+/** @throws UsageError, so that bad input has another exit code than a failed seed. */
+function checkUsage(check: () => void): void {
   try {
-    for (const nodes of flags.nodes) checkWorkloads(optionsOf(1, { ...flags, nodes: [nodes] }));
+    check();
   } catch (error) {
     throw error instanceof QuorateError ? new UsageError(error.message) : error;
   }
 }
 
-async function run(options: SimulateFlags, terminal: Terminal, version: string): Promise<void> {
+async function run(options: SimulateFlags, command: Command, terminal: Terminal, version: string): Promise<void> {
   const failures =
-    options.seed === undefined ? await runMany(options, terminal, version) : await runOne(options, terminal);
+    options.seed === undefined ? await runMany(options, terminal, version) : await runOne(options, command, terminal);
   if (failures.length > 0)
     throw new QuorateError(
       "CORRUPT",
@@ -114,7 +119,7 @@ async function run(options: SimulateFlags, terminal: Terminal, version: string):
 }
 
 /** One seed, told in full. */
-async function runOne(options: SimulateFlags, terminal: Terminal): Promise<readonly Seed[]> {
+async function runOne(options: SimulateFlags, command: Command, terminal: Terminal): Promise<readonly Seed[]> {
   const seed = options.seed ?? "";
   if (options.results !== undefined) throw new UsageError("--results goes with --seeds, not with --seed");
   const schedule = options.schedule === undefined ? undefined : readSchedule(options.schedule);
@@ -122,11 +127,17 @@ async function runOne(options: SimulateFlags, terminal: Terminal): Promise<reado
     ...optionsOf(seed, flagsOf(options), schedule === undefined),
     ...(schedule === undefined ? {} : { schedule }),
   };
+  checkUsage(() => checkSchedule(wanted));
+  if (schedule !== undefined) warnOfFlags(command, ["nemesis"], "on the faults of a schedule", terminal);
+  if (schedule?.setup !== undefined) {
+    const replaced = ["workloads", "store", ...(schedule.setup.nodes === wanted.nodes ? [] : ["nodes"])];
+    warnOfFlags(command, replaced, "with a schedule that has its own setup", terminal);
+  }
   const progress = new ProgressPrinter(terminal, options.json === true, 1);
   const result = await simulate(wanted);
   const done = toRun(seed, flagsOf(options), result);
   progress.add(done);
-  progress.end();
+  progress.end(schedule === undefined ? options.nemesis : []);
   if (options.json !== true) terminal.out(`trace ${done.traceHash}\n`);
   if (result.violations.length === 0) return [];
   await reportFailure(wanted, result, options, terminal);
@@ -166,7 +177,7 @@ async function runMany(options: SimulateFlags, terminal: Terminal, version: stri
   } finally {
     process.off("SIGINT", stop).off("SIGTERM", stop);
   }
-  progress.end();
+  progress.end(options.nemesis);
   for (const { seed } of failed.slice(0, options.keepGoing === true ? failed.length : 1)) {
     const again = optionsOf(seed, flags);
     await reportFailure(again, await simulate(again), options, terminal);
@@ -300,8 +311,14 @@ class ProgressPrinter {
     this.#terminal.err(`${this.#line()}\n`);
   }
 
-  end(): void {
+  /** @param requested the faults that the user has named. */
+  end(requested: readonly FaultKind[] = []): void {
     const { totals } = this.#tally;
+    const missing = requested.filter((kind) => totals.faults[kind] === 0);
+    if (missing.length > 0)
+      this.#terminal.err(
+        `warning: these faults never happened: ${missing.join(", ")}; they need more seeds, more minutes or other flags\n`,
+      );
     if (this.#json) return this.#terminal.out(`${toJson(totals)}\n`);
     this.#terminal.out(`${this.#line()}\n${this.#tally.table()}\n`);
     if (totals.failed.length === 0) this.#terminal.out("no violation\n");

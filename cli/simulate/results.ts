@@ -4,6 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { appendFileSync, createReadStream, existsSync, statSync, truncateSync } from "node:fs";
+import { dirname } from "node:path";
 import { buffer, text as textIn } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { UsageError } from "#common/coded-error";
@@ -54,6 +55,7 @@ export class Results {
    * @throws UsageError when it is no results file.
    */
   async read(): Promise<SeedRun[]> {
+    if (!existsSync(dirname(this.#path))) throw new UsageError(`the folder of ${this.#path} does not exist`);
     if (!existsSync(this.#path)) return [];
     const runs = new Map<string, SeedRun>();
     const whole = await lengthOfWholeLines(this.#path);

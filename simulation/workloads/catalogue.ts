@@ -45,6 +45,11 @@ export function tolerates(name: WorkloadName, kind: FaultKind): boolean {
   return lists.some((list) => list.includes(kind));
 }
 
+/** Returns the workloads that perform this fault. The faults of the nemesis have none. */
+export function workloadsBringing(kind: FaultKind): WorkloadName[] {
+  return workloadNames.filter((name) => catalogue[name].brings.includes(kind));
+}
+
 /** Two workloads can run together unless one of them would forbid all faults of the other. */
 export function canMeet(one: WorkloadName, other: WorkloadName): boolean {
   const pair = [one, other];

@@ -1,4 +1,4 @@
-/** The names of the workloads, in the order in which those of applications finish. catalogue.ts has each. */
+/** The names of the workloads, in the order in which those of applications finish. */
 export const workloadNames = [
   "keys",
   "sharers",

@@ -39,3 +39,31 @@ describe("simulate", () => {
     await expect(shrink({ seed: 5 }, sound)).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
   });
 });
+
+describe("a schedule that cannot be run as given", () => {
+  const fault = { id: 1, kind: "hungDisk", atMs: 2000, forMs: 100, nodes: ["n1"], amount: 0 };
+  const replay = (schedule: object) =>
+    simulate({ seed: 1, nodes: 3, minutes: 0.02, schedule: { faults: [], operations: [], ...schedule } });
+
+  it.each([
+    [{ faults: [fault, { ...fault, kind: "hungdisk" }] }, "faults[1].kind"],
+    [{ faults: [{ ...fault, nodes: ["n9"] }] }, '"n9"'],
+    [{ faults: [{ ...fault, atMs: "soon" }] }, "faults[0].atMs"],
+    [{ faults: [null] }, "faults[0].kind"],
+    [{ faults: [{ ...fault, kind: "hotKey" }] }, "the workload load"],
+    [{ operations: [{ id: 1, atMs: 2000, client: 0, kind: "set", key: "k0" }] }, "operations[0].kind"],
+    [{ setup: {} }, "setup.nodes"],
+  ])("is refused: %j", async (schedule, cause) => {
+    await expect(replay(schedule)).rejects.toMatchObject({ code: "CONFIG", message: expect.stringContaining(cause) });
+  });
+
+  it.each(["crashRemoving", "crashWriting"])("does not count a %s whose moment never comes", async (kind) => {
+    const down = { ...fault, id: 2, kind: "crash", atMs: 1800, forMs: 600 };
+    const { stats } = await replay({ faults: [down, { ...fault, kind }] });
+    expect(stats.faults).toMatchObject({ crash: 1, [kind]: 0 });
+  });
+});
+
+it("names the workload that a fault needs", async () => {
+  await expect(simulate({ seed: 1, nemesis: ["hotKey"] })).rejects.toThrow("needs the workload load");
+});

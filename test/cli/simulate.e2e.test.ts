@@ -176,3 +176,26 @@ it("--sharers gives each seed clients that list and watch", async () => {
   );
   expect(runs.map((one) => /"pages":[1-9]/.test(JSON.stringify(one)))).toEqual([true, true, true]);
 });
+
+describe("requested work that is not done", () => {
+  const short = ["--nodes", "3", "--minutes", "0.02"];
+
+  it("warns of a fault that never happened", async () => {
+    const { code, err } = await run(...short, "--seed", "1", "--fixed", "--nemesis", "members");
+    expect([code, err]).toEqual([0, expect.stringContaining("warning: these faults never happened: members")]);
+  });
+
+  it("warns of --nemesis beside a schedule, and refuses a bad schedule as a usage error", async () => {
+    const path = join(directory, "schedule.json");
+    const replay = () => run(...short, "--seed", "1", "--schedule", path, "--nemesis", "crash");
+    writeFileSync(path, '{"faults":[],"operations":[]}');
+    expect((await replay()).err).toContain("warning: --nemesis has no effect");
+    writeFileSync(path, '{"setup":{},"faults":[],"operations":[]}');
+    expect(await replay()).toMatchObject({ code: 2, err: expect.stringContaining("setup.nodes") });
+  });
+
+  it("refuses a results file in a missing folder before it runs a seed", async () => {
+    const ran = await run(...short, "--seeds", "1", "--json", "--results", join(directory, "missing", "results"));
+    expect(ran).toMatchObject({ code: 2, out: expect.not.stringContaining("traceHash") });
+  });
+});

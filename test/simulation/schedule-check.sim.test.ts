@@ -1,0 +1,13 @@
+/** The validation of schedules must accept whatever `--out` can write. */
+import { expect, it } from "vitest";
+import { optionsOf } from "#api/simulation-seed";
+import { checkSchedule } from "#simulation/schedule-check";
+import { planRun } from "#simulation/workload-plan";
+
+it("accepts every planned schedule after a round trip through JSON", () => {
+  for (let seed = 1; seed <= 700; seed += 1) {
+    const planned = planRun(optionsOf(seed, { minutes: [0.2], nodes: [1, 2, 3, 3, 5, 5, 9] }));
+    const schedule = JSON.parse(JSON.stringify(planned));
+    expect(() => checkSchedule({ seed, schedule }), `seed ${seed}`).not.toThrow();
+  }
+});
