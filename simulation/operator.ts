@@ -6,6 +6,7 @@ import { type EnsembleId, ensembleNameOf } from "#machines/protocol/cluster/ense
 import { QuorateError } from "#common/errors";
 import { type EnsembleName, nodeOf, type NodeName, type PeerId } from "#machines/protocol/identifiers";
 import { isDeletedEnsemble, storedKnowledge } from "#machines/protocol/cluster/obsolete-copy";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { AdminClient } from "#services/types/public-types";
 import type { Cluster, SimulatedClient } from "./cluster.ts";
 import type { DataLossBudget } from "./data-loss-budget.ts";
@@ -102,6 +103,12 @@ export class SimulatedOperator {
     const end = this.#losses.expect(this.#losses.without(node));
     if (end === null) return this.#count("remove", "not asked for");
     return this.#ask("remove", (admin) => admin.remove(node, { timeoutMs: moveTimeoutMs }), end);
+  }
+
+  /** Cancels the node's removal if it is unfinished. After a timeout, the manual says to repeat or cancel a removal. */
+  cancelRemoval(node: NodeName): void {
+    if (this.#stateOf(node) === "leaving")
+      this.#ask("cancelRemoval", (admin) => internalsOf(admin).cancelRemoval(node));
   }
 
   /** Restarts each node that still runs the previous version with the new one. */

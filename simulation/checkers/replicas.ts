@@ -37,12 +37,16 @@ export class ReplicaChecker {
   }
 
   async finish(): Promise<void> {
-    const { cluster, withinMs } = this.#stage;
+    const { cluster, nemesis, withinMs } = this.#stage;
     const sinceMs = cluster.nowMs;
     // The members may have changed, so all writes are checked again.
     this.#open = [...this.#writes];
-    while (this.#lagsBefore(sinceMs).length > 0 && cluster.nowMs < sinceMs + withinMs)
+    while (this.#lagsBefore(sinceMs).length > 0 && cluster.nowMs < sinceMs + withinMs) {
+      // A leaving node gets no new peer, so one that was lost with its disk is not replaced until the operator acts.
+      for (const name of new Set(this.#lagsBefore(sinceMs).map(({ node }) => node)))
+        nemesis.operator.cancelRemoval(name);
       await cluster.runUntil(cluster.nowMs + 250);
+    }
     this.#report("convergence", `more than ${withinMs} ms after the last fault`, this.#lagsBefore(sinceMs));
   }
 

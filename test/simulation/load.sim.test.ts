@@ -4,6 +4,8 @@ import { optionsOf } from "#api/simulation-seed";
 import { AccessControl } from "#services/node/access-control";
 import { Ledger } from "#simulation/checkers/ledger";
 import { type FaultKind, faultKinds, isWorldKind } from "#simulation/faults";
+import { SimulatedOperator } from "#simulation/operator";
+import { simulate } from "#simulation/run";
 import { planRun } from "#simulation/workload-plan";
 import { sized } from "#test/support/short-run";
 import { runAlone } from "./alone.ts";
@@ -58,6 +60,13 @@ it("a write that a member still lacks after an election is a violation", async (
   });
   const { violations } = await runAlone("load", { seed: 1, nemesis: ["crowd"] });
   expect(violations.map(({ judge }) => judge)).toEqual(expect.arrayContaining(["health", "convergence"]));
+});
+
+it("a lost member on a leaving node is a violation, unless the cancelled removal gets it replaced", async () => {
+  const options = optionsOf(940_146, { minutes: [0.5], nodes: [5] });
+  expect((await simulate(options)).violations).toEqual([]);
+  vi.spyOn(SimulatedOperator.prototype, "cancelRemoval").mockReturnValue();
+  expect((await simulate(options)).violations).toMatchObject([{ judge: "convergence" }]);
 });
 
 it("a run with its own faults, settings or schedule gets no slow world, unless it asks for one", () => {
