@@ -3,7 +3,7 @@
  * Longer runs are in docs/internals/RELIABILITY.md.
  */
 import { describe, expect, it } from "vitest";
-import { recode } from "#api/simulation-seed";
+import { optionsOf, recode } from "#api/simulation-seed";
 import { simulate } from "#simulation/run";
 import { sized } from "#test/support/short-run";
 
@@ -40,4 +40,14 @@ it("the same seed gives the same run", { timeout: 600_000 }, async () => {
   const [one, again] = await Promise.all([simulate(options), simulate(options)]);
   expect(again?.traceHash).toBe(one?.traceHash);
   expect(one?.stats.viewsSettled).toBeGreaterThan(0);
+});
+
+it("a change may wait for a lost directory until its extended timeout, but not for ever", async () => {
+  const options = optionsOf(940_259, { minutes: [0.5], nodes: [5] });
+  const { violations, stats, schedule } = await simulate(options);
+  expect(violations).toEqual([]);
+  expect(stats.recoveredAfterMs).toBeGreaterThan(10_000);
+  const setup = { ...schedule.setup, settings: { ...schedule.setup.settings, changeTimeoutMs: 60_000 } };
+  const stuck = await simulate({ ...options, schedule: { ...schedule, setup } });
+  expect(stuck.violations[0]?.what).toContain("a change of its members has not ended");
 });
