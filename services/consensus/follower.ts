@@ -1,18 +1,17 @@
 /** The follower's data plane: it stores the objects that its leader sends, and serves tree pages and objects to other members. */
 import { compareBallots } from "#machines/protocol/consensus/ballot";
 import { invariant } from "#common/errors";
-import type { CheckEpoch, Fetch, Put, Reap, ReapCheck, ReplyBody, TreeRequest } from "#machines/protocol/messages";
+import type { CheckEpoch, Put, Reap, ReapCheck, ReplyBody, TreeRequest } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
 import { treeHeight, treeWidth } from "#machines/protocol/consensus/tree";
-import type { ReadResult } from "#machines/protocol/ports";
+import type { Clock, ReadResult } from "#machines/protocol/ports";
 import { hasContentHash, sameHash } from "../storage/objects/content-hash.ts";
 import type { PeerObjects } from "./objects.ts";
-import { rejectFetchReason, rejectLeaderReason, rejectReaderReason, type Gate } from "./gate.ts";
-import { placeholderOf } from "./placeholder.ts";
+import { rejectLeaderReason, rejectReaderReason, type Gate } from "./gate.ts";
 import { heldOf, holdsExactly } from "./leader/reaper.ts";
 import type { ReplicaRoom } from "./space/replica-room.ts";
-import { innerPageBytes, maxPages, objectBytes, segmentBytes } from "./transfer/reply-bytes.ts";
+import { innerPageBytes, maxPages, segmentBytes } from "./transfer/reply-bytes.ts";
 
 type Damaged = Extract<ReadResult, { kind: "damaged" }>;
 
@@ -20,6 +19,8 @@ export interface FollowerPorts {
   readonly objects: PeerObjects;
   /** If it is undefined, the disk has room for every object. */
   readonly room?: ReplicaRoom | undefined;
+  readonly clock: Clock;
+  exchangeTimeoutMs(): number;
   gate(): Gate;
   /** Queues a reply, which is sent when all earlier writes are durable (PROTOCOL R7, R15). */
   reply(to: string, req: number, body: ReplyBody): void;
@@ -179,37 +180,4 @@ const maxLateReaps = 128;
 /** Carries out the orders that have waited for the end of an exchange. */
 export function reapLate(ports: FollowerPorts): void {
   if (!isCopying(ports)) for (const message of ports.lateReaps?.splice(0) ?? []) reap(ports, message);
-}
-
-/** Replies with as many of the requested objects as fit into the reply and the read budget. The requester fetches the rest with another request. A lost object is sent as a placeholder (PROTOCOL R26). */
-export function answerFetch(ports: FollowerPorts, message: Fetch): void {
-  const { from, req, epoch, keys } = message;
-  const gate = ports.gate();
-  const refusal = rejectFetchReason(gate, epoch);
-  if (refusal !== null) return ports.reply(from, req, { kind: "nack", reason: refusal });
-  const objects: StoredObject[] = [];
-  const missing: string[] = [];
-  const damaged: { readonly key: string; readonly damage: Damaged }[] = [];
-  let bytes = 0;
-  let isFull = false;
-  for (const key of keys) {
-    isFull ||= bytes > 0 && ports.objects.pacing.isOverdrawn;
-    if (isFull && ports.objects.leaf(key).kind === "found") continue;
-    const result = ports.objects.read(key);
-    const valueBytes = result.kind === "found" ? (result.object.value?.length ?? 0) : 0;
-    const size = objectBytes(key, valueBytes);
-    if (bytes > 0 && bytes + size > ports.maxReplyBytes()) {
-      isFull = true;
-      continue;
-    }
-    bytes += size;
-    const leaf = result.kind === "damaged" && ports.isLost?.(key) === true ? ports.objects.leaf(key) : null;
-    if (result.kind === "found") objects.push(result.object);
-    else if (leaf?.kind === "found") objects.push(placeholderOf(leaf.entry));
-    else missing.push(key);
-    if (result.kind === "damaged") damaged.push({ key, damage: result });
-  }
-  ports.reply(from, req, { kind: "objects", trusted: gate.trusted, objects, missing });
-  // Start the repair of each damaged key. Otherwise every exchange with this peer would keep failing on that key (PROTOCOL P9).
-  for (const { key, damage } of damaged) ports.damagedKey(key, damage.what);
 }

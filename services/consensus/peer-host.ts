@@ -39,16 +39,8 @@ import { closedGate, gateOf, hasMoved, type Gate } from "./gate.ts";
 import { redirected, type Result } from "./leader/results.ts";
 import { KvLeader } from "./leader/leader.ts";
 import { leaderMessages } from "./leader/leader-ports.ts";
-import {
-  checkEpoch,
-  checkReap,
-  answerFetch,
-  reap,
-  reapLate,
-  replicate,
-  showTree,
-  type FollowerPorts,
-} from "./follower.ts";
+import { checkEpoch, checkReap, reap, reapLate, replicate, showTree, type FollowerPorts } from "./follower.ts";
+import { answerFetch } from "./transfer/fetch-reply.ts";
 import type { Requester } from "./leader/operation.ts";
 import { Lease } from "./lease/lease.ts";
 import { readInstant, type Instant } from "../runtime/instant.ts";
@@ -223,6 +215,8 @@ export class PeerHost {
       crashed: (error) => this.#crash(error),
     });
     this.#follower = {
+      clock: this.#clock,
+      exchangeTimeoutMs: () => this.timeouts.exchangeTimeoutMs,
       objects: this.#objects,
       room: this.#room?.replica,
       gate: () => this.#gate,

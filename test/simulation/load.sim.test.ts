@@ -62,6 +62,13 @@ it("a write that a member still lacks after an election is a violation", async (
   expect(violations.map(({ judge }) => judge)).toEqual(expect.arrayContaining(["health", "convergence"]));
 });
 
+it.each([
+  [930_034, "a lagging winner's handover is lost"],
+  [940_268, "a member catches up from a cold disk"],
+])("seed %i breaks no rule, although %s", async (seed) => {
+  expect((await simulate(optionsOf(seed, { minutes: [0.5], nodes: [5] }))).violations).toEqual([]);
+});
+
 it("a lost member on a leaving node is a violation, unless the cancelled removal gets it replaced", async () => {
   const options = optionsOf(940_146, { minutes: [0.5], nodes: [5] });
   expect((await simulate(options)).violations).toEqual([]);

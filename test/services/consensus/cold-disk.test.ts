@@ -91,6 +91,27 @@ it("paces both sides of an exchange", async () => {
   expectShortTurns();
 });
 
+it.each([10, 3000])(
+  "fetches values of %i bytes in few round trips, although each turn reads only some",
+  async (bytes) => {
+    const { cluster, store, all, leader, follower, turns, expectShortTurns } = await coldCluster();
+    cluster.kill(follower);
+    await all((key) => store.put(key, "newer".padEnd(bytes)));
+    let fetches = 0;
+    cluster.loses = (_, { messages }) => {
+      fetches += Number(messages.some(({ type }) => type === "fetch"));
+      return false;
+    };
+    const [again] = cluster.start([follower]);
+    await cluster.clock.advance(5000);
+    expect(again?.storage.topHash("demo")).toEqual(leader.storage.topHash("demo"));
+    expect(fetches).toBeLessThanOrEqual(5);
+    // The restarted follower does batched reads, whose pauses take no virtual time here.
+    for (const turn of turns.keys()) if (turn.startsWith(follower)) turns.delete(turn);
+    expectShortTurns();
+  },
+);
+
 it("reaps tombstones without reading them", async () => {
   const { cluster, store, all, follower, sizeOn, expectShortTurns } = await coldCluster();
   await all((key) => store.delete(key));

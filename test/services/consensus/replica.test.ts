@@ -5,15 +5,8 @@ import type { StoredObject } from "#machines/protocol/consensus/object";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
 import { treeHeight } from "#machines/protocol/consensus/tree";
 import type { Gate } from "#services/consensus/gate";
-import {
-  checkEpoch,
-  checkReap,
-  answerFetch,
-  reap,
-  replicate,
-  showTree,
-  type FollowerPorts,
-} from "#services/consensus/follower";
+import { checkEpoch, checkReap, reap, replicate, showTree, type FollowerPorts } from "#services/consensus/follower";
+import { answerFetch } from "#services/consensus/transfer/fetch-reply";
 import { PeerObjects } from "#services/consensus/objects";
 import { segmentOf } from "#services/storage/tree/shape";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -50,6 +43,8 @@ beforeEach(() => {
   maxReplyBytes = 100_000;
   const outbox = quietOutbox(storage, clock);
   ports = {
+    clock,
+    exchangeTimeoutMs: () => 3000,
     objects: new PeerObjects("demo", storage, outbox),
     gate: () => gate,
     reply: (_to, _req, body) => void replies.push(body),
@@ -170,6 +165,34 @@ describe("showing the tree", () => {
     expect(replies.at(-1)).toEqual(nack("untrusted"));
     expect(await tree(0, [0])).toEqual(nack("untrusted"));
     expect(fetch(["k"])).toMatchObject({ kind: "objects", trusted: false });
+  });
+
+  describe("on a disk that stays too busy for a second read", () => {
+    beforeEach(() => {
+      for (const key of ["k1", "k2"]) ports.objects.write(objectOf(key, 6, 1));
+      Object.assign(storage, { pacing: { isOverdrawn: true } });
+      fetch(["k1", "k2"]);
+    });
+
+    it("is answered once, with the first object", async () => {
+      expect(replies).toEqual([]);
+      await clock.advance(250);
+      expect(replies.map(keysOf)).toEqual([["k1"]]);
+    });
+
+    it("is refused after a promise to a later epoch (R3)", async () => {
+      gate = { ...following, epoch: 7 };
+      await clock.advance(250);
+      expect(replies).toEqual([nack("epoch")]);
+    });
+
+    it("is untrusted if the peer was so in any turn", async () => {
+      gate = { ...following, trusted: false };
+      await clock.advance(10);
+      gate = following;
+      await clock.advance(250);
+      expect(replies).toMatchObject([{ trusted: false }]);
+    });
   });
 
   it("includes what is still in the outbox (R7), level by level", async () => {
