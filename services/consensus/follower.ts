@@ -1,4 +1,4 @@
-/** The follower's data plane: it stores the objects that its leader sends, and serves tree pages and objects to other members. */
+/** The follower's data plane: it stores the objects that its leader sends, and serves tree pages to other members. */
 import { compareBallots } from "#machines/protocol/consensus/ballot";
 import { invariant } from "#common/errors";
 import type { CheckEpoch, Put, Reap, ReapCheck, ReplyBody, TreeRequest } from "#machines/protocol/messages";
