@@ -69,6 +69,11 @@ it.each([
   expect((await simulate(optionsOf(seed, { minutes: [0.5], nodes: [5] }))).violations).toEqual([]);
 });
 
+it("a new leader with a cold disk does not read the keys of a large commit that is long complete", async () => {
+  const flags = { minutes: [0.5], nodes: [3], workloads: ["load"], nemesis: ["laggard"] } as const;
+  expect((await simulate(optionsOf(960_009, flags))).violations).toEqual([]);
+});
+
 it("a lost member on a leaving node is a violation, unless the cancelled removal gets it replaced", async () => {
   const options = optionsOf(940_146, { minutes: [0.5], nodes: [5] });
   expect((await simulate(options)).violations).toEqual([]);

@@ -11,7 +11,7 @@ import {
 } from "#machines/protocol/operations/commit";
 import { toJsonBytes } from "#machines/protocol/operations/lock";
 import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
 import { inDoubt, type Result, steppedDown } from "../../consensus/leader/results.ts";
 
@@ -45,6 +45,13 @@ interface RecordedCommit {
 
 /** The commit record exceeds this size only if it holds a single commit. A larger record would delay the small commits that share it. */
 const maxRecordBytes = 256 * 1024;
+/**
+ * A new leader reads and replicates each key of the record before it serves. So a record with more keys or bytes than these is emptied when no commit
+ * has followed it for `idleMs`. A smaller one is not worth the extra round.
+ */
+const maxIdleKeys = 32;
+const maxIdleBytes = 64 * 1024;
+const idleMs = 1000;
 
 export class CommitRecord {
   readonly #ports: CommitRecordPorts;
@@ -58,6 +65,7 @@ export class CommitRecord {
   /** Whether this class holds the record's key, or is about to. */
   #isWriting = false;
   #isClosed = false;
+  #idleTimer: TimerHandle | undefined;
 
   constructor(ports: CommitRecordPorts) {
     this.#ports = ports;
@@ -73,6 +81,7 @@ export class CommitRecord {
   /** Refuses the commits that have no ballots yet. Their keys stay held, so that no queued operation starts on a leader that stops. */
   close(): void {
     this.#isClosed = true;
+    this.#cancelEmptying();
     for (const commit of this.#waiting.splice(0)) commit.respond(steppedDown);
   }
 
@@ -83,12 +92,28 @@ export class CommitRecord {
 
   /** Schedules a write of the commit record. The write is deferred, so that all commits of this turn share it. */
   #schedule(): void {
-    if (this.#isWriting || this.#waiting.length === 0) return;
+    if (this.#isWriting) return;
+    this.#cancelEmptying();
+    if (this.#waiting.length === 0) return this.#scheduleEmptying();
     this.#isWriting = true;
-    this.#ports.clock.defer(() => this.#holdRecord());
+    return this.#ports.clock.defer(() => this.#holdRecord());
   }
 
-  #holdRecord(): void {
+  #scheduleEmptying(): void {
+    if (this.#isClosed || this.#recorded.size > 0 || !isLarge(this.#latestWrites)) return;
+    this.#idleTimer = this.#ports.clock.setTimer(() => {
+      this.#idleTimer = undefined;
+      this.#isWriting = true;
+      this.#holdRecord(true);
+    }, idleMs);
+  }
+
+  #cancelEmptying(): void {
+    if (this.#idleTimer !== undefined) this.#ports.clock.clearTimer(this.#idleTimer);
+    this.#idleTimer = undefined;
+  }
+
+  #holdRecord(emptiesFirst = false): void {
     const { leader, clock } = this.#ports;
     const refuse = (result: Result): void => {
       this.#isWriting = false;
@@ -99,14 +124,15 @@ export class CommitRecord {
     };
     const isQueued = leader.hold(commitRecordKey, clock.now() + holdTimeoutMs, (held, release) => {
       // A damaged record is simply overwritten, because this leader has completed its predecessors' commits and knows its own.
-      if ("failed" in held && held.failed.code === "CORRUPT") this.#writeNext(release);
-      else if ("failed" in held) {
+      if ("failed" in held && held.failed.code !== "CORRUPT") {
         release();
-        refuse(held.failed);
-      } else if (held.object !== null) this.#writeNext(release);
+        return refuse(held.failed);
+      }
       // A later leader that finds no commit record skips its recovery, even if a minority has a record with writes. So an empty record must reach a
       // quorum before the first record with writes is sent.
-      else this.#write((hasQuorum) => hasQuorum && this.#writeNext(release));
+      const isAbsent = "object" in held && held.object === null;
+      if (isAbsent || emptiesFirst) return this.#write((hasQuorum) => hasQuorum && this.#writeNext(release));
+      return this.#writeNext(release);
     });
     if (!isQueued) refuse(steppedDown);
   }
@@ -117,6 +143,7 @@ export class CommitRecord {
     const batch = this.#takeBatch();
     if (batch.length === 0) {
       this.#isWriting = false;
+      this.#scheduleEmptying();
       return release();
     }
     return this.#write((hasQuorum) => {
@@ -183,6 +210,10 @@ export class CommitRecord {
     if (!this.#isClosed) this.#ports.publish(objects);
     commit.respond({ code: "ok", value: toJsonBytes(objects.map(({ version }) => version)), version: "", message: "" });
   }
+}
+
+function isLarge(writes: readonly StoredObject[]): boolean {
+  return writes.length > maxIdleKeys || writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) > maxIdleBytes;
 }
 
 /** How long the leader tries to settle the record or one of its keys, before it reports a failure. */

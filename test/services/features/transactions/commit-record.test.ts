@@ -14,11 +14,11 @@ function start({ hasRecord = true, maxReplyBytes = 1000 } = {}) {
     ...{ clock: leader.clock, leader, maxReplyBytes: () => maxReplyBytes },
     publish: (objects) => void published.push(objects.map(({ key }) => key)),
   });
-  /** Adds a commit that deletes these keys. */
-  const add = (keys: string[], { bytes = 10, mayBegin = true } = {}) => {
+  /** Adds a commit that writes these keys. By default it deletes them. */
+  const add = (keys: string[], { bytes = 10, mayBegin = true, value = null as Uint8Array | null } = {}) => {
     const seen = { results: [] as Result[], releases: 0 };
     record.add({
-      ...{ writes: keys.map((key) => ({ key, value: null })), bytes, mayBegin: () => mayBegin },
+      ...{ writes: keys.map((key) => ({ key, value })), bytes, mayBegin: () => mayBegin },
       respond: (result) => void seen.results.push(result),
       release: () => void (seen.releases += 1),
     });
@@ -185,4 +185,55 @@ it("a leader that stops refuses the commits without ballots, keeps their keys, a
   expect([waiting, add(["c"])]).toEqual([refused, refused]);
   leader.endRound(commitRecordKey);
   expect([recorded.results[0]?.code, published, leader.heldKeys]).toEqual(["ok", [], [commitRecordKey]]);
+});
+
+describe("a record that no commit follows", () => {
+  const many = Array.from({ length: 33 }, (_, index) => `k${index}`);
+
+  it.each([
+    ["many keys", many, null],
+    ["a large value", ["a"], new Uint8Array(100_000)],
+  ])("is emptied once if it has %s", async (_, keys, value) => {
+    const { leader, record, add } = start();
+    add(keys, { value });
+    await leader.endRounds();
+    await leader.clock.advance(1000);
+    expect([leader.sentRecord, leader.sent(commitRecordKey)?.version]).toEqual([[], emptyRecordVersion]);
+    expect([...record.namedKeys()]).toEqual(keys);
+    await leader.endRounds();
+    await leader.clock.advance(10_000);
+    expect([record.namedKeys().size, leader.sentKeys, leader.heldKeys]).toEqual([0, [], []]);
+  });
+
+  it.each(["it is small", "a small one has replaced it", "the leader has stopped"])("stays if %s", async (why) => {
+    const { leader, record, add } = start();
+    add(why === "it is small" ? many.slice(1) : many);
+    await leader.endRounds();
+    if (why === "the leader has stopped") record.close();
+    else if (why !== "it is small") add(["a"]);
+    await leader.endRounds();
+    await leader.clock.advance(10_000);
+    expect(leader.sentKeys).toEqual([]);
+  });
+
+  it("stays while a key has no quorum", async () => {
+    const { leader, add, turn } = start();
+    add(many);
+    add(["slow"]);
+    await turn();
+    for (const key of [commitRecordKey, ...many]) leader.endRound(key);
+    await leader.clock.advance(10_000);
+    expect(leader.sentKeys).toEqual(["slow"]);
+  });
+
+  it("takes a commit that arrives while it is emptied", async () => {
+    const { leader, add, turn } = start();
+    add(many);
+    await leader.endRounds();
+    await leader.clock.advance(1000);
+    add(["next"]);
+    await turn();
+    leader.endRound(commitRecordKey);
+    expect(leader.sentRecord).toEqual(["next"]);
+  });
 });
