@@ -37,7 +37,7 @@ export interface SimulationOptions {
   readonly nemesis?: readonly FaultKind[] | undefined;
   /** Settings of the nodes, as for `startNode`. */
   readonly settings?: Optional<Settings> | undefined;
-  /** Replays exactly these faults and operations. Pass the `schedule` of an earlier result. */
+  /** Replays exactly these faults and operations. Pass the `schedule` of an earlier result. `stats.lateEvents` counts those after the run's end. */
   readonly schedule?: Schedule | undefined;
   /** If true, the result's `recording` holds every trace record. This slows the run down. */
   readonly record?: boolean | undefined;

@@ -67,6 +67,8 @@ export interface SimulationStats {
   readonly undecidedKeys: number;
   /** The number of waits of procedures that ended only after a minute, when the network was made calm for them. */
   readonly calmedWaits: number;
+  /** The number of the schedule's faults and operations that were skipped because they were due too late. */
+  readonly lateEvents: number;
   /** The longest time that an ensemble with a quorum had no leader that served. */
   readonly longestOutageMs: number;
   /** The time from the healing until a get and a put succeeded on every key, or null if they did not in time. */
@@ -118,10 +120,12 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   await cluster.runUntil(setup.endMs, isOver);
   if (!isOver()) nemesis.healAll();
   stage.isHealed = true;
+  const lateFaults = schedule.faults.filter(({ kind, atMs }) => isCoreKind(kind) && atMs > cluster.nowMs);
   for (const workload of all) if (!isOver()) await workload.finish();
   if (!isOver()) await replicas?.finish();
   await Promise.all(cluster.nodeNames.map((name) => cluster.host(name).checker.examined));
   const undecidedKeys = [...all].reverse().reduce((sum, workload) => sum + (workload.judge?.() ?? 0), 0);
+  const unreached = [...schedule.faults, ...schedule.operations].filter(({ atMs }) => atMs > cluster.nowMs);
   return {
     seed: options.seed,
     violations: cluster.violations,
@@ -129,6 +133,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     stats: {
       ...statsOf(stage, workloads),
       undecidedKeys,
+      lateEvents: new Set([...lateFaults, ...unreached]).size,
       recoveredAfterMs: keys.recoveredAfterMs,
       longestOutageMs: service?.longestMs ?? 0,
     },
@@ -223,7 +228,7 @@ async function performProcedures(stage: Stage, workloads: Workloads, isOver: () 
 function statsOf(
   { cluster, nemesis, keys, setup }: Stage,
   workloads: Workloads,
-): Omit<SimulationStats, "undecidedKeys" | "recoveredAfterMs" | "longestOutageMs"> {
+): Omit<SimulationStats, "undecidedKeys" | "lateEvents" | "recoveredAfterMs" | "longestOutageMs"> {
   const disk: Record<string, number> = {};
   for (const name of cluster.nodeNames) {
     for (const [what, count] of Object.entries(cluster.host(name).disk.counts)) disk[what] = (disk[what] ?? 0) + count;

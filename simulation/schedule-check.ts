@@ -52,6 +52,9 @@ export function checkSchedule(options: RunPlanOptions): void {
   for (const [at, fault] of schedule.faults.entries()) checkFields(`faults[${at}]`, fault, faultRules);
   const { setup } = planRun(options);
   for (const [at, fault] of schedule.faults.entries()) checkFit(`faults[${at}]`, fault, setup);
+  for (const [at, { client }] of schedule.operations.entries())
+    if (!Number.isInteger(client) || client < 0 || client >= setup.clients)
+      refuse(`operations[${at}].client must be a whole number from 0 to ${setup.clients - 1}`);
 }
 
 function checkFields(path: string, value: object | null, rules: Readonly<Record<string, FieldRule>>): void {

@@ -22,7 +22,7 @@ import { minutesOf, nodesOf, optionsOf, toRun, type Seed, type SeedFlags, type S
 import { Tally } from "../simulate/totals.ts";
 import { isStream, maxDocumentBytes, readInput, textOf } from "#common/input/input-files";
 import { parseJson } from "#common/input/json-text";
-import { refuseFlags, warnOfFlags } from "../input/unused-flags.ts";
+import { refuseFlags, warnOfFlags, warnOfRepeatedLists } from "../input/unused-flags.ts";
 
 interface SimulateFlags extends SeedFlags {
   readonly seed?: string;
@@ -50,7 +50,7 @@ Seeds that fail end with exit code 1, each with the command that replays it.
 `;
 
 export function addSimulateCommand(program: Command, terminal: Terminal, version: string): void {
-  program
+  const added = program
     .command("simulate")
     .description("run whole clusters in virtual time under faults, and judge what clients were told")
     .option("--seed <seed>", "run this one seed: the same every time")
@@ -93,6 +93,7 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
       checkCombination(flagsOf(options));
       await run(options, command, terminal, version);
     });
+  warnOfRepeatedLists(added, ["minutes", "nodes", "workloads", "nemesis"], terminal);
 }
 
 function checkCombination(flags: SeedFlags): void {
@@ -136,6 +137,13 @@ async function runOne(options: SimulateFlags, command: Command, terminal: Termin
   const progress = new ProgressPrinter(terminal, options.json === true, 1);
   const result = await simulate(wanted);
   const done = toRun(seed, flagsOf(options), result);
+  const { lateEvents } = result.stats;
+  if (schedule !== undefined && lateEvents > 0) {
+    const limit = schedule.setup === undefined ? "--minutes" : "its setup.endMs";
+    terminal.err(
+      `warning: the run ended before ${lateEvents} of the schedule's faults and operations: raise ${limit}\n`,
+    );
+  }
   progress.add(done);
   progress.end(schedule === undefined ? options.nemesis : []);
   if (options.json !== true) terminal.out(`trace ${done.traceHash}\n`);
@@ -157,6 +165,8 @@ async function runMany(options: SimulateFlags, terminal: Terminal, version: stri
     known.add(done.seed);
     progress.addKnown(done);
   }
+  if (known.size > 0 && options.json !== true)
+    terminal.err(`the results file has ${known.size} of the seeds, which are not run again\n`);
   const failed: SeedRun[] = [];
   const stopping = new AbortController();
   const stop = (): void => stopping.abort();

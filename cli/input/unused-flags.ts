@@ -21,3 +21,13 @@ export function refuseFlags(command: Command, names: readonly string[], when: st
 export function warnOfFlags(command: Command, names: readonly string[], when: string, terminal: Terminal): void {
   for (const flag of givenFlags(command, names)) terminal.err(`warning: ${flag} has no effect ${when}\n`);
 }
+
+/** Warns if one of these flags is given again, because its list then replaces the earlier one. */
+export function warnOfRepeatedLists(command: Command, flags: readonly string[], terminal: Terminal): void {
+  for (const flag of flags) {
+    let times = 0;
+    command.on(`option:${flag}`, () => {
+      if ((times += 1) === 2) terminal.err(`warning: only the last --${flag} counts: give one list, with commas\n`);
+    });
+  }
+}

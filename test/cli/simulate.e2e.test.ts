@@ -194,6 +194,29 @@ describe("requested work that is not done", () => {
     expect(await replay()).toMatchObject({ code: 2, err: expect.stringContaining("setup.nodes") });
   });
 
+  it("warns of the faults and operations that a schedule has after the end of the run", async () => {
+    const path = join(directory, "schedule.json");
+    const replay = (atMs: number) => {
+      const faults = [{ id: 1, kind: "crash", atMs, forMs: 100, nodes: ["n1"], amount: 0 }];
+      const operations = [{ id: 1, kind: "get", atMs, client: 0, key: "k0", timeoutMs: 100 }];
+      writeFileSync(path, JSON.stringify({ faults, operations }));
+      return run(...short, "--seed", "1", "--schedule", path);
+    };
+    expect((await replay(600_000)).err).toContain("warning: the run ended before 2 of the schedule's");
+    expect(await replay(1000)).toMatchObject({ code: 0, err: expect.not.stringContaining("warning") });
+  });
+
+  it("warns of a list that a repeated flag replaces", async () => {
+    const { err } = await run(...short, "--seed", "1", "--nemesis", "crash", "--nemesis", "pause");
+    expect(err).toContain("warning: only the last --nemesis counts");
+  });
+
+  it("says how many seeds it takes from the results file", async () => {
+    const args = [...short, "--fixed", "--seeds", "1", "--results", join(directory, "results")];
+    expect((await run(...args)).err).not.toContain("not run again");
+    expect((await run(...args)).err).toContain("has 1 of the seeds, which are not run again");
+  });
+
   it("refuses a results file in a missing folder before it runs a seed", async () => {
     const ran = await run(...short, "--seeds", "1", "--json", "--results", join(directory, "missing", "results"));
     expect(ran).toMatchObject({ code: 2, out: expect.not.stringContaining("traceHash") });

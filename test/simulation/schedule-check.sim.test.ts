@@ -11,3 +11,9 @@ it("accepts every planned schedule after a round trip through JSON", () => {
     expect(() => checkSchedule({ seed, schedule }), `seed ${seed}`).not.toThrow();
   }
 });
+
+it.each([-1, 0.5, 1000])("refuses an operation of the client %d, which the setup lacks", (client) => {
+  const planned = planRun({ seed: 1 });
+  const operations = planned.operations.map((operation) => ({ ...operation, client }));
+  expect(() => checkSchedule({ seed: 1, schedule: { ...planned, operations } })).toThrow("operations[0].client");
+});
