@@ -26,7 +26,11 @@ export function diskExtensionMs(writeMs: number): number {
 }
 
 /** Adds `extensionMs` to the timeouts of the protocol. @returns `settings` itself if the extension is 0. */
-export function extendTimeouts(settings: Settings, extensionMs: number): Settings {
+export function extendTimeouts(
+  settings: Settings,
+  extensionMs: number,
+  changeExtensionMs: number = extensionMs,
+): Settings {
   if (extensionMs === 0) return settings;
   return {
     ...settings,
@@ -35,7 +39,7 @@ export function extendTimeouts(settings: Settings, extensionMs: number): Setting
     followerTimeoutMs: settings.followerTimeoutMs + extensionMs,
     exchangeTimeoutMs: settings.exchangeTimeoutMs + extensionMs,
     // A membership change takes three round trips, in which the new member starts, promises the epoch and accepts the proposal.
-    changeTimeoutMs: settings.changeTimeoutMs + 3 * extensionMs,
+    changeTimeoutMs: settings.changeTimeoutMs + 3 * changeExtensionMs,
   };
 }
 
@@ -67,7 +71,8 @@ export class PeerTimeouts {
 
   /** The configured settings, with the timeouts that apply now. */
   current(): Settings {
-    const settings = extendTimeouts(this.#ports.settings(), this.#extensionMs());
+    const extensionMs = this.#extensionMs();
+    const settings = extendTimeouts(this.#ports.settings(), extensionMs, extensionMs - this.#passingBackoffMs());
     // A member answers a question of an exchange after two waits for its disk, and a question of an election after one.
     const slowMemberMs = Math.min(maxExtensionMs, 2 * (this.#slowestReplyMs - coveredDiskMs));
     return slowMemberMs <= 0 ? settings : { ...settings, exchangeTimeoutMs: settings.exchangeTimeoutMs + slowMemberMs };
@@ -130,7 +135,20 @@ export class PeerTimeouts {
    */
   #elected(durationMs: number): void {
     this.#electingSinceMs = null;
-    const wasSlow = durationMs > this.#ports.settings().quorumTimeoutMs;
-    this.#backoffMs = wasSlow ? Math.min(maxExtensionMs, 2 * this.#backoffMs, Math.ceil(durationMs)) : 0;
+    this.#backoffMs = this.#backoffAfter(durationMs);
+  }
+
+  #backoffAfter(electionMs: number): number {
+    const wasSlow = electionMs > this.#ports.settings().quorumTimeoutMs;
+    return wasSlow ? Math.min(maxExtensionMs, 2 * this.#backoffMs, Math.ceil(electionMs)) : 0;
+  }
+
+  /**
+   * Returns the part of the backoff that would end if the running election succeeded now. A new leader sets the timer of an inherited change before
+   * its first commit, and that timer outlasts the election.
+   */
+  #passingBackoffMs(): number {
+    if (this.#electingSinceMs === null) return 0;
+    return Math.max(0, this.#backoffMs - this.#backoffAfter(this.#ports.clock.now() - this.#electingSinceMs));
   }
 }

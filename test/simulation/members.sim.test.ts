@@ -42,12 +42,13 @@ it("the same seed gives the same run", { timeout: 600_000 }, async () => {
   expect(one?.stats.viewsSettled).toBeGreaterThan(0);
 });
 
-it("a change may wait for a lost directory until its extended timeout, but not for ever", async () => {
-  const options = optionsOf(940_259, { minutes: [0.5], nodes: [5] });
-  const { violations, stats, schedule } = await simulate(options);
-  expect(violations).toEqual([]);
-  expect(stats.recoveredAfterMs).toBeGreaterThan(10_000);
-  const setup = { ...schedule.setup, settings: { ...schedule.setup.settings, changeTimeoutMs: 60_000 } };
-  const stuck = await simulate({ ...options, schedule: { ...schedule, setup } });
-  expect(stuck.violations[0]?.what).toContain("a change of its members has not ended");
+describe("a new leader does not extend its wait for a lost member by the backoff of earlier elections", () => {
+  const nemesis = ["members", "emptyDisk", "oldCopy", "gone", "removeNode", "hungDisk", "slowLink"] as const;
+  it.each([
+    [940_259, { nodes: [5] }],
+    [971_073, { nodes: [4], nemesis }],
+    [971_100, { nodes: [4], nemesis }],
+  ])("seed %i", async (seed, flags) => {
+    expect((await simulate(optionsOf(seed, { minutes: [0.5], ...flags }))).violations).toEqual([]);
+  });
 });

@@ -99,9 +99,6 @@ async function judgeProgress(stage: Stage, round: number): Promise<number | null
   // A change waits for a new member that is gone, and one more follows if that node has had yet another directory.
   if (waiting.size === 0 && nemesis.losses.gone.size > 0 && cluster.ledger.viewsSettled > viewsSettled)
     await cluster.runUntil(fromMs + 2 * withinMs, isDone);
-  // A leader waits up to twice `changeTimeoutMs`, with its extension, for a new member whose directory no longer exists.
-  const open = waiting.size === 0 ? unsettled() : undefined;
-  if (open !== undefined && awaitsLostMember(stage, open)) await cluster.runUntil(fromMs + 3 * withinMs, isDone);
   if (isDone()) return cluster.nowMs - fromMs;
   if (waiting.size === 0)
     waiting.set(`ensemble ${unsettled()}`, "it has no leader, or a change of its members has not ended");
@@ -116,17 +113,6 @@ async function judgeProgress(stage: Stage, round: number): Promise<number | null
     `${share} did not succeed within ${withinMs} ms of healing; ${name}: ${String(error)}; ${peers}`,
   );
   return null;
-}
-
-/** Whether the ensemble has a leader, and its open change adds a peer whose directory has been replaced. */
-function awaitsLostMember({ cluster }: Stage, ensemble: EnsembleName): boolean {
-  const id = cluster.ledger.idOf(ensemble);
-  const members = cluster.ledger.viewsOf(id).flat();
-  const added = cluster.ledger
-    .viewsAhead(id)
-    .flat()
-    .filter((peer) => !members.includes(peer));
-  return cluster.leader(ensemble) !== undefined && added.some((peer) => !cluster.hasDirectoryOf(peer));
 }
 
 const plainOperation = { stale: false, readRepair: false, abortAfterMs: 0 };
