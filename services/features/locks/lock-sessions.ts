@@ -75,6 +75,8 @@ const maxStepMs = 3 * stepMs;
 /** The most sessions that one user may have at a leader. */
 export const maxSessions = 100_000;
 const maxClosed = 10_000;
+/** A handover lists this many of the sessions that have ended last as expired, because their locks and entries may not be swept yet. */
+const maxEndedAges = 100;
 /** The assumed maximum delay of a message. A closed session is remembered for at least this long, so that a late renewal cannot reopen it. */
 const lateMs = 10_000;
 /** For this long after a change of leader, waiting clients may reclaim the queue positions that the previous leader gave them. */
@@ -162,12 +164,10 @@ export class LockSessions {
   /** Returns the ages for the next leader. No session may be renewed afterwards. */
   ages(): SessionAges {
     const nowMs = this.#elapsedMs + this.#sinceStep();
-    const listed = [...this.#sessions, ...this.#inherited].map(({ name, owner, ttlMs, renewedMs }): SessionAge => [
-      name,
-      owner,
-      ttlMs,
-      Math.floor(nowMs - renewedMs),
-    ]);
+    const ended = [...this.#ended.keys()].slice(-maxEndedAges).map((one) => ({ ...one, renewedMs: -one.ttlMs }));
+    const listed = [...this.#sessions, ...this.#inherited, ...ended].map(
+      ({ name, owner, ttlMs, renewedMs }): SessionAge => [name, owner, ttlMs, Math.floor(nowMs - renewedMs)],
+    );
     return { silentMs: Math.floor(this.#silentMs + nowMs), listed };
   }
 

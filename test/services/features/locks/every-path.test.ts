@@ -109,3 +109,19 @@ it("the gateway finds the locks of a keyspace that was made again with other sha
   await end(ops.admin.ensureKeyspace("space", { shards: 3, reuseName: true }));
   expect(await writes(await end(take("alice")), "alice")).toEqual(["ok"]);
 });
+
+it.each([1, 2])("a session that ends just before %i handovers keeps no lock and no entry", async (handovers) => {
+  const { cluster, end, ops, home } = await begin(paths[0]);
+  const store = ops.ensemble(home);
+  const session = await end(store.session({ ttlMs: 60_000 }));
+  await end(Promise.all([store.acquire("report", { session }), store.put("entry", 1, { session })]));
+  const handOver = async (): Promise<void> => {
+    for (let left = handovers; left > 0; left -= 1) await ops.admin.stepDown(home).then(() => store.get("other"));
+  };
+  // The leader that ends the session has not read its lock, so it cannot sweep it.
+  await end(ops.admin.stepDown(home));
+  await cluster.clock.advance(1500);
+  await end(session.end().then(handOver));
+  expect((await end(store.acquire("report", { ifAvailable: true })))?.isHeld).toBe(true);
+  expect(await end(store.get("entry"))).toBeUndefined();
+});
