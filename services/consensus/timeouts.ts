@@ -19,6 +19,8 @@ const stableBackoffs = 4;
 /** The extra time for which a leader under client load waits for its quorum. This delays no failover, because followers have their own timeouts. */
 const busyLeaderMs = 3000;
 const maxExtensionMs = 30_000;
+/** A reply that takes longer is more likely due to a hang than to distance. */
+const maxUsualReplyMs = 2500;
 
 /** Returns the extension of the timeouts for a node whose durable writes take `writeMs`. */
 export function diskExtensionMs(writeMs: number): number {
@@ -46,8 +48,9 @@ export function extendTimeouts(
 export interface PeerTimeoutPorts {
   readonly clock: Clock;
   settings(): Settings;
-  /** The expected duration of a durable write on this node. */
+  /** The expected duration of a durable write on this node, and its median. */
   writeMs(): number;
+  usualWriteMs(): number;
   /** Whether this peer leads, and its members' replies may be queued behind clients' requests. */
   isBusyLeader(): boolean;
 }
@@ -57,8 +60,11 @@ export type Timeouts = Pick<PeerTimeouts, "current" | "candidacyDelayMs" | "obse
 export class PeerTimeouts {
   readonly #ports: PeerTimeoutPorts;
   #backoffMs = 0;
+  /** The number of elections that have failed since the last successful one. */
+  #failures = 0;
   /** The longest round trip in the election of the promised epoch. It reveals a member whose disk is slower than this node's. */
   #slowestReplyMs = 0;
+  #latestReplyMs = 0;
   #promisedEpoch: number | null = null;
   /** The time at which this peer promised its epoch; null once the epoch's first commit message has been accepted. */
   #electingSinceMs: number | null = null;
@@ -85,7 +91,10 @@ export class PeerTimeouts {
   candidacyDelayMs({ self, promised, fact }: PeerContext): number {
     const members = membersOf(fact.views);
     const turn = (Math.max(0, members.indexOf(self)) + promised.epoch) % Math.max(1, members.length);
-    return Math.ceil(turn * turnShare * this.#extensionMs());
+    // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
+    this.#expireBackoff();
+    const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);
+    return Math.ceil(turn * turnShare * (backoffMs + diskExtensionMs(this.#ports.usualWriteMs())));
   }
 
   /**
@@ -108,6 +117,7 @@ export class PeerTimeouts {
 
   /** Records the round trip of a reply in an election. A reply that comes after the timeout raises the backoff to that round trip. */
   replied(roundTripMs: number): void {
+    if (roundTripMs <= maxUsualReplyMs) this.#latestReplyMs = Math.ceil(roundTripMs);
     this.#slowestReplyMs = Math.max(this.#slowestReplyMs, Math.ceil(roundTripMs));
     if (roundTripMs > this.current().quorumTimeoutMs)
       this.#backoffMs = Math.min(maxExtensionMs, Math.max(this.#backoffMs, Math.ceil(roundTripMs)));
@@ -126,6 +136,7 @@ export class PeerTimeouts {
   }
 
   #backOff(): void {
+    this.#failures += 1;
     this.#backoffMs = Math.min(maxExtensionMs, Math.max(firstBackoffMs, 2 * this.#backoffMs));
   }
 
@@ -135,6 +146,7 @@ export class PeerTimeouts {
    */
   #elected(durationMs: number): void {
     this.#electingSinceMs = null;
+    this.#failures = 0;
     this.#backoffMs = this.#backoffAfter(durationMs);
   }
 

@@ -281,6 +281,7 @@ export class PeerSet {
       timeouts: new PeerTimeouts({
         ...{ clock, settings },
         writeMs: () => outbox.writeMs,
+        usualWriteMs: () => outbox.usualWriteMs,
         isBusyLeader: () => host.gate.state === "leading" && this.#options.isBusy(),
       }),
       createFeatures: this.#createFeatures,

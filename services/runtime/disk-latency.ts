@@ -30,6 +30,12 @@ export class DiskLatency {
     return Math.max(this.#secondLongestMs, nowMs < this.#burstUntilMs ? burstWriteMs : 0);
   }
 
+  /** Like `estimateMs`, but by the median, which a few hangs of the disk do not raise. */
+  usualMs(nowMs: number): number {
+    const medianMs = this.#samplesMs.toSorted()[windowSize / 2] ?? 0;
+    return Math.max(medianMs, nowMs < this.#burstUntilMs ? burstWriteMs : 0);
+  }
+
   /** Called when the write of a batch starts. Detects bursts. */
   began({ objects }: WriteBatch, nowMs: number): void {
     let bytes = 0;

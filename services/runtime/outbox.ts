@@ -267,6 +267,11 @@ export class Outbox {
     return this.#latency.estimateMs(this.#options.clock.now());
   }
 
+  /** The median duration of a durable write. */
+  get usualWriteMs(): number {
+    return this.#latency.usualMs(this.#options.clock.now());
+  }
+
   /** The duration of the running disk write if it counts as hung, and otherwise 0. */
   get hungMs(): number {
     const ms = this.#writingSinceMs === null ? 0 : this.#options.clock.now() - this.#writingSinceMs;

@@ -74,3 +74,10 @@ test.each([1, 2])("seed %i with disks of 100 to 1,000 ms and faults is clean", a
   expect(Math.min(...Object.values(schedule.setup?.fsyncMs ?? { none: 0 }))).toBeGreaterThanOrEqual(100);
   expect([violations, stats.recoveredAfterMs]).toEqual([[], expect.any(Number)]);
 });
+
+test.each([67, 71, 79, 90, 110])("seed %i serves within 2 s after its disks have hung", async (seed) => {
+  const options = { seed, nodes: seed % 3 === 0 ? 5 : 3, minutes: 0.4, operationsPerSecond: 3 };
+  const { violations, stats } = await simulate({ ...options, nemesis: ["hungDisk"] });
+  expect(violations).toEqual([]);
+  expect(stats.recoveredAfterMs).toBeLessThan(2000);
+});

@@ -58,6 +58,7 @@ class HostHarness {
         clock: this.clock,
         settings: () => this.settings,
         writeMs: () => 0,
+        usualWriteMs: () => 0,
         isBusyLeader: () => false,
       }),
       createFeatures: nodeFeatures(tracer),

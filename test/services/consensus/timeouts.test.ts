@@ -14,6 +14,7 @@ it.each([
     clock,
     settings: () => defaultSettings,
     writeMs: () => 0,
+    usualWriteMs: () => 0,
     isBusyLeader: () => false,
   });
   timeouts.replied(8000);
