@@ -160,7 +160,7 @@ export const layerTable = [
     name: "simulation",
     path: /^simulation\//,
     layers: ["#machines/", "#services/", "#transport/memory-bus", "#actors/", "#gateway/"],
-    packages: ["xstate", "node:crypto", "node:path", "node:buffer"],
+    packages: ["xstate", "node:crypto", "node:path", "node:buffer", "node:util"],
   },
   // Durable actors use a client's public calls and its shards, and share its checks of arguments and values.
   {

@@ -82,6 +82,8 @@ export interface Setup {
   readonly checksReplicas?: boolean;
   /** Whether the workload `locks` sets access rules, and has a user with few rights. */
   readonly hasAccessRules?: boolean;
+  /** Whether the workloads also run their drills: short programs that know the result of each call. */
+  readonly hasDrills?: boolean;
   readonly disk: DiskConditions;
   /**
    * Whether each start of a node draws how often its store takes checkpoints, and which values count as large. By

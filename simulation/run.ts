@@ -20,6 +20,7 @@ import type { NetworkCounts } from "./network.ts";
 import type { RunPlanOptions, Schedule, Setup, StoreKind } from "./plan.ts";
 import { planRun } from "./workload-plan.ts";
 import { catalogue, shapesCluster } from "./workloads/catalogue.ts";
+import { Drills } from "./workloads/drills/drills.ts";
 import { modifiers, type WorkloadCounts } from "./workloads/keys/clients.ts";
 import { Keys } from "./workloads/keys/keys.ts";
 import { Stage } from "./workloads/stage.ts";
@@ -49,6 +50,8 @@ export interface SimulationStats {
   readonly workload: WorkloadCounts;
   /** The workloads of the run, each with how often its events have occurred. Each has met all of `faults`. */
   readonly workloads: Readonly<Partial<Record<WorkloadName, Readonly<Record<string, number>>>>>;
+  /** How often each drill has completed, and how many attempts a fault has interrupted. */
+  readonly drills: Readonly<Record<string, number>>;
   readonly store: StoreKind;
   readonly faults: Readonly<Record<FaultKind, number>>;
   readonly disk: Readonly<Record<string, number>>;
@@ -103,7 +106,8 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     names.map((name) => [name, name === "keys" ? keys : catalogue[name].create(stage)]),
   );
   const shaping = [...workloads].flatMap(([name, workload]) => (shapesCluster(name) ? workload : []));
-  const all = new Set([...shaping, keys, ...workloads.values()]);
+  const drills = new Drills(stage, setup.hasDrills === true ? names : []);
+  const all = new Set<Workload>([...shaping, keys, ...workloads.values(), drills]);
   if (options.fixed === true) for (const name of cluster.nodeNames) cluster.start(name);
   else await form(stage, all);
   nemesis.begin();
@@ -132,6 +136,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
     traceHash: cluster.hash.digest,
     stats: {
       ...statsOf(stage, workloads),
+      drills: drills.counts,
       undecidedKeys,
       lateEvents: new Set([...lateFaults, ...unreached]).size,
       recoveredAfterMs: keys.recoveredAfterMs,
@@ -228,7 +233,7 @@ async function performProcedures(stage: Stage, workloads: Workloads, isOver: () 
 function statsOf(
   { cluster, nemesis, keys, setup }: Stage,
   workloads: Workloads,
-): Omit<SimulationStats, "undecidedKeys" | "lateEvents" | "recoveredAfterMs" | "longestOutageMs"> {
+): Omit<SimulationStats, "drills" | "undecidedKeys" | "lateEvents" | "recoveredAfterMs" | "longestOutageMs"> {
   const disk: Record<string, number> = {};
   for (const name of cluster.nodeNames) {
     for (const [what, count] of Object.entries(cluster.host(name).disk.counts)) disk[what] = (disk[what] ?? 0) + count;

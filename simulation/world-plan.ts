@@ -1,5 +1,5 @@
 /**
- * Draws the world around a planned run: distance and bandwidth, the faults of `worldKinds`, a monitor and access rules.
+ * Draws the world around a planned run: distance and bandwidth, the faults of `worldKinds`, a monitor, access rules and drills.
  * The draws have their own stream, so the rest of the seed's plan does not depend on them.
  */
 import { makeSettings } from "#machines/protocol/settings";
@@ -12,7 +12,7 @@ import { drawConnections, maxRoundTripMs, planSingle } from "./workloads/draws.t
 export function withWorld(plan: Required<Schedule>, { seed, fixed }: RunPlanOptions): Required<Schedule> {
   const { workloads = [], nodes, settings, fsyncMs } = plan.setup;
   // Such a workload draws its own cluster, and its checkers must know of each fault.
-  if (workloads.some(shapesCluster)) return plan;
+  if (workloads.some(shapesCluster)) return { ...plan, setup: { ...plan.setup, hasDrills: true } };
   const random = streamOf(seed, "world");
   // The short timeouts of some themes are not meant for distant nodes.
   const roundTripMs = Math.min(
@@ -23,7 +23,7 @@ export function withWorld(plan: Required<Schedule>, { seed, fixed }: RunPlanOpti
   const setup: Setup = {
     ...plan.setup,
     ...(isDistant && { connections: drawConnections(random, nodes, roundTripMs, [10, 100, 1000]) }),
-    ...(fixed !== true && { checksReplicas: true }),
+    ...(fixed !== true && { checksReplicas: true, hasDrills: true }),
     ...(fixed !== true && workloads.includes("locks") && random.chance(0.5) && { hasAccessRules: true }),
   };
   const kinds: FaultKind[] = worldKinds.filter(() => random.chance(0.3));

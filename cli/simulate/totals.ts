@@ -49,6 +49,7 @@ export class Tally {
       "sharing clients": stats.sharing,
       bank: stats.bank,
       ...Object.fromEntries(others.map(([name, counts]) => [`workload ${name}`, counts])),
+      drills: stats.drills,
       waits: { "ended only in a calm network": stats.calmedWaits },
       store: { [stats.store]: 1 },
     };

@@ -31,7 +31,8 @@ export function dispatcherIn(stage: Stage, client: SimulatedClient, random: Seed
   return new Dispatcher({
     clock: client.clock,
     random,
-    connect: async () => stage.cluster.client(`${client.name}-${(connections += 1)}`, timeoutMs, client.clock).api,
+    connect: async (user) =>
+      stage.cluster.client(`${client.name}-${(connections += 1)}`, timeoutMs, client.clock, user).api,
     log: {
       write: (level, message, fields) =>
         level === "error" && stage.found("crash", `${client.name}: ${message} ${JSON.stringify(fields)}`),
@@ -39,13 +40,18 @@ export function dispatcherIn(stage: Stage, client: SimulatedClient, random: Seed
   });
 }
 
-export async function answer<Fields>(dispatcher: Dispatcher, call: string, request: Request): Promise<Answer<Fields>> {
-  return JSON.parse((await replyTo(dispatcher, call, request)).body) as Answer<Fields>;
+export async function answer<Fields>(
+  dispatcher: Dispatcher,
+  call: string,
+  request: Request,
+  user?: string,
+): Promise<Answer<Fields>> {
+  return JSON.parse((await replyTo(dispatcher, call, request, user)).body) as Answer<Fields>;
 }
 
-function replyTo(dispatcher: Dispatcher, call: string, request: Request): Promise<Reply> {
+function replyTo(dispatcher: Dispatcher, call: string, request: Request, user: string = anyUser): Promise<Reply> {
   const body = Buffer.from(JSON.stringify({ ensemble: ensembleName, timeoutMs, ...request }));
-  return dispatcher.answer(anyUser, call, body, maxPayload);
+  return dispatcher.answer(user, call, body, maxPayload);
 }
 
 export class Gateways {
