@@ -8,6 +8,7 @@ import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import { watchService } from "./availability.ts";
+import { watchConfirmations } from "./checkers/confirmations.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
 import { watchQueues } from "./checkers/queues.ts";
 import { ReplicaChecker } from "./checkers/replicas.ts";
@@ -113,6 +114,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulationResu
   nemesis.begin();
   cluster.network.limits = setup.connections;
   watchQueues(stage);
+  watchConfirmations(stage);
   const replicas = setup.checksReplicas === true ? new ReplicaChecker(stage) : undefined;
   for (const [name, ms] of Object.entries(setup.fsyncMs ?? {})) cluster.host(name).disk.fsyncUs = ms * 1000;
   for (const workload of all) workload.begin();

@@ -46,6 +46,8 @@ function nameOf(write: WriteBatch["objects" | "removed"][number]): string {
 export class SimulatedStorage extends Store {
   /** The objects that the store has acknowledged since it was opened, and is not replacing, by `ENSEMBLE/KEY`. */
   readonly acknowledged = new Map<string, WriteBatch["objects"][number]>();
+  /** Called when the store has acknowledged a batch. */
+  onPersisted: ((batch: WriteBatch) => void) | undefined;
   /** The number of the disk's syncs that had failed when the store was opened. */
   #earlierFailures = 0;
   /** The newest write of each key, durable or not. */
@@ -131,6 +133,7 @@ export class SimulatedStorage extends Store {
       if ("object" in write && isPlaceholder(write.object)) this.#disk.placeholders += 1;
     }
     await super.persist(batch);
+    this.onPersisted?.(batch);
     for (const write of batch.objects) {
       const name = nameOf(write);
       if (this.#newest.get(name) === write) this.acknowledged.set(name, write);

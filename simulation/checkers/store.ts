@@ -2,9 +2,11 @@
  * Checks the store on one disk. Without this, the parity, the log and the other members would repair what a bug of the
  * store has lost, and no client would see it.
  * - The store reports damage only between a fault and its repair.
+ * - The peer records and the manager's state of an acknowledged batch are durable.
  * - At drawn checkpoints and removals of files, a power cut would lose no acknowledged object.
  */
 import { sameBallot } from "#machines/protocol/consensus/ballot";
+import type { PeerRecord } from "#machines/protocol/consensus/fact";
 import type { WriteBatch } from "#machines/protocol/ports";
 import type { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { readMark } from "#services/storage/log/high-water";
@@ -54,12 +56,24 @@ export class StoreChecker {
 
   /** Called for each store that starts on the disk. */
   watch(storage: SimulatedStorage): void {
+    storage.onPersisted = (batch) => this.#checkMetadata(batch);
     this.#disk.onStep = (step) => {
       // The order of writes matters while a batch is on its way to the log.
       const isTelling = this.#disk.unsure.length > 0 || this.#faults > this.#repair.faults;
       if (isTelling && !storage.hasFailed && this.#random.chance(certainSteps[step] / (this.#steps[step] += 1)))
         this.examined = Promise.all([this.examined, this.examine(storage, step)]);
     };
+  }
+
+  #checkMetadata({ records, deletedRecords = [], manager }: WriteBatch): void {
+    const disk = this.#disk;
+    if (manager !== undefined && Buffer.compare(manager, disk.manager ?? new Uint8Array()) !== 0)
+      this.#found("acknowledges a state of the manager that is not durable");
+    for (const label of [...records.keys(), ...deletedRecords]) {
+      const wanted = deletedRecords.includes(label) ? undefined : records.get(label);
+      if (placeOf(disk.record(label)) !== placeOf(wanted))
+        this.#found(`acknowledges a change of the record ${label} that is not durable`);
+    }
   }
 
   /** Recovers what a power cut would leave. A flaw is a violation on a sound disk, and its absence ends an excuse. */
@@ -71,6 +85,10 @@ export class StoreChecker {
     if (isSound && flaw !== undefined) this.#found(`would not survive a power cut after a ${step}: ${flaw}`);
     if (flaw === undefined && faults > this.#repair.faults) this.#repair = { faults, atUs };
   }
+}
+
+function placeOf(record: PeerRecord | undefined): string | undefined {
+  return record && `${record.promised.epoch} ${record.fact.epoch} ${record.fact.seq}`;
 }
 
 async function flawOf(image: MemoryDisk, acknowledged: WriteBatch["objects"]): Promise<string | undefined> {

@@ -42,8 +42,12 @@ function viewOf(snapshot: AnyMachineSnapshot | undefined): unknown {
 export async function steps(attempt: Attempt): Promise<void> {
   const { random } = attempt;
   const [notes, modelNotes] = [new Set<string>(), new Set<string>()];
-  const slowNote = (note: string): Promise<unknown> => attempt.pause(random.below(40)).then(() => notes.add(note));
-  const actors = openActors(attempt, playerMachine(slowNote));
+  const slowNote = async (note: string): Promise<void> => {
+    await attempt.pause(random.below(40));
+    if (random.chance(0.2)) throw new Error("try again");
+    notes.add(note);
+  };
+  const actors = openActors(attempt, playerMachine(slowNote), { effects: { note: { delayMs: 50, maxDelayMs: 50 } } });
   const model = createActor(
     playerMachine((note) => modelNotes.add(note)),
     { input: 5 },

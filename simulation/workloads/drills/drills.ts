@@ -10,10 +10,11 @@ import { election } from "./election.ts";
 import { sessionEntries, ttls } from "./expiry.ts";
 import { jsonActors, jsonEntries, jsonLocks, jsonPages } from "./json.ts";
 import { counters, grants, queue } from "./locks.ts";
-import { longList, selectors } from "./selectors.ts";
+import { manyKeys } from "./many-keys.ts";
+import { selectors } from "./selectors.ts";
 
 const groups: readonly (readonly [WorkloadName, Violation["judge"], Readonly<Record<string, Drill>>])[] = [
-  ["sharers", "lists", { selectors, longList }],
+  ["sharers", "lists", { selectors, manyKeys }],
   ["sharers", "expiry", { ttls, sessionEntries }],
   ["locks", "locks", { grants, queue, election }],
   ["locks", "counters", { counters }],

@@ -1,5 +1,7 @@
 /** Drills for entries that end with their TTL or their session. */
+import { followName } from "../keys/clients.ts";
 import { lockTtlMs } from "../locks/turns.ts";
+import { codeOf } from "../stage.ts";
 import type { Attempt } from "./attempt.ts";
 
 const shortMs = 600;
@@ -40,6 +42,8 @@ export async function ttls(attempt: Attempt): Promise<void> {
     ({ expiresInMs }) => expiresInMs && Math.round(expiresInMs / longMs),
   );
   attempt.expect("the TTLs in hours", hours, [undefined, 1, undefined]);
+  const { value } = await store.modifyWith(`${prefix}longer`, followName, { argument: "next" });
+  attempt.expect("a modifier on an expiring entry", value, "next<longer");
 }
 
 /** A session takes exactly its own entries with it, whether it ends or its process dies. */
@@ -51,6 +55,7 @@ export async function sessionEntries(attempt: Attempt): Promise<void> {
   await Promise.all(["freed", "moved", "put"].map((name) => owned.put(prefix + name, name, { session })));
   await owned.atomic().put(`${prefix}committed`, "committed", { session }).commit();
   await Promise.all([store.put(`${prefix}freed`, "freed"), store.put(`${prefix}moved`, "moved", { session: heir })]);
+  if (random.chance(0.5)) await store.touch(`${prefix}put`, longMs).catch(codeOf);
   const isSlow = !attempt.stage.isHealed;
   if (isSlow) await attempt.pause(random.below(2 * lockTtlMs));
   const values = await valuesOf(attempt);

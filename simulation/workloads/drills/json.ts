@@ -39,14 +39,15 @@ export async function jsonEntries(attempt: Attempt): Promise<void> {
   const { prefix: key, random, client } = attempt;
   const call = connect(attempt);
   const versions: string[] = [];
+  const { lock } = await call<{ lock: string }>("acquire", { name: key, ttlMs: hourMs });
   for (const name of ["create", ...random.shuffle(["put", "update", "commit"] as const)] as const) {
     const [fields, native] = random.pick(random.pick([values, values.filter(([{ type }]) => type !== undefined)]));
     const ttlMs = random.chance(0.5) ? hourMs : undefined;
     const write = { key, ...fields, ttlMs, version: name === "update" ? versions.at(-1) : undefined };
-    const reply = await call<{ version?: string; versions?: Record<string, string> }>(
-      name,
-      name === "commit" ? { writes: [write] } : write,
-    );
+    const reply = await call<{ version?: string; versions?: Record<string, string> }>(name, {
+      ...(name === "commit" ? { writes: [write] } : write),
+      ...(random.chance(0.5) && { guard: lock }),
+    });
     const version = reply.version ?? reply.versions?.[key] ?? "";
     versions.push(version);
     const [{ entry }, { entries }, stored] = await Promise.all([
@@ -66,6 +67,9 @@ export async function jsonEntries(attempt: Attempt): Promise<void> {
   ]);
   const writes = random.pick([[], [{ key, delete: true }]]);
   await attempt.expectCode("a commit with a failing check", call("commit", { checks, writes }), "PRECONDITION_FAILED");
+  const long = random.pick([1, -1]) * 1e19;
+  await call("put", { key, value: [long] });
+  attempt.expect("a long integer", (await client.ensemble.get(key))?.value, [BigInt(long)]);
   const totals: number[] = [];
   for (const amount of [undefined, 0, -3])
     totals.push((await call<{ total: number }>("add", { name: key, amount })).total);
@@ -139,7 +143,18 @@ export async function jsonLocks(attempt: Attempt): Promise<void> {
   const [next] = await Promise.all([acquire(5000), attempt.pause(100).then(() => call("release", { lock }))]);
   await attempt.expectCode("a renewal after the release", call("renew", { lock }), "LOCK_LOST");
   await call("release", { lock });
-  await call("put", { key: name, value: 1, guard: next.lock });
+  const write = { key: name, value: 1 };
+  const { version } = await call<{ version: string }>("put", { ...write, guard: next.lock });
+  await call("release", { lock: next.lock });
+  const requests: readonly (readonly [CallName, Request])[] = [
+    ["put", { ...write, ttlMs: hourMs }],
+    ["create", { ...write, key: `${name}new` }],
+    ["update", { ...write, version }],
+    ["delete", { key: name, version }],
+    ["commit", { checks: [{ key: name, version }], writes: [write] }],
+  ];
+  for (const [late, request] of requests)
+    await attempt.expectCode(`${late} under a free lock`, call(late, { ...request, guard: next.lock }), "LOCK_LOST");
 }
 
 /** A tagged event keeps its types, and `actor-get` waits for the step. */

@@ -5,7 +5,7 @@ import type { Attempt } from "./attempt.ts";
 /** These names are in the order of their UTF-8 bytes. The last two have the opposite order in UTF-16. */
 const names = ["", "a", "a/", "a/1", "a0", "b", "é", "\uFFFD", "😀"];
 
-type Model = Map<string, Entry<string>>;
+export type Model = Map<string, Entry<string>>;
 
 interface Selection {
   readonly selector: Selector;
@@ -54,7 +54,7 @@ function select({ random }: Attempt, keys: readonly string[]): Selection {
   const from = random.below(random.pick([2, keys.length - 1]));
   const to = random.between(from + 1, keys.length - 1);
   const [start = "", end = ""] = [keys[from], keys[to]];
-  if (random.chance(0.15)) return { selector: { key: start }, keys: [start] };
+  if (random.chance(0.25)) return { selector: { key: start }, keys: [start] };
   if (random.chance(0.5)) return { selector: { start, end }, keys: keys.slice(from, to) };
   return { selector: { prefix: start }, keys: keys.filter((key) => key.startsWith(start)) };
 }
@@ -64,7 +64,7 @@ function partOf(model: Model, { keys }: Selection): Model {
 }
 
 /** Keeps a copy by a watch that often ends and resumes at its cursor. @returns the copy, once the watch has synced. */
-async function follow(attempt: Attempt, selector: Selector, present: Model): Promise<Model> {
+export async function follow(attempt: Attempt, selector: Selector, present: Model): Promise<Model> {
   const { random, client } = attempt;
   const first = random.pick(["all", "now"] as const);
   const copy: Model = new Map(first === "now" ? present : []);
@@ -88,7 +88,7 @@ async function follow(attempt: Attempt, selector: Selector, present: Model): Pro
   return copy;
 }
 
-async function checkList(attempt: Attempt, selection: Selection, model: Model): Promise<void> {
+export async function checkList(attempt: Attempt, selection: Selection, model: Model): Promise<void> {
   const { random, client } = attempt;
   const wanted = [...partOf(model, selection).values()];
   const limit = 1 + Math.floor(wanted.length / random.between(1, 3));
@@ -102,31 +102,4 @@ async function checkList(attempt: Attempt, selection: Selection, model: Model): 
     attempt.expect(what, (await listing.toArray()).map(rowOf), wanted.slice(at, at + limit).map(rowOf));
     ({ cursor } = listing);
   }
-}
-
-/** Lists and watches one commit of many keys or large values. */
-export async function longList(attempt: Attempt): Promise<void> {
-  const { random, prefix, client, stage } = attempt;
-  const { diskBytes, memoryBytes } = stage.setup;
-  // The checker of moves assumes that a limited disk grows slowly.
-  const isLarge = (diskBytes ?? memoryBytes) === undefined && random.chance(0.3);
-  const [length, bytes] = isLarge
-    ? random.pick([
-        [300, 0],
-        [10, 40_000],
-      ] as const)
-    : [35, 0];
-  const keys = Array.from({ length }, (_, index) => `${prefix}${1000 + index}`);
-  const atomic = client.ensemble.atomic();
-  for (const key of keys) atomic.put(key, key.padEnd(bytes));
-  const early = await follow(attempt, { prefix }, new Map());
-  const { versions } = await atomic.commit();
-  const model: Model = new Map(
-    keys.map((key) => [key, { key, value: key.padEnd(bytes), version: versions.get(key) ?? "" }]),
-  );
-  await attempt.eventually("a watch of a commit", () => early, model);
-  // The leader empties the commit record after a second.
-  await attempt.pause(random.below(2000));
-  await checkList(attempt, { selector: { prefix }, keys }, model);
-  attempt.expect("the size of a mirror", (await client.ensemble.mirror({ prefix })).size, length);
 }

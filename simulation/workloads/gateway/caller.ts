@@ -163,6 +163,8 @@ export class Caller {
       });
       if (grant.error !== undefined) continue;
       let untilMs = sentMs + grant.validForMs;
+      if (untilMs > clock.now() + lockTtlMs)
+        stage.found("gateway", `ttl: a new grant is valid for ${untilMs - clock.now()} ms`);
       granted({ token: BigInt(grant.token), isHeld: () => clock.now() < untilMs });
       this.#records.grants.push(grant);
       this.isServed = stage.isHealed;

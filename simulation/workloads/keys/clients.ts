@@ -220,7 +220,7 @@ function ownPart(value: string): string {
 }
 
 /** The name under which the nodes register `follow`. */
-const followName = "follow";
+export const followName = "follow";
 export const modifiers = { [followName]: follow };
 
 /** Returns the value that a read has found, or that a modification has replaced. */

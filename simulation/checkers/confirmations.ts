@@ -1,0 +1,85 @@
+/**
+ * Checks PROTOCOL R19 where it breaks. A leader that trusts no lease may respond from its data only after another member
+ * has answered a round that was sent after the request arrived. A history shows the lack of that round only if the
+ * leader is replaced in the very same moment.
+ */
+import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
+import type { NodeName } from "#machines/protocol/identifiers";
+import type { ClientRequest, ClientResponse, Message } from "#machines/protocol/messages";
+import type { Stage } from "../workloads/stage.ts";
+
+const checkedOps = new Set([
+  "get",
+  "settle",
+  "create",
+  "update",
+  "safeDelete",
+  "modify",
+  "list",
+  "commit",
+  "touch",
+  "holders",
+  "renew",
+]);
+
+export function watchConfirmations(stage: Stage): void {
+  const { cluster } = stage;
+  const names = cluster.nodeNames.filter((name) => !cluster.settingsOf(name).trustLease);
+  const nodes = new Map(names.map((name) => [name, new Confirmations(stage, name)]));
+  if (nodes.size === 0) return;
+  cluster.taps.push({
+    published: (sender, channel, { messages }) =>
+      nodes.get(sender)?.sent(channel.kind === "reply" ? channel.id : "", messages),
+    delivered: (_, receiver, { replyTo, messages }) => nodes.get(receiver)?.received(replyTo, messages),
+  });
+}
+
+class Confirmations {
+  readonly #stage: Stage;
+  readonly #node: NodeName;
+  /** The first arrival of each request, by its client and id. */
+  readonly #requests = new Map<string, Pick<ClientRequest, "op" | "ensemble"> & { readonly atMs: number }>();
+  /** The last time at which each round was sent, by its ensemble and id. */
+  readonly #sentMs = new Map<string, number>();
+  /** The time at which the newest answered round of each ensemble was sent. */
+  readonly #confirmedMs = new Map<string, number>();
+
+  constructor(stage: Stage, node: NodeName) {
+    this.#stage = stage;
+    this.#node = node;
+  }
+
+  received(client: string, messages: readonly Message[]): void {
+    for (const message of messages) {
+      if (message.type === "request" && checkedOps.has(message.op)) {
+        const { op, ensemble, id } = message;
+        const name = `${client}/${id}`;
+        if (!this.#requests.has(name)) this.#requests.set(name, { op, ensemble, atMs: this.#stage.cluster.nowMs });
+      } else if (message.type === "reply" && message.body.kind !== "nack") {
+        const name = ensembleNameOf(message.ensemble);
+        const sentMs = this.#sentMs.get(`${message.ensemble}/${message.req}`) ?? 0;
+        this.#confirmedMs.set(name, Math.max(sentMs, this.#confirmedMs.get(name) ?? 0));
+      }
+    }
+  }
+
+  sent(client: string, messages: readonly Message[]): void {
+    for (const message of messages) {
+      if (message.type === "response") this.#check(client, message);
+      else if (message.type === "put" || message.type === "checkEpoch")
+        this.#sentMs.set(`${message.ensemble}/${message.req}`, this.#stage.cluster.nowMs);
+    }
+  }
+
+  #check(client: string, { id, code }: ClientResponse): void {
+    const request = this.#requests.get(`${client}/${id}`);
+    if (request === undefined || (code !== "ok" && code !== "PRECONDITION_FAILED")) return;
+    const { op, ensemble, atMs } = request;
+    if (atMs <= (this.#confirmedMs.get(ensemble) ?? 0)) return;
+    const { ledger } = this.#stage.cluster;
+    // An only member has nobody to ask.
+    if (ledger.viewsAhead(ledger.idOf(ensemble)).some((view) => view.length === 1)) return;
+    const what = `${this.#node} trusts no lease, and answers ${op} in ${ensemble} with ${code} without a round since ${atMs} ms`;
+    this.#stage.found("linearizability", `unconfirmed: ${what}`);
+  }
+}
