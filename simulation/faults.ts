@@ -91,6 +91,7 @@ export const procedures = {
     "diskFills",
     "tightRepair",
     "leaveInOutage",
+    "placeByHand",
   ],
   load: ["surge", "crowd", "hotKey", "hotFailover", "fullLink", "shortOutage", "longHang", "laggard"],
   operator: ["join", "decommission", "backup", "restore", "recover", "lostShard"],

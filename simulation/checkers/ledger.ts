@@ -188,11 +188,16 @@ export class Ledger {
     return ![...byBallot.values()].some((later) => later.value === null && compareBallots(later.ballot, ballot) > 0);
   }
 
-  /** Returns the bytes of the values of an ensemble on a node's disk. */
+  /** Returns the bytes of the values of an ensemble on a node's disk, without those that another disk knows to be outdated. */
   bytesAt(node: NodeName, ensemble: EnsembleName): number {
     let bytes = 0;
-    for (const [name, { newestOnDisk }] of this.#keys)
-      if (ensembleOf(name) === ensemble) bytes += newestOnDisk.get(node)?.value?.length ?? 0;
+    for (const [name, { newestOnDisk }] of this.#keys) {
+      const held = newestOnDisk.get(node);
+      if (held === undefined || ensembleOf(name) !== ensemble) continue;
+      const replaces = ({ ballot, version }: StoredObject): boolean =>
+        version !== held.version && compareBallots(ballot, held.ballot) > 0;
+      if (![...newestOnDisk.values()].some(replaces)) bytes += held.value?.length ?? 0;
+    }
     return bytes;
   }
 

@@ -88,7 +88,8 @@ it("a run with its own faults, settings or schedule gets no slow world, unless i
       planRun(optionsOf(seed, { ...flags, ...(nemesis && { nemesis }) }, mayDraw)),
     ).filter(
       ({ setup, faults }) =>
-        (setup.connections ?? setup.checksReplicas) !== undefined || faults.some(({ kind }) => isWorldKind(kind)),
+        (setup.connections ?? setup.checksReplicas ?? setup.hasDrills) !== undefined ||
+        faults.some(({ kind }) => isWorldKind(kind)),
     ).length;
   expect([countSlow(faultKinds), countSlow(undefined, false)]).toEqual([0, 0]);
   expect(Math.min(countSlow(), countSlow(["slowLink"]))).toBeGreaterThan(10);

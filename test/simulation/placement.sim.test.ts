@@ -119,3 +119,13 @@ it.each(["M1", "M2", "M3"])("a bug that breaks %s is caught, in a seed that pass
   planted.rule = "";
   expect((await runAlone("placement", { seed })).violations).toEqual([]);
 });
+
+it("a move needs no room for the deleted values that a dead member still has", async () => {
+  const options = optionsOf(41, { minutes: [0.1], nodes: [5], workloads: ["placement", "operator"] });
+  expect((await simulate(options)).violations).toEqual([]);
+});
+
+it("the planner follows an operator's pause and replica counts", async () => {
+  const { violations, counts } = await runAlone("placement", { seed: 1, nemesis: ["placeByHand"] });
+  expect([violations, counts["placeByHand"]]).toEqual([[], 1]);
+});

@@ -1,6 +1,6 @@
 /**
  * The workload `placement`: a cluster that keeps itself whole. It grows under writes, while nodes flap, fail in the
- * middle of a move, stay away, are lost for good, and run short of disk space or memory. No command helps it.
+ * middle of a move, stay away, are lost for good, and run short of disk space or memory. No command repairs it.
  */
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
@@ -16,6 +16,7 @@ import { drawWeather, nodeNamesOf, spread } from "../draws.ts";
 import { EntryHistory } from "../entries.ts";
 import { count, type Stage } from "../stage.ts";
 import type { DrawnFault, Workload, WorkloadKind } from "../workload.ts";
+import { placeByHand } from "./commands.ts";
 import { leaveInOutage, tightRepair } from "./dilemmas.ts";
 import { MoveChecker } from "./move-checker.ts";
 import { placementSettings, plainFaults, replaceAfterMs, replicas, roomyBytes, Roster, spareNodes } from "./roster.ts";
@@ -36,7 +37,7 @@ export const placement: WorkloadKind = {
 };
 
 function plan(random: SeededRandom, kinds: readonly FaultKind[], setup: Setup): DrawnFault[] {
-  const dilemmas: FaultKind[] = kinds.filter((kind) => kind === "tightRepair" || kind === "leaveInOutage");
+  const dilemmas: FaultKind[] = kinds.filter((kind) => ["tightRepair", "leaveInOutage", "placeByHand"].includes(kind));
   const others = kinds.filter((kind) => !dilemmas.includes(kind));
   const at = (kind: FaultKind, atMs: number): DrawnFault => ({ kind, atMs, forMs: 0, nodes: [], amount: 0 });
   return [
@@ -114,6 +115,7 @@ class Placement implements Workload {
     if (kind === "diskFills") return this.#fillDisks(random);
     if (kind === "tightRepair") return tightRepair(stage, this.#roster, this.#checker, ensembles);
     if (kind === "leaveInOutage") return leaveInOutage(stage, this.#roster, random.pick([rootEnsemble, ...ensembles]));
+    if (kind === "placeByHand") return placeByHand(stage, this.#roster, random.pick(ensembles), random);
     if (kind === "death") return this.#kill(node);
     if (kind === "flap") for (const atMs of [0, 1200, 2400]) stage.after(atMs, () => this.#takeAway(node, random, 900));
     else if (kind === "outage") this.#takeAway(node, random, 8000, replaceAfterMs);
