@@ -3,7 +3,7 @@ import { QuorateError } from "#common/errors";
 import type { OpKind } from "./checkers/history.ts";
 import { allFaultKinds, type Fault, isCoreKind } from "./faults.ts";
 import type { RunPlanOptions, Setup } from "./plan.ts";
-import { planRun } from "./workload-plan.ts";
+import { checkWorkloads, planRun } from "./workload-plan.ts";
 import { workloadsBringing } from "./workloads/catalogue.ts";
 import { nodeNamesOf } from "./workloads/draws.ts";
 import { workloadNames } from "./workloads/names.ts";
@@ -14,6 +14,7 @@ interface FieldRule {
 }
 
 const number: FieldRule = { expected: "a number", fits: Number.isFinite };
+const flag: FieldRule = { expected: "true or false", fits: (value = false) => typeof value === "boolean" };
 const list: FieldRule = { expected: "a list", fits: Array.isArray };
 const object: FieldRule = { expected: "an object", fits: (value) => typeof value === "object" && value !== null };
 
@@ -35,6 +36,11 @@ const setupRules = {
   nodeSettings: object,
   network: object,
   disk: object,
+  hasDrills: flag,
+  hasAccessRules: flag,
+  hasRing: flag,
+  checksReplicas: flag,
+  variesStores: flag,
   workloads: {
     expected: `a list, each item ${workload.expected}`,
     fits: (value: unknown = []) => Array.isArray(value) && value.every((name) => workload.fits(name)),
@@ -46,7 +52,7 @@ const role = /^(?:leader|sender|receiver|other\d+)$/;
 export function checkSchedule(options: RunPlanOptions): void {
   const { schedule } = options;
   if (schedule === undefined) return;
-  if (schedule.setup !== undefined) checkFields("setup", schedule.setup, setupRules);
+  if (schedule.setup !== undefined) checkSetup(schedule.setup);
   for (const [at, operation] of schedule.operations.entries())
     checkFields(`operations[${at}]`, operation, operationRules);
   for (const [at, fault] of schedule.faults.entries()) checkFields(`faults[${at}]`, fault, faultRules);
@@ -57,21 +63,28 @@ export function checkSchedule(options: RunPlanOptions): void {
       refuse(`operations[${at}].client must be a whole number from 0 to ${setup.clients - 1}`);
 }
 
+function checkSetup(setup: Setup): void {
+  checkFields("setup", setup, setupRules);
+  const { workloads, nodes, store = "pinned", sharers = 0, tellers = 0 } = setup;
+  if (workloads === undefined) return;
+  checkWorkloads({ seed: 0, workloads, nodes, store });
+  if (workloads.includes("sharers") && sharers < 1) refuse("setup.sharers must be at least 1 for the workload sharers");
+  if (workloads.includes("bank") && tellers < 1) refuse("setup.tellers must be at least 1 for the workload bank");
+}
+
 function checkFields(path: string, value: object | null, rules: Readonly<Record<string, FieldRule>>): void {
   const fields: Readonly<Record<string, unknown>> = { ...value };
   for (const [name, rule] of Object.entries(rules))
     if (!rule.fits(fields[name])) refuse(`${path}.${name} must be ${rule.expected}`);
 }
 
-/** Checks that the run has the fault's targets, or the workload that performs it. */
+/** Checks that the run has the fault's targets, and the workload that performs it. */
 function checkFit(path: string, { kind, nodes }: Fault, setup: Setup): void {
-  if (isCoreKind(kind)) {
-    const names = nodeNamesOf(setup.nodes + (setup.spareNodes ?? 0));
-    const unknown = nodes.find((target) => !names.includes(target) && !role.test(target));
-    if (unknown !== undefined)
-      refuse(`${path} targets ${JSON.stringify(unknown)}, but the nodes are ${names.join(", ")}`);
-    return;
-  }
+  const names = nodeNamesOf(setup.nodes + (setup.spareNodes ?? 0));
+  const unknown = nodes.find((target) => !names.includes(target) && !role.test(target));
+  if (unknown !== undefined)
+    refuse(`${path} targets ${JSON.stringify(unknown)}, but the nodes are ${names.join(", ")}`);
+  if (isCoreKind(kind)) return;
   const owners = workloadsBringing(kind);
   if (!owners.some((name) => setup.workloads?.includes(name)))
     refuse(`${path} is ${kind}, which needs the workload ${owners.join(" or ")}`);

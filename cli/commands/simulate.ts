@@ -91,6 +91,12 @@ export function addSimulateCommand(program: Command, terminal: Terminal, version
       if (options.results !== undefined && isStream(options.results))
         throw new UsageError("--results takes a regular file, since it is read again; --json prints the same lines");
       checkCombination(flagsOf(options));
+      for (const [workload, flag] of [
+        ["sharers", "sharers"],
+        ["bank", "tellers"],
+      ] as const)
+        if (options[flag] === 0 && options.workloads?.includes(workload) === true)
+          warnOfFlags(command, [flag], `with 0, because --workloads names ${workload}`, terminal);
       await run(options, command, terminal, version);
     });
   warnOfRepeatedLists(added, ["minutes", "nodes", "workloads", "nemesis"], terminal);

@@ -1,4 +1,4 @@
-/** A violation that a checker has found. One violation ends the run. */
+/** A violation that a checker has found. A run can have several. */
 export interface Violation {
   /** The check that failed. */
   readonly judge:

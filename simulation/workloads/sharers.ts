@@ -114,7 +114,7 @@ class Sharers implements Workload {
   async finish(): Promise<void> {
     this.#isHealed = true;
     const { withinMs } = this.#options;
-    const reader = this.#cluster.client("reader");
+    const reader = this.#cluster.client("reader", Math.ceil(withinMs / 2));
     let entries: ReadonlyMap<string, string> | undefined;
     this.#run(reader, async () => {
       for (;;) {

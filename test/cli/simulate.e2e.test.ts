@@ -211,6 +211,11 @@ describe("requested work that is not done", () => {
     expect(err).toContain("warning: only the last --nemesis counts");
   });
 
+  it("warns that a named workload has clients despite a number of 0", async () => {
+    const { err } = await run(...short, "--seed", "1", "--fixed", "--workloads", "sharers", "--sharers", "0");
+    expect(err).toContain("warning: --sharers has no effect");
+  });
+
   it("says how many seeds it takes from the results file", async () => {
     const args = [...short, "--fixed", "--seeds", "1", "--results", join(directory, "results")];
     expect((await run(...args)).err).not.toContain("not run again");

@@ -81,3 +81,11 @@ test.each([67, 71, 79, 90, 110])("seed %i serves within 2 s after its disks have
   expect(violations).toEqual([]);
   expect(stats.recoveredAfterMs).toBeLessThan(2000);
 });
+
+test.each([
+  ["sharers", 500],
+  ["locks", 2000],
+] as const)("the last checks of %s wait long enough for a disk of %i ms", async (workload, ms) => {
+  const options = { seed: 3, nodes: 1, minutes: 0.01, drawsWorld: true };
+  expect((await simulate({ ...options, workloads: [workload], fsyncMs: [ms, ms] })).violations).toEqual([]);
+});

@@ -17,3 +17,20 @@ it.each([-1, 0.5, 1000])("refuses an operation of the client %d, which the setup
   const operations = planned.operations.map((operation) => ({ ...operation, client }));
   expect(() => checkSchedule({ seed: 1, schedule: { ...planned, operations } })).toThrow("operations[0].client");
 });
+
+it.each([
+  [{ hasDrills: "true" }, "setup.hasDrills must be true or false"],
+  [{ sharers: 0 }, "setup.sharers"],
+  [{ store: "pinned" }, "need a placed store"],
+  [{ nodes: 2 }, "at least 3 nodes"],
+])("refuses a setup with %j", (edit, cause) => {
+  const planned = planRun({ seed: 1, workloads: ["sharers", "placement"] });
+  const schedule = { ...planned, faults: [], setup: { ...planned.setup, ...edit } } as never;
+  expect(() => checkSchedule({ seed: 1, schedule })).toThrow(cause);
+});
+
+it("refuses an unknown node in a procedure", () => {
+  const planned = planRun({ seed: 1, workloads: ["placement"], nemesis: ["placeByHand"] });
+  const faults = planned.faults.map((fault) => ({ ...fault, nodes: ["n77"] }));
+  expect(() => checkSchedule({ seed: 1, schedule: { ...planned, faults } })).toThrow("n77");
+});

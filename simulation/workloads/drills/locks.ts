@@ -1,9 +1,9 @@
 /** Drills for the calls on locks, semaphores and counters. */
-import type { Lock, Session } from "#services/types/public-types";
+import type { CallOptions, Lock, Session } from "#services/types/public-types";
 import type { Attempt } from "./attempt.ts";
 
 /** With a timeout, a release resolves only when the leader has confirmed it. */
-const confirmed = { timeoutMs: 10_000 };
+const confirmed = ({ stage }: Attempt): CallOptions => ({ timeoutMs: stage.withinMs });
 
 /** Opens a session that outlasts every fault, so that a leaked grant is never freed by its expiry. */
 export function lastingSession({ client }: Attempt): Promise<Session> {
@@ -29,7 +29,7 @@ export async function grants(attempt: Attempt): Promise<void> {
   const cancel = new AbortController();
   attempt.client.clock.setTimer(() => cancel.abort(), random.below(30));
   await attempt.expectCode("a cancelled wait", store.acquire(name, { ...rival, signal: cancel.signal }), "CANCELLED");
-  await guard.release(confirmed);
+  await guard.release(confirmed(attempt));
   attempt.expect("an ended grant", [guard.isHeld, guard.signal.aborted], [false, true]);
   await store.acquire(name, { session: other });
   const writes = [
@@ -91,7 +91,7 @@ export async function queue(attempt: Attempt): Promise<void> {
     if (claims.size === 1 && semaphore !== undefined)
       attempt.expect("the free permits", await semaphore.available(), permits - claim.weight);
     claims.delete(claim);
-    await claim.lock?.release(confirmed);
+    await claim.lock?.release(confirmed(attempt));
     await check();
   }
 }
