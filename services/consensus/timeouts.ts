@@ -78,7 +78,8 @@ export class PeerTimeouts {
   /** The configured settings, with the timeouts that apply now. */
   current(): Settings {
     const extensionMs = this.#extensionMs();
-    const settings = extendTimeouts(this.#ports.settings(), extensionMs, extensionMs - this.#passingBackoffMs());
+    const passingMs = extensionMs === 0 ? 0 : this.#passingBackoffMs() + this.#hangExtensionMs();
+    const settings = extendTimeouts(this.#ports.settings(), extensionMs, extensionMs - passingMs);
     // A member answers a question of an exchange after two waits for its disk, and a question of an election after one.
     const slowMemberMs = Math.min(maxExtensionMs, 2 * (this.#slowestReplyMs - coveredDiskMs));
     return slowMemberMs <= 0 ? settings : { ...settings, exchangeTimeoutMs: settings.exchangeTimeoutMs + slowMemberMs };
@@ -127,6 +128,12 @@ export class PeerTimeouts {
     this.#expireBackoff();
     const { writeMs, isBusyLeader } = this.#ports;
     return this.#backoffMs + diskExtensionMs(writeMs()) + (isBusyLeader() ? busyLeaderMs : 0);
+  }
+
+  /** Returns the part of the disk's extension that only a few slow writes have caused. */
+  #hangExtensionMs(): number {
+    const diskMs = diskExtensionMs(this.#ports.writeMs());
+    return diskMs === 0 ? 0 : diskMs - diskExtensionMs(this.#ports.usualWriteMs());
   }
 
   /** Drops the backoff under a stable leader, because a follower's timeouts decide how fast a lost leader is replaced. */

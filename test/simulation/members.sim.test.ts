@@ -42,13 +42,26 @@ it("the same seed gives the same run", { timeout: 600_000 }, async () => {
   expect(one?.stats.viewsSettled).toBeGreaterThan(0);
 });
 
-describe("a new leader does not extend its wait for a lost member by the backoff of earlier elections", () => {
+describe("a new leader does not extend its wait for a lost member by a fault that is over", () => {
   const nemesis = ["members", "emptyDisk", "oldCopy", "gone", "removeNode", "hungDisk", "slowLink"] as const;
   it.each([
     [940_259, { nodes: [5] }],
     [971_073, { nodes: [4], nemesis }],
     [971_100, { nodes: [4], nemesis }],
+    [972_184, { nodes: [3], nemesis }],
   ])("seed %i", async (seed, flags) => {
-    expect((await simulate(optionsOf(seed, { minutes: [0.5], ...flags }))).violations).toEqual([]);
+    const { violations, stats } = await simulate(optionsOf(seed, { minutes: [0.5], ...flags }));
+    expect(violations).toEqual([]);
+    expect(stats.recoveredAfterMs).toBeLessThan(10_000);
+  });
+
+  it("but it may wait twice, and a longer wait is a violation", async () => {
+    const options = optionsOf(972_287, { minutes: [0.5], nodes: [5], nemesis });
+    const { violations, stats, schedule } = await simulate(options);
+    expect(violations).toEqual([]);
+    expect(stats.recoveredAfterMs).toBeGreaterThan(10_000);
+    const setup = { ...schedule.setup, settings: { ...schedule.setup.settings, changeTimeoutMs: 60_000 } };
+    const stuck = await simulate({ ...options, schedule: { ...schedule, setup } });
+    expect(stuck.violations[0]?.what).toContain("a change of its members has not ended");
   });
 });

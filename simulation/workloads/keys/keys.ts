@@ -95,10 +95,16 @@ async function judgeProgress(stage: Stage, round: number): Promise<number | null
     );
   const isDone = (): boolean => waiting.size === 0 && unsettled() === undefined;
   const { viewsSettled } = cluster.ledger;
-  await cluster.runUntil(fromMs + withinMs, isDone);
+  let hasAwaitedLost = false;
+  await cluster.runUntil(fromMs + withinMs, () => {
+    hasAwaitedLost ||= ensemblesOf(cluster, nemesis).some((ensemble) => awaitsLostMember(stage, ensemble));
+    return isDone();
+  });
   // A change waits for a new member that is gone, and one more follows if that node has had yet another directory.
   if (waiting.size === 0 && nemesis.losses.gone.size > 0 && cluster.ledger.viewsSettled > viewsSettled)
     await cluster.runUntil(fromMs + 2 * withinMs, isDone);
+  // A leader waits up to twice `changeTimeoutMs` for a new member whose directory no longer exists.
+  if (waiting.size === 0 && hasAwaitedLost) await cluster.runUntil(fromMs + 2 * withinMs, isDone);
   if (isDone()) return cluster.nowMs - fromMs;
   if (waiting.size === 0)
     waiting.set(`ensemble ${unsettled()}`, "it has no leader, or a change of its members has not ended");
@@ -113,6 +119,12 @@ async function judgeProgress(stage: Stage, round: number): Promise<number | null
     `${share} did not succeed within ${withinMs} ms of healing; ${name}: ${String(error)}; ${peers}`,
   );
   return null;
+}
+
+/** Whether the ensemble's open change adds a peer whose directory has been replaced. */
+function awaitsLostMember({ cluster }: Stage, ensemble: EnsembleName): boolean {
+  const [next = [], old = []] = cluster.ledger.newestFact(cluster.ledger.idOf(ensemble))?.pending.views ?? [];
+  return next.some((peer) => !old.includes(peer) && !cluster.hasDirectoryOf(peer));
 }
 
 const plainOperation = { stale: false, readRepair: false, abortAfterMs: 0 };
