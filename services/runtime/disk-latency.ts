@@ -32,8 +32,10 @@ export class DiskLatency {
 
   /** Like `estimateMs`, but by the median, which a few hangs of the disk do not raise. */
   usualMs(nowMs: number): number {
-    const medianMs = this.#samplesMs.toSorted()[windowSize / 2] ?? 0;
-    return Math.max(medianMs, nowMs < this.#burstUntilMs ? burstWriteMs : 0);
+    const minMs = nowMs < this.#burstUntilMs ? burstWriteMs : 0;
+    // A burst on a fast disk asks for each write, and is spared the sort.
+    if (this.#secondLongestMs <= minMs) return minMs;
+    return Math.max(minMs, this.#samplesMs.toSorted()[windowSize / 2] ?? 0);
   }
 
   /** Called when the write of a batch starts. Detects bursts. */
