@@ -189,11 +189,11 @@ export class Ledger {
   }
 
   /** Returns the bytes of the values of an ensemble on a node's disk, without those that another disk knows to be outdated. */
-  bytesAt(node: NodeName, ensemble: EnsembleName): number {
+  bytesAt(node: NodeName, ensemble: EnsembleName, isKept: (key: string) => boolean = () => true): number {
     let bytes = 0;
     for (const [name, { newestOnDisk }] of this.#keys) {
       const held = newestOnDisk.get(node);
-      if (held === undefined || ensembleOf(name) !== ensemble) continue;
+      if (held === undefined || ensembleOf(name) !== ensemble || !isKept(held.key)) continue;
       const replaces = ({ ballot, version }: StoredObject): boolean =>
         version !== held.version && compareBallots(ballot, held.ballot) > 0;
       if (![...newestOnDisk.values()].some(replaces)) bytes += held.value?.length ?? 0;

@@ -129,3 +129,7 @@ it("the planner follows an operator's pause and replica counts", async () => {
   const { violations, counts } = await runAlone("placement", { seed: 1, nemesis: ["placeByHand"] });
   expect([violations, counts["placeByHand"]]).toEqual([[], 1]);
 });
+
+it("a move needs no room for the values of a copy that was discarded after a recovery", async () => {
+  expect((await simulate(optionsOf(990_080, { minutes: [0.5], nodes: [5] }))).violations).toEqual([]);
+});

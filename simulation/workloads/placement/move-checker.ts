@@ -127,7 +127,6 @@ export class MoveChecker {
   /** Checks that a new move fits together with all others that run to the same node, begun or not. */
   #checkBookings(moves: readonly Move[]): void {
     const { cluster, stage } = this.#options;
-    const { ledger } = cluster;
     const copies = moves.filter(({ name, add }) => add !== "" && name !== rootEnsemble);
     for (const { name, add, remove } of copies) {
       const id = `${name} ${add} ${remove}`;
@@ -138,13 +137,21 @@ export class MoveChecker {
       if (totalBytes === undefined || cluster.nowMs < this.filledMs + surveyAgeMs) continue;
       const names = copies.filter((move) => move.add === add).map((move) => move.name);
       const missingOf = (one: EnsembleName): number =>
-        Math.max(0, ...cluster.membersOf(one).map((holder) => ledger.bytesAt(holder, one) - ledger.bytesAt(node, one)));
+        Math.max(0, ...cluster.membersOf(one).map((holder) => this.#bytesAt(holder, one) - this.#bytesAt(node, one)));
       const bytes = names.reduce((sum, one) => sum + missingOf(one), 0);
       const levelBytes = (repairLevelBytes / reserveBytes) * reserveFor(reserveBytes, totalBytes);
       const roomBytes = totalBytes - cluster.host(node).disk.usedBytes - levelBytes;
       if (names.length > 1 && bytes > Math.max(0, roomBytes) + growthBytes)
         this.#violate(`room: ${names.join(", ")} move ${bytes} bytes to ${node}, which has room for ${roomBytes}`);
     }
+  }
+
+  /** The ledger sees no removal, so it still has the keys of a copy that a recovery has left out. */
+  #bytesAt(node: NodeName, ensemble: EnsembleName): number {
+    const { cluster } = this.#options;
+    const { running, disk } = cluster.host(node);
+    const storage = disk.process?.isServing === true ? running?.storage : undefined;
+    return cluster.ledger.bytesAt(node, ensemble, (key) => storage?.leaf(ensemble, key).kind !== "absent");
   }
 
   #checkStart(move: string, added: readonly NodeName[], views: readonly (readonly NodeName[])[]): void {
@@ -160,7 +167,7 @@ export class MoveChecker {
     const { cluster, stage } = this.#options;
     const totalBytes = stage.setup.diskBytes?.[node];
     if (totalBytes === undefined || cluster.nowMs < this.filledMs + surveyAgeMs) return;
-    const bytes = Math.max(...holders.map((holder) => cluster.ledger.bytesAt(holder, ensemble)));
+    const bytes = Math.max(...holders.map((holder) => this.#bytesAt(holder, ensemble)));
     const roomBytes = totalBytes - cluster.host(node).disk.usedBytes - reserveFor(reserveBytes, totalBytes);
     if (ensemble !== rootEnsemble && bytes > roomBytes)
       this.#violate(`room: ${move} with ${bytes} bytes, and ${node} has room for ${roomBytes}`);
