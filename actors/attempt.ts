@@ -1,9 +1,10 @@
 /** Runs the user's code for one attempt of an effect, until it ends, times out or is aborted. */
 import type { AnyEventObject, AnyStateMachine } from "xstate";
 import { invariant, QuorateError } from "#common/errors";
+import { pause } from "#common/waits";
 import { isBuiltInAction, isPromiseLogic, logicNamed, withParent } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
-import { within, workerTimeoutMs } from "./call.ts";
+import { workerTimeoutMs } from "./call.ts";
 import { childMigration, originOf } from "./code.ts";
 import { runAs } from "./current-effect.ts";
 import { type Drop, drop, droppedError, nameOf } from "./drops.ts";
@@ -59,7 +60,7 @@ export async function persist<T>({ records }: Runtime, givenUp: AbortSignal, req
       return await request();
     } catch (error) {
       if (!(isTransient(error) || hasCode(error, "NO_SPACE")) || givenUp.aborted) throw error;
-      await within(records.clock, retryPauseMs, givenUp);
+      await pause(records.clock, retryPauseMs, givenUp);
     }
   }
 }

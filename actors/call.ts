@@ -1,5 +1,6 @@
 /** The deadline and the signal of one call, which may take several requests. */
 import { QuorateError } from "#common/errors";
+import { race } from "#common/waits";
 import type { Clock } from "#machines/protocol/ports";
 import type { CallOptions } from "#services/types/public-types";
 
@@ -47,7 +48,8 @@ export class Call {
    */
   async wait(promise: Promise<unknown>): Promise<void> {
     const { signal } = this;
-    const isInTime = await within(this.#clock, this.leftMs, signal, promise);
+    let isInTime = true;
+    await race(promise, { clock: this.#clock, timeoutMs: this.leftMs, signal }, () => (isInTime = false));
     if (signal?.aborted === true) throw new QuorateError("CANCELLED", "the call was cancelled before it was sent");
     if (!isInTime) throw notInTime();
   }
@@ -55,20 +57,4 @@ export class Call {
 
 function notInTime(): QuorateError {
   return new QuorateError("TIMEOUT", "the call has waited for other steps of its actor until its timeout: not applied");
-}
-
-/** Waits for `ms`, or until `signal` aborts or `promise` resolves. Returns whether `promise` was first. */
-export function within(clock: Clock, ms: number, signal?: AbortSignal, promise?: Promise<unknown>): Promise<boolean> {
-  if (signal?.aborted === true) return Promise.resolve(false);
-  return new Promise((resolve) => {
-    const end = (isResolved: boolean): void => {
-      clock.clearTimer(timer);
-      signal?.removeEventListener("abort", giveUp);
-      resolve(isResolved);
-    };
-    const giveUp = (): void => end(false);
-    const timer = clock.setTimer(giveUp, ms);
-    signal?.addEventListener("abort", giveUp);
-    void promise?.then(() => end(true));
-  });
 }

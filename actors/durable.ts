@@ -1,10 +1,11 @@
 /** Builds the object that `durable()` returns. It checks the arguments of each call. */
 import type { AnyStateMachine } from "xstate";
 import { QuorateError } from "#common/errors";
+import { pause } from "#common/waits";
 import type { Clock, Random } from "#machines/protocol/ports";
 import { checkOptions, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import type { CallOptions } from "#services/types/public-types";
-import { Call, within } from "./call.ts";
+import { Call } from "./call.ts";
 import { describeActor, hasCode, isFatal, isJobFailure, isTransient, NewerActorError } from "./errors.ts";
 import { waitFor, watchSnapshots } from "./follow.ts";
 import { type Address, idOf } from "./keys.ts";
@@ -127,7 +128,7 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
       const [address, call] = [checkedAddress(id), callOf(given, "input")];
       const span = { operation: "step", name: "xstate.init", actor: id } as const;
       const snapshot = await runtime.traced(span, call, () => runtime.start(address, given?.input, call));
-      if (chart === undefined) await within(ports.clock, isFirstStart ? chartWaitMs : 0, undefined, storeChart(call));
+      if (chart === undefined) await pause(ports.clock, isFirstStart ? chartWaitMs : 0, undefined, storeChart(call));
       isFirstStart = false;
       return snapshot;
     },

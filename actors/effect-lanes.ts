@@ -1,6 +1,5 @@
 /** Runs a worker's lanes of effects, which share its slots: the common lane, and one for each effect with a rate. */
-import { setMaxListeners } from "node:events";
-import { within } from "./call.ts";
+import { pause } from "#common/waits";
 import { type LaneName, pacedLane, type Wake } from "./keys.ts";
 import { Lane, type LaneOptions } from "./lane.ts";
 import { pacedLanesIn, Pacer, type Turn } from "./pacer.ts";
@@ -41,7 +40,6 @@ export class EffectLanes {
   start(): void {
     if (this.#started !== undefined) return;
     this.#started = new AbortController();
-    setMaxListeners(0, this.#started.signal);
     for (const lane of this.#lanes.values()) lane.start();
     void this.#search(this.#started.signal);
   }
@@ -86,7 +84,7 @@ export class EffectLanes {
       } catch (error) {
         if (!signal.aborted) this.#options.onError(error);
       }
-      await within(records.clock, searchPauseMs, signal);
+      await pause(records.clock, searchPauseMs, signal);
     }
   }
 }

@@ -2,8 +2,9 @@
  * Finds the wake keys of one lane in one shard when they fall due. It watches a window of keys: a part of the backlog,
  * or else those that are due soon. So sleeping actors cost it nothing (A10).
  */
+import { pause } from "#common/waits";
 import type { TimerHandle } from "#machines/protocol/ports";
-import { within, workerTimeoutMs } from "./call.ts";
+import { workerTimeoutMs } from "./call.ts";
 import { claimedBy, claimOf, inboxSeq, type LaneName, latestTime, readWake } from "./keys.ts";
 import type { Records, Shard } from "./records.ts";
 
@@ -67,11 +68,11 @@ export class Feed {
           window = await this.#nextWindow(window?.end ?? keys.startOf(this.#options.name), beganAt, signal);
           await this.#watch(window, signal);
         } while (window.hasMore && !this.#hasFailed);
-        if (window.isBacklog || this.#hasFailed) await within(clock, passPauseMs, signal);
+        if (window.isBacklog || this.#hasFailed) await pause(clock, passPauseMs, signal);
       } catch (error) {
         if (signal.aborted) return;
         this.#options.onError(error);
-        await within(clock, errorPauseMs, signal);
+        await pause(clock, errorPauseMs, signal);
       }
     }
   }

@@ -1,6 +1,6 @@
 /** Serves a bounded number of due wake keys at a time. Each shard has its own feed, so a lost one stops no other. */
-import { setMaxListeners } from "node:events";
-import { Call, within, workerTimeoutMs } from "./call.ts";
+import { pause } from "#common/waits";
+import { Call, workerTimeoutMs } from "./call.ts";
 import { hasCode, NewerActorError } from "./errors.ts";
 import { errorPauseMs, Feed, minWindow } from "./feed.ts";
 import { type LaneName, readWake, type Wake } from "./keys.ts";
@@ -54,7 +54,6 @@ export class Lane {
   start(): void {
     if (this.#following !== undefined) return;
     this.#following = new AbortController();
-    setMaxListeners(0, this.#following.signal);
     void this.#follow(this.#following.signal);
   }
 
@@ -81,7 +80,7 @@ export class Lane {
       } catch (error) {
         if (signal.aborted) return;
         onError(error);
-        await within(records.clock, errorPauseMs, signal);
+        await pause(records.clock, errorPauseMs, signal);
       }
     }
   }

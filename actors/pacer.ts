@@ -2,7 +2,8 @@
  * Serves the lane of an effect that has a rate. Its jobs wait in the store, apart from all other effects. In each round
  * the pacer reserves some turns, and only then takes a slot and a job for each.
  */
-import { Call, within, workerTimeoutMs } from "./call.ts";
+import { pause } from "#common/waits";
+import { Call, workerTimeoutMs } from "./call.ts";
 import { errorPauseMs } from "./feed.ts";
 import type { PacedLane, Wake } from "./keys.ts";
 import { Lane, type LaneOptions } from "./lane.ts";
@@ -84,13 +85,13 @@ export class Pacer {
         slots.release();
         const wanted = this.#lane.countReady(Math.min(this.#turnsPerRound, Math.max(1, slots.free)));
         const grant = await this.#window.reserve(wanted, call());
-        if (typeof grant === "number") await within(records.clock, Math.max(1, grant), signal);
+        if (typeof grant === "number") await pause(records.clock, Math.max(1, grant), signal);
         else await this.#spend(grant, signal);
       }
       await this.#window.close(call());
     } catch (error) {
       if (!signal.aborted) onError(error);
-      await within(records.clock, errorPauseMs, signal);
+      await pause(records.clock, errorPauseMs, signal);
     }
   }
 
@@ -98,7 +99,7 @@ export class Pacer {
     const { records, slots, serve } = this.#options;
     const { clock } = records;
     const earlyMs = grant.from - clock.wall();
-    if (earlyMs > 0) await within(clock, Math.min(earlyMs + 1, turnMs), signal);
+    if (earlyMs > 0) await pause(clock, Math.min(earlyMs + 1, turnMs), signal);
     let isOpen = true;
     const isValid = (): boolean => isOpen && clock.wall() >= grant.from && clock.wall() < grant.until;
     const serveOne = (end: () => void): void => {
@@ -117,7 +118,7 @@ export class Pacer {
     const turns: Promise<void>[] = [];
     while (turns.length < grant.count && isValid() && (await slots.takeWithin(slotWaitMs, signal)))
       turns.push(new Promise(serveOne));
-    await within(clock, turnMs, undefined, Promise.all(turns));
+    await pause(clock, turnMs, undefined, Promise.all(turns));
     isOpen = false;
   }
 }

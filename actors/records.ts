@@ -3,11 +3,12 @@
  * record and keeps its other keys in step with it (A1). Nothing here needs the machine.
  */
 import { invariant, QuorateError } from "#common/errors";
+import { pause } from "#common/waits";
 import type { Clock, Random } from "#machines/protocol/ports";
 import { internalsOf } from "#services/cluster/client-internals";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { Atomic, EnsembleClient, Entry } from "#services/types/public-types";
-import { type Call, within } from "./call.ts";
+import { type Call } from "./call.ts";
 import { forgetDiagnoses, isDiagnosed } from "./diagnosis.ts";
 import { DropList, type Room } from "./drop-list.ts";
 import { type Drop, takeDrops } from "./drops.ts";
@@ -240,7 +241,7 @@ export class Records {
       }
       if (call.leftMs <= pauseMs)
         throw new QuorateError("PRECONDITION_FAILED", `others kept changing ${describeActor(address)}: not applied`);
-      if (pauseMs > 1) await within(this.clock, this.random.below(pauseMs), call.signal);
+      if (pauseMs > 1) await pause(this.clock, this.random.below(pauseMs), call.signal);
       pauseMs = Math.min(maxConflictPauseMs, pauseMs * 2);
     }
   }
@@ -338,7 +339,7 @@ export class Records {
       } catch (error) {
         if (hasCode(error, "CANCELLED")) throw new QuorateError("CANCELLED", unknown.message, { cause: unknown });
         if (!isTransient(error) || !call.hasTimeout || call.leftMs <= 0) throw unknown;
-        await within(this.clock, settlePauseMs, call.signal);
+        await pause(this.clock, settlePauseMs, call.signal);
       }
     }
   }

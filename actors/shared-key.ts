@@ -1,6 +1,7 @@
 /** Changes keys that several processes write, and that no actor's record guards. */
+import { pause } from "#common/waits";
 import type { Clock, Random } from "#machines/protocol/ports";
-import { type Call, within } from "./call.ts";
+import { type Call } from "./call.ts";
 import { hasCode } from "./errors.ts";
 
 const maxPauseMs = 64;
@@ -16,7 +17,7 @@ export async function untilUncontested<T>(
       return await change();
     } catch (error) {
       if (!hasCode(error, "PRECONDITION_FAILED") || call.leftMs <= pauseMs) throw error;
-      await within(clock, random.below(pauseMs), call.signal);
+      await pause(clock, random.below(pauseMs), call.signal);
     }
   }
 }

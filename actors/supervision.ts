@@ -1,6 +1,6 @@
 /** What a worker provides to its running effects: slots, deadlines, and the isolation of an effect that may kill it. */
+import { pause } from "#common/waits";
 import type { Clock } from "#machines/protocol/ports";
-import { within } from "./call.ts";
 
 /** Bounds the number of running effects. A slot that becomes free goes to the lane that has waited longest. */
 export class Slots {
@@ -28,7 +28,7 @@ export class Slots {
     let give!: () => void;
     const given = new Promise<void>((resolve) => (give = resolve));
     this.#waiting.add(give);
-    await within(this.#clock, ms, signal, given);
+    await pause(this.#clock, ms, signal, given);
     return !this.#waiting.delete(give);
   }
 
@@ -95,12 +95,12 @@ export class Isolation {
 
   async alone<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     while (this.#alone !== undefined) await this.#alone;
-    const drained = within(this.#clock, maxWaitMs, signal, Promise.allSettled(this.#running));
+    const drained = pause(this.#clock, maxWaitMs, signal, Promise.allSettled(this.#running));
     // An effect that outlasts this wait is not waited for again.
     this.#running.clear();
     const running = drained.then(run);
     this.#alone = drained
-      .then(() => within(this.#clock, maxWaitMs, signal, Promise.allSettled([running])))
+      .then(() => pause(this.#clock, maxWaitMs, signal, Promise.allSettled([running])))
       .then(() => (this.#alone = undefined));
     return running;
   }

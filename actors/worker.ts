@@ -1,9 +1,10 @@
 /** Carries out the statechart of a worker (machines/worker): its session, and its lanes of jobs. */
 import { setMaxListeners } from "node:events";
 import { type Actor, createActor } from "quorate-xstate";
+import { onAbort, pause } from "#common/waits";
 import type { TimerHandle } from "#machines/protocol/ports";
 import { workerMachine } from "#machines/worker/machine";
-import { within, workerTimeoutMs } from "./call.ts";
+import { workerTimeoutMs } from "./call.ts";
 import { writeChart } from "./chart.ts";
 import { EffectLanes } from "./effect-lanes.ts";
 import { EffectRun, type Lease } from "./effects.ts";
@@ -83,17 +84,16 @@ export class Worker {
   async run(chartStored?: Promise<void>): Promise<void> {
     const { signal } = this.#options;
     if (signal.aborted) return;
-    const stop = (): void => this.#tell("stop");
-    signal.addEventListener("abort", stop);
+    const forgetSignal = onAbort(signal, () => this.#tell("stop"));
     const published = Promise.resolve(chartStored).then(() => this.#publishActions());
     await new Promise<void>((complete) => {
       this.#chart.subscribe({ complete });
       this.#chart.start();
     });
-    signal.removeEventListener("abort", stop);
+    forgetSignal();
     this.#stopped.abort();
     void this.#steps.stop();
-    await within(this.#runtime.records.clock, abortWaitMs, undefined, Promise.all([this.#effects.stop(), published]));
+    await pause(this.#runtime.records.clock, abortWaitMs, undefined, Promise.all([this.#effects.stop(), published]));
     await this.#forEachLease(({ session }) => session.end());
     if (this.#fatal !== undefined && !hasCode(this.#fatal, "CLOSED")) throw this.#fatal as Error;
   }
@@ -145,7 +145,7 @@ export class Worker {
     const { signal } = this.#stopped;
     while (records.ownActions.length > 0 && !signal.aborted) {
       await writeChart(records, undefined, this.#runtime.workerCall()).catch(this.#onError);
-      await within(records.clock, publishPauseMs, signal);
+      await pause(records.clock, publishPauseMs, signal);
     }
   }
 
@@ -201,7 +201,7 @@ export class Worker {
       } catch (error) {
         if (!signal.aborted) this.#onError(error);
         if (!isTransient(error)) return;
-        await within(clock, auditRetryMs, signal);
+        await pause(clock, auditRetryMs, signal);
       }
     }
   }
@@ -214,7 +214,7 @@ export class Worker {
     const { signal } = this.#stopped;
     try {
       this.#audit ??= this.#runAudit();
-      if (this.#mayBeTorn()) await within(this.#runtime.records.clock, auditWaitMs, signal, this.#audit);
+      if (this.#mayBeTorn()) await pause(this.#runtime.records.clock, auditWaitMs, signal, this.#audit);
       const lease = await this.#newLease(() => this.#tell("sessionLost"));
       if (signal.aborted) return await lease.session.end();
       this.#lease = lease;

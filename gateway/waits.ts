@@ -3,8 +3,8 @@
  * displaces an old one, whose caller asks again if it is alive.
  */
 import { invariant } from "#common/errors";
+import { onAbort } from "#common/waits";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import { onAbort } from "#services/rpc/abort";
 import { maxWaitingBytes, maxWaitingCalls } from "./limits.ts";
 
 /** A wait lasts at least this long, so that live callers do not displace each other in a busy loop. */

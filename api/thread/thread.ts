@@ -1,8 +1,8 @@
 /** Runs a node in a worker thread, for `startNode({ thread: true })`, so that the application's code cannot block it. This is the parent's side. */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { type ErrorCode, QuorateError } from "#common/errors";
+import { onAbort } from "#common/waits";
 import { checkOptions } from "#services/rpc/arguments";
-import { onAbort } from "#services/rpc/abort";
 import type { CallOptions, NodeOptions, NodeStatus, QuorateNode } from "#services/types/public-types";
 
 /** The methods that are forwarded to the worker as messages. */

@@ -1,11 +1,11 @@
 /** Counts the actors of a kind, and lists them in pages. */
-import { within } from "#actors/call";
 import { idOf } from "#actors/keys";
 import { actorsOf, addressesBelow, failingAddresses } from "#actors/overview";
 import { statePaths, stateText } from "#actors/record";
 import type { Records } from "#actors/records";
 import { systemClock } from "#api/wiring/system-ports";
 import { toError } from "#common/realms";
+import { pause } from "#common/waits";
 import { type ActorCensus, type ActorFilter, type ActorRow, actorsPerPage } from "#visualizer/cluster/actor-views";
 
 export interface ActorQuery {
@@ -130,7 +130,7 @@ export class Census {
     if (this.#current === undefined || this.#current.hasRested) this.#current = new Count(records);
     const current = this.#current;
     current.askedAt = systemClock.now();
-    await within(systemClock, firstWaitMs, undefined, current.ended);
+    await pause(systemClock, firstWaitMs, undefined, current.ended);
     if (current.error !== undefined) throw current.error;
     if (current.isComplete) this.#complete = current;
     return this.#complete ?? current;

@@ -2,10 +2,10 @@
 import { tmpdir } from "node:os";
 import type { Readable, Writable } from "node:stream";
 import { toCodedError } from "#common/coded-error";
+import { onAbort } from "#common/waits";
 import { QuorateError } from "#common/errors";
 import { isStream, openInput } from "#common/input/input-files";
 import type { Clock, Log } from "#machines/protocol/ports";
-import { onAbort } from "../rpc/abort.ts";
 import { closed } from "../rpc/call-errors.ts";
 import type {
   BackupCallOptions,

@@ -1,7 +1,7 @@
 /** What the steps of a backup, a restore or an import share: their time limit, their cancellation and their reports. */
 import { QuorateError } from "#common/errors";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import { onAbort } from "../rpc/abort.ts";
+import { pause as pauseUnlessAborted, race } from "#common/waits";
+import type { Clock } from "#machines/protocol/ports";
 import { isRetryable } from "../rpc/call-errors.ts";
 import type { CallOptions } from "../types/public-types.ts";
 import type { Wording } from "./wording.ts";
@@ -31,27 +31,21 @@ export interface Job extends Timing {
 const retryMs = 200;
 
 /** Runs one step with the job's call options. If the job is stopped, it rejects at once, even if `act` goes on. */
-export async function step<T>({ timeoutMs, signal }: Timing, act: (call: CallOptions) => Promise<T>): Promise<T> {
+export async function step<T>(
+  { clock, timeoutMs, signal }: Timing,
+  act: (call: CallOptions) => Promise<T>,
+): Promise<T> {
   if (signal === undefined) return act({ timeoutMs });
   if (signal.aborted) throw signal.reason as QuorateError;
-  let forget = (): void => undefined;
-  try {
-    return await new Promise<T>((resolve, reject) => {
-      forget = onAbort(signal, () => reject(signal.reason as QuorateError));
-      act({ timeoutMs, signal }).then(resolve, reject);
-    });
-  } finally {
-    forget();
-  }
+  return await race(act({ timeoutMs, signal }), { clock, signal }, () => {
+    throw signal.reason as QuorateError;
+  });
 }
 
-export async function pause(timing: Timing, delayMs: number): Promise<void> {
-  let timer: TimerHandle | undefined;
-  try {
-    await step(timing, () => new Promise<void>((resolve) => (timer = timing.clock.setTimer(resolve, delayMs))));
-  } finally {
-    if (timer !== undefined) timing.clock.clearTimer(timer);
-  }
+/** Waits for `delayMs`. If the job is stopped, it rejects at once. */
+export async function pause({ clock, signal }: Timing, delayMs: number): Promise<void> {
+  await pauseUnlessAborted(clock, delayMs, signal);
+  if (signal?.aborted === true) throw signal.reason as QuorateError;
 }
 
 /** Repeats an idempotent step across changes of leader, until it succeeds, fails for a lasting reason or times out. */

@@ -1,10 +1,10 @@
 /** Adapts the streams that a program passes to `client.backup` and `client.restore`. No wait for one is unlimited. */
 import { finished, type Readable, type Writable } from "node:stream";
 import { QuorateError } from "#common/errors";
+import { race } from "#common/waits";
 import { isBytes, messageOf } from "#common/realms";
-import type { TimerHandle } from "#machines/protocol/ports";
 import { formatArgument, invalid } from "../rpc/arguments.ts";
-import { step, type Timing } from "./job.ts";
+import type { Timing } from "./job.ts";
 import type { Output } from "./output-file.ts";
 
 /** The time limit applies to each write of this size, so that a slow stream does not count as a stalled one. */
@@ -82,16 +82,10 @@ function reasonOf(cause: unknown): string {
 
 /** @throws QuorateError TIMEOUT with the text `problem` if `wait` takes longer than the job's time limit. */
 async function limited<T>(timing: Timing, problem: string, wait: () => Promise<T>): Promise<T> {
-  const { clock, timeoutMs } = timing;
-  let timer: TimerHandle | undefined;
-  const expiry = (): Promise<never> =>
-    new Promise((_, reject) => {
-      const message = `${problem} for ${timeoutMs} ms: check its other end, or allow more timeoutMs`;
-      timer = clock.setTimer(() => reject(new QuorateError("TIMEOUT", message)), timeoutMs);
-    });
-  try {
-    return await step(timing, () => Promise.race([wait(), expiry()]));
-  } finally {
-    if (timer !== undefined) clock.clearTimer(timer);
-  }
+  const { timeoutMs, signal } = timing;
+  if (signal?.aborted === true) throw signal.reason as QuorateError;
+  return await race(wait(), timing, (first) => {
+    if (first === "signal") throw signal?.reason as QuorateError;
+    throw new QuorateError("TIMEOUT", `${problem} for ${timeoutMs} ms: check its other end, or allow more timeoutMs`);
+  });
 }

@@ -1,5 +1,6 @@
 /** Builds the object that `client.ensemble(name)` returns. The single-key calls are implemented here. */
 import { QuorateError } from "#common/errors";
+import { pause, race } from "#common/waits";
 import { type EnsembleName, isName } from "#machines/protocol/identifiers";
 import { operations, writeOptions } from "#machines/protocol/operations/operations";
 import { encodeGuarded, type Guarded } from "#machines/protocol/operations/lock";
@@ -212,6 +213,7 @@ async function modify<T>(
           { cause: error },
         );
       }
+      // The pause has its own timer, because the client's `Deadlines` never fire once the client is closed.
       await pause(clock, waitMs);
       pauseMs = Math.min(maxContentionPauseMs, pauseMs * 2);
     }
@@ -225,31 +227,15 @@ function isThenable<T>(value: T | PromiseLike<T>): value is PromiseLike<T> {
 }
 
 /** Waits for the result of an async function of `modify`, within the call's timeout and signal. Nothing has been written at this point. */
-async function changeInTime<T>(
+function changeInTime<T>(
   changed: PromiseLike<T>,
   key: string,
   clock: Clock,
   deadlineMs: number,
   signal: AbortSignal | undefined,
 ): Promise<T> {
-  let end: (code: "TIMEOUT" | "CANCELLED") => void = () => undefined;
-  const ended = new Promise<never>((_, reject) => {
-    end = (code) =>
-      reject(new QuorateError(code, `modify of ${formatArgument(key)} ended while its function ran: not applied`));
+  return race(changed, { clock, timeoutMs: Math.max(0, deadlineMs - clock.now()), signal }, (first) => {
+    const code = first === "timer" ? "TIMEOUT" : "CANCELLED";
+    throw new QuorateError(code, `modify of ${formatArgument(key)} ended while its function ran: not applied`);
   });
-  const timer = clock.setTimer(() => end("TIMEOUT"), Math.max(0, deadlineMs - clock.now()));
-  const cancel = (): void => end("CANCELLED");
-  if (signal?.aborted === true) cancel();
-  signal?.addEventListener("abort", cancel);
-  try {
-    return await Promise.race([ended, changed]);
-  } finally {
-    clock.clearTimer(timer);
-    signal?.removeEventListener("abort", cancel);
-  }
-}
-
-/** Waits for `delayMs`. It sets a timer on the clock, because the client's `Deadlines` never fire once the client is closed. */
-function pause(clock: Clock, delayMs: number): Promise<void> {
-  return new Promise((resolve) => void clock.setTimer(resolve, delayMs));
 }

@@ -3,12 +3,12 @@
  * the leader and the node that relays the request, so the leader's status is polled beside the response.
  */
 import { type ErrorCode, QuorateError } from "#common/errors";
+import { onAbort, pause } from "#common/waits";
 import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
 import type { PeerStatus } from "#machines/protocol/messages";
 import type { Clock } from "#machines/protocol/ports";
 import type { CallOptions } from "../types/public-types.ts";
 import type { ViewChange } from "#machines/protocol/consensus/views";
-import { onAbort } from "../rpc/abort.ts";
 import { checkOptions } from "../rpc/arguments.ts";
 import { type Discovery, servingPeer, statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
 import { moveTimeoutMs } from "./cluster-arguments.ts";
@@ -83,7 +83,7 @@ async function follow(call: ChangeCall, changes: readonly ViewChange[]): Promise
   try {
     for (;;) {
       const waitMs = Math.min(pollMs, Math.max(deadlineMs - clock.now(), pollMs / 10));
-      await pause(clock, waitMs, state.error === null ? response : undefined);
+      await pause(clock, waitMs, undefined, state.error === null ? response : undefined);
       const { isDone, error } = state;
       if (isDone) return;
       if (error !== null && !isInDoubt(error, runningEpoch > 0)) throw error;
@@ -133,14 +133,6 @@ async function survey({ ports, ensemble, signal }: ChangeCall, doubt: unknown = 
     if (code === "UNAVAILABLE") return new Map();
     throw code === "CLOSED" ? (doubt ?? error) : error;
   }
-}
-
-/** Resolves after `ms`, or as soon as `early` has resolved. */
-function pause(clock: Clock, ms: number, early?: Promise<void>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = clock.setTimer(resolve, ms);
-    void early?.then(() => resolve(clock.clearTimer(timer)));
-  });
 }
 
 function hasNode({ views }: PeerStatus, peer: string): boolean {

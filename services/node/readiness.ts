@@ -2,10 +2,10 @@
 import { removedMessage } from "#machines/manager/context";
 import { ensembleNamed } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
+import { onAbort } from "#common/waits";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
-import { onAbort } from "../rpc/abort.ts";
 import { checkName, checkOptions } from "../rpc/arguments.ts";
 import type { Manager } from "../cluster/manager/manager.ts";
 import type { PeerSet } from "./peer-set.ts";

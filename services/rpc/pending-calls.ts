@@ -2,7 +2,7 @@
  * A table of calls that wait for a reply, by request id. It settles each call once, and then removes the call's deadline and abort listener.
  * Its users decide where a request goes, whether it is sent again, and which error ends it.
  */
-import { onAbort } from "./abort.ts";
+import { onAbort } from "#common/waits";
 import type { Deadlines } from "./timeouts/deadlines.ts";
 
 interface PendingCall<State, Result> {

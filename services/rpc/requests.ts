@@ -13,10 +13,10 @@
  * and values/ encodes users' values. Calls that do not go to a leader use pending-calls.ts.
  */
 import { invariant, QuorateError } from "#common/errors";
+import { onAbort } from "#common/waits";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
 import type { Batch, Bus, Channel, Clock, Random } from "#machines/protocol/ports";
-import { onAbort } from "./abort.ts";
 import { checkOptions, invalid } from "./arguments.ts";
 import { elapsedBetween, type Instant, readInstant } from "../runtime/instant.ts";
 import type { CallOptions } from "../types/public-types.ts";

@@ -1,5 +1,6 @@
 /** The interface between the bus and its NATS connection, which Quorate either opens (own-link.ts) or shares with the application (shared-link.ts). */
 import type { NatsConnection } from "@nats-io/transport-node";
+import { race } from "#common/waits";
 import type { BusStatus, Clock } from "#machines/protocol/ports";
 import type { Subscriptions } from "./subscriptions.ts";
 
@@ -27,12 +28,9 @@ export const drainMs = 2000;
 
 /** Resolves with true when `work` succeeds, and with false when it fails or `timeoutMs` have passed. */
 export function succeedsWithin(clock: Clock, timeoutMs: number, work: Promise<unknown>): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = clock.setTimer(() => resolve(false), timeoutMs);
-    const end = (hasSucceeded: boolean) => (): void => {
-      clock.clearTimer(timer);
-      resolve(hasSucceeded);
-    };
-    work.then(end(true), end(false));
-  });
+  const succeeded = work.then(
+    () => true,
+    () => false,
+  );
+  return race(succeeded, { clock, timeoutMs }, () => false);
 }

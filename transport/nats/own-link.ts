@@ -6,6 +6,7 @@
  * - Its server is silent. The link stays while it looks for another, because a slow server may still answer the requests in flight.
  */
 import type { NatsConnection } from "@nats-io/transport-node";
+import { pause } from "#common/waits";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import { type Dialed, Dialer, type DialerOptions } from "./dialer.ts";
 import { drainMs, type Link, type LinkListener, succeedsWithin } from "./link.ts";
@@ -130,8 +131,7 @@ class OwnLink implements Link {
   async #replace(signal: AbortSignal): Promise<void> {
     // The pause prevents a busy loop with a server that closes each connection right after the login.
     const pauseMs = this.#adoptedAtMs + this.#dialer.pauseMs() - this.#clock.now();
-    if (pauseMs > 0)
-      await succeedsWithin(this.#clock, pauseMs, new Promise((resolve) => signal.addEventListener("abort", resolve)));
+    if (pauseMs > 0) await pause(this.#clock, pauseMs, signal);
     const old = this.#current;
     const onRefusal = (error: Error): void => this.#listener?.error(error);
     const next = await this.#dialer.reconnect(old.endpoint, signal, onRefusal).catch(() => undefined);

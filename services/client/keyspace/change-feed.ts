@@ -1,5 +1,6 @@
 /** Reads the changes of a keyspace one page at a time, from the feeds of its shards (watches/client/change-feed.ts). */
 import { crc32 } from "node:zlib";
+import { onAbort } from "#common/waits";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
   type FeedPage,
@@ -7,7 +8,6 @@ import {
   type FeedStep,
   readChanges,
 } from "../../features/watches/client/change-feed.ts";
-import { onAbort } from "../../rpc/abort.ts";
 import { invalid } from "../../rpc/arguments.ts";
 import type { LongCallOptions } from "../../rpc/timeouts/long-call.ts";
 import type { Shards } from "./directory.ts";

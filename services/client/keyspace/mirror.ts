@@ -1,7 +1,7 @@
 /** `keyspace.mirror`: one mirror of each shard, shown as one. So it never shows a part of a commit either. */
 import { QuorateError } from "#common/errors";
+import { onAbort } from "#common/waits";
 import type { EnsembleName } from "#machines/protocol/identifiers";
-import { onAbort } from "../../rpc/abort.ts";
 import type { Entry, Mirror } from "../../types/public-types.ts";
 import type { Shards } from "./directory.ts";
 import { shardIn } from "../../rpc/tags.ts";

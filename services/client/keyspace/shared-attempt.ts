@@ -1,7 +1,7 @@
 /** One attempt for which many calls wait, each with its own timeout and signal. */
 import { QuorateError } from "#common/errors";
+import { race } from "#common/waits";
 import type { Clock } from "#machines/protocol/ports";
-import { onAbort } from "../../rpc/abort.ts";
 import { checkTimeout, invalid, maxTimeoutMs } from "../../rpc/arguments.ts";
 import { isAbortSignal } from "#common/realms";
 import type { CallOptions } from "../../types/public-types.ts";
@@ -49,17 +49,13 @@ export class SharedAttempts<T> {
       this.#running.set(name, running);
     }
     running.waiters += 1;
-    let giveUp: (code: "UNAVAILABLE" | "CANCELLED", why: string) => void;
-    const givenUp = new Promise<never>((_, reject) => {
-      giveUp = (code, why) => reject(new QuorateError(code, `${attempt.what}: ${why}. Nothing was done`));
-    });
-    const timer = clock.setTimer(() => giveUp("UNAVAILABLE", attempt.explain()), timeoutMs);
-    const removeAbortListener = onAbort(signal, () => giveUp("CANCELLED", "the call was cancelled"));
     try {
-      return await Promise.race([running.result, givenUp]);
+      return await race(running.result, { clock, timeoutMs, signal }, (first) => {
+        const code = first === "timer" ? "UNAVAILABLE" : "CANCELLED";
+        const why = first === "timer" ? attempt.explain() : "the call was cancelled";
+        throw new QuorateError(code, `${attempt.what}: ${why}. Nothing was done`);
+      });
     } finally {
-      clock.clearTimer(timer);
-      removeAbortListener();
       running.waiters -= 1;
       if (running.waiters === 0) {
         this.#running.delete(name);

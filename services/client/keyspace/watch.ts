@@ -3,11 +3,11 @@
  * for it, so the shards' cursors together are always the reader's position.
  */
 import { invariant } from "#common/errors";
+import { onAbort } from "#common/waits";
 import { isShardCount, shardNames } from "#machines/protocol/cluster/keyspace";
 import { type Range, rangeOf } from "../../features/lists/client/selector.ts";
 import { checkWatchOptions, type ClientWatchPorts, OpenWatch } from "../../features/watches/client/watch.ts";
 import { damagedCursor, WatchCursors } from "../../features/watches/client/watch-cursor.ts";
-import { onAbort } from "../../rpc/abort.ts";
 import { maxTimeoutMs } from "../../rpc/arguments.ts";
 import type { Selector, Watch, WatchEvent, WatchOptions } from "../../types/public-types.ts";
 import type { Directory, Shards } from "./directory.ts";

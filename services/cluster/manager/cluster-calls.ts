@@ -16,12 +16,12 @@ import {
 import { keyspacesFeature, keyspacesNotFinalized } from "#machines/protocol/cluster/keyspace";
 import { placementOf, stayingNodes, usesPlacement } from "#machines/protocol/cluster/layout";
 import { QuorateError } from "#common/errors";
+import { onAbort } from "#common/waits";
 import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
 import type { Clock, Log } from "#machines/protocol/ports";
 import type { RootCommand, Sighting } from "#machines/protocol/cluster/root-operations";
 import { withdrawal } from "#machines/protocol/consensus/views";
 import type { Settings } from "#machines/protocol/settings";
-import { onAbort } from "../../rpc/abort.ts";
 import { checkName, checkOptions, invalid } from "../../rpc/arguments.ts";
 import { changeMembers } from "../change-members.ts";
 import { checkChanges, checkNewEnsemble, checkNewKeyspace, moveTimeoutMs } from "../cluster-arguments.ts";

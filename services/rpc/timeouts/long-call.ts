@@ -1,8 +1,8 @@
 /** The deadlines of a call that sends several requests, and may wait for an event between them. */
 import { requestError } from "#common/errors";
+import { pause } from "#common/waits";
 import type { Clock } from "#machines/protocol/ports";
 import type { CallOptions } from "../../types/public-types.ts";
-import { onAbort } from "../abort.ts";
 import { isRetryable } from "../call-errors.ts";
 
 export interface LongCallOptions extends CallOptions {
@@ -63,16 +63,7 @@ export class LongCall {
   /** Waits for `ms`, or until `wake` is called or the signal aborts. */
   pause(ms: number): Promise<void> {
     this.#onPause?.();
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#clock.clearTimer(timer);
-        removeAbortListener();
-        resolve();
-      };
-      const timer = this.#clock.setTimer(end, ms);
-      const removeAbortListener = onAbort(this.#signal, end);
-      this.#endPause = end;
-    });
+    return pause(this.#clock, ms, this.#signal, new Promise<void>((wake) => (this.#endPause = wake)));
   }
 
   wake(): void {

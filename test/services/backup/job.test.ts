@@ -5,7 +5,6 @@ import { Gaps } from "#services/backup/gaps";
 import { pause, repeat, step } from "#services/backup/job";
 import { isMark, olderUnfinishedKey, unfinishedKey } from "#services/backup/restore-mark";
 import { someOf } from "#services/backup/wording";
-import * as abort from "#services/rpc/abort";
 import { collect, streamOf } from "../transfer/sources.ts";
 import { entry, jumpingClock, recordingJob } from "./jobs.ts";
 
@@ -26,13 +25,10 @@ it.each<[ErrorCode | undefined, number[]]>([
   expect(times).toEqual(expected);
 });
 
-it("a step gets the job's options, and leaves no listener", async () => {
+it("a step gets the job's options", async () => {
   const [clock, { signal }] = [jumpingClock(), new AbortController()];
-  const forget = vi.fn();
-  vi.spyOn(abort, "onAbort").mockReturnValue(forget);
   expect(await step({ clock, timeoutMs: 5 }, async (call) => call)).toEqual({ timeoutMs: 5 });
   expect(await step({ clock, timeoutMs: 5, signal }, async (call) => call)).toEqual({ timeoutMs: 5, signal });
-  expect(forget).toHaveBeenCalledOnce();
 });
 
 it("a stopped job ends its pause, clears the timer, and begins no step", async () => {

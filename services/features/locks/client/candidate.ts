@@ -1,9 +1,9 @@
 /** `election.run`: runs the candidate's statechart, and implements its actions. */
 import { candidateMachine, type CandidateEvent } from "#machines/candidate/machine";
 import { QuorateError } from "#common/errors";
+import { onAbort } from "#common/waits";
 import type { Clock } from "#machines/protocol/ports";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
-import { onAbort } from "../../../rpc/abort.ts";
 import { isRetryable } from "../../../rpc/call-errors.ts";
 import type { LockOptions, Term } from "../../../types/public-types.ts";
 import type { ClientClaim } from "./claim.ts";

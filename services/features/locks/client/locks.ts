@@ -1,5 +1,6 @@
 /** Implements sessions, locks, elections, semaphores and counters on the client. calls.ts loads this module on first use. */
 import { QuorateError } from "#common/errors";
+import { pause } from "#common/waits";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
   fromJsonBytes,
@@ -15,7 +16,6 @@ import {
   fencingTokenOf,
 } from "#machines/protocol/operations/lock";
 import type { ClientResponse } from "#machines/protocol/messages";
-import { onAbort } from "../../../rpc/abort.ts";
 import { checkOptions, formatArgument, formatNumber, invalid, maxTimeoutMs } from "../../../rpc/arguments.ts";
 import { closed, isRetryable } from "../../../rpc/call-errors.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
@@ -170,16 +170,7 @@ export class ClientLocks {
 
   /** Waits for `ms`, or until the signal aborts. */
   pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-    const { clock } = this.#ports;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        clock.clearTimer(timer);
-        removeAbortListener();
-        resolve();
-      };
-      const timer = clock.setTimer(end, ms);
-      const removeAbortListener = onAbort(signal, end);
-    });
+    return pause(this.#ports.clock, ms, signal);
   }
 
   /**

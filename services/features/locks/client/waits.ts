@@ -1,8 +1,8 @@
 /** Ends a caller's wait for a lock at its deadline or when its signal aborts, and chooses the error that describes the cause. */
 import { QuorateError } from "#common/errors";
+import { race } from "#common/waits";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
-import { onAbort } from "../../../rpc/abort.ts";
 import { checkOptions } from "../../../rpc/arguments.ts";
 import { givenNames, ignoredByAll } from "../../../rpc/shared-options.ts";
 import type { Locator } from "../../../rpc/discovery/locator.ts";
@@ -51,19 +51,9 @@ export class Wait {
   /** Settles like `work`, or rejects if the wait ends first. `work` is not cancelled. */
   until<T>(work: Promise<T>): Promise<T> {
     const { clock } = this.#ports;
-    return new Promise((resolve, reject) => {
-      const leftMs = this.#deadlineMs - clock.now();
-      const cleanUp = (): void => {
-        if (timer !== null) clock.clearTimer(timer);
-        removeAbortListener();
-      };
-      const end = (error: QuorateError): void => {
-        cleanUp();
-        reject(error);
-      };
-      const timer = leftMs === Infinity ? null : clock.setTimer(() => end(this.#timeoutError()), Math.max(0, leftMs));
-      const removeAbortListener = onAbort(this.#signal, () => end(this.#cancelledError()));
-      work.finally(cleanUp).then(resolve, reject);
+    const timeoutMs = this.#deadlineMs === Infinity ? undefined : Math.max(0, this.#deadlineMs - clock.now());
+    return race(work, { clock, timeoutMs, signal: this.#signal }, (first) => {
+      throw first === "timer" ? this.#timeoutError() : this.#cancelledError();
     });
   }
 

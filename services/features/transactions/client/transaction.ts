@@ -1,11 +1,11 @@
 /** Runs the chart of one `transaction` call, and performs its effects. */
 import type { CommitConflict } from "#machines/protocol/operations/commit";
 import { type QuorateError, requestError } from "#common/errors";
+import { onAbort } from "#common/waits";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { TimerHandle } from "#machines/protocol/ports";
 import type { CallOptions, CommitOptions, Lock, Transaction } from "../../../types/public-types.ts";
 import { type TransactionEvent, transactionMachine } from "#machines/transaction/machine";
-import { onAbort } from "../../../rpc/abort.ts";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { drawId } from "../../../runtime/draw-id.ts";
 import { reserveMs } from "../../../runtime/service-time.ts";

@@ -1,7 +1,7 @@
 /** `ensemble.mirror`: an in-memory copy of entries that a watch keeps up to date. */
 import { QuorateError } from "#common/errors";
+import { onAbort } from "#common/waits";
 import type { Clock, Log } from "#machines/protocol/ports";
-import { onAbort } from "../../../rpc/abort.ts";
 import { invalid } from "../../../rpc/arguments.ts";
 import type { Entry, Mirror, WatchEvent } from "../../../types/public-types.ts";
 import type { OpenWatch } from "./watch.ts";

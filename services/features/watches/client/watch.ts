@@ -4,6 +4,7 @@
  * with the leader's instead. The reader is the application code that iterates over the watch. docs/internals/decisions/0023-watches.md gives the reasons.
  */
 import type { Defined } from "#common/options";
+import { onAbort } from "#common/waits";
 import { compareBallots, zeroBallot } from "#machines/protocol/consensus/ballot";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { type ListPage, maxListed } from "#machines/protocol/operations/list";
@@ -24,7 +25,6 @@ import {
 import { drawId } from "../../../runtime/draw-id.ts";
 import { checkOptions, invalid } from "../../../rpc/arguments.ts";
 import { ignoredByRangeReads } from "../../../rpc/shared-options.ts";
-import { onAbort } from "../../../rpc/abort.ts";
 import { classOf } from "../../../rpc/call-errors.ts";
 import { splitMs } from "../../../rpc/discovery/cluster-pin.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";

@@ -1,0 +1,89 @@
+/** Waits for the first of a promise, a timer and a signal. */
+
+/** The part of the port `Clock` that a wait needs. */
+export interface Timers {
+  setTimer(callback: () => void, delayMs: number): unknown;
+  clearTimer(handle: unknown): void;
+}
+
+export interface WaitLimits {
+  readonly clock: Timers;
+  /** Without it, the wait sets no timer. */
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Settles like `work`, unless the timer or the signal comes first. Then `otherwise` is told which, and returns or
+ * throws the result. It runs at that moment, so its error can describe the state in which the wait ended.
+ *
+ * A signal that has aborted already beats work that has settled already. The work is never cancelled.
+ */
+export function race<T, U>(
+  work: PromiseLike<T> | undefined,
+  { clock, timeoutMs, signal }: WaitLimits,
+  otherwise: (first: "timer" | "signal") => U,
+): Promise<T | U> {
+  return new Promise((resolve, reject) => {
+    let hasEnded = false;
+    const end = (settle: () => void): void => {
+      if (hasEnded) return;
+      hasEnded = true;
+      if (timeoutMs !== undefined) clock.clearTimer(timer);
+      forgetSignal();
+      try {
+        settle();
+      } catch (error) {
+        reject(error as Error);
+      }
+    };
+    const giveUp = (first: "timer" | "signal"): void => end(() => resolve(otherwise(first)));
+    const timer = timeoutMs === undefined ? undefined : clock.setTimer(() => giveUp("timer"), timeoutMs);
+    const forgetSignal = onAbort(signal, () => giveUp("signal"));
+    if (work === undefined) return;
+    Promise.resolve(work).then(
+      (value) => end(() => resolve(value)),
+      (error: Error) => end(() => reject(error)),
+    );
+  });
+}
+
+/** Waits for `ms`, or until `signal` aborts or `early` resolves. `early` must not reject. */
+export function pause<T = void>(
+  clock: Timers,
+  ms: number,
+  signal?: AbortSignal,
+  early?: Promise<T>,
+): Promise<T | void> {
+  if (signal?.aborted === true) return Promise.resolve();
+  return race(early, { clock, timeoutMs: ms, signal }, () => undefined);
+}
+
+/** Calls that share a signal also share one listener, because Node.js warns about more than ten listeners. */
+const callbacksBySignal = new WeakMap<AbortSignal, Set<() => void>>();
+
+/**
+ * Calls `callback` once when the signal aborts, or in a microtask if it has aborted already.
+ * @returns a function that unregisters the callback.
+ */
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
+  if (signal === undefined) return () => undefined;
+  if (signal.aborted) {
+    void Promise.resolve().then(callback);
+    return () => undefined;
+  }
+  const callbacks = callbacksBySignal.get(signal) ?? listen(signal);
+  callbacks.add(callback);
+  return () => void callbacks.delete(callback);
+}
+
+function listen(signal: AbortSignal): Set<() => void> {
+  const callbacks = new Set<() => void>();
+  callbacksBySignal.set(signal, callbacks);
+  const fire = (): void => {
+    for (const callback of [...callbacks]) callback();
+    callbacks.clear();
+  };
+  signal.addEventListener("abort", fire, { once: true });
+  return callbacks;
+}
