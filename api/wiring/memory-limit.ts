@@ -12,8 +12,12 @@ export function memoryLimitOf(clock: Pick<Clock, "now">, read = readText): () =>
   return () => {
     if (clock.now() - measuredAtMs < maxAgeMs) return bytes;
     measuredAtMs = clock.now();
-    // Without a limit, `constrainedMemory` gives 0 or about 2^64, depending on the system. `totalmem` gives 0 if it fails.
-    bytes = Math.min(process.constrainedMemory() || Infinity, totalmem() || Infinity, cgroupLimit(read));
+    const { limits, reservations } = readCgroups(read);
+    // On cgroup v1, `constrainedMemory` gives the reservation if that is lower than the limit.
+    const constrained = process.constrainedMemory();
+    if (!reservations.includes(constrained)) limits.push(constrained);
+    // An absent limit is 0, NaN or about 2^64, depending on its source. `totalmem` gives 0 if it fails.
+    bytes = Math.min(...[...limits, totalmem()].filter((limit) => limit > 0));
     return bytes;
   };
 }
@@ -26,20 +30,32 @@ export function anonymousBytes(read = readText): number {
   return 1024 * (Number(anonymous) + Number(/^VmSwap:\s+(\d+) kB/m.exec(status)?.[1] ?? 0));
 }
 
-/** `constrainedMemory` reads only the process's own cgroup, but the limit of a slice or a pod applies to it too. */
-function cgroupLimit(read: (path: string) => string): number {
-  let lowest = Infinity;
+/**
+ * Reads the process's cgroup and its parents, such as a slice or a pod, which `constrainedMemory` leaves out. A process
+ * may exceed a reservation freely. `memory.high` is a limit, because the kernel throttles a process above it heavily.
+ */
+function readCgroups(read: (path: string) => string): { limits: number[]; reservations: number[] } {
+  const limits: number[] = [];
+  const reservations: number[] = [];
   for (const [, controllers = "", path = ""] of read("/proc/self/cgroup").matchAll(/^\d+:([^:\n]*):(.*)$/gm)) {
     const isVersion1 = controllers.split(",").includes("memory");
     if (!isVersion1 && controllers !== "") continue;
     const names = isVersion1 ? ["memory.limit_in_bytes"] : ["memory.max", "memory.high"];
     let folder = isVersion1 ? "/sys/fs/cgroup/memory" : "/sys/fs/cgroup";
+    let innermost: string | undefined;
     for (const part of path.split("/")) {
       if (part !== "") folder += `/${part}`;
-      for (const name of names) lowest = Math.min(lowest, Number(read(`${folder}/${name}`)) || Infinity);
+      for (const name of names) limits.push(Number(read(`${folder}/${name}`)));
+      const reservation = isVersion1 ? read(`${folder}/memory.soft_limit_in_bytes`).trim() : "";
+      if (reservation === "") continue;
+      reservations.push(Number(reservation));
+      innermost = folder;
     }
+    // A container does not see the folders of its parents, but cgroup v1 reports their lowest limit.
+    if (innermost !== undefined)
+      limits.push(Number(/^hierarchical_memory_limit (\d+)/m.exec(read(`${innermost}/memory.stat`))?.[1]));
   }
-  return lowest;
+  return { limits, reservations };
 }
 
 /** Returns "" for a file that is missing or forbidden. */

@@ -28,6 +28,36 @@ it.each([
   expect(memoryLimitOf({ now: () => 0 }, (path) => files[path] ?? "max\n")()).toBe(1_000_000);
 });
 
+const [reserved, allowed, unlimited] = [2 ** 20, 2 ** 24, 2 ** 63 - 4096];
+const [soft, hard] = ["memory.soft_limit_in_bytes", "memory.limit_in_bytes"];
+
+it.each<[string, Record<string, number | string>, number]>([
+  ["in a container", { [soft]: reserved, [hard]: allowed }, allowed],
+  ["without a limit", { [soft]: reserved, [hard]: unlimited }, totalmem()],
+  ["that equals the limit", { [soft]: reserved, [hard]: reserved }, reserved],
+  ["below a limited parent", { [`task/node/${soft}`]: reserved, [`task/${hard}`]: allowed }, allowed],
+  [
+    "below a hidden parent",
+    { [soft]: reserved, "memory.stat": `rss 1\nhierarchical_memory_limit ${allowed}` },
+    allowed,
+  ],
+])("ignores a reservation of cgroup v1 %s", (_, files, expected) => {
+  vi.spyOn(process, "constrainedMemory").mockReturnValue(reserved);
+  const all: typeof files = { ...files, "/proc/self/cgroup": "4:memory:/task/node\n0::/" };
+  const read = (path: string) => `${all[path.replace("/sys/fs/cgroup/memory/", "")] ?? ""}\n`;
+  expect(memoryLimitOf({ now: () => 0 }, read)()).toBe(expected);
+});
+
+it.each([
+  ["memory.min", allowed],
+  ["memory.low", allowed],
+  ["memory.high", reserved],
+])("with a low %s of cgroup v2 is %d", (name, expected) => {
+  vi.spyOn(process, "constrainedMemory").mockReturnValue(allowed);
+  const files = { "/proc/self/cgroup": "0::/pod/node", [`/sys/fs/cgroup/pod/${name}`]: `${reserved}\n` };
+  expect(memoryLimitOf({ now: () => 0 }, (path) => files[path] ?? "max\n")()).toBe(expected);
+});
+
 it("is compared with the anonymous memory, without mapped files", () => {
   expect(anonymousBytes(() => "VmRSS:\t 900 kB\nRssAnon:\t 100 kB\nVmSwap:\t 20 kB\n")).toBe(120 * 1024);
 });
