@@ -3,22 +3,45 @@
 groups:
   - name: quorate
     rules:
-      # A target counts as a node if it has been one within a week, or if its job is named after Quorate.
+      # The first part finds targets that are down. A target counts as a node if it has been one within a week, or if
+      # its job is named after Quorate. A former node has been removed if its cluster is complete without it.
+      # The second part finds clusters with fewer targets than nodes. It counts, because a pod returns at a new address.
+      # If no node reports the cluster's size, the highest count of the last day stands in for it.
       - alert: QuorateNodeDown
-        expr: (up == 0 and on (job, instance) max_over_time(quorate_ready[1w])) or up{job=~".*quorate.*"} == 0
+        expr: |
+          (
+            ((up == 0 and on (job, instance) max_over_time(quorate_ready[1w])) or up{job=~".*quorate.*"} == 0)
+            unless on (job, namespace, instance) (
+              max_over_time(quorate_ready[1w]) and on (job, namespace)
+              count by (job, namespace) (quorate_cluster_nodes > 0) == max by (job, namespace) (quorate_cluster_nodes)
+            )
+          ) or (
+            (
+              max by (job, namespace) (quorate_cluster_nodes > 0)
+              or max_over_time(count by (job, namespace) (quorate_ready)[1d:5m])
+            ) > (
+              count by (job, namespace) (quorate_ready or (up == 0 and max_over_time(quorate_ready[1w])))
+              or 0 * count by (job, namespace) (max_over_time(quorate_ready[1d]))
+            )
+          )
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not run, or Prometheus does not reach it."
+          summary: '{{ or $labels.instance "A node that is no target" }} does not run, or Prometheus does not reach it.'
       - alert: QuorateNodeNotReady
         expr: quorate_ready == 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not serve. Its page /ready says why."
-      # The second part is for a cluster whose nodes are all down, and so report no value.
+      # Nodes that are down report no value. So a target that is down, or has vanished within a day, counts as 0.
       - alert: QuorateNoLeader
-        expr: sum by (job, namespace) (quorate_ensembles_leading or (up == 0 and on (job, instance) max_over_time(quorate_ready[1w]))) == 0
+        expr: |
+          sum by (job, namespace) (
+            quorate_ensembles_leading
+            or (up == 0 and on (job, instance) max_over_time(quorate_ready[1w]))
+            or 0 * max_over_time(quorate_ensembles_leading[1d])
+          ) == 0
         for: 1m
         labels: { severity: critical }
         annotations:

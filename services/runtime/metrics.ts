@@ -126,7 +126,7 @@ export class Metrics {
     indexBytes = 0,
   ): string {
     this.#isMeasuring = true;
-    const { peers, problems, connected, refused, ring } = status;
+    const { peers, problems, connected, refused, ring, membership } = status;
     const leading = peers.filter(({ serving }) => serving).length;
     const following = peers.filter(({ state }) => state === "following").length;
     return [
@@ -136,6 +136,7 @@ export class Metrics {
         Number(problems.length === 0),
       ),
       gauge("quorate_connected", "1 if the node is connected to NATS, else 0.", Number(connected)),
+      gauge("quorate_cluster_nodes", "Nodes that belong to the cluster, running or not.", membership.nodes.length),
       gauge("quorate_ensembles_leading", "Ensembles that this node leads.", leading),
       gauge("quorate_ensembles_following", "Ensembles that this node follows.", following),
       gauge(

@@ -1,4 +1,4 @@
-# The cases for "promtool test rules". In each, no alert fires at the first time, and exactly one at the second.
+# The cases for "promtool test rules". At a time without "exp_samples", no alert may fire.
 rule_files: [../../deploy/prometheus-alerts.yaml]
 tests:
   - name: NodeDown
@@ -169,3 +169,117 @@ tests:
       - expr: *firing
         eval_time: 13m
         exp_samples: [{ labels: '{alertname="QuorateNoLeader"}', value: 1 }]
+  - name: a pod vanishes, and its node is removed more than a day later
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", namespace="shop", instance="a"}', values: 1x1600 }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="a"}', values: 1x1600 }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="shop", instance="a"}', values: 2x1550 1x49 }
+      - { series: 'up{job="pods", namespace="shop", instance="b"}', values: 1x10 stale }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="b"}', values: 1x10 stale }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="shop", instance="b"}', values: 2x10 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+      - expr: *firing
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+      - expr: *firing
+        eval_time: 1550m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+      - expr: *firing
+        eval_time: 1552m
+  - name: a pod vanishes from a cluster that does not report its size
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", namespace="shop", instance="a"}', values: 1x20 }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="a"}', values: 1x20 }
+      - { series: 'up{job="pods", namespace="shop", instance="b"}', values: 1x10 stale }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="b"}', values: 1x10 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+      - expr: *firing
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+  - name: a pod returns at another address
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", namespace="shop", instance="a"}', values: 1x30 }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="a"}', values: 1x30 }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="shop", instance="a"}', values: 2x30 }
+      - { series: 'up{job="pods", namespace="shop", instance="b"}', values: 1x10 stale }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="b"}', values: 1x10 stale }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="shop", instance="b"}', values: 2x10 stale }
+      - { series: 'up{job="pods", namespace="shop", instance="c"}', values: _x20 1x10 }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="c"}', values: _x20 1x10 }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="shop", instance="c"}', values: _x20 2x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+      - expr: *firing
+        eval_time: 21m
+  - name: a node is removed, and its target stays
+    interval: 1m
+    input_series:
+      - { series: 'up{job="quorate", namespace="shop", instance="a"}', values: 1x30 }
+      - { series: 'quorate_ready{job="quorate", namespace="shop", instance="a"}', values: 1x30 }
+      - { series: 'quorate_cluster_nodes{job="quorate", namespace="shop", instance="a"}', values: 2x20 1x9 }
+      - { series: 'quorate_ensembles_leading{job="quorate", namespace="shop", instance="a"}', values: 1x30 }
+      - { series: 'up{job="quorate", namespace="shop", instance="b"}', values: 1x10 0x20 }
+      - { series: 'quorate_ready{job="quorate", namespace="shop", instance="b"}', values: 1x10 stale }
+      - { series: 'quorate_cluster_nodes{job="quorate", namespace="shop", instance="b"}', values: 2x10 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+      - expr: *firing
+        eval_time: 22m
+  - name: all pods of one cluster vanish, which counts as its deletion after a day
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", namespace="shop", instance="a"}', values: 1x10 stale }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="a"}', values: 1x10 stale }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="shop", instance="a"}', values: 1x10 stale }
+      - { series: 'quorate_ensembles_leading{job="pods", namespace="shop", instance="a"}', values: 1x10 stale }
+      - { series: 'up{job="pods", namespace="bank", instance="b"}', values: 1x1500 }
+      - { series: 'quorate_ready{job="pods", namespace="bank", instance="b"}', values: 1x1500 }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="bank", instance="b"}', values: 1x1500 }
+      - { series: 'quorate_ensembles_leading{job="pods", namespace="bank", instance="b"}', values: 1x1500 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: *firing
+        eval_time: 13m
+        exp_samples:
+          - { labels: '{alertname="QuorateNoLeader"}', value: 1 }
+      - expr: *firing
+        eval_time: 23h
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+          - { labels: '{alertname="QuorateNoLeader"}', value: 1 }
+      - expr: *firing
+        eval_time: 25h
+  - name: an ensemble is deleted
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", namespace="shop", instance="a"}', values: 1x30 }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="a"}', values: 1x30 }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="shop", instance="a"}', values: 1x30 }
+      - { series: 'quorate_ensembles_leading{job="pods", namespace="shop", instance="a"}', values: 2x10 1x19 }
+      - { series: 'quorate_replica_lag_seconds{job="pods", ensemble="e", replica="n3"}', values: 60x10 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateReplicaLagging"}', value: 1 }
+      - expr: *firing
+        eval_time: 12m
+      - expr: *firing
+        eval_time: 30m

@@ -30,6 +30,17 @@ it("M10: a repair waits for room, and health says so before and after the loss",
   await cluster.until(() => disks.keysOn("n4") === 10);
 });
 
+it("quorate_cluster_nodes counts a dead node until its removal, as the alert QuorateNodeDown needs", async () => {
+  const { disks, cluster } = await withData();
+  const metrics = () => cluster.leader("root")?.node.metrics();
+  const node = followerOf(cluster);
+  cluster.kill(node);
+  await cluster.clock.advance(3 * replaceAfterMs);
+  expect(await metrics()).toMatch(/^quorate_cluster_nodes 4$/m);
+  await disks.result(disks.client.admin.remove(node));
+  expect(await metrics()).toMatch(/^quorate_cluster_nodes 3$/m);
+});
+
 it("M10: a node that is short of space gives its replica away", async () => {
   const { disks, cluster } = await withData();
   await disks.leaveFree(23, "n1");
