@@ -5,6 +5,7 @@ import { failureOf } from "../invariants/evaluate.ts";
 import { Frontier, type Visit } from "../invariants/frontier.ts";
 import type { Moves } from "../invariants/moves.ts";
 import { endOf, type Rule, worldsIn } from "../invariants/rules.ts";
+import { sizeGap } from "../invariants/size.ts";
 import { startsRace } from "../invariants/unseen.ts";
 import type { AnyModel } from "../model.ts";
 import { configurationOf } from "../plan/items.ts";
@@ -20,9 +21,11 @@ export interface Searched {
   readonly frontier: Frontier;
   readonly judge: Judge;
   readonly witnesses: Witnesses;
+  /** The budget of size for one goal. */
+  readonly ruleSize: number;
 }
 
-/** The search from one state gets this share of the steps. */
+/** The search from one state gets this share of the steps, and of the budget of size. */
 const share = 0.25;
 
 /** @param isOver is polled, and ends the check if it returns true */
@@ -48,10 +51,12 @@ export function checkGoal(rule: Rule, searched: Searched, maxSteps: number, isOv
   for (const visit of left) if (firsts.includes(visit) && isProved(visit.world)) report(visit, isProved, []);
   const isKnownGood = (world: World): boolean => good.has(frontier.visits.get(frontier.keyOf(world)) as Visit);
   const limit = stepper.count + maxSteps;
+  const isSpent = moves.budget(searched.ruleSize);
   for (const visit of new Set([...left.filter((one) => !unfinished.has(one)), ...firsts.reverse(), ...left])) {
     if (good.has(visit)) continue;
     if (witnesses.isConfirmed(keyOfRule(rule))) return;
-    if (stepper.count >= limit || isOver()) {
+    if (stepper.count >= limit || isSpent() || isOver()) {
+      if (isSpent()) moves.gaps.add(sizeGap);
       moves.gaps.add(`the way to "${rule.name}" was not sought from every state`);
       return;
     }
@@ -61,6 +66,7 @@ export function checkGoal(rule: Rule, searched: Searched, maxSteps: number, isOv
       searched,
       isKnownGood,
       unfinished.has(visit) ? maxSteps * share : maxSteps,
+      moves.budget(searched.ruleSize * (unfinished.has(visit) ? share : 1)),
     );
     const key = frontier.keyOf(visit.world);
     if (doubts === undefined) spread([visit], good);
@@ -89,6 +95,7 @@ function searchFrom(
   { model, moves, judge }: Searched,
   isKnownGood: (world: World) => boolean,
   maxSteps: number,
+  isSpent: () => boolean,
 ): string[] | undefined {
   const { graph } = moves;
   const frontier = new Frontier(graph, model);
@@ -96,7 +103,7 @@ function searchFrom(
   const doubts: string[] = [];
   frontier.add({ world: start, parent: null, label: "" });
   for (let from = frontier.take(); from !== undefined; from = frontier.take()) {
-    if (graph.stepper.count >= limit) return ["the search from there ended at its limit"];
+    if (graph.stepper.count >= limit || isSpent()) return ["the search from there ended at its limit"];
     from.next = [];
     const all = moves.from(from.world);
     for (const { step, input } of all) {

@@ -22,9 +22,12 @@ export class Witnesses {
   readonly #moves: Moves;
   readonly #judge: Judge;
   readonly #isInferred: boolean;
+  readonly #maxSize: number;
   readonly #counts = new Map<string, number>();
 
-  constructor(moves: Moves, judge: Judge, isInferred: boolean) {
+  /** @param maxSize the budget of size for shrinking the first sequence of a fault */
+  constructor(moves: Moves, judge: Judge, isInferred: boolean, maxSize: number) {
+    this.#maxSize = maxSize;
     this.#moves = moves;
     this.#judge = judge;
     this.#isInferred = isInferred;
@@ -44,9 +47,11 @@ export class Witnesses {
     const detect: Detect = (arrival) => [find(arrival)].find((symptom) => symptom?.key === key);
     const shows = (arrival: Arrival): boolean => detect(arrival) !== undefined;
     const whole = trailOf(this.#moves, routeTo(visit), shows);
+    const steps = count === 1 ? shrinkSteps.first : shrinkSteps.later;
+    const size = this.#maxSize / count;
     if (whole === undefined)
       this.#moves.gaps.add(`a fault did not show again when its sequence was repeated (${message})`);
-    else this.#consider(shrunk(this.#moves, whole, shows, count === 1 ? shrinkSteps.first : shrinkSteps.later), detect);
+    else this.#consider(shrunk(this.#moves, whole, shows, steps, size), detect);
   }
 
   #consider(trail: Trail, detect: Detect): void {

@@ -27,6 +27,7 @@ import { nodesAround, type SourceFile } from "./source-file.ts";
 import type { Comparison } from "./tracer.ts";
 import { sampleOf, tryVariants } from "./variants.ts";
 import type { Invariants } from "../invariants/evaluate.ts";
+import { isOutgrown } from "../invariants/size.ts";
 import { outsideGuards, outsideTest } from "./outside.ts";
 
 export interface FindOptions {
@@ -64,6 +65,8 @@ const minorShare = 0.4;
 const perConfiguration = 40;
 const shallow = 6;
 const maxRoute = 250;
+/** A value that doubles would exhaust the heap within a route, so the search leaves it at this size. */
+const maxGrowth = 20_000;
 /** How many tasks one comparison gets, and how many replacements each task tries for it. */
 const maxTasks = 8;
 const maxReplacements = 30;
@@ -310,6 +313,7 @@ class Search {
     const { reached, step, comparisons, guards } = result;
     const effects = this.#isVarying && from !== null ? effectsOf(chart, from.world, step) : [];
     const gained = [...itemsOf(chart, null, null, step), ...effects].filter((id) => !this.#covered.has(id));
+    if (gained.length === 0 && from !== null && isOutgrown(from.world, step.world, maxGrowth)) return null;
     for (const id of gained) this.#covered.add(id);
     if (gained.length > 0) this.#keep(reached);
     // Branches and changes of the context are many, so finding one earns fewer further steps than a transition does.

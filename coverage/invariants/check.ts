@@ -16,6 +16,7 @@ import type { InvariantCheck, KeptTest } from "../plan/plan.ts";
 import { Frontier, type Visit } from "./frontier.ts";
 import { type Move, Moves, type Start } from "./moves.ts";
 import { endOf, isCrash, listRules, type Rule } from "./rules.ts";
+import { isOutgrown, sizeGap } from "./size.ts";
 import type { Arrival } from "./trail.ts";
 import { hasGuesses, outsideReads, sharedStubs, startsRace, untaken } from "./unseen.ts";
 
@@ -28,6 +29,8 @@ export interface CheckOptions {
   readonly file?: SourceFile;
   /** The steps to take if no rule is left to break. Default: 2,000. */
   readonly plainSteps?: number;
+  /** The budget of size, as `sizeOf` measures it, if no rule is left to break. Default: 1,000 for each plain step. */
+  readonly plainSize?: number;
 }
 
 export interface SearchResult {
@@ -38,6 +41,13 @@ export interface SearchResult {
 /** The limits of an inferred model are meant for its coarse abstraction, and this search has none. */
 const inferredFactor = 10;
 const nearSteps = 1000;
+const defaultPlainSteps = 2000;
+/** The budget of size grows by this much with each plain step, or with each state that a search for rules may hold. */
+const meanSize = 1000;
+/** The states near the start get this share of the budget of size on top. */
+const nearShare = 0.25;
+/** A value that doubles is followed up to this share of the budget of size, which leaves some for the other states. */
+const stateShare = 0.01;
 /** The second phase, with guessed stubs and late events, gets this share of the limits on top. */
 const laterShare = 0.5;
 
@@ -52,6 +62,10 @@ class Checker {
   readonly frontier: Frontier;
   readonly judge: Judge;
   readonly witnesses: Witnesses;
+  /** The budget of size while a rule is left to break. */
+  readonly ruleSize: number;
+  readonly #plainSize: number;
+  readonly #limits: { readonly steps: number; readonly states: number };
   readonly #options: CheckOptions;
   readonly #graph: Graph;
   readonly #isInferred: boolean;
@@ -61,26 +75,35 @@ class Checker {
   /** The work of the second phase. It waits, so that each state is first reached in its most convincing way. */
   readonly #postponed: (() => void)[] = [];
   #isSecondPhase = false;
+  /** Whether the latest part of the search has ended at its budget of size. */
+  #isSpent = false;
   #firstFailure: string | undefined;
 
   constructor(model: AnyModel, options: CheckOptions) {
     this.model = model;
     this.#options = options;
     this.#isInferred = (options.routes?.length ?? 0) > 0;
+    const limits = { ...defaultLimits, ...definedFields(model.limits) };
+    const factor = this.#isInferred ? inferredFactor : 1;
+    this.#limits = { steps: limits.steps * factor, states: limits.states * factor };
+    this.#plainSize = options.plainSize ?? (options.plainSteps ?? defaultPlainSteps) * meanSize;
+    this.ruleSize = Math.max(this.#plainSize, this.#limits.states * meanSize);
     this.#graph = new Graph({ ...model, abstract: [] }, []);
     this.#rules = listRules(model);
     this.moves = new Moves(this.#graph);
     this.frontier = new Frontier(this.#graph, model);
     this.judge = new Judge(this.#graph, options.file ?? { text: "" }, this.#isInferred);
-    this.witnesses = new Witnesses(this.moves, this.judge, this.#isInferred);
+    this.witnesses = new Witnesses(
+      this.moves,
+      this.judge,
+      this.#isInferred,
+      this.#rules.length > 0 ? this.ruleSize : this.#plainSize,
+    );
   }
 
   run(): SearchResult {
     const { routes = [] } = this.#options;
-    const limits = { ...defaultLimits, ...definedFields(this.model.limits) };
-    const factor = this.#isInferred ? inferredFactor : 1;
-    const steps = limits.steps * factor;
-    const states = limits.states * factor;
+    const { steps, states } = this.#limits;
     const starts = this.moves.starts();
     const follow = (list: readonly KeptTest[]): void => {
       for (const { start, labels } of list)
@@ -92,15 +115,16 @@ class Checker {
     const empty = starts.map(({ name }) => ({ start: name, labels: [] }));
     follow(empty);
     // The states near the start come first, because a route may be a detour that no shrinking removes.
-    if (this.#isInferred) this.#explore(nearSteps, states);
+    if (this.#isInferred) this.#explore(nearSteps, states, nearShare);
     follow(routes);
-    this.#explore(steps, states);
+    this.#explore(steps, states, 1);
     const stubbed = [...empty, ...routes].filter(({ start, labels }) =>
       [start, ...labels].some((label) => this.#mustWait(label)),
     );
     this.#isSecondPhase = true;
     follow(stubbed);
-    if (stubbed.length + this.#postponed.length > 0) this.#explore(steps * laterShare, states * (1 + laterShare));
+    if (stubbed.length + this.#postponed.length > 0)
+      this.#explore(steps * laterShare, states * (1 + laterShare), laterShare);
     for (const rule of this.#rules)
       if (rule.kind === "always-reachable") checkGoal(rule, this, steps, () => this.#isOver());
     return this.#result();
@@ -114,7 +138,7 @@ class Checker {
     const misnamed = this.#rules.flatMap((rule) => unknownStates(chart, rule, [...worlds.values()]));
     const unbroken = this.#rules.filter((rule) => !violations.has(keyOfRule(rule)));
     if (this.frontier.take() !== undefined || this.#postponed.length > 0)
-      gaps.add("it stopped at its limit, which --effort raises");
+      gaps.add(this.#isSpent ? sizeGap : "it stopped at its limit, which --effort raises");
     if (this.#firstFailure !== undefined) gaps.add(`some steps throw, such as ${this.#firstFailure}`);
     if (frozenUses() > this.#usesBefore + this.witnesses.clockUses)
       gaps.add("the machine reads the clock or random numbers");
@@ -170,17 +194,27 @@ class Checker {
     }
   }
 
-  #explore(maxSteps: number, maxStates: number): void {
-    const { plainSteps = 2000 } = this.#options;
+  /** @param share the share of the budget of size */
+  #explore(maxSteps: number, maxStates: number, share: number): void {
+    const { plainSteps = defaultPlainSteps } = this.#options;
     const isOpen = (rule: Rule): boolean => !this.witnesses.violations.has(keyOfRule(rule));
+    const isPlainSpent = this.moves.budget(this.#plainSize * share);
+    const isRuleSpent = this.moves.budget(this.ruleSize * share);
     let taken = 0;
     while (taken < maxSteps && this.frontier.visits.size < maxStates && !this.#isOver()) {
-      if (taken >= plainSteps * (this.#isSecondPhase ? laterShare : 1) && !this.#rules.some(isOpen)) return;
+      const hasOpenRule = this.#rules.some(isOpen);
+      if (taken >= plainSteps * (this.#isSecondPhase ? laterShare : 1) && !hasOpenRule) return;
+      this.#isSpent = hasOpenRule ? isRuleSpent() : isPlainSpent();
+      if (this.#isSpent) return;
       const work = this.#isSecondPhase ? this.#postponed.shift() : undefined;
       work?.();
+      const maxGrowth = (hasOpenRule ? this.ruleSize : this.#plainSize) * stateShare;
       const from = this.frontier.take();
-      if (from !== undefined) taken += this.#expand(from);
-      else if (work === undefined) return;
+      if (from === undefined) {
+        if (work === undefined) return;
+      } else if (from.parent !== null && isOutgrown(from.parent.world, from.world, maxGrowth))
+        this.moves.gaps.add(sizeGap);
+      else taken += this.#expand(from);
     }
   }
 

@@ -1,7 +1,7 @@
 /** Describes the result of a search for violations, for reports. */
 import { formatStubs } from "../chart.ts";
 import type { InvariantCheck, PlanStep, PlanTest } from "../plan/plan.ts";
-import { isLong, isWritable, literal, loosened } from "../values.ts";
+import { anything, isLong, isRecord, isWritable, literal, loosened } from "../values.ts";
 import { isOutsideRead } from "./unseen.ts";
 
 export interface InvariantReport extends Omit<InvariantCheck, "violations"> {
@@ -36,6 +36,24 @@ function stepText(step: PlanStep, actors: ReadonlyMap<string, string>): string {
   return `${actors.get(step.child) ?? step.child} ${verb} ${payloadCode(Object.values(step.outcome)[0])}`;
 }
 
+/** A history of whole contexts has exponentially many paths, so only this many long parts are printed in part. */
+const maxLongParts = 20;
+
+function shortened(context: unknown): unknown {
+  const opened = new Set<unknown>();
+  const shorten = (value: unknown): unknown => {
+    if (!isLong(value)) return loosened(value, isWritable);
+    if (opened.has(value) || opened.size >= maxLongParts) return anything;
+    opened.add(value);
+    const outer = loosened(value, (_, path) => path.length > 0);
+    if (Array.isArray(outer)) return outer.map(shorten);
+    return isRecord(outer)
+      ? Object.fromEntries(Object.entries(outer).map(([name, one]) => [name, shorten(one)]))
+      : outer;
+  };
+  return shorten(context);
+}
+
 export type Sequence = Omit<InvariantReport["violations"][number], "invariant" | "message">;
 
 export function sequenceOf({ input, first, steps }: PlanTest, actors: ReadonlyMap<string, string>): Sequence {
@@ -44,7 +62,7 @@ export function sequenceOf({ input, first, steps }: PlanTest, actors: ReadonlyMa
     input: input === undefined ? "" : payloadCode(input),
     steps: steps.map((step) => stepText(step, actors) + formatStubs(step.guards)),
     states: (steps.at(-1)?.expect ?? first).states,
-    context: code(loosened(context, (part) => !isLong(part) && isWritable(part))),
+    context: code(shortened(context)),
   };
 }
 

@@ -4,6 +4,7 @@ import { declaredFor } from "../plan/declared.ts";
 import { type Graph, startsOf } from "../plan/explore.ts";
 import type { Input } from "../plan/inputs.ts";
 import { type AnyEvent, messageOf, type Step, type World } from "../world.ts";
+import { freeSize, sizeOf } from "./size.ts";
 
 export interface Move {
   readonly before: World;
@@ -25,10 +26,18 @@ export class Moves {
   /** The reasons why the search is not exhaustive. */
   readonly gaps = new Set<string>();
   readonly #stubs: ReadonlySet<string>;
+  /** The sum of the sizes of the states after all steps so far, each without its free part. */
+  #charged = 0;
 
   constructor(graph: Graph) {
     this.graph = graph;
     this.#stubs = new Set(graph.model.outsideGuards?.filter((name) => name !== outputThrows));
+  }
+
+  /** Returns a test of whether the steps from now on have used up a budget of size. */
+  budget(maxSize: number): () => boolean {
+    const limit = this.#charged + maxSize;
+    return () => this.#charged > limit;
   }
 
   starts(): Start[] {
@@ -63,6 +72,7 @@ export class Moves {
   take(before: World, input: Input): Move | undefined {
     try {
       const taken = this.graph.inputs.take(this.graph.stepper, before, input);
+      if (taken !== undefined) this.#charged += Math.max(0, sizeOf(taken.step.world) - freeSize);
       return taken && { ...taken, before, input };
     } catch (thrown) {
       this.gaps.add(`the payload function of ${input.label} throws (${messageOf(thrown)})`);

@@ -45,12 +45,19 @@ export function trailOf(all: Moves, route: KeptTest, shows: (arrival: Arrival) =
 }
 
 /** Removes ever smaller groups of steps, and then prefers default payloads and real guards. */
-export function shrunk(all: Moves, found: Trail, shows: (arrival: Arrival) => boolean, maxSteps: number): Trail {
+export function shrunk(
+  all: Moves,
+  found: Trail,
+  shows: (arrival: Arrival) => boolean,
+  maxSteps: number,
+  maxSize: number,
+): Trail {
   const { stepper, inputs } = all.graph;
   const limit = stepper.count + maxSteps;
+  const isSpent = all.budget(maxSize);
   let best = found;
   const tryChange = (at: number, count: number, ...others: string[]): boolean => {
-    if (stepper.count >= limit) return false;
+    if (stepper.count >= limit || isSpent()) return false;
     const labels = best.moves.map(({ input }) => input.label).toSpliced(at, count, ...others);
     const again = trailOf(all, { start: found.start.name, labels }, shows);
     best = again ?? best;

@@ -35,7 +35,8 @@ import { commandOf, readExisting, reproduciblePlan, writeTests } from "./test-fi
 import { childOf } from "../children.ts";
 import { attempt } from "../infer/recording-proxy.ts";
 import { findFaults } from "../check/faults.ts";
-import type { Fault } from "../check/finding.ts";
+import type { SearchResult } from "../invariants/check.ts";
+import { sizeGap } from "../invariants/size.ts";
 import { withSimpleDelivery } from "../delivery.ts";
 import { findingsOf } from "./findings.ts";
 import { hasRules, unknownOptions } from "../model.ts";
@@ -58,6 +59,9 @@ export interface Result {
 const defaultMaxSteps = 10;
 /** The report only mentions faults, so it searches them for fewer steps than `quorate check`. */
 const faultSteps = 1000;
+/** The budget of size of that search keeps it shorter than the rest of the command. */
+const faultSize = 250_000;
+const sizeNotice = "the search for faults stopped early because the states are large. quorate check searches longer";
 
 export function loadOptions({ conditions }: GivenOptions): LoadOptions {
   return { cwd: process.cwd(), willRun: true, ...(conditions === undefined ? {} : { conditions }) };
@@ -174,7 +178,7 @@ function modelOf({ target, options: { effort = 1 }, progress }: Job): Pick<Found
 
 interface Planned extends ReturnType<typeof steadyPlan> {
   /** Without rules, the search for faults runs last, so that what it changes in the user's modules changes no test. */
-  readonly faultsOf: () => readonly Fault[];
+  readonly search: () => SearchResult | undefined;
 }
 
 /** Plans the tests of a machine, and keeps those of the file `old` where it can. */
@@ -193,7 +197,13 @@ async function planOf(job: Job, old: string | null): Promise<Planned> {
   const again = reloaded && attempt(() => childOf(reloaded, ...(target.from.child ?? [])));
   const onProgress = ({ steps }: { readonly steps: number }): void => progress(() => `exploring: ${steps} steps`);
   const search = () =>
-    findFaults(model, { routes, onProgress, file: openSource(homeOf(target)), plainSteps: faultSteps * effort });
+    findFaults(model, {
+      routes,
+      onProgress,
+      file: openSource(homeOf(target)),
+      plainSteps: faultSteps * effort,
+      plainSize: faultSize * effort,
+    });
   const searched = hasRules(model) ? search() : undefined;
   const checked = searched && { invariants: searched.rules };
   // The timers that the machine's files have started may be due by now, and try side effects.
@@ -209,7 +219,7 @@ async function planOf(job: Job, old: string | null): Promise<Planned> {
     });
     const own = withoutLibraryFields({ ...first, ...checked }, target.files);
     const { plan, notices } = steadyPlan(own.plan, again);
-    return { plan, notices: [...own.notices, ...notices], faultsOf: () => (searched ?? attempt(search))?.faults ?? [] };
+    return { plan, notices: [...own.notices, ...notices], search: () => searched ?? attempt(search) };
   });
 }
 
@@ -247,9 +257,10 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
   const searchCuts = isComplete
     ? []
     : ["the search for payloads stopped when coverage no longer rose. --effort high searches longer"];
+  const searched = steady.search();
   const all = {
     ...found,
-    findings: findingsOf(target, steady.faultsOf(), options.effort ?? 1),
+    findings: findingsOf(target, searched?.faults ?? [], options.effort ?? 1),
     cuts: target.from.isModel ? found.cuts : searchCuts,
     notices: [
       ...(target.parent === undefined ? [target.notice ?? [], target.replacements, target.blocked.notices].flat() : []),
@@ -258,6 +269,7 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
       ...untestedChildren(plan),
       ...found.notices,
       ...steady.notices,
+      ...(searched?.rules.gaps.includes(sizeGap) === true && searched.rules.unbroken.length === 0 ? [sizeNotice] : []),
       ...notices,
       ...inlineNotices(plan, found.names ?? {}, states),
       ...stubs.map((name) => `no payload controls the guard ${name}: the tests stub its result`),
