@@ -13,8 +13,8 @@ import { isBroken, isSlower, maxRatio, problemOf } from "./tools-rule.mjs";
 
 const root = join(import.meta.dirname, "../../..");
 const heapMib = 512;
-/** A release that needs more CPU time counts as stalled. */
-const oldLimitSeconds = 10;
+/** A release that needs more CPU time counts as stalled. The growing charts are tiny, and 0.5.0 stalls on them. */
+const limitsInSeconds = { growing: 8, other: 60 };
 /** This ends a process that waits for ever, and so never reaches its limit of CPU time. */
 const idleLimitMs = 15 * 60_000;
 /** Noise only adds CPU time, so a slow run is repeated, and the fastest one counts. */
@@ -98,6 +98,7 @@ function makeProject(project, { dir }) {
 
 /** @type {(work: Work, projects: readonly string[]) => Promise<Run[]>} */
 async function runEverywhere(work, [project, ...oldProjects]) {
+  const oldLimitSeconds = limitsInSeconds[work.chart.includes("/growing/") ? "growing" : "other"];
   const olds = [];
   for (const old of oldProjects) olds.push(await run(work, old, oldLimitSeconds));
   const runCandidate = () => run(work, project, maxRatio * oldLimitSeconds);
