@@ -27,7 +27,9 @@ const timeoutMs = 60_000;
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const releases = process.env["QUORATE_RELEASES"];
 const otherBuilds =
-  releases === undefined ? [root] : ["b3d3653", "f145fb24", "996bc727", "19643699"].map((name) => join(releases, name));
+  releases === undefined
+    ? [root]
+    : ["b3d3653", "f145fb24", "996bc727", "19643699", "153b2fae"].map((name) => join(releases, name));
 
 function pathsOf(checkout: string) {
   const { bin, exports } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));

@@ -10,6 +10,7 @@ import {
   from020,
   from030,
   from040,
+  from050,
   fromFirst,
   monitoring,
   operations,
@@ -68,6 +69,10 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     "While releases are mixed": differences,
     "Roll back": { reference: "It leads to the procedures, which have tests." },
     "Programs and their files": differences,
+  },
+  [from050]: {
+    "From 0.5.0": rollingUpgrade,
+    "Corrected results": differences,
   },
   [from040]: {
     "From 0.4.0": rollingUpgrade,

@@ -14,6 +14,7 @@ export interface ReleasedCharts {
 /** The newest release comes first. */
 export async function releasedCharts(): Promise<readonly ReleasedCharts[]> {
   const files = [
+    ["153b2fae", await import("./153b2fae.json", { with: { type: "json" } })],
     ["19643699", await import("./19643699.json", { with: { type: "json" } })],
     ["996bc727", await import("./996bc727.json", { with: { type: "json" } })],
     ["f145fb24", await import("./f145fb24.json", { with: { type: "json" } })],

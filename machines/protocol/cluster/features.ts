@@ -59,5 +59,5 @@ export const ownVersions: Versions = {
     "value-log",
     "write-chains",
   ],
-  release: "0.5.0",
+  release: "0.6.0",
 };

@@ -9,13 +9,23 @@ import {
   from020,
   from030,
   from040,
+  from050,
   fromFirst,
 } from "./pages.ts";
 
 /** Why a section has no test here. Only an `exempt` section may have commands. */
 export type Excuse = { readonly reference: string } | { readonly exempt: string };
 
-const pages: Readonly<Record<string, string>> = { operations, backups, recovery, from020, from030, from040, fromFirst };
+const pages: Readonly<Record<string, string>> = {
+  operations,
+  backups,
+  recovery,
+  from020,
+  from030,
+  from040,
+  from050,
+  fromFirst,
+};
 
 /** Returns the headings of a page that a test file follows. Only a test at the top level of its file counts, because no condition can leave it out. */
 export function testedIn(source: string, page: string): string[] {
