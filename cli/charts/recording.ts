@@ -12,6 +12,7 @@ import { catalogue } from "#machines/catalogue";
 import { emptyCells } from "#machines/cells";
 import { QuorateError } from "#common/errors";
 import type { TraceRecord } from "#machines/protocol/trace";
+import { type Delta, type HelloFrame, type SnapshotFrame, streamVersion } from "#visualizer/history/stream";
 import { releasedCharts, skeletonOf } from "#visualizer/released-charts/releases";
 import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merge.ts";
 import { makeLog } from "#api/wiring/log";
@@ -95,12 +96,17 @@ export function reportOwnMerged(options: RecordingOptions, terminal: Terminal): 
   reportMerged(options, { machines, cells: emptyCells }, terminal);
 }
 
-/** A recording has one record or one batch of records on each line (`{ "records": [...] }`), or is one JSON array. */
+/**
+ * Each line of a recording is a record, a batch of records (`{ "records": [...] }`), or a frame that the inspector's
+ * page has saved. One JSON array of these is a recording too.
+ */
 export async function readRecording(path: string): Promise<TraceRecord[]> {
   if (!isStream(path) && !existsSync(path)) throw new UsageError(`there is no file ${path}`);
   let records: TraceRecord[];
   try {
-    records = (await readValues(path)).flatMap(recordsIn);
+    const values = await readValues(path);
+    const isOfPage = (values[0] as Partial<HelloFrame> | null | undefined)?.type === "hello";
+    records = isOfPage ? recordsOfPage(path, values as Frame[]) : values.flatMap(recordsIn);
   } catch (error) {
     if (error instanceof UsageError) throw error;
     throw new UsageError(`${path} holds no trace records as JSON lines: ${(error as Error).message}`);
@@ -124,6 +130,21 @@ async function readValues(path: string): Promise<unknown[]> {
     else if (line.trim() !== "") values.push(parseJson(`line ${number}`, line));
   }
   return arrayText === undefined ? values : (parseJson("it", arrayText) as unknown[]);
+}
+
+type Frame = HelloFrame | SnapshotFrame | Delta;
+
+function recordsOfPage(path: string, frames: readonly Frame[]): TraceRecord[] {
+  const records = frames.flatMap((frame) => {
+    if (typeof frame.type !== "string") throw new UsageError(`a line of ${path} is no frame of the inspector`);
+    if (frame.type === "hello" && frame.version !== streamVersion)
+      throw new UsageError(`${path} is not of version ${streamVersion} of the inspector's recordings`);
+    if (frame.type !== "snapshot" && frame.type !== "delta") return [];
+    return frame.entries.flatMap((entry) => (entry.what === "record" ? recordsIn(entry.record) : []));
+  });
+  if (records.length > 0 && !records.some(({ machine }) => Object.hasOwn(machines, machine)))
+    throw new UsageError(`${path} is no recording of a cluster: it has none of Quorate's own statecharts`);
+  return records;
 }
 
 function recordsIn(value: unknown): TraceRecord[] {

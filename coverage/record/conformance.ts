@@ -10,6 +10,7 @@ import { inertScope, selectTransitions } from "#common/xstate-internals";
 import type { MachineLike } from "#common/xstate-versions";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { definitionsOf, leafPaths, nameTransition, nodesBelow } from "../chart.ts";
+import { ActorPlaces, isSame, type Lifecycle } from "./actor-places.ts";
 
 export interface Nonconformance {
   readonly record: TraceRecord;
@@ -27,7 +28,7 @@ export interface ConformanceReport {
 }
 
 /** A copy of a chart without actions, delays and actors. Its guards pass only for the recorded transitions. */
-class BareChart {
+class BareChart implements Lifecycle {
   readonly #machine: AnyStateMachine;
   readonly #names = new Map<AnyTransitionDefinition, string>();
   readonly #ids = new Set<string>();
@@ -54,6 +55,14 @@ class BareChart {
 
   hasState(path: string): boolean {
     return this.#paths.has(path);
+  }
+
+  isInitial(leaves: readonly string[]): boolean {
+    return isSame(leaves, leafPaths(this.#machine.resolveState({ value: {}, context: {} } as never).value));
+  }
+
+  isFinal([leaf = ""]: readonly string[]): boolean {
+    return this.#machine.root.states[leaf]?.type === "final";
   }
 
   /** Returns the leaf states after the transitions `taken`, or an error message if the chart would not select those transitions. */
@@ -112,9 +121,10 @@ export function checkConformance(
   const charts = new Map(
     Object.entries(machines).map(([name, machine]) => [name, new BareChart(machine as AnyStateMachine)]),
   );
-  const places = new Map<string, readonly string[]>();
+  const places = new Map<string, ActorPlaces>();
+  const jumps = new Map<TraceRecord, readonly string[]>();
   const streams = new Map<string, number>();
-  const faults: Nonconformance[] = [];
+  const suspects: { readonly record: TraceRecord; readonly what: string | null }[] = [];
   let steps = 0;
   let others = 0;
   let gaps = 0;
@@ -127,33 +137,39 @@ export function checkConformance(
       for (const key of [...places.keys()]) if (key.startsWith(`${stream} `)) places.delete(key);
     }
     const key = `${stream} ${record.actor}`;
+    const place = places.get(key) ?? new ActorPlaces(jumps);
+    places.set(key, place);
     const chart = charts.get(record.machine);
     if (chart === undefined || record.kind !== "step") {
       others += 1;
-      if (record.kind === "stopped") places.delete(key);
-      else places.set(key, record.after);
+      place.observe(record);
+      if (place.isEmpty) places.delete(key);
       continue;
     }
     steps += 1;
-    const what = validateStep(record, chart, places.get(key));
-    if (what !== null) faults.push({ record, what });
-    places.set(key, record.after);
+    place.step(record, chart);
+    const what = validateStep(record, chart);
+    if (what !== null || jumps.has(record)) suspects.push({ record, what });
   }
+  const faults = suspects.flatMap(({ record, what }): Nonconformance[] => {
+    const from = jumps.get(record);
+    if (from === undefined) return what === null ? [] : [{ record, what }];
+    return [
+      { record, what: `it begins in ${record.before.join(", ")}, and the step before ended in ${from.join(", ")}` },
+    ];
+  });
   return { steps, others, gaps, faults };
 }
 
-function validateStep(record: TraceRecord, chart: BareChart, place: readonly string[] | undefined): string | null {
+function validateStep(record: TraceRecord, chart: BareChart): string | null {
   const { before, after, event, transitions } = record;
-  const same = (a: readonly string[], b: readonly string[]): boolean => a.join(" ") === b.join(" ");
-  if (place !== undefined && !same(place, before))
-    return `it begins in ${before.join(", ")}, and the step before ended in ${place.join(", ")}`;
   const foreign = transitions.find((id) => !chart.has(id));
   if (foreign !== undefined) return `the chart has no transition ${foreign}`;
   if (transitions.length === 0)
-    return same(before, after) || before.length === 0 ? null : "it moved without a transition";
+    return isSame(before, after) || before.length === 0 ? null : "it moved without a transition";
   const unknown = before.find((path) => !chart.hasState(path));
   if (unknown !== undefined) return `the chart has no state ${unknown}`;
   const found = chart.next(before, event, transitions);
   if (typeof found === "string") return found;
-  return same(found, after) ? null : `the chart would be in ${found.join(", ")}, the record says ${after.join(", ")}`;
+  return isSame(found, after) ? null : `the chart would be in ${found.join(", ")}, the record says ${after.join(", ")}`;
 }

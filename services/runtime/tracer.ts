@@ -116,15 +116,20 @@ export class Tracer {
   }
 
   #follow(id: string, watched: TracedActor): () => void {
+    // A replaced actor may still be stopping, and its last steps would read as those of its successor.
+    const replaced = this.#watched.get(id);
+    if (replaced !== undefined) this.#unfollow(id, replaced);
     this.#watched.set(id, watched);
     if (this.#isOn() && this.#admits(watched)) this.#attach(id, watched);
-    return () => {
-      if (this.#watched.get(id) !== watched) return;
-      this.#watched.delete(id);
-      if (watched.subscription === null) return;
-      watched.subscription.unsubscribe();
-      if (this.#isOn()) this.#record(id, watched, "stopped", "", {}, [], []);
-    };
+    return () => this.#unfollow(id, watched);
+  }
+
+  #unfollow(id: string, watched: TracedActor): void {
+    if (this.#watched.get(id) !== watched) return;
+    this.#watched.delete(id);
+    if (watched.subscription === null) return;
+    watched.subscription.unsubscribe();
+    if (this.#isOn()) this.#record(id, watched, "stopped", "", {}, [], []);
   }
 
   #admits({ isShortLived }: TracedActor): boolean {

@@ -66,6 +66,11 @@ describe.each(readdirSync(join(fixtures, "files")))("release %s", (release) => {
     });
   });
 
+  it("coverage --recording reports the same for the page's file as for the simulator's", async () => {
+    const report = (name: string) => offline("coverage", "--recording", unpacked(release, name), "--json");
+    expect(await report("page.ndjson")).toEqual({ ...(await report("simulator.ndjson")), code: 0 });
+  });
+
   it("the simulator runs the schedule, and reports every field that the releases did", async () => {
     const path = unpacked(release, "schedule.json");
     const flags = "--seed 17 --nodes 3 --minutes 0.05 --no-shrink --json".split(" ");
@@ -101,6 +106,19 @@ describe("a standalone test file of 5ade1a5", () => {
     const text = readFileSync(join(fixtures, "files/5ade1a5/of-model/door.coverage.test.mjs"), "utf8");
     const labels = readKept(text).flatMap((test) => test.labels);
     expect(labels).toEqual(expect.arrayContaining(["push:strong", "advance", "locksmith=bad"]));
+  });
+});
+
+it.each([
+  ["of an application", '"machine":"', '"machine":"my-', "no recording of a cluster"],
+  ["of a later version", '"version":2', '"version":3', "not of version 2"],
+  ["with a line that is no frame", '{"type":"snapshot",', "{", "no frame of the inspector"],
+])("coverage --recording refuses a page's file %s", async (_, before, after, message) => {
+  const path = unpacked("153b2fae", "page.ndjson");
+  writeFileSync(path, readFileSync(path, "utf8").replaceAll(before, after));
+  expect(await offline("coverage", "--recording", path)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(message),
   });
 });
 
