@@ -22,6 +22,9 @@ const linesOf = (text: string) =>
     .split("\n")
     .map((line) => JSON.parse(line));
 
+/** A run prints these lines only on a slow machine. */
+const progressLines = /^\w+: (searching for \w+|exploring): .* steps\n/gm;
+
 /** A user's project with the generated tests of a release. `check` runs `coverage --check`, which also runs those tests. */
 function projectOf(release: string) {
   const { dir, command } = installed();
@@ -32,7 +35,7 @@ function projectOf(release: string) {
     const args = ["coverage", `charts.mjs#${exported}`, "--out", `of-${exported}`, "--runner", "node:test", "--check"];
     return new Promise<{ code: unknown; err: string }>((resolve) => {
       execFile(process.execPath, [command, ...args], { cwd: dir }, (error, _out, err) =>
-        resolve({ code: error?.code ?? 0, err }),
+        resolve({ code: error?.code ?? 0, err: err.replaceAll(progressLines, "") }),
       );
     });
   };
