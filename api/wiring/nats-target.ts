@@ -118,7 +118,9 @@ export function readConfiguration(path: string | undefined, env: Environment): N
   const what = isInline ? "the configuration" : `the configuration ${file}`;
   const parsed = parseJsonWithComments(what, text);
   checkKeys(what, parsed, configurationKeys);
-  const { nats: given, ...rest } = parsed as NatsConfiguration;
+  const { nats: given, cluster, ...others } = parsed as NatsConfiguration;
+  // A template leaves null for an unset variable, so null names no cluster.
+  const rest = { ...others, ...defined({ cluster: cluster ?? undefined }) };
   if (given === undefined) return rest;
   const nats = withDurations(given);
   checkNatsOptions(nats);

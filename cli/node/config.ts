@@ -27,9 +27,10 @@ export function completeOptions(command: Command, env: Environment): void {
   };
   const nameInFile = (name: string): string => `${name} in ${source}`;
   // As in every command, the cluster of --config overrides the environment.
-  if (config !== undefined) take(command, (name) => (name === "cluster" ? textsOf(file.cluster) : []), nameInFile);
+  if (config !== undefined)
+    take(command, (name) => (name === "cluster" ? textsOf(file.cluster, nameInFile(name)) : []), nameInFile);
   take(command, (name) => textsIn(env[variableOf(name)], name), variableOf);
-  take(command, (name) => textsOf(inFile[name as keyof typeof inFile]), nameInFile);
+  take(command, (name) => textsOf(inFile[name as keyof typeof inFile], nameInFile(name)), nameInFile);
   const known = optionsOf(command).map((option) => option.attributeName());
   const unknown = Object.keys(others).find((name) => !known.includes(name));
   if (unknown !== undefined)
@@ -46,8 +47,8 @@ function optionsOf(command: Command): Command["options"] {
 /** @param textsFor returns a source's values for an option, each in the syntax of the command line. */
 function take(command: Command, textsFor: (name: string) => readonly string[], nameIn: (name: string) => string): void {
   const hasEntrance = entrances.some((name) => command.getOptionValue(name) !== undefined);
-  const given = entrances.filter((name) => textsFor(name).length > 0);
-  if (!hasEntrance && given.length > 1) throw new UsageError(`${given.map(nameIn).join(" and ")} exclude each other`);
+  const given = hasEntrance ? [] : entrances.filter((name) => textsFor(name).length > 0);
+  if (given.length > 1) throw new UsageError(`${given.map(nameIn).join(" and ")} exclude each other`);
   for (const option of optionsOf(command)) {
     const name = option.attributeName();
     const isGiven = !["default", undefined].includes(command.getOptionValueSource(name));
@@ -83,12 +84,18 @@ function textsIn(text = "", name: string): readonly string[] {
 
 /**
  * Converts a JSON value to the syntax of the command line: `{ "tickMs": 50 }` becomes `tickMs=50`, and a list gets
- * commas.
+ * commas. Null, which a template leaves for an unset variable, counts as a missing field.
+ * @throws UsageError for null inside the value, where leaving it out would give a node other members than its peers.
  */
-function textsOf(value: unknown): readonly string[] {
-  if (value === undefined || value === false) return [];
+function textsOf(value: unknown, what: string): readonly string[] {
+  if (value === undefined || value === null || value === false) return [];
+  if (hasNull(value)) throw new UsageError(`${what} contains null: put a value in its place, or remove it`);
   if (Array.isArray(value)) return [value.join(",")];
   if (typeof value === "string") return [value];
-  if (typeof value !== "object" || value === null) return [JSON.stringify(value)];
+  if (typeof value !== "object") return [JSON.stringify(value)];
   return Object.entries(value).map(([name, one]) => `${name}=${Array.isArray(one) ? one.join(",") : String(one)}`);
+}
+
+function hasNull(value: unknown): boolean {
+  return value === null || (typeof value === "object" && Object.values(value).some(hasNull));
 }

@@ -372,6 +372,26 @@ describe("node", () => {
     expect((await run([...base, "--config", file])).err).toContain('a node has no option "nmae"');
   });
 
+  const runWith = (cluster: string | null, node: object) =>
+    run(["node", "--config", JSON.stringify({ cluster, node: { name: "n1", data: "d", ...node } })]);
+
+  it.each([
+    [null, {}, "needs --cluster"],
+    ["shop", { name: null }, "needs --name"],
+    ["shop", { members: ["n1", null] }, "members in the configuration contains null"],
+    ["shop", { ensemble: { a: null } }, "ensemble in the configuration contains null"],
+  ])("makes no name of null in the cluster %j with %j", async (cluster, node, message) => {
+    const { code, err } = await runWith(cluster, node);
+    expect([code, err, started]).toEqual([2, expect.stringContaining(message), []]);
+  });
+
+  it("takes null in the file for a missing field", async () => {
+    await runWith("shop", { members: ["n1"] });
+    await runWith(null, { cluster: "shop", members: ["n1"], join: null, zone: null, logLevel: null });
+    expect(started).toHaveLength(2);
+    expect({ ...started[1], config: "" }).toEqual({ ...started[0], config: "" });
+  });
+
   it("refuses an ensemble named twice", async () => {
     expect((await run([...base, "--ensemble", "a=n1", "--ensemble", "a=n2"])).code).toBe(2);
   });
