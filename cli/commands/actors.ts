@@ -39,7 +39,8 @@ import { type Store, storeNamed } from "#services/client/stores";
 import type { ChartDefinition } from "#visualizer/chart/definition";
 import { withUserCode } from "../charts/user-code.ts";
 import { oneOf, wholeNumber } from "../input/parse.ts";
-import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
+import { withEnsembleClient } from "../input/ensemble-hint.ts";
+import { type Connect, type TargetOptions, within, withTargetOptions } from "../input/target.ts";
 import { confirm, type ConfirmOptions, withYesFlag } from "../terminal/confirm.ts";
 import { table, type Terminal } from "../terminal/output.ts";
 
@@ -90,7 +91,7 @@ export function addActorsCommand(program: Command, terminal: Terminal, connect: 
     command.addHelpText("after", helpFor([command.name()]));
     return command.option("--ensemble <name>", "where the actors are kept", "demo").action(() => {
       const flags = command.opts<Flags>();
-      return withClient(connect, flags, terminal.env, async (client) =>
+      return withEnsembleClient(connect, command, terminal.env, async (client) =>
         run(
           {
             store: await storeNamed(

@@ -11,7 +11,8 @@ import { storeNamed } from "#services/client/stores";
 import { CommandEnded, type Terminal } from "../terminal/output.ts";
 import { duration, jsonOrText } from "../input/parse.ts";
 import { exitCodeOf, revocationOf, runWhileHeld, stopSignals } from "../lock/locked-command.ts";
-import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../input/target.ts";
+import { withEnsembleClient } from "../input/ensemble-hint.ts";
+import { type Connect, type TargetOptions, withTargetOptions } from "../input/target.ts";
 import { escapeControls } from "#common/control-characters";
 import { showText } from "#services/rpc/values/value-text";
 
@@ -54,16 +55,16 @@ export function addLockCommands(program: Command, terminal: Terminal, connect: C
     )
     .option("--shared", "keep out only those who want the lock for themselves")
     .addHelpText("after", lockHelp)
-    .action(async (name: string, command: string[], options: LockFlags) =>
-      withClient(connect, options, terminal.env, async (client) =>
+    .action(async (name: string, command: string[], options: LockFlags, self: Command) =>
+      withEnsembleClient(connect, self, terminal.env, async (client) =>
         untilSignal((signal) => runLocked(client, name, command, options, terminal, signal)),
       ),
     );
   common(program.command("elect"), "run a command while this machine leads")
     .option("--value <value>", "what others see of this leader; default the name of the machine", jsonOrText)
     .addHelpText("after", electHelp)
-    .action(async (name: string, command: string[], options: LockFlags) =>
-      withClient(connect, options, terminal.env, async (client) =>
+    .action(async (name: string, command: string[], options: LockFlags, self: Command) =>
+      withEnsembleClient(connect, self, terminal.env, async (client) =>
         untilSignal((signal) => runElected(client, name, command, options, terminal, signal)),
       ),
     );

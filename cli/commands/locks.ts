@@ -6,7 +6,8 @@ import type { ClaimedLock } from "#services/features/lists/client/claimed-locks"
 import { decodeValue } from "#services/rpc/values/values";
 import { table, type Terminal } from "../terminal/output.ts";
 import { storeNamed } from "#services/client/stores";
-import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
+import { misplacedEnsembleHint, withEnsembleClient } from "../input/ensemble-hint.ts";
+import { type Connect, type TargetOptions, within, withTargetOptions } from "../input/target.ts";
 import { showText, showValue, valueJson } from "#services/rpc/values/value-text";
 
 /** A holder or a waiter. Null stands for what the leader does not know. */
@@ -41,25 +42,28 @@ const header = ["KIND", "NAME", "STATE", "CLAIM", "HOST", "USER", "SESSION", "SI
 export function addLocksCommand(program: Command, terminal: Terminal, connect: Connect): void {
   withTargetOptions(program.command("locks"))
     .description("show who holds locks, elections and semaphores, and who waits for them")
-    .argument("[name]", "only those with this name")
+    .argument("[name]", "only the locks with this name; an ensemble needs --ensemble")
     .option("--ensemble <name>", "where the locks are kept", "demo")
     .addHelpText("after", help)
-    .action(async (name: string | undefined, options: TargetOptions & { readonly ensemble: string }) => {
-      const rows = [header];
-      await withClient(connect, options, terminal.env, async (client) => {
-        const calls = internalsOf(await storeNamed(client, options.ensemble, within(options.timeout)));
-        for await (const lock of calls.readClaimedLocks(name, within(options.timeout))) {
-          if (options.json === true) terminal.out(`${valueJson(shownLock(lock))}\n`);
-          else rows.push(...rowsOf(shownLock(lock)));
-        }
-      });
-      if (options.json === true) return;
-      if (rows.length > 1) terminal.out(table(rows));
-      else
-        terminal.err(
-          `nobody holds ${name === undefined ? "a lock" : showText(name)} in ensemble ${options.ensemble}\n`,
-        );
-    });
+    .action(
+      async (name: string | undefined, options: TargetOptions & { readonly ensemble: string }, command: Command) => {
+        const rows = [header];
+        const hint = await withEnsembleClient(connect, command, terminal.env, async (client) => {
+          const calls = internalsOf(await storeNamed(client, options.ensemble, within(options.timeout)));
+          for await (const lock of calls.readClaimedLocks(name, within(options.timeout))) {
+            if (options.json === true) terminal.out(`${valueJson(shownLock(lock))}\n`);
+            else rows.push(...rowsOf(shownLock(lock)));
+          }
+          return options.json === true || rows.length > 1 ? "" : misplacedEnsembleHint(client, command);
+        });
+        if (options.json === true) return;
+        if (rows.length > 1) terminal.out(table(rows));
+        else
+          terminal.err(
+            `nobody holds ${name === undefined ? "a lock" : showText(name)} in ensemble ${options.ensemble}${hint}\n`,
+          );
+      },
+    );
 }
 
 function shownLock({ key, permits, holders, waiting, claimants }: ClaimedLock): ShownLock {

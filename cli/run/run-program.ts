@@ -3,6 +3,7 @@ import { Command, CommanderError } from "commander";
 import { UsageError } from "#common/coded-error";
 import { redact } from "#common/secrets";
 import { escapeControls } from "#common/control-characters";
+import { formWithEnsemble } from "../input/ensemble-form.ts";
 import { CommandEnded, exitCodeOf, exitCodes, printError, type Terminal } from "../terminal/output.ts";
 
 /** @returns the exit code; everything is printed by then. */
@@ -34,6 +35,7 @@ export async function runProgram(
       return exitCodeOf(error);
     }
     if (error.exitCode === 0) return exitCodes.ok;
+    if (error.code === "commander.excessArguments") usageErrors.push(excessHint(program));
     const hint = error.code === "commander.unknownCommand" ? hintFor(program, args, usageErrors.join("")) : "";
     reportUsage(escapeControls(withoutValues(usageErrors.join(""))) + hint, error, json, terminal);
     return exitCodes.usage;
@@ -71,6 +73,14 @@ function hintFor(program: Command, [first = "", second = ""]: readonly string[],
   );
   if (group === undefined) return "";
   return `(${complaint.includes("Did you mean") ? "Or" : "Did you mean"} quorate ${group.name()} ${name}?)\n`;
+}
+
+/** An excess argument is often an ensemble, because the commands of `kv` take one there. */
+function excessHint(command: Command): string {
+  const inner = command.commands.find((one) => one.name() === command.args[0]);
+  if (inner !== undefined) return excessHint(inner);
+  const usesDefault = command.getOptionValueSource("ensemble") === "default";
+  return usesDefault ? `(To name an ensemble, use ${formWithEnsemble(command)})\n` : "";
 }
 
 /**

@@ -89,3 +89,13 @@ it("says that nothing is held, and refuses a wrong ensemble or name", async () =
   });
   for (const name of ["", "n".repeat(1025)]) expect((await quorate("locks", name)).code).toBe(2);
 });
+
+it("names the form that works if the name is that of an ensemble", async () => {
+  expect(await quorate("locks idle")).toEqual({
+    code: 0,
+    out: "",
+    err: "nobody holds idle in ensemble demo. For the ensemble idle, use quorate locks --ensemble idle [NAME]\n",
+  });
+  expect((await quorate("locks idle --ensemble demo")).err).toBe("nobody holds idle in ensemble demo\n");
+  expect((await quorate("actors list idle")).err).toContain("use quorate actors list --ensemble idle [KIND]");
+});
