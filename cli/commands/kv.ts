@@ -11,6 +11,7 @@ import { duration, wholeNumber } from "../input/parse.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
 import { readValue, type ValueOptions, withValueInput } from "../input/value-input.ts";
 import { bytesOf, showText, showValue, valueJson } from "#services/rpc/values/value-text";
+import { asDecoded } from "#services/rpc/values/values";
 import { addKvDeletes } from "./kv-delete.ts";
 import { addKvCommit } from "./kv-commit.ts";
 import { addKvExport } from "./kv-export.ts";
@@ -232,9 +233,10 @@ function addOne(kv: Command, one: KvCommand, terminal: Terminal, connect: Connec
     // Bad input must not wait for the lookup of the name.
     checkKey(key);
     if (one.takesVersion) checkVersion(options.version);
-    const entry = await withClient(connect, options, terminal.env, async (client) =>
+    const result = await withClient(connect, options, terminal.env, async (client) =>
       one.run(await storeNamed(client, ensemble, within(options.timeout)), key, value, options),
     );
+    const entry = result && { ...result, value: asDecoded(result.value, key) };
     if (options.raw === true) printRaw(key, entry, terminal);
     else terminal.out(options.json === true ? `${valueJson(entry)}\n` : showEntry(entry, one.absent));
   });

@@ -1,17 +1,19 @@
 /** Reads and validates the JSON document of `quorate kv commit`. The client validates keys, versions and sizes. */
 import { toCodedError, UsageError } from "#common/coded-error";
 import { descriptorOf } from "#common/input/input-files";
-import { parseJson } from "#common/input/json-text";
+import { formatFault, jsonFaultIn } from "#common/input/json-text";
 import { decodeText } from "#common/input/lines";
-import { commitSchema } from "#gateway/schema";
+import { maxDepth } from "#gateway/limits";
+import { commitSchema, type Schema } from "#gateway/schema";
 import { validate } from "#gateway/validate";
 import { type CommitParts, commitParts, type JsonCommit } from "#gateway/writes";
 import { formatArgument } from "#services/rpc/arguments";
+import { itemsOf, LongJson, parseLazily, withFields } from "#services/transfer/long-json";
+import { writable } from "#services/transfer/long-json-encoder";
 import type { Warn } from "#services/transfer/tagged-json";
 import type { Terminal } from "../terminal/output.ts";
 import type { NatsFlags } from "./target.ts";
 import { nameOfInput, readWhole } from "./value-input.ts";
-import { parseValue } from "#services/rpc/values/value-text";
 
 export const commitExample =
   '{"checks":[{"key":"alice","version":null}],"writes":[{"key":"alice","value":70},{"key":"bob","delete":true}]}';
@@ -39,10 +41,32 @@ export function parseCommitInput(
 ): CommitParts {
   const text = asUsage(() => decodeText(name, bytes));
   if (text.trim() === "") throw new UsageError(`${name} is empty: ${usage}`);
-  const commit = parse(name, text);
+  const parsed = parse(name, text);
   return asUsage(() => {
+    const commit = expanded(commitSchema, parsed, "");
     validate(commitSchema, commit, "", "the commit");
-    return commitParts(commit as JsonCommit, warn);
+    const { checks, writes } = commitParts(commit as JsonCommit, warn);
+    return {
+      checks,
+      writes: writes.map((write) => (write.isDelete ? write : { ...write, value: writable(write.value) })),
+    };
+  });
+}
+
+/** Parses a long commit as far as its schema reaches, which leaves out the values. It stops at the first bad item. */
+function expanded({ type, items, properties = {} }: Schema, json: unknown, path: string): unknown {
+  if (!(json instanceof LongJson) || type === undefined) return json;
+  const fields = withFields(json);
+  if (fields !== json)
+    return Object.fromEntries(
+      Object.entries(fields as object).map(([name, field]) => [name, expanded(properties[name] ?? {}, field, name)]),
+    );
+  // The schema refuses any array in this place, so the items do not matter.
+  if (items === undefined) return [];
+  return Array.from(itemsOf(json), (part, index) => {
+    const item = expanded(items, part, `${path}[${index}]`);
+    validate(items, item, `${path}[${index}]`);
+    return item;
   });
 }
 
@@ -55,10 +79,11 @@ function asUsage<T>(read: () => T): T {
 }
 
 function parse(name: string, text: string): unknown {
-  asUsage(() => parseJson(name, text));
   try {
+    const commit = parseLazily(text);
+    if (commit === undefined) throw new UsageError(`${name} is not JSON${formatFault(jsonFaultIn(text))}`);
     checkUniqueFields(text);
-    return parseValue(text);
+    return commit;
   } catch (error) {
     // Millions of escape sequences in one string overflow the stack of a regular expression, as deep nesting does that
     // of a reviver.
@@ -75,6 +100,7 @@ function parse(name: string, text: string): unknown {
 function checkUniqueFields(text: string): void {
   const openObjects: Set<string>[] = [];
   for (const [token, name, colon] of text.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g)) {
+    if (openObjects.length > maxDepth) throw new UsageError("a value of the commit is nested too deeply");
     if (token === "{") openObjects.push(new Set());
     else if (token === "}") openObjects.pop();
     else if (name !== undefined && colon !== undefined) {

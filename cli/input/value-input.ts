@@ -4,11 +4,13 @@ import { UsageError } from "#common/coded-error";
 import { descriptorOf, isStdinDrained, readInput } from "#common/input/input-files";
 import { formatFault, jsonFaultIn } from "#common/input/json-text";
 import { decodeText } from "#common/input/lines";
+import { parseLazily } from "#services/transfer/long-json";
+import { writable } from "#services/transfer/long-json-encoder";
 import { jsonValueOf, type ValueType, valueTypes } from "#services/transfer/value-types";
 import type { Terminal } from "../terminal/output.ts";
 import { oneOf } from "./parse.ts";
 import type { NatsFlags } from "./target.ts";
-import { parseValue, showText } from "#services/rpc/values/value-text";
+import { showText } from "#services/rpc/values/value-text";
 
 export interface ValueOptions extends NatsFlags {
   readonly stdin?: true;
@@ -50,11 +52,12 @@ export function readValue(argument: string | undefined, options: ValueOptions, t
 /** Without `--type`, text that looks like JSON but is not gets a warning. */
 export function valueOfText(text: string, type: "json" | "text" | undefined, terminal: Terminal): unknown {
   if (type === "text") return text;
-  if (type === "json") return jsonValueOf(text);
-  const value = parseValue(text);
-  if (value === text && /^\s*(?:[{["]|'[{[])/.test(text))
+  if (type === "json") return writable(jsonValueOf(text));
+  const value = parseLazily(text);
+  if (value !== undefined) return writable(value);
+  if (/^\s*(?:[{["]|'[{[])/.test(text))
     terminal.err(`warning: the value is stored as text, because it is not JSON${formatFault(jsonFaultIn(text))}\n`);
-  return value;
+  return text;
 }
 
 /** Reads a file, or standard input for `-`. @throws UsageError */

@@ -9,6 +9,9 @@ export interface JsonFault {
   readonly reason: string;
 }
 
+/** `JSON.parse` builds all values before a fault, so it does not locate the faults of a longer text. */
+const maxReparsedLength = 2 ** 20;
+
 const reasons: Readonly<Record<string, string>> = {
   InvalidSymbol: "names and strings need double quotes",
   InvalidNumberFormat: "the number is malformed",
@@ -54,8 +57,8 @@ export function parseJsonWithComments(what: string, text: string): unknown {
 
 /** Returns the first violation of strict JSON. The result is undefined if there is none, or if it cannot be located. */
 export function jsonFaultIn(text: string): JsonFault | undefined {
-  const fault = parseWithJsonc(text, { disallowComments: true })?.fault;
-  if (fault !== undefined) return fault;
+  const fault = firstStrictFault(text);
+  if (fault !== undefined || text.length > maxReparsedLength) return fault;
   try {
     JSON.parse(text);
     return undefined;
@@ -75,23 +78,43 @@ function notJson(what: string, fault: JsonFault | undefined): QuorateError {
 }
 
 function faultAt(text: string, offset: number, reason: string): JsonFault {
-  const lines = text.slice(0, offset).split(/\r\n|\n|\r/);
-  return { line: lines.length, column: (lines.at(-1)?.length ?? 0) + 1, reason };
+  const [before, lineBreak] = [text.slice(0, offset), /\r\n|\n|\r/g];
+  let [line, lineStart] = [1, 0];
+  for (; lineBreak.test(before); line += 1) lineStart = lineBreak.lastIndex;
+  return { line, column: before.length - lineStart + 1, reason };
 }
 
 /**
  * The parser is required at its first use, so that valid JSON does not pay for loading it, and because esbuild cannot
  * bundle its UMD modules.
- * @returns undefined if it is not installed, as beside a bundle, or if the nesting overflows its stack.
  */
+function loadJsonc(): typeof Jsonc {
+  return process.getBuiltinModule("node:module").createRequire(import.meta.url)("jsonc-parser") as typeof Jsonc;
+}
+
+/** The search builds no tree and ends at the first fault, so that a long text does not exhaust the heap. */
+function firstStrictFault(text: string): JsonFault | undefined {
+  let fault: JsonFault | undefined;
+  try {
+    const jsonc = loadJsonc();
+    const onError = (code: Jsonc.ParseErrorCode, offset: number): never => {
+      fault = faultAt(text, offset, reasons[jsonc.printParseErrorCode(code)] ?? "the character is unexpected");
+      throw new SyntaxError(fault.reason);
+    };
+    jsonc.visit(text, { onError }, { disallowComments: true });
+  } catch {
+    // Without a fault, the parser is not installed, or the nesting has overflowed its stack.
+  }
+  return fault;
+}
+
+/** @returns undefined if the parser is not installed, as beside a bundle, or if the nesting overflows its stack. */
 function parseWithJsonc(
   text: string,
   options: Jsonc.ParseOptions,
 ): { readonly value: unknown; readonly fault: JsonFault | undefined } | undefined {
   try {
-    const jsonc = process.getBuiltinModule("node:module").createRequire(import.meta.url)(
-      "jsonc-parser",
-    ) as typeof Jsonc;
+    const jsonc = loadJsonc();
     const errors: Jsonc.ParseError[] = [];
     const tree = jsonc.parseTree(text, errors, options);
     const [first] = errors;

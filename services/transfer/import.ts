@@ -61,7 +61,7 @@ export async function importEntries(store: Store, source: ImportSource, options:
     if (options.isDryRun) return plan.counts;
     if (replaced > 0) await options.confirmReplacing(replaced);
     progress.begin(`importing into ${store.name}`);
-    return await writeImport(staged, to, progress);
+    return await writeImport(staged, to, progress, plan.absent);
   } finally {
     staged.close();
   }

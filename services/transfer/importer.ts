@@ -5,6 +5,7 @@ import { QuorateError } from "#common/errors";
 import type { Entry } from "../types/public-types.ts";
 import type { Store } from "../client/stores.ts";
 import { formatArgument } from "../rpc/arguments.ts";
+import { asDecoded } from "../rpc/values/values.ts";
 import { type ProgressSink, repeat, type Timing } from "../backup/job.ts";
 import type { SourceEntry } from "./source.ts";
 import type { StagedEntries } from "./staged-entries.ts";
@@ -21,6 +22,16 @@ export interface ImportPlan {
   readonly counts: ImportCounts;
   /** The first few keys whose value would be replaced. */
   readonly conflicts: readonly string[];
+  /** For each entry of each batch, 1 if its key did not exist. */
+  readonly absent: readonly Uint8Array[];
+}
+
+/** The state of one entry across the attempts to write it. */
+interface EntryWrite {
+  readonly entry: SourceEntry;
+  readonly wasAbsent: boolean;
+  /** The outcome of a write that got no answer, if it was applied. */
+  unanswered?: "created" | "replaced";
 }
 
 export interface Destination extends Timing {
@@ -35,6 +46,7 @@ const shownConflicts = 5;
 export async function planImport(staged: StagedEntries, to: Destination, progress: ProgressSink): Promise<ImportPlan> {
   const counts = { created: 0, replaced: 0, skipped: 0, unchanged: 0 };
   const conflicts: string[] = [];
+  const absent: Uint8Array[] = [];
   const isEmpty = await isKnownEmpty(to);
   const probe = new WriteProbe(to.store, to);
   for (const batch of staged.batches()) {
@@ -42,9 +54,12 @@ export async function planImport(staged: StagedEntries, to: Destination, progres
     const outcomes = await Promise.all(
       batch.map(async (entry) => {
         if (hasExpired(entry, to)) return "skipped";
-        return isEmpty ? "created" : repeat(to, () => outcomeOf(entry, to));
+        return isEmpty
+          ? "created"
+          : repeat(to, async (call) => outcomeOf(entry, await to.store.get(entry.key, call), to));
       }),
     );
+    absent.push(Uint8Array.from(outcomes, (outcome) => Number(outcome === "created")));
     for (const [index, outcome] of outcomes.entries()) {
       counts[outcome] += 1;
       if (outcome === "replaced" && conflicts.length < shownConflicts)
@@ -53,7 +68,7 @@ export async function planImport(staged: StagedEntries, to: Destination, progres
     progress.add(batch.length);
   }
   await probe.finish();
-  return { counts, conflicts };
+  return { counts, conflicts, absent };
 }
 
 /** If the ensemble is empty, the plan need not read each key. */
@@ -72,16 +87,21 @@ export async function writeImport(
   staged: StagedEntries,
   to: Destination,
   progress: ProgressSink,
+  absent: ImportPlan["absent"] = [],
 ): Promise<ImportCounts> {
   const counts = { created: 0, replaced: 0, skipped: 0, unchanged: 0 };
+  let batchIndex = 0;
   for (const batch of staged.batches()) {
-    const results = await Promise.allSettled(batch.map((entry) => repeat(to, () => write(entry, to))));
+    const writes = batch.map((entry, index): EntryWrite => ({ entry, wasAbsent: absent[batchIndex]?.[index] === 1 }));
+    batchIndex += 1;
+    const results = await Promise.allSettled(writes.map((one) => repeat(to, () => write(one, to))));
     for (const result of results) if (result.status === "fulfilled") counts[result.value] += 1;
     const failures = results.flatMap((result, index) =>
-      result.status === "rejected" ? [{ entry: batch[index] as SourceEntry, cause: result.reason as unknown }] : [],
+      result.status === "rejected" ? [{ ...(writes[index] as EntryWrite), cause: result.reason as unknown }] : [],
     );
-    const failure = failures.find(({ cause }) => toCodedError(cause).code === "UNKNOWN_OUTCOME") ?? failures[0];
-    if (failure !== undefined) throw unfinished(failure.entry, failure.cause, counts);
+    const inDoubt = failures.filter(({ unanswered }) => unanswered !== undefined);
+    const failure = inDoubt[0] ?? failures[0];
+    if (failure !== undefined) throw unfinished(failure.entry, failure.cause, counts, inDoubt.length);
     progress.add(batch.length);
   }
   return counts;
@@ -91,21 +111,34 @@ export async function writeImport(
  * A write begins with `create`, so that a key which another client has written since the plan is replaced only if the
  * user allows it.
  */
-async function write(entry: SourceEntry, to: Destination): Promise<Outcome> {
+async function write(state: EntryWrite, to: Destination): Promise<Outcome> {
   const { store, existing, timeoutMs } = to;
+  const { entry, wasAbsent } = state;
   const { key, value } = entry;
   if (hasExpired(entry, to)) return "skipped";
   try {
     await store.create(key, value, { timeoutMs, ...expiryOf(entry, to) });
     return "created";
   } catch (error) {
-    if (toCodedError(error).code !== "PRECONDITION_FAILED") throw error;
+    const { code } = toCodedError(error);
+    if (code === "UNKNOWN_OUTCOME") state.unanswered ??= "created";
+    if (code !== "PRECONDITION_FAILED") throw error;
   }
-  const outcome = await outcomeOf(entry, to);
-  if (outcome === "created") return write(entry, to);
+  const present = await store.get(key, { timeoutMs });
+  // An equal value stems from the unanswered write, unless that was a `create` of a key which the plan had found.
+  if (state.unanswered === "created" && !wasAbsent) delete state.unanswered;
+  if (state.unanswered === "created" && present !== undefined && isSame(entry, present)) return "created";
+  const outcome = outcomeOf(entry, present, to);
+  if (outcome === "unchanged") return state.unanswered ?? outcome;
+  if (outcome === "created") return write(state, to);
   if (outcome !== "replaced") return outcome;
   if (existing === "refuse") throw new QuorateError("PRECONDITION_FAILED", "another client has written it meanwhile");
-  await store.put(key, value, { timeoutMs, ...expiryOf(entry, to) });
+  try {
+    await store.put(key, value, { timeoutMs, ...expiryOf(entry, to) });
+  } catch (error) {
+    if (toCodedError(error).code === "UNKNOWN_OUTCOME") state.unanswered = "replaced";
+    throw error;
+  }
   return outcome;
 }
 
@@ -121,8 +154,7 @@ function hasExpired({ endMs = Infinity }: SourceEntry, { clock, warn }: Destinat
   return true;
 }
 
-async function outcomeOf(entry: SourceEntry, { store, existing, timeoutMs }: Destination): Promise<Outcome> {
-  const present = await store.get(entry.key, { timeoutMs });
+function outcomeOf(entry: SourceEntry, present: Entry<unknown> | undefined, { existing }: Destination): Outcome {
   if (present === undefined) return "created";
   // `--replace` also starts the expiry again, because the stored entry may have had another TTL.
   if (isSame(entry, present) && !(existing === "replace" && entry.ttlMs !== undefined)) return "unchanged";
@@ -133,18 +165,28 @@ async function outcomeOf(entry: SourceEntry, { store, existing, timeoutMs }: Des
  * The remaining time of an expiry changes by itself, so only its presence is compared. The tagged form makes two
  * invalid dates equal.
  */
-function isSame({ value, ttlMs }: SourceEntry, present: Entry<unknown>): boolean {
+function isSame({ key, value, ttlMs }: SourceEntry, present: Entry<unknown>): boolean {
   const isExpiryAlike = (ttlMs === undefined) === (present.expiresInMs === undefined);
-  return isExpiryAlike && isDeepStrictEqual(toTagged(value), toTagged(present.value));
+  return isExpiryAlike && isDeepStrictEqual(toTagged(asDecoded(value, key)), toTagged(present.value));
 }
 
 /** The arguments were accepted and data may have been written, so the code is never INVALID_ARGUMENT. */
-function unfinished({ key }: SourceEntry, cause: unknown, { created, replaced }: ImportCounts): QuorateError {
+function unfinished(
+  { key }: SourceEntry,
+  cause: unknown,
+  { created, replaced }: ImportCounts,
+  inDoubt: number,
+): QuorateError {
   const { code, message } = toCodedError(cause);
+  const written = created + replaced;
+  const count =
+    inDoubt === 0
+      ? `${written} entries`
+      : `between ${written} and ${written + inDoubt} entries, as ${inDoubt} got no answer`;
   return new QuorateError(
-    code === "INVALID_ARGUMENT" ? "CONFIG" : code,
+    inDoubt > 0 ? "UNKNOWN_OUTCOME" : code === "INVALID_ARGUMENT" ? "CONFIG" : code,
     `the import stopped at the key ${formatArgument(key)}: ${message}. ` +
-      `It has written ${created + replaced} entries: remove the cause, and repeat the command`,
+      `It has written ${count}: remove the cause, and repeat the command`,
     { cause },
   );
 }

@@ -4,7 +4,7 @@
  */
 import { jsonFaultIn } from "#common/input/json-text";
 import { maxLineLength } from "#common/input/lines";
-import { parseJsonValue } from "../rpc/values/value-text.ts";
+import { parseLazily, withFields } from "./long-json.ts";
 import { at, malformed } from "./source.ts";
 
 export class JsonCursor {
@@ -72,12 +72,12 @@ export class JsonCursor {
     }
   }
 
-  /** Consumes and parses the next value. @throws MalformedText */
+  /** Consumes and parses the next value. A long one becomes a `LongJson`. @throws MalformedText */
   async value(): Promise<unknown> {
     const { text, isComplete } = await this.lookAhead();
     if (text.length > maxLineLength)
       throw malformed(this.#name, this.place, `an entry has at most ${maxLineLength} characters`);
-    const value = at(this.#name, this.place, () => parseJsonValue(text));
+    const value = at(this.#name, this.place, () => parseLazily(text));
     if (value === undefined) {
       const { line = 1, reason = "it is malformed" } = jsonFaultIn(text) ?? {};
       const end = isComplete ? "" : ", or the input is truncated";
@@ -85,6 +85,13 @@ export class JsonCursor {
     }
     this.#consume(text.length);
     return value;
+  }
+
+  /** Like `value`, but the fields of a long object can be read. */
+  async record(): Promise<unknown> {
+    const { place } = this;
+    const value = await this.value();
+    return at(this.#name, place, () => withFields(value));
   }
 
   /**

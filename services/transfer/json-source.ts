@@ -5,6 +5,7 @@
 import { isUtf8 } from "node:buffer";
 import { formatArgument, invalid } from "../rpc/arguments.ts";
 import { JsonCursor } from "./json-cursor.ts";
+import { JsonOutline } from "./json-outline.ts";
 import { entryOf, fieldNamed, type Layout, layoutOf, valueOf } from "./records.ts";
 import { at, malformed, type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
 import { fromBase64, isRecord } from "./tagged-json.ts";
@@ -32,13 +33,10 @@ async function shapeOf(cursor: JsonCursor, { keyField }: SourceOptions): Promise
   if ((await cursor.peek()) !== "{" || keyField !== undefined) return "jsonl";
   const { text } = await cursor.lookAhead();
   if (etcdStart.test(text.slice(0, 4096))) return "etcd";
-  let names: string[];
-  try {
-    names = Object.keys(JSON.parse(text) as object);
-  } catch {
-    // The value is too large for a record, or it is malformed, which the reader of objects reports.
-    return "object";
-  }
+  const outline = JsonOutline.of(text);
+  // The value is too large for a record, or it is malformed, which the reader of objects reports.
+  if (outline === undefined) return "object";
+  const names = [...outline.fieldsOf(outline.root).keys()];
   return fieldNamed(names, "key") === undefined ? "object" : "jsonl";
 }
 
@@ -46,7 +44,7 @@ async function* recordEntries(cursor: JsonCursor, options: SourceOptions): Async
   let known: { readonly names: string; readonly layout: Layout } | undefined;
   const etcd = new EtcdOutput(options);
   const next = async (place: string): Promise<SourceEntry> => {
-    const fields = await cursor.value();
+    const fields = await cursor.record();
     return at(options.name, place, () => {
       if (!isRecord(fields)) throw invalid('an entry must be an object such as {"key":"a","value":1}');
       if ("create_revision" in fields && options.keyField === undefined) return { place, ...etcd.entryOf(fields) };
@@ -90,7 +88,7 @@ async function* etcdEntries(cursor: JsonCursor, options: SourceOptions): AsyncGe
       continue;
     }
     for await (const place of cursor.items("[")) {
-      const fields = await cursor.value();
+      const fields = await cursor.record();
       yield { place, ...at(name, place, () => etcd.entryOf(fields)) };
     }
   }

@@ -3,6 +3,7 @@ import { durationMsOf } from "#common/input/units";
 import { suggestionFor } from "#common/nearest-name";
 import type { Entry } from "../types/public-types.ts";
 import { formatArgument, invalid } from "../rpc/arguments.ts";
+import { LongJson } from "./long-json.ts";
 import { jsonValueOf } from "./value-types.ts";
 import type { SourceEntry, SourceOptions } from "./source.ts";
 import { fromBase64, fromTagged, isPlainJson, isRecord, mapFields, toTagged, type Warn } from "./tagged-json.ts";
@@ -96,7 +97,10 @@ export function valueOf(value: unknown, type: string, isText: boolean, warn: War
     const json = isText
       ? jsonValueOf((value as string).replace(/^(?:TRUE|FALSE)$/, (word) => word.toLowerCase()))
       : value;
-    return type === "json" ? json : (fromTagged(json, warn) ?? null);
+    if (type === "json") return json;
+    return json instanceof LongJson
+      ? json.converted((piece) => fromTagged(piece, warn))
+      : (fromTagged(json, warn) ?? null);
   }
   if (type !== "text" && type !== "bytes")
     throw invalid(`the type ${formatArgument(type)} is none of text, json, bytes and tagged: --type overrides it`);
@@ -108,6 +112,7 @@ export function valueOf(value: unknown, type: string, isText: boolean, warn: War
 
 /** `kv list --json` prints bytes as `{ "base64": … }`. */
 function withBytes(value: unknown): unknown {
+  if (value instanceof LongJson) return value.converted(withBytes);
   if (Array.isArray(value)) return value.map(withBytes);
   if (!isRecord(value)) return value;
   return (Object.keys(value).length === 1 ? fromBase64(value["base64"]) : undefined) ?? mapFields(value, withBytes);

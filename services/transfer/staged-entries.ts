@@ -7,8 +7,9 @@ import { maxTtlMs } from "#machines/protocol/operations/expiry";
 import { largestValueBytes } from "#machines/protocol/consensus/object";
 import { defaultSettings } from "#machines/protocol/settings";
 import { checkKey, formatArgument, invalid } from "../rpc/arguments.ts";
-import { decodeValue, encodeValue } from "../rpc/values/values.ts";
+import { asEncoded, decodeValue, encodeValue } from "../rpc/values/values.ts";
 import { SortedSpool } from "../backup/sorted-spool.ts";
+import { writable } from "./long-json-encoder.ts";
 import { at, malformed, type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
 
 export interface StagedEntry extends SourceEntry {
@@ -19,6 +20,12 @@ export interface StagedEntry extends SourceEntry {
 const maxBatchEntries = 500;
 const maxBatchBytes = 2 * 2 ** 20;
 const ordinalDigits = 16;
+const maxDecodedBytes = 1024;
+
+/** A larger value stays encoded, because its objects can take 60 times as much memory as its bytes. */
+function compactValue(bytes: Uint8Array, key: string): unknown {
+  return bytes.length > maxDecodedBytes ? asEncoded(Buffer.from(bytes)) : decodeValue(bytes, key);
+}
 
 export class StagedEntries {
   readonly #spool = new SortedSpool(tmpdir());
@@ -41,7 +48,7 @@ export class StagedEntries {
       checkKey(key);
       if (ttlMs !== undefined && !(Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= maxTtlMs))
         throw invalid(`the expiry must be whole milliseconds from 1 to ${maxTtlMs}`);
-      return value === undefined ? null : encodeValue(value, largestValueBytes);
+      return value === undefined ? null : encodeValue(writable(value), largestValueBytes);
     });
     if (bytes !== null && bytes.length > defaultSettings.maxValueBytes)
       this.#options.warn(
@@ -92,11 +99,10 @@ export class StagedEntries {
 
   /** A revision gets its type only here, because a superseded one need not have it. */
   #valueOf(place: string, key: string, bytes: Buffer): unknown {
-    const stored = decodeValue(bytes, key);
-    if (!this.#isLog) return stored;
+    if (!this.#isLog) return compactValue(bytes, key);
     return at(this.#options.name, place, () => {
-      const value = valueOfBytes(stored as Buffer, this.#options.type);
-      return decodeValue(encodeValue(value, largestValueBytes), key);
+      const value = valueOfBytes(decodeValue(bytes, key) as Buffer, this.#options.type);
+      return compactValue(encodeValue(writable(value), largestValueBytes), key);
     });
   }
 

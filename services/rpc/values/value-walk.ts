@@ -67,9 +67,18 @@ export class ValueWalk {
     this.#bytesLeft = maxBytes;
   }
 
-  /** @throws Unstorable, TooLarge, or what the application's code throws. */
-  packable(value: unknown): unknown {
-    return this.#value(value, 1);
+  /**
+   * @param depth the level of `value`, if it is part of a larger one.
+   * @throws Unstorable, TooLarge, or what the application's code throws.
+   */
+  packable(value: unknown, depth = 1): unknown {
+    return this.#value(value, depth);
+  }
+
+  /** Checks the name of a field. @throws Unstorable, TooLarge */
+  checkName(name: string): void {
+    if (name === "__proto__") throw new Unstorable('has a field named "__proto__", which cannot be stored');
+    this.#string(name, "has a field whose name holds");
   }
 
   /**
@@ -139,12 +148,11 @@ export class ValueWalk {
     this.#spend(2 * names.length);
     const copy: Record<string, unknown> = {};
     for (const name of names) {
-      if (name === "__proto__") throw new Unstorable('has a field named "__proto__", which cannot be stored');
-      this.#string(name, "has a field whose name holds");
+      this.checkName(name);
       try {
         setField(copy, name, this.#value((object as Record<string, unknown>)[name], depth + 1));
       } catch (error) {
-        throw Unstorable.at(/^[\w$]{1,60}$/.test(name) ? `.${name}` : `[${formatArgument(name)}]`, error);
+        throw Unstorable.at(pathOfField(name), error);
       }
     }
     return copy;
@@ -227,6 +235,10 @@ export class ValueWalk {
     this.#spend(value.toString(16).length >> 1);
     return value;
   }
+}
+
+export function pathOfField(name: string): string {
+  return /^[\w$]{1,60}$/.test(name) ? `.${name}` : `[${formatArgument(name)}]`;
 }
 
 function setField(object: Record<string, unknown>, name: string, value: unknown): void {

@@ -8,6 +8,23 @@ import { Unstorable, ValueWalk } from "./value-walk.ts";
 /** The longest path that a message shows. */
 const maxPathLength = 200;
 
+/** The symbol is registered, because the command line's bundle and the library each have a copy of this module. */
+const encodedMark = Symbol.for("quorate.encoded");
+
+/** Marks the bytes of an encoded value, so that a write takes them in place of that value. */
+export function asEncoded(bytes: Uint8Array): Uint8Array {
+  return Object.assign(bytes.subarray(), { [encodedMark]: true });
+}
+
+/** Reverses `asEncoded`, and returns any other value as it is. */
+export function asDecoded(value: unknown, key: string): unknown {
+  return isEncoded(value) ? decodeValue(value, key) : value;
+}
+
+function isEncoded(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value) && encodedMark in value;
+}
+
 /**
  * @throws QuorateError INVALID_ARGUMENT when a part cannot be stored (the message names its path), or when the bytes
  * would be more than `maxBytes`.
@@ -16,13 +33,18 @@ export function encodeValue(value: unknown, maxBytes: number): Uint8Array {
   if (value === undefined) throw invalid("the value is undefined: use null for an empty value, or delete the key");
   let bytes: Uint8Array;
   try {
-    bytes = packValue(new ValueWalk(maxBytes).packable(value));
+    bytes = isEncoded(value) ? value.subarray() : packValue(new ValueWalk(maxBytes).packable(value));
   } catch (thrown) {
-    const error = Unstorable.at("value", thrown);
-    throw error instanceof Unstorable ? toInvalidArgument(error) : tooLarge(maxBytes);
+    throw refusalOf(thrown, maxBytes);
   }
   if (bytes.length > maxBytes) throw tooLarge(maxBytes);
   return bytes;
+}
+
+/** Converts what a `ValueWalk` has thrown into an error for the caller. */
+export function refusalOf(thrown: unknown, maxBytes: number): QuorateError {
+  const error = Unstorable.at("value", thrown);
+  return error instanceof Unstorable ? toInvalidArgument(error) : tooLarge(maxBytes);
 }
 
 function toInvalidArgument({ path, message, cause }: Unstorable): QuorateError {

@@ -35,7 +35,7 @@ function importOf(entries: readonly Partial<SourceEntry>[], existing: ExistingKe
     steps,
     clock: to.clock,
     plan: () => planImport(staged, to, progress),
-    write: () => writeImport(staged, to, progress),
+    write: (absent?: readonly Uint8Array[]) => writeImport(staged, to, progress, absent),
   };
 }
 
@@ -101,6 +101,7 @@ it("the plan counts each outcome, names five conflicts, and writes nothing", asy
   expect(await plan()).toEqual({
     counts: { created: 1, replaced: 6, skipped: 0, unchanged: 1 },
     conflicts: conflicts.slice(0, 5),
+    absent: [Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0)],
   });
   expect([steps, await store.list().toArray()]).toEqual([[8], before]);
 });
@@ -145,9 +146,10 @@ describe("a write that fails", () => {
       clock.nowMs += patience.timeout;
       throw failure(codes[name]);
     });
+    const count = code === "UNKNOWN_OUTCOME" ? "between 2 and 3 entries, as 1 got no answer" : "2 entries";
     await expect(write()).rejects.toMatchObject({
       code,
-      message: `the import stopped at the key "${key}": it fails. It has written 2 entries: remove the cause, and repeat the command`,
+      message: `the import stopped at the key "${key}": it fails. It has written ${count}: remove the cause, and repeat the command`,
     });
   });
 
@@ -155,6 +157,38 @@ describe("a write that fails", () => {
     await store.put("k", "old");
     vi.spyOn(store, "put").mockRejectedValue(failure("NO_SPACE"));
     await expect(importOf([{}], "replace").write()).rejects.toThrow("It has written 0 entries");
+  });
+});
+
+describe("a write whose answer is lost", () => {
+  function loseAnswer(call: "create" | "put") {
+    const real = store[call].bind(store);
+    return vi.spyOn(store, call).mockImplementationOnce(async (...args) => {
+      await Promise.allSettled([real(...args)]);
+      throw failure("UNKNOWN_OUTCOME");
+    });
+  }
+
+  it.each([
+    ["create", undefined, undefined, "created"],
+    ["create", undefined, hourMs, "created"],
+    ["create", "new", undefined, "unchanged"],
+    ["create", "old", undefined, "replaced"],
+    ["put", "old", undefined, "replaced"],
+  ] as const)("counts, as a %s over %s with the TTL %s, as %s", async (call, old, ttlMs, outcome) => {
+    if (old !== undefined) await store.put("k", old);
+    const { plan, write } = importOf([{ ttlMs }], "replace");
+    const { absent } = await plan();
+    loseAnswer(call);
+    expect(await write(absent)).toEqual({ ...none, [outcome]: 1 });
+  });
+
+  it("stays in doubt if the retry fails for another reason", async () => {
+    loseAnswer("create").mockRejectedValue(failure("NO_SPACE"));
+    await expect(importOf([{}]).write()).rejects.toMatchObject({
+      code: "UNKNOWN_OUTCOME",
+      message: expect.stringContaining("It has written between 0 and 1 entries"),
+    });
   });
 });
 
@@ -183,7 +217,7 @@ describe("the probes of the plan", () => {
 
   it("are not needed for an empty source", async () => {
     const probes = probing();
-    expect([await importOf([]).plan(), probes]).toEqual([{ counts: none, conflicts: [] }, []]);
+    expect([await importOf([]).plan(), probes]).toEqual([{ counts: none, conflicts: [], absent: [] }, []]);
   });
 
   it.each<[string, Refusal, ErrorCode]>([
