@@ -72,18 +72,20 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
     void Promise.resolve().then(callback);
     return () => undefined;
   }
-  const callbacks = callbacksBySignal.get(signal) ?? listen(signal);
+  const callbacks = callbacksBySignal.get(signal) ?? new Set();
+  if (callbacks.size === 0) {
+    callbacksBySignal.set(signal, callbacks);
+    signal.addEventListener("abort", fire, { once: true });
+  }
   callbacks.add(callback);
-  return () => void callbacks.delete(callback);
+  return () => {
+    // Node.js never collects a signal of `AbortSignal.any` while it has a listener.
+    if (callbacks.delete(callback) && callbacks.size === 0) signal.removeEventListener("abort", fire);
+  };
 }
 
-function listen(signal: AbortSignal): Set<() => void> {
-  const callbacks = new Set<() => void>();
-  callbacksBySignal.set(signal, callbacks);
-  const fire = (): void => {
-    for (const callback of [...callbacks]) callback();
-    callbacks.clear();
-  };
-  signal.addEventListener("abort", fire, { once: true });
-  return callbacks;
+function fire(this: AbortSignal): void {
+  const callbacks = [...(callbacksBySignal.get(this) ?? [])];
+  callbacksBySignal.delete(this);
+  for (const callback of callbacks) callback();
 }

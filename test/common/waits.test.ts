@@ -1,6 +1,7 @@
 /** The race of a promise, a timer and a signal, through which the library's calls wait. */
+import { getEventListeners } from "node:events";
 import { expect, it, vi } from "vitest";
-import { pause, race, type Timers } from "#common/waits";
+import { onAbort, pause, race, type Timers } from "#common/waits";
 
 function setUp() {
   const timers = new Set<() => void>();
@@ -47,4 +48,20 @@ it("a race without a timeout sets no timer", async () => {
   const { timers, clock } = setUp();
   const result = race(Promise.resolve("work"), { clock }, (first) => first);
   expect([timers.size, await result]).toEqual([0, "work"]);
+});
+
+it("the last wait takes the listener off its signal, and a later wait is still told", () => {
+  const stop = new AbortController();
+  const listeners = () => getEventListeners(stop.signal, "abort").length;
+  const told: number[] = [];
+  const wait = (n: number) => onAbort(stop.signal, () => told.push(n));
+  const forgetFirst = wait(1);
+  wait(2)();
+  expect(listeners()).toBe(1);
+  forgetFirst();
+  expect(listeners()).toBe(0);
+  wait(3);
+  forgetFirst();
+  stop.abort();
+  expect([told, listeners()]).toEqual([[3], 0]);
 });
