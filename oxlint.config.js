@@ -58,6 +58,7 @@ const portFiles = [
   "actors/{drop-list,durable,overview}.ts", // turn stored times into dates, and read no clock
   "gateway/discovery.ts", // formats the time of the port Clock
   "services/rpc/values/value-text.ts", // draws a mark that no user's text can contain
+  "scripts/**",
   "test/**",
   "bench/**",
 ];
@@ -179,7 +180,7 @@ export default {
       },
     },
     {
-      files: ["api/inspector-browser.ts", "cli/**", "bench/**", "test/**"],
+      files: ["api/inspector-browser.ts", "cli/**", "bench/**", "scripts/**", "test/**"],
       excludeFiles: planted,
       rules: { "no-console": "off" },
     },

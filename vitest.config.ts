@@ -27,7 +27,7 @@ const endToEndSample = [
   "test/gateway/service.e2e.test.ts",
 ];
 
-/** `npm test` leaves these long files of the plain tier to `npm run test:rest`. Shorter ones cover each of their areas. */
+/** `npm test` leaves these long files of the plain tier to the gate. Shorter ones cover each of their areas. */
 const longPlain = [
   "test/actors/{drops,effects,failures,isolation,steps}.test.ts",
   "test/api/{adapters-differential,advance}.test.ts",
@@ -54,8 +54,8 @@ const isolatedSimulation = ["test/coverage/recorder.sim.test.ts", "test/simulati
 const measurements = process.env["PLANTED_RANDOM"] === undefined ? ["test/planted/random-seeds.sim.test.ts"] : [];
 
 /**
- * Only `npm run test:release` runs these files. The short run changes members in procedures/nodes.e2e.test.ts, and shrinks
- * in simulation/run.sim.test.ts.
+ * The gate's stages `long` and `platforms` run these files. The short run changes members in
+ * procedures/nodes.e2e.test.ts, and shrinks in simulation/run.sim.test.ts.
  */
 const releaseOnly = isFull
   ? []
@@ -67,7 +67,7 @@ const releaseOnly = isFull
       "test/platforms/**",
     ];
 
-/** These files need builds of the earlier releases, which `npm run test:upgrade` provides. */
+/** These files need builds of the earlier releases, which test/releases/upgrade.mjs provides. */
 const withReleases = process.env["QUORATE_RELEASES"] === undefined ? ["test/procedures/releases/**"] : [];
 
 const notNow = ["test/fixtures/**", ...measurements, ...releaseOnly, ...withReleases];
@@ -99,6 +99,7 @@ function project(test: InlineConfig, alias: Alias[] = []): UserWorkspaceConfig {
       // installers of test/platforms need them.
       env: { NODE_EXTRA_CA_CERTS: "", QUORATE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] ?? "" },
       restoreMocks: true,
+      tags: [{ name: "long", description: "The gate runs these tests at their full length." }],
       ...test,
       exclude: [...notNow, ...(test.exclude ?? [])],
     },
@@ -139,7 +140,7 @@ const usersXstate: Plugin = {
   },
 };
 
-/** `npm test` runs the quick projects, and `npm run test:rest` the slow ones. */
+/** `npm test` runs the quick projects, and the gate's stage `tests` also the slow ones. */
 const tiers = [
   project({ ...endToEndTier, name: "quick e2e", include: endToEndSample }),
   project({ ...plainTier, name: "quick plain", ...quickFiles }),

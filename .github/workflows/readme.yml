@@ -1,4 +1,4 @@
-# The two commands of the README, on the oldest and the newest Node.js. The whole check is .ci/run.
+# The two commands of the README, on the oldest and the newest Node.js. The whole check is "npm run gate".
 name: README commands
 
 on:

@@ -19,6 +19,7 @@ const quick = {
 const others = {
   format: `node ${nodeFlags} node_modules/prettier/bin/prettier.cjs --check --cache --log-level warn .`,
   types: "tsc -p tsconfig.build.json --noEmit",
+  "types of the scripts": "tsc -p scripts/tsconfig.json",
 };
 const checks = process.argv.includes("--quick") ? quick : { ...quick, ...others };
 

@@ -6,6 +6,7 @@
  * vanished value is ever answered: every call is recorded and judged. With QUORATE_FULL=1 all of them; docs/internals/RELIABILITY.md
  * summarizes the results.
  */
+// @module-tag long
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";

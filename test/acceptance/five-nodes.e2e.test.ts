@@ -2,6 +2,7 @@
  * Five nodes as processes; an ensemble's members are all replaced, and nodes taken out, while clients read and write.
  * Source: PROTOCOL P12, P13; riak_ensemble "Removing a node", "Modifying ensembles".
  */
+// @module-tag long
 import { afterEach, expect, test } from "vitest";
 import type { ClusterStatus } from "#services/types/public-types";
 import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";

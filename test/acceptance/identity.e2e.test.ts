@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { connect } from "#api/quorate";
 import type { EnsembleClient } from "#services/types/public-types";
 import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";
-import { isFull } from "#test/support/short-run";
+import { describeLong } from "#test/support/long";
 
 const names = ["n1", "n2", "n3"];
 
@@ -94,7 +94,7 @@ describe.skipIf(findNatsServer() === undefined)(
     });
 
     // The short run has these cases on virtual time, in test/services/cluster/identity.
-    if (isFull)
+    describeLong(() => {
       it("two disks are lost while the third node is down: nothing is made, and what is left stays", async () => {
         await putSurely(kv, "balance", 4);
         await Promise.all(names.map((name) => cluster.kill(name)));
@@ -120,6 +120,7 @@ describe.skipIf(findNatsServer() === undefined)(
         expect((await cluster.status()).nodes).toEqual(names);
         expect(cluster.crashed).toEqual([]);
       });
+    });
 
     it("two disks are lost for good: an operator makes the third one's data the truth, and nothing that it holds is lost", async () => {
       await whole();
@@ -146,7 +147,7 @@ describe.skipIf(findNatsServer() === undefined)(
       expect(cluster.crashed).toEqual([]);
     });
 
-    if (isFull)
+    describeLong(() => {
       it("a node that makes its cluster alone loses its disk and starts first: it ends when the first cluster is back, and no write is lost", async () => {
         const start = (name: string) =>
           cluster.startProcess(
@@ -183,8 +184,9 @@ describe.skipIf(findNatsServer() === undefined)(
         await after.close();
         for (const name of ["n2", "n3"]) await cluster.kill(`alone-${name}`);
       });
+    });
 
-    if (isFull)
+    describeLong(() => {
       it("two deployments of one name start at the same time: one process of each node stays, and there is one cluster", async () => {
         const processes = names.flatMap((name) => [`one-${name}`, `two-${name}`]);
         for (const process of processes)
@@ -210,5 +212,6 @@ describe.skipIf(findNatsServer() === undefined)(
           await client.close();
         }
       });
+    });
   },
 );

@@ -2,6 +2,7 @@
  * Five nodes as processes that form a cluster, hold ensembles, and lose a node for good.
  * Source: PROTOCOL P12, P13, P18; riak_ensemble "Cluster membership".
  */
+// @module-tag long
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";

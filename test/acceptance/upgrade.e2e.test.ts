@@ -1,5 +1,5 @@
 /**
- * Nodes of two builds work together, and so do their clients. `npm run test:upgrade` builds the releases into the folder
+ * Nodes of two builds work together, and so do their clients. The gate builds the releases into the folder
  * `QUORATE_RELEASES`. Without that variable both builds are this one, so the test only checks a rolling restart.
  */
 import { readFileSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** `npm run bench` runs with real processes and leaves nothing behind. Only the release run has every part. */
+/** `npm run bench` runs with real processes and leaves nothing behind. Only `test:full` has every part. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

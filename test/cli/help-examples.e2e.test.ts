@@ -254,7 +254,7 @@ async function clusterFor(command: string, index: number): Promise<string> {
 
 const all = await examplesOf([]);
 const isGroup = (command: string) => command === "" || all.some(([other]) => other.startsWith(`${command} `));
-/** Only `npm run test:release` runs more than the first example of these commands. */
+/** Only `npm run test:full` runs more than the first example of these commands. */
 const slow = ["up", "node", "inspect", "bench", "simulate", "coverage", "draw", "restore"];
 
 it("each command has an example of itself, and a group has only examples of its commands", () => {

@@ -18,7 +18,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { findNatsServer, type NatsServer, startNatsServer } from "#cli/up/nats-server";
 import { isAlive } from "#cli/input/process-identity";
 import { eventually } from "#test/support/cluster";
-import { isFull } from "#test/support/short-run";
+import { describeLong } from "#test/support/long";
 
 const canFetch = ["/usr/bin/apt-get", "/usr/bin/dpkg"].every((path) => {
   try {
@@ -106,7 +106,7 @@ describe("finding", () => {
 });
 
 // This downloads the package lists twice. On a fresh machine the global setup of the short run fetches the package.
-if (isFull)
+describeLong(() => {
   describe.skipIf(!canFetch)("fetching", () => {
     test("two at once fetch the package into the cache; it runs; afterwards nothing is fetched", async () => {
       const cacheDir = join(directory, "cache");
@@ -126,6 +126,7 @@ if (isFull)
       expect(said).toEqual([]);
     }, 600_000);
   });
+});
 
 const bin = await findNatsServer();
 

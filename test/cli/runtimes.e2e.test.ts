@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { describeLong } from "#test/support/long";
 import { startTestNats } from "#test/support/nats-server";
-import { isFull } from "#test/support/short-run";
 
 const root = join(import.meta.dirname, "../..");
 const scratch = mkdtempSync(join(tmpdir(), "quorate-runtimes-"));
@@ -95,7 +95,7 @@ describe("the built package passes the smoke test", () => {
   });
 });
 
-if (isFull)
+describeLong(() => {
   describe("the packed package passes the smoke test", () => {
     const packages = ["vitest@4", "jsdom@26", "jest@30", "jest-environment-jsdom@30", "bun@1", "express-session@1"];
     let project: string;
@@ -131,3 +131,4 @@ if (isFull)
       expect(await run(project, bun, "test", "./in-bun.test.mjs")).toMatch(/2 pass\s+0 fail/);
     });
   });
+});

@@ -8,9 +8,10 @@ import { findNatsServer } from "#cli/up/nats-server";
 import { isAlive } from "#cli/input/process-identity";
 import type { UpFile } from "#cli/input/up-file";
 import { eventually } from "#test/support/cluster";
+import { describeLong } from "#test/support/long";
 import { startTestNats } from "#test/support/nats-server";
 import { longTimeouts } from "#test/support/long-timeouts";
-import { isFull, sized } from "#test/support/short-run";
+import { sized } from "#test/support/short-run";
 
 const command = join(import.meta.dirname, "../../dist/cli/main.js");
 const natsServer = await findNatsServer();
@@ -180,7 +181,7 @@ describe.skipIf(natsServer === null)("quorate up over NATS", () => {
     expect((await kv("put", "demo", "k", "1")).code).toBe(0);
   });
 
-  if (isFull)
+  describeLong(() => {
     it("leaves a node dead that was removed, says in one line how to start it, and that line works", async () => {
       const up = startUp();
       const file = await untilReady(up);
@@ -199,6 +200,7 @@ describe.skipIf(natsServer === null)("quorate up over NATS", () => {
       child.kill("SIGTERM");
       expect(await closed).toBe(0);
     });
+  });
 
   it("continues with the data, even when the up before was killed with everything running", async () => {
     const [nodes, otherNodes] = sized([1, 2], [3, 5]);

@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { loadModel } from "#coverage/project/load";
-import { isFull } from "#test/support/short-run";
+import { describeLong } from "#test/support/long";
 import { makeProject } from "./project.ts";
 
 const main = join(import.meta.dirname, "../../dist/cli/main.js");
@@ -103,8 +103,9 @@ it.each([
   expect(await run(source, args)).toEqual({ status: 7, stderr: expect.stringMatching(reason) });
 });
 
-if (isFull)
+describeLong(() => {
   it("fails with one line if a step does not return", async () => {
     const line = /^error: own.mjs: a guard, .* after 15 s \(at own.mjs:2\).* \(CONFIG\)\n$/;
     expect(await run(withGuard(busyGuard))).toEqual({ status: 1, stderr: expect.stringMatching(line) });
   });
+});

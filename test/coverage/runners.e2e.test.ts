@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { isFull } from "#test/support/short-run";
+import { describeLong } from "#test/support/long";
 
 const root = join(import.meta.dirname, "../..");
 const execute = promisify(execFile);
@@ -67,7 +67,7 @@ it("blames the owner's configuration if vitest does not start with it, and gives
   expect(await cover(cwd, "--out", "--runner", "node:test")).toContain("door.coverage.test.mjs: 2 tests passed");
 });
 
-if (isFull)
+describeLong(() => {
   describe("Jest", () => {
     beforeAll(async () => {
       await mkdir(join(dir, "jest"));
@@ -91,3 +91,4 @@ if (isFull)
       expect(await readFile(join(cwd, "src", file), "utf8")).toContain(code);
     });
   });
+});

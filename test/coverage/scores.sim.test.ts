@@ -10,7 +10,7 @@ import { models } from "./models.ts";
  */
 const open = ["pending|xstate.after.pendingTimeout.peer.pending|1 ", '"repair" is entered without forgetCopy'];
 
-/** The mutants of these charts take most of a minute, so only `npm run test:release` runs them. */
+/** The mutants of these charts take most of a minute, so only `npm run test:full` runs them. */
 const large = ["peer", "manager", "exchange"];
 
 describe.each(Object.entries(models).filter(([name]) => isFull || !large.includes(name)))("%s", (name, model) => {

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { planTests, runPath, type Model, type Plan, type Sut } from "#coverage/coverage";
 import { makeProject } from "#test/coverage/project";
 import { findChromium, launchBrowser } from "#test/support/chromium";
+import { describeLong } from "#test/support/long";
 import { blocksOf } from "#test/support/printed";
-import { isFull } from "#test/support/short-run";
 
 const html = readFileSync(join(import.meta.dirname, "../../docs/examples/checkout.html"), "utf8");
 
@@ -108,7 +108,7 @@ describe.skipIf(findChromium() === undefined)("docs/guides/COVERAGE.md: a real w
     expect(failure).toBe('order, send:wrong: it does not look like "address"');
   });
 
-  if (isFull)
+  describeLong(() => {
     it(
       "finds four of the five faults, the fifth when time passes in each state, and says which steps lead there",
       { timeout: 600_000 },
@@ -132,4 +132,5 @@ describe.skipIf(findChromium() === undefined)("docs/guides/COVERAGE.md: a real w
         );
       },
     );
+  });
 });

@@ -19,7 +19,7 @@ import { settingsFor } from "#services/node/value-limit";
 import { maxLookups, Quota } from "#services/runtime/quota";
 import { DiskSpace } from "#services/storage/space/disk-space";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
-import { isFull } from "#test/support/short-run";
+import { describeLong } from "#test/support/long";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { LeaderHarness } from "../services/consensus/leader-harness.ts";
 import { startRing } from "../services/ring/ring-cluster.ts";
@@ -113,7 +113,7 @@ limit("nodes and ensembles", async ({ figure, at, past }) => {
   await past(create(figure() + 1));
 });
 
-if (isFull)
+describeLong(() => {
   limit("partitions of the ring", async ({ figure, at, past }) => {
     const { client, end } = await oneNode({ settings: { ringPartitions: figure() } });
     const [ring, n] = [client.ring("b"), figure()];
@@ -124,6 +124,7 @@ if (isFull)
     await past(end(ring.get("k", { n, r: n + 1 })));
     await past(() => makeSettings({ ringPartitions: 2 * n }), n, "CONFIG");
   });
+});
 
 const patternOf = (length: number): string => "demo/".padEnd(length, "p");
 
@@ -217,16 +218,20 @@ limit("unfinished writes of one user", async ({ figure, at, past }) => {
   const responses = await send([...large, { op: "put", value: new Uint8Array(4097) }], 1)();
   await at(() => throwFailures(responses.slice(0, -1)));
   await past(() => throwFailures(responses.slice(-1)), `${figure(1) / 2 ** 20} MiB`);
-  if (!isFull) return;
-  // A write is unfinished until its client confirms the response, which these requests never do.
-  const { flood } = await oneNode();
-  const write = (n: number) =>
-    ({ op: "update", key: `k${n % 1000}`, version: "1.1", value: Uint8Array.of(1) }) as const;
-  await at(flood(figure(0), write, "PRECONDITION_FAILED"));
-  await past(flood(1, write, "PRECONDITION_FAILED"));
 });
 
-if (isFull)
+describeLong(() => {
+  limit("unfinished writes of one user", async ({ figure, at, past }) => {
+    // A write is unfinished until its client confirms the response, which these requests never do.
+    const { flood } = await oneNode();
+    const write = (n: number) =>
+      ({ op: "update", key: `k${n % 1000}`, version: "1.1", value: Uint8Array.of(1) }) as const;
+    await at(flood(figure(0), write, "PRECONDITION_FAILED"));
+    await past(flood(1, write, "PRECONDITION_FAILED"));
+  });
+});
+
+describeLong(() => {
   limit("concurrent requests to the ring", async ({ figure, at, past }) => {
     const clock = new VirtualClock();
     let waiting: (() => void)[] | null = null;
@@ -243,6 +248,7 @@ if (isFull)
     for (const write of writes) write();
     await at(cluster.result(all));
   });
+});
 
 limit("users that are active", async ({ figure, at }) => {
   const quota = new Quota(new VirtualClock(), () => Promise.resolve());

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { inspect } from "#cli/inspect/inspect";
-import { isFull } from "#test/support/short-run";
+import { describeLong } from "#test/support/long";
 import { type Surroundings, useCommandLine } from "../cli/in-process.ts";
 import { limit } from "./rows.ts";
 
@@ -57,7 +57,7 @@ limit("line of `inspect --recording`", async ({ figure, at, past }) => {
   await at(show(figure()));
 });
 
-if (isFull)
+describeLong(() => {
   limit("file of `coverage --recording`", async ({ figure, at, past }) => {
     const recording = (await recordedLines()).join("\n");
     const small = save("small", recording);
@@ -77,6 +77,7 @@ if (isFull)
       "CONFIG",
     );
   });
+});
 
 limit("input of `kv commit`", async ({ figure, at, past }) => {
   const commit = (bytes: number) =>

@@ -9,8 +9,8 @@ import { toJsonBytes } from "#machines/protocol/operations/lock";
 import type { Selector } from "#services/types/public-types";
 import { atom } from "#machines/protocol/ring/ring-key";
 import { encodeValue } from "#services/rpc/values/values";
+import { describeLong } from "#test/support/long";
 import { startTestNats } from "#test/support/nats-server";
-import { isFull } from "#test/support/short-run";
 import { settings } from "#test/support/test-cluster";
 import { oneNode, times } from "./one-node.ts";
 import { limit } from "./rows.ts";
@@ -107,12 +107,13 @@ limit("`timeoutMs`", async ({ figure, at, past }) => {
   await past(end(store.put("k", 1, { timeoutMs: figure() + 1 })));
 });
 
-if (isFull)
+describeLong(() => {
   limit("keys of `getMany`", async ({ figure, at, past }) => {
     const { store, end } = await oneNode();
     await at(end(store.getMany(times(figure(), String))));
     await past(end(store.getMany(times(figure() + 1, String))));
   });
+});
 
 limit("checks and writes", async ({ figure, at, past }) => {
   const { store, end } = await oneNode();

@@ -2,6 +2,7 @@
 import { assert } from "vitest";
 import { lockKey, lockPermits, toJsonBytes, writeRenewal } from "#machines/protocol/operations/lock";
 import { encodeValue } from "#services/rpc/values/values";
+import { describeLong } from "#test/support/long";
 import { isFull } from "#test/support/short-run";
 import { oneNode, times } from "./one-node.ts";
 import { limit } from "./rows.ts";
@@ -43,7 +44,7 @@ limit("permits of a semaphore", async ({ figure, at, past }) => {
   await past(() => end(store.semaphore("d", 1).resize(figure() + 1)));
 });
 
-if (isFull)
+describeLong(() => {
   limit("waiting claims", async ({ figure, at, past }) => {
     const { store, end, flood } = await oneNode();
     const session = await end(store.session({ ttlMs }));
@@ -63,14 +64,16 @@ if (isFull)
     await at(flood(figure(), (n) => ({ op: "lock", key, value: toJsonBytes({ ...claim, id: `c${n}` }) })));
     await past(end(store.acquire("busy", { session })));
   });
+});
 
-if (isFull)
+describeLong(() => {
   limit("sessions of one user", async ({ figure, at, past }) => {
     const { store, end, flood } = await oneNode();
     await flood(figure() - 1, (n) => renewal(`s${n}`));
     await at(end(store.session()));
     await past(end(store.session({ timeoutMs: 500 })));
   });
+});
 
 limit("`ttlMs` of a session", async ({ figure, at, past }) => {
   const { store, end } = await oneNode();

@@ -1,4 +1,5 @@
 /** A planted bug that random faults catch is shown by a few events in the end. */
+// @module-tag long
 import { expect, it } from "vitest";
 import { simulate as simulateSound, type SimulateOptions, type SimulationResult } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";

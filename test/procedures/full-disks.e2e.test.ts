@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
 import { eventually, isFull } from "#test/support/cluster";
+import { describeLong } from "#test/support/long";
 import { codeOf } from "#test/support/test-cluster";
 import { firstStart } from "./support/first-start.ts";
 import { surely } from "./support/kinds.ts";
@@ -63,7 +64,7 @@ it(
   }),
 );
 
-if (isFull)
+describeLong(() => {
   it.skipIf(!mayMount).each([400_000, 1500])(
     "three full disks serve, and take values of %i bytes again",
     async (bytes) => {
@@ -84,8 +85,9 @@ if (isFull)
       for (const node of nodes) expect(site().node(node).output).not.toMatch(/ENOSPC|No space left/);
     },
   );
+});
 
-if (isFull)
+describeLong(() => {
   it.skipIf(!mayMount)("nodes start, read and delete after another program has filled their disks", async () => {
     const { ledger } = site();
     await keepsData();
@@ -103,3 +105,4 @@ if (isFull)
     await site().runLines(["rm data/n?/other", "until quorate cluster health --cluster shop; do sleep 1; done"]);
     expect(await site().audit()).toEqual([]);
   });
+});

@@ -92,7 +92,7 @@ interface Plant {
   readonly first: Rule;
   readonly consequence: Rule;
   readonly steps: number;
-  /** The search takes seconds, so only the release run has this plant. */
+  /** The search takes seconds, so only `npm run test:full` has this plant. */
   readonly isDeep?: true;
 }
 

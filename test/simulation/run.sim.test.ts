@@ -13,7 +13,8 @@ import { recode } from "#api/simulation-seed";
 import { faultKinds } from "#simulation/nemesis";
 import { simulate, type SimulateOptions } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";
-import { isFull, sized } from "#test/support/short-run";
+import { describeLong } from "#test/support/long";
+import { sized } from "#test/support/short-run";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -39,7 +40,7 @@ test("one seed twice gives one trace, whatever else is switched on", { timeout: 
 });
 
 // The short run compares processes in test/cli/simulate.e2e.test.ts.
-if (isFull)
+describeLong(() => {
   test("one seed in a second process gives the same trace", { timeout: 600_000 }, async () => {
     const here = await simulate({ seed: 21, minutes: 0.1 });
     const conditions = ["quorate-source", "node"];
@@ -65,6 +66,7 @@ if (isFull)
     const { stdout } = await promisify(execFile)(process.execPath, ["-e", script]);
     expect(stdout.trim()).toBe(here.traceHash);
   });
+});
 
 // More seeds, of three to five nodes: test/cli/simulate.e2e.test.ts.
 test(
@@ -79,7 +81,7 @@ test(
 );
 
 // The short run fires all kinds together, in test/scenarios/model.sim.test.ts.
-if (isFull)
+describeLong(() => {
   test("each kind of fault fires, and shows where it is counted", { timeout: 600_000 }, async () => {
     // A standstill is of a machine, and these clusters have none.
     const kinds = faultKinds.filter((kind) => kind !== "standstill");
@@ -99,6 +101,7 @@ if (isFull)
     const silent = Object.entries({ ...faults, ...disk, ...network }).filter(([, count]) => count === 0);
     expect(silent).toEqual([]);
   });
+});
 
 test("a failing schedule shrinks to what it takes", { timeout: 600_000 }, async () => {
   // Judged wrongly on purpose: any acknowledged write to k0 after a crash counts as a failure.
@@ -134,12 +137,14 @@ test("two twins of a node that stays down have different boot ids", async () => 
 });
 
 // Each of the next two seeds needs a whole simulated minute.
-if (isFull)
+describeLong(() => {
   test("a node that is still stopping when all faults end is started again", async () => {
     await expectClean({ seed: 7_006_259, minutes: 1, nodes: 3 });
   });
+});
 
-if (isFull)
+describeLong(() => {
   test("a twin of the new version is not judged by the version of a process that has ended", async () => {
     await expectClean({ seed: 7_001_689, minutes: 1, nodes: 4 });
   });
+});

@@ -2,7 +2,8 @@
 import { expect, it, vi } from "vitest";
 import { KeySlice } from "#services/features/lists/key-slice";
 import { simulate } from "#simulation/run";
-import { isFull, sized } from "#test/support/short-run";
+import { describeLong } from "#test/support/long";
+import { sized } from "#test/support/short-run";
 
 const seeds = Number(process.env["QUORATE_SEEDS"] ?? sized(2, 4));
 
@@ -14,7 +15,7 @@ it(`${seeds} seeds: locks, lists, watches and expiry keep their promises`, { tim
   }
 });
 
-if (isFull)
+describeLong(() => {
   it("with thousands of keys, lists of several scans keep their promises", { timeout: 3_600_000 }, async () => {
     const partialScans = vi.spyOn(KeySlice.prototype, "narrow");
     // There must be more keys than one scan returns. That takes many minutes.
@@ -24,6 +25,7 @@ if (isFull)
     );
     expect(partialScans).toHaveBeenCalled();
   });
+});
 
 it("a run with them is the same every time", { timeout: 600_000 }, async () => {
   const hash = async (): Promise<string> =>

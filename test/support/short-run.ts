@@ -5,10 +5,10 @@ export const shortRunFlags = [
   "--single-threaded-gc",
 ];
 
-/** True under `npm run test:release`, which runs every sweep at its full length. Other runs take a sample of each. */
+/** True under `npm run test:full`, which runs every sweep at its full length. Other runs take a sample of each. */
 export const isFull = process.env["QUORATE_FULL"] === "1";
 
-/** Picks the size of a sweep: `full` for `npm run test:release`, and `short` otherwise. */
+/** Picks the size of a sweep: `full` for `npm run test:full`, and `short` otherwise. */
 export function sized<T>(short: T, full: T): T {
   return isFull ? full : short;
 }

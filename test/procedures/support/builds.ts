@@ -1,4 +1,4 @@
-/** The builds that a site can install: this one, and the releases that `npm run test:upgrade` provides. */
+/** The builds that a site can install: this one, and the releases that test/releases/upgrade.mjs provides. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -35,7 +35,7 @@ export type Release = "5ade1a5" | "b3d3653" | "f145fb24" | "996bc727" | "1964369
 
 export async function release(name: Release): Promise<Build> {
   const releases = process.env["QUORATE_RELEASES"];
-  if (releases === undefined) throw new Error('start this test with "npm run test:upgrade"');
+  if (releases === undefined) throw new Error('start this test with "node test/releases/upgrade.mjs FILE"');
   const checkout = join(releases, name);
   const { bin, exports } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));
   const entry = (await import(pathToFileURL(join(checkout, exports["."].default)).href)) as Pick<Build, "connect">;

@@ -1,9 +1,11 @@
 /** The gate of the previous release's tests selects the right files, and excuses only what is listed. */
-import { join } from "node:path";
-import { expect, it } from "vitest";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
 import { differences } from "./differences.mjs";
 import { complaintsAbout } from "./judge.mjs";
-import { publicTestsIn } from "./selection.mjs";
+import { movedModuleOf, publicTestsIn, withoutRepeats } from "./selection.mjs";
 
 const known = { file: "a.test.ts", test: "prints" };
 const failed = { ...known, state: "failed" };
@@ -33,4 +35,49 @@ it("selects tests of entries and commands, and none of internal parts", () => {
     expect(selected).toContain(`test/${name}.test.ts`);
   for (const name of ["transport/codec", "services/consensus/reap-floor", "gates/docs"])
     expect(selected).not.toContain(`test/${name}.test.ts`);
+});
+
+const old = {
+  "package.json": JSON.stringify({ exports: { ".": { "quorate-source": "./api/entry.ts" } } }),
+  "common/inner.ts": "",
+  "test/a.test.ts": '/** Source: docs/A.md. */\nimport "#api/entry";\nimport { b } from "#test/b";\n',
+  "test/b.ts": 'export { b } from "./c.ts";\nstart("program.mjs");\ncopy("fixtures/charts");\n',
+  "test/c.ts": '// A comment.\nimport "#common/inner";\n',
+  "test/program.mjs": "",
+  "test/fixtures/charts/door.mjs": "",
+  "test/other.ts": "",
+};
+
+/** A file whose text is undefined is missing. */
+function treeWith(edits: Record<string, string | undefined> = {}): string {
+  const tree = mkdtempSync(join(tmpdir(), "quorate-selection-"));
+  onTestFinished(() => rmSync(tree, { recursive: true }));
+  for (const [file, text] of Object.entries({ ...old, ...edits })) {
+    mkdirSync(dirname(join(tree, file)), { recursive: true });
+    if (text !== undefined) writeFileSync(join(tree, file), text);
+  }
+  return tree;
+}
+
+it.each(["a.test.ts", "b.ts", "c.ts", "program.mjs", "fixtures/charts/door.mjs"])(
+  "runs an old test if %s has changed or is gone",
+  (file) => {
+    for (const text of ["changed();\n", undefined])
+      expect(withoutRepeats(["test/a.test.ts"], treeWith(), treeWith({ [`test/${file}`]: text }))).toHaveLength(1);
+  },
+);
+
+it("skips an old test if only comments and unrelated files have changed", () => {
+  const edits = { "test/other.ts": "changed();\n", "test/c.ts": '/** Reworded. */\nimport "#common/inner";\n' };
+  expect(withoutRepeats(["test/a.test.ts"], treeWith(), treeWith(edits))).toEqual([]);
+});
+
+it("runs an unchanged test whose helper reads the manual", () => {
+  const tree = treeWith({ "test/c.ts": 'read("README.md");\n' });
+  expect(withoutRepeats(["test/a.test.ts"], tree, tree)).toHaveLength(1);
+});
+
+it("excuses a missing internal module, but no missing entry", () => {
+  expect(movedModuleOf(treeWith(), "test/a.test.ts")).toBeUndefined();
+  expect(movedModuleOf(treeWith({ "common/inner.ts": undefined }), "test/a.test.ts")).toBe("#common/inner");
 });

@@ -1,6 +1,6 @@
 /**
- * `npm run test:previous [-- FOLDERS OR FILES]`: runs the previous release's own tests against the current code. A test
- * that was edited along with a change can hide a break, but these come from git.
+ * `node test/releases/previous/run.mjs [FOLDERS OR FILES]` runs the previous release's own tests against the current
+ * build. A test that was edited along with a change can hide a break, but these come from git.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -19,7 +19,7 @@ import { parseArgs } from "node:util";
 import { commitOf, releases } from "../commits.mjs";
 import { differences } from "./differences.mjs";
 import { complaintsAbout } from "./judge.mjs";
-import { publicTestsIn } from "./selection.mjs";
+import { movedModuleOf, publicTestsIn, withoutRepeats } from "./selection.mjs";
 
 const root = join(import.meta.dirname, "../../..");
 /** The tests run the examples of the manual, which are programs of that release too. */
@@ -37,8 +37,16 @@ function assemble(tree, release) {
 }
 
 function select(tree, paths) {
-  const all = publicTestsIn(tree);
-  if (paths.length === 0) return all;
+  const all = publicTestsIn(tree).filter((file) => {
+    const moved = movedModuleOf(tree, file);
+    if (moved !== undefined) console.log(`left out, because ${moved} has moved: ${file}`);
+    return moved === undefined;
+  });
+  if (paths.length === 0) {
+    const chosen = withoutRepeats(all, tree, root);
+    console.log(`${chosen.length} of ${all.length} files run; the stage "tests" has the others in the same form`);
+    return chosen;
+  }
   return paths.flatMap((path) => {
     const found = all.filter((file) => file.startsWith(relative(root, resolve(path)).replaceAll("\\", "/")));
     if (found.length === 0) throw new Error(`the release has no test of public entries or commands in ${path}`);

@@ -1,5 +1,5 @@
 /** Chooses the tests of a release that stand for users' programs: those that need only public entries or commands. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, posix } from "node:path";
 
 /** These tests judge the repository and its own tools, or need the builds of further releases. */
@@ -11,26 +11,73 @@ const alwaysPublic = /^test\/(actors\/|gateway\/|(cli|coverage)\/.*\.e2e\.)/;
 const harmless = ["#cli/program", "#common/errors", "#cli/up/nats-server", "#cli/input/process-identity"];
 /** A helper that imports one of these assembles the product from its parts, which no program can do. */
 const parts = /^#(simulation\/cluster|services\/(node|ring|storage|runtime|client\/client)|machines\/\w+\/machine)/;
+/** Code that names a page or the folder of the manual may run its examples. */
+const readsTheManual = /\bdocs\b|\.md\b/;
 
-/** @param tree a directory with the release's `test/`, and with a package.json. */
-export function publicTestsIn(tree) {
-  const read = (file) => readFileSync(join(tree, file), "utf8");
-  const entries = Object.values(JSON.parse(read("package.json")).exports).map((entry) =>
+const read = (tree, file) => readFileSync(join(tree, file), "utf8");
+const withoutComments = (source) => source.replaceAll(/^ *(?:\/\/.*|\/\*(?:(?!\*\/)[^])*\*\/)\n/gm, "");
+
+const filesIn = (tree) =>
+  readdirSync(join(tree, "test"), { recursive: true, encoding: "utf8" })
+    .map((name) => `test/${name.replaceAll("\\", "/")}`)
+    .filter((file) => statSync(join(tree, file)).isFile());
+
+const entriesOf = (tree) =>
+  Object.values(JSON.parse(read(tree, "package.json")).exports).map((entry) =>
     entry["quorate-source"]?.replace(/^\.\/(.*)\.ts$/, "#$1"),
   );
-  const importsOf = (file) =>
-    Array.from(read(file).matchAll(/^import (?!type )[^;]*?"([#.][^"]+)";/gm), ([, name]) =>
-      name.startsWith(".") ? posix.join(file, "..", name) : name.replace(/^#(test\/.*)/, "$1.ts"),
-    );
-  const isPublic = (file) => {
-    const reached = new Set(importsOf(file));
-    if ([...reached].some((name) => name.startsWith("#") && ![...entries, ...harmless].includes(name))) return false;
-    for (const name of reached)
-      if (name.startsWith("test/") && existsSync(join(tree, name))) importsOf(name).forEach((one) => reached.add(one));
-    return ![...reached].some((name) => parts.test(name));
-  };
-  return readdirSync(join(tree, "test"), { recursive: true, encoding: "utf8" })
-    .map((name) => `test/${name.replaceAll("\\", "/")}`)
+
+const importsOf = (tree, file) =>
+  Array.from(read(tree, file).matchAll(/^(?:import (?!type )|export [{*])[^;]*?"([#.][^"]+)";/gm), ([, name]) =>
+    name.startsWith(".") ? posix.join(file, "..", name) : name.replace(/^#(test\/.*)/, "$1.ts"),
+  );
+
+/** Returns a test with its helpers as `files`, and the product's modules that they import as `modules`. */
+function reachOf(tree, test) {
+  const files = new Set([test]);
+  const modules = new Set();
+  for (const file of files)
+    for (const name of importsOf(tree, file))
+      if (name.startsWith("#")) modules.add(name);
+      else if (name.startsWith("test/") && existsSync(join(tree, name))) files.add(name);
+  return { files: [...files], modules: [...modules] };
+}
+
+/** @param tree a directory with the release's `test/`, and with the current sources and package.json. */
+export function publicTestsIn(tree) {
+  const allowed = [...entriesOf(tree), ...harmless];
+  const isPublic = (file) =>
+    importsOf(tree, file).every((name) => !name.startsWith("#") || allowed.includes(name)) &&
+    !reachOf(tree, file).modules.some((name) => parts.test(name));
+  return filesIn(tree)
     .filter((file) => file.endsWith(".test.ts") && !aboutTheProject.test(file))
     .filter((file) => alwaysPublic.test(file) || isPublic(file));
+}
+
+/** Returns an internal module that an old test imports and that has moved, if there is one. No program can notice that. */
+export function movedModuleOf(tree, test) {
+  const entries = entriesOf(tree);
+  return reachOf(tree, test).modules.find(
+    (name) => !entries.includes(name) && !existsSync(join(tree, `${name.slice(1)}.ts`)),
+  );
+}
+
+/**
+ * Leaves out the old tests that the checkout `root` runs in the same form: their code, helpers and fixtures are
+ * unchanged, and they read no page of the manual.
+ */
+export function withoutRepeats(tests, tree, root) {
+  const isFixture = (file) => file.includes("/fixtures/");
+  const contentOf = (dir, file) =>
+    isFixture(file) ? readFileSync(join(dir, file), "latin1") : withoutComments(read(dir, file));
+  const changed = filesIn(tree).filter(
+    (file) => !existsSync(join(root, file)) || contentOf(tree, file) !== contentOf(root, file),
+  );
+  // A test also reads or starts files by their paths, and copies whole folders of fixtures.
+  const names = changed.flatMap((file) => [posix.basename(file), ...(/fixtures\/[^/]+/.exec(file) ?? [])]);
+  const differs = (file) => {
+    const code = withoutComments(read(tree, file));
+    return changed.includes(file) || readsTheManual.test(code) || names.some((name) => code.includes(name));
+  };
+  return tests.filter((test) => reachOf(tree, test).files.some(differs));
 }
