@@ -67,10 +67,13 @@ async function run(name, { roundTripMs, clients: count = 1, fault, streams }) {
 
   if (fault === "hung disk") hungDisk = cluster.host("n3").vnodeDisk;
   if (fault === "paused") cluster.pause("n3", "pause");
-  const results = Object.entries(streams).map(([stream, calls]) => [stream, offer(cluster, clients, calls)]);
-  await until("the end of all calls", () => results.every(([, { open }]) => open === 0));
+  const results = Object.entries(streams).map(([stream, calls]) => ({
+    stream,
+    result: offer(cluster, clients, calls),
+  }));
+  await until("the end of all calls", () => results.every(({ result }) => result.open === 0));
   if (cluster.violations.length > 0) throw new Error(`${name}: ${JSON.stringify(cluster.violations[0])}`);
-  return results.map(([stream, { count: offered, latenciesMs, errors }]) => ({
+  return results.map(({ stream, result: { count: offered, latenciesMs, errors } }) => ({
     work: `${name}: ${stream}`,
     offered,
     completed: latenciesMs.length,
