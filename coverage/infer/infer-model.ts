@@ -286,6 +286,7 @@ class Search {
   #expand(from: Reached): void {
     const { cases, usage } = this.#executor;
     if (from.depth >= maxRoute) return;
+    if (from.parent !== null && isOutgrown(from.parent.world, from.world, maxGrowth)) return;
     for (const move of this.#executor.movesAt(from.world)) {
       this.#executor.untraced(() => usage.learn(from.world, move));
       tryVariants(
@@ -313,7 +314,6 @@ class Search {
     const { reached, step, comparisons, guards } = result;
     const effects = this.#isVarying && from !== null ? effectsOf(chart, from.world, step) : [];
     const gained = [...itemsOf(chart, null, null, step), ...effects].filter((id) => !this.#covered.has(id));
-    if (gained.length === 0 && from !== null && isOutgrown(from.world, step.world, maxGrowth)) return null;
     for (const id of gained) this.#covered.add(id);
     if (gained.length > 0) this.#keep(reached);
     // Branches and changes of the context are many, so finding one earns fewer further steps than a transition does.

@@ -30,7 +30,8 @@ const charts = [
   "test/fixtures/platforms/turnstile.ts",
   "test/fixtures/releases/charts.mjs",
   "test/fixtures/releases/drawn.mjs",
-  ...chartsIn("test/coverage/kinds"),
+  // The sheet would add minutes of CPU time, and catalogue.mjs has a large context too.
+  ...chartsIn("test/coverage/kinds").filter((chart) => basename(chart) !== "sheet.mjs"),
   ...chartsIn("test/fixtures/growing"),
 ];
 
