@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { runCli } from "#cli/program";
 import { simulate } from "#simulation/run";
+import { withoutProgress } from "./progress-lines.ts";
 import { makeProject } from "./project.ts";
 
 const main = join(import.meta.dirname, "../../dist/cli/main.js");
@@ -18,7 +19,7 @@ async function run(...args: readonly string[]): Promise<{ code: number; out: str
   };
   const terminal = { out: (text: string) => void (out += text), err: (text: string) => void (err += text), env: {} };
   const code = await runCli(["coverage", ...args], "0", terminal, { connect: refuse, startNode: refuse, up: refuse });
-  return { code, out, err };
+  return { code, out, err: withoutProgress(err) };
 }
 
 const machine = (body: string): string => `import { createMachine, assign } from "xstate";\n${body}`;

@@ -14,6 +14,7 @@ import {
   startChart,
   steadyPlan,
 } from "#coverage/coverage";
+import { withoutProgress } from "./progress-lines.ts";
 import { makeProject } from "./project.ts";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the machines are untyped, as in a JavaScript project
@@ -83,7 +84,7 @@ it.each(["node:test", "vitest"])("skips a test that fails in a new %s process, a
   expect(stdout).toMatch(/transitions +50.0% +1 of 2[^]*"goes from a to b on GO" is skipped[^]*: 2 tests passed/);
   const checked = generate(name, source, "--runner", runner, "--check", "--threshold", "100");
   expect([status, checked.status]).toEqual([0, 1]);
-  expect(checked.stderr).toMatch(/^error: below 100%: [^;]*transitions 50.0%[^;]*$/);
+  expect(withoutProgress(checked.stderr)).toMatch(/^error: below 100%: [^;]*transitions 50.0%[^;]*$/);
 });
 
 it("does not count the steps that were cut from a test", () => {

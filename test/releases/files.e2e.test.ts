@@ -8,6 +8,7 @@ import { readKept } from "#coverage/coverage";
 import { catalogue } from "#machines/catalogue";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { readRecording } from "#visualizer/history/recording";
+import { withoutProgress } from "../coverage/progress-lines.ts";
 import { fixtures, installed, offline, scratch } from "./fixtures.ts";
 
 function unpacked(release: string, name: string): string {
@@ -22,9 +23,6 @@ const linesOf = (text: string) =>
     .split("\n")
     .map((line) => JSON.parse(line));
 
-/** A run prints these lines only on a slow machine. */
-const progressLines = /^\w+: (searching for \w+|exploring): .* steps\n/gm;
-
 /** A user's project with the generated tests of a release. `check` runs `coverage --check`, which also runs those tests. */
 function projectOf(release: string) {
   const { dir, command } = installed();
@@ -35,7 +33,7 @@ function projectOf(release: string) {
     const args = ["coverage", `charts.mjs#${exported}`, "--out", `of-${exported}`, "--runner", "node:test", "--check"];
     return new Promise<{ code: unknown; err: string }>((resolve) => {
       execFile(process.execPath, [command, ...args], { cwd: dir }, (error, _out, err) =>
-        resolve({ code: error?.code ?? 0, err: err.replaceAll(progressLines, "") }),
+        resolve({ code: error?.code ?? 0, err: withoutProgress(err) }),
       );
     });
   };
