@@ -109,7 +109,7 @@ export async function readRecording(path: string): Promise<TraceRecord[]> {
     records = isOfPage ? recordsOfPage(path, values as Frame[]) : values.flatMap(recordsIn);
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw new UsageError(`${path} holds no trace records as JSON lines: ${(error as Error).message}`);
+    throw new UsageError(`${path} cannot be read as a recording: ${(error as Error).message}`);
   }
   if (records.length === 0) throw new UsageError(`${path} is empty: nothing was recorded`);
   return records;
@@ -135,23 +135,23 @@ async function readValues(path: string): Promise<unknown[]> {
 type Frame = HelloFrame | SnapshotFrame | Delta;
 
 function recordsOfPage(path: string, frames: readonly Frame[]): TraceRecord[] {
-  const records = frames.flatMap((frame) => {
-    if (typeof frame.type !== "string") throw new UsageError(`a line of ${path} is no frame of the inspector`);
+  const records = frames.flatMap((frame, index) => {
+    if (typeof frame?.type !== "string") throw new UsageError(`a line of ${path} is no frame of the inspector`);
     if (frame.type === "hello" && frame.version !== streamVersion)
       throw new UsageError(`${path} is not of version ${streamVersion} of the inspector's recordings`);
     if (frame.type !== "snapshot" && frame.type !== "delta") return [];
-    return frame.entries.flatMap((entry) => (entry.what === "record" ? recordsIn(entry.record) : []));
+    return frame.entries.flatMap((entry) => (entry.what === "record" ? recordsIn(entry.record, index) : []));
   });
   if (records.length > 0 && !records.some(({ machine }) => Object.hasOwn(machines, machine)))
     throw new UsageError(`${path} is no recording of a cluster: it has none of Quorate's own statecharts`);
   return records;
 }
 
-function recordsIn(value: unknown): TraceRecord[] {
-  const { records, actor } = value as { readonly records?: readonly TraceRecord[]; readonly actor?: unknown };
-  if (Array.isArray(records)) return [...(records as readonly TraceRecord[])];
-  if (typeof actor !== "string") throw new UsageError("a line is no trace record");
-  return [value as TraceRecord];
+function recordsIn(value: unknown, index: number): TraceRecord[] {
+  const batch = (value as { readonly records?: unknown } | null)?.records;
+  const records = (Array.isArray(batch) ? batch : [value]) as (Partial<TraceRecord> | null)[];
+  if (records.some((one) => typeof one?.actor !== "string")) throw new Error(`entry ${index + 1} is no trace record`);
+  return records as TraceRecord[];
 }
 
 /** Collects the trace stream of every node for the given duration. */
