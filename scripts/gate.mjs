@@ -1,19 +1,12 @@
 /** `npm run gate [-- STAGES OR STEPS]` runs the checks that a release must pass: see CONTRIBUTING.md. */
-import { parseArgs } from "node:util";
+import { readArguments } from "./gate/arguments.mjs";
 import { describeCheckout, npm } from "./gate/commands.mjs";
 import { runStages, select, usageOf } from "./gate/runner.mjs";
 import { stages } from "./gate/stages.mjs";
 
 /** @returns {boolean} whether all that was asked for has passed. */
 function main() {
-  const { values, positionals } = parseArgs({
-    options: { help: { type: "boolean", short: "h" } },
-    allowPositionals: true,
-  });
-  if (values.help === true) {
-    console.log(usageOf(stages));
-    return true;
-  }
+  const { positionals } = readArguments(usageOf(stages));
   const chosen = select(stages, positionals);
   const checkout = describeCheckout();
   npm(["run", "prepare"]);

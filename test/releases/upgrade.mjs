@@ -1,4 +1,4 @@
-/** `node test/releases/upgrade.mjs [FILES AND OPTIONS OF VITEST]` runs the tests that need builds of all releases. */
+/** `node test/releases/upgrade.mjs [FILES] [--VITEST_OPTION=VALUE]` runs the tests that need builds of all releases. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { buildOf, buildsFolder } from "./builds.mjs";
@@ -9,7 +9,7 @@ const tests = ["test/procedures/releases", "test/acceptance/upgrade.e2e.test.ts"
 try {
   for (const release of releases) buildOf(release);
   const args = process.argv.slice(2);
-  const files = args.some((arg) => arg.startsWith("test/")) ? [] : tests;
+  const files = args.some((arg) => !arg.startsWith("-")) ? [] : tests;
   execFileSync(process.execPath, ["node_modules/vitest/vitest.mjs", "run", "--project=*e2e", ...files, ...args], {
     cwd: join(import.meta.dirname, "../.."),
     stdio: "inherit",

@@ -40,7 +40,7 @@ it("selects tests of entries and commands, and none of internal parts", () => {
 const old = {
   "package.json": JSON.stringify({ exports: { ".": { "quorate-source": "./api/entry.ts" } } }),
   "common/inner.ts": "",
-  "test/a.test.ts": '/** Source: docs/A.md. */\nimport "#api/entry";\nimport { b } from "#test/b";\n',
+  "test/a.test.ts": '/** Source: docs/README.md. */\nimport "#api/entry";\nimport { b } from "#test/b";\n',
   "test/b.ts": 'export { b } from "./c.ts";\nstart("program.mjs");\ncopy("fixtures/charts");\n',
   "test/c.ts": '// A comment.\nimport "#common/inner";\n',
   "test/program.mjs": "",

@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
-import { parseArgs } from "node:util";
+import { readArguments } from "../../../scripts/gate/arguments.mjs";
 import { commitOf, releases } from "../commits.mjs";
 import { differences } from "./differences.mjs";
 import { complaintsAbout } from "./judge.mjs";
@@ -54,10 +54,10 @@ function select(tree, paths) {
   });
 }
 
+const usage = "usage: node test/releases/previous/run.mjs [FOLDERS OR FILES] [--release COMMIT]";
+const { values, positionals } = readArguments(usage, { release: { type: "string", default: releases.at(-1) } });
 const tree = realpathSync(mkdtempSync(join(tmpdir(), "quorate-previous-")));
 try {
-  const options = { release: { type: "string", default: releases.at(-1) } };
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
   assemble(tree, values.release);
   const reporters = ["--reporter=default", `--reporter=${join(import.meta.dirname, "reporter.mjs")}`];
   const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...select(tree, positionals)];

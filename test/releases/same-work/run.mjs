@@ -3,7 +3,7 @@
  * to the last two releases. `--release` judges that release against the one before it, without the list of differences.
  */
 import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { readArguments } from "../../../scripts/gate/arguments.mjs";
 import { buildOf } from "../builds.mjs";
 import { releases } from "../commits.mjs";
 import { complaintsAbout } from "./complaints.mjs";
@@ -11,6 +11,7 @@ import { differences } from "./differences.mjs";
 import { compareLoads } from "./loads.mjs";
 import { compareTools } from "./tools.mjs";
 
+const usage = "usage: node test/releases/same-work/run.mjs [loads | tools] [--release COMMIT]";
 const comparisons = { loads: compareLoads, tools: compareTools };
 
 function buildsFor(release) {
@@ -21,7 +22,7 @@ function buildsFor(release) {
 }
 
 try {
-  const { values, positionals } = parseArgs({ options: { release: { type: "string" } }, allowPositionals: true });
+  const { values, positionals } = readArguments(usage, { release: { type: "string" } });
   const parts = positionals.length === 0 ? Object.keys(comparisons) : positionals;
   for (const part of parts)
     if (!Object.hasOwn(comparisons, part)) throw new Error(`${JSON.stringify(part)} is neither "loads" nor "tools"`);
