@@ -8,8 +8,7 @@ import { bytesOf, forEachOf, measure, type Measured, Pool } from "../bench/load.
 import { table, type Terminal, toJson } from "../terminal/output.ts";
 import { listItems, name, size, timeIn, wholeNumber } from "../input/parse.ts";
 import { ProgressBar } from "../terminal/progress-bar.ts";
-import { withEnsembleClient } from "../input/ensemble-hint.ts";
-import { type Connect, type TargetOptions, withTargetOptions } from "../input/target.ts";
+import { type Connect, type TargetOptions, withClient, withTargetOptions } from "../input/target.ts";
 
 const operations = ["put", "get", "cas"] as const;
 type BenchOperation = (typeof operations)[number];
@@ -60,9 +59,7 @@ export function addBenchCommand(program: Command, terminal: Terminal, connect: C
   command.addHelpText("after", examples);
   command.action(async () => {
     const options = command.opts<BenchOptions>();
-    const results = await withEnsembleClient(connect, command, terminal.env, (client) =>
-      bench(client, options, terminal),
-    );
+    const results = await withClient(connect, options, terminal.env, (client) => bench(client, options, terminal));
     terminal.out(options.json === true ? `${asJson(options, results)}\n` : shown(options, results));
   });
 }
