@@ -8,8 +8,8 @@ import { importSimulator } from "./simulator.ts";
 const sound = await importSimulator([], () => undefined);
 
 /**
- * The control run, without the plant, doubles the cost. The short run has it for a sample of the plants, the release
- * run for all.
+ * The control run, without the plant, doubles the cost. The short run has it for a sample of the plants, and
+ * `npm run test:full` for all.
  */
 const controlEvery = 4;
 

@@ -3,7 +3,7 @@ import type { Change } from "#machines/protocol/operations/watch";
 import type { Operation } from "#services/consensus/leader/operation";
 import type { SimulateOptions } from "#simulation/run";
 import { replace, type Plant } from "../plant.ts";
-import { firstSeeds, isOf, scripted, type ScriptedRun } from "../script.ts";
+import { firstSeeds, isOf, type Script, scripted, type ScriptedRun } from "../script.ts";
 
 type LockSessions = typeof import("#services/features/locks/lock-sessions");
 type LockOperations = typeof import("#services/features/locks/lock-operations");
@@ -195,6 +195,19 @@ export const s1: Plant = {
 /** Whether a slice is being told of a write, and not of an unsettled key. */
 let isWriting = false;
 
+/** Delays the result of each scan on every node, as a cold disk does. */
+function delayScans(script: Script, ms: number): void {
+  for (const name of script.cluster.nodeNames) {
+    const { storage } = script.cluster.host(name).running!;
+    const scan = storage.scan.bind(storage);
+    storage.scan = async (...args) => {
+      const result = await scan(...args);
+      await new Promise((resolve) => script.after(ms, () => resolve(script.cluster.time.settled())));
+      return result;
+    };
+  }
+}
+
 export const s1Scan: Plant = {
   name: "S1 scan",
   what: "a list misses a write that is made during its scan",
@@ -217,11 +230,10 @@ export const s1Scan: Plant = {
       },
     })),
   ],
-  // A scan waits for the leader's slow disk, while the followers acknowledge the put of a deleted key. Writes are rare,
-  // so the page stays in the cache.
+  // Each scan takes so long that the put of a deleted key often falls into one. Writes are rare, so the page then stays
+  // in the cache.
   run: shared({ seconds: 12, keys: 2, writers: 1, writeEveryMs: 300, writes: ["put", "delete"] }),
-  script: (script) =>
-    script.at(1500, () => (script.cluster.host(script.cluster.leader() ?? "n1").disk.fsyncUs = 50_000)),
+  script: (script) => script.at(1500, () => delayScans(script, 150)),
   seeds,
   judge: "linearizability",
 };
