@@ -640,6 +640,15 @@ export class Requests {
 
   connection(connected: boolean): void {
     this.#connected = connected;
+    if (this.#window.hasWaiting) this.#schedule();
+    if (connected) return;
+    // The bytes in a broken connection are gone. If they still counted, a repeated read would wait for its own lost
+    // response, and their timeouts would lower the limit.
+    for (const { open } of this.#operations.keys())
+      for (const attempt of open) {
+        this.#window.release(attempt.frames.node, attempt.bytes);
+        attempt.bytes = 0;
+      }
   }
 
   /**

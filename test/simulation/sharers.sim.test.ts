@@ -18,7 +18,7 @@ it(`${seeds} seeds: locks, lists, watches and expiry keep their promises`, { tim
 describeLong(() => {
   it("with thousands of keys, lists of several scans keep their promises", { timeout: 3_600_000 }, async () => {
     const partialScans = vi.spyOn(KeySlice.prototype, "narrow");
-    // There must be more keys than one scan returns. That takes many minutes.
+    // There must be more keys than one scan returns.
     const sizes = { keys: 2500, clients: 12, operationsPerSecond: 700 };
     expect((await simulate({ seed: 4, minutes: 0.1, nodes: 3, sharers: 3, fixed: true, ...sizes })).violations).toEqual(
       [],

@@ -16,7 +16,7 @@ export interface RequestAttempt {
   readonly leader: KnownLeader;
   readonly frames: PublishedRequests;
   /** The bytes that this request counts against the client's limit of in-flight bytes for the node (byte-window.ts). */
-  readonly bytes: number;
+  bytes: number;
   /** The response has arrived, or the operation has stopped waiting for it. */
   ended: boolean;
 }

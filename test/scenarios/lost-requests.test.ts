@@ -1,0 +1,36 @@
+/** Requests that were lost with a connection do not count against the client's limit of bytes in flight. */
+import { expect, it } from "vitest";
+import { beginDistant } from "./distant.ts";
+
+it.each([
+  ["another lost read times out", 2000, [500, 10_000]],
+  ["the lost reads alone reach the limit", 500_000, Array.from({ length: 9 }, () => 10_000)],
+])("lost reads succeed when %s", async (_, bytes, timeoutsMs) => {
+  const { s, bus, ensemble } = await beginDistant("lost reads", 40);
+  await s.settle(ensemble.put("k", "x".repeat(bytes)));
+  await s.settle(ensemble.get("k"));
+  const outcomes = timeoutsMs.map((timeoutMs) =>
+    ensemble.get("k", { timeoutMs }).then(
+      () => "ok",
+      (error) => error.code,
+    ),
+  );
+  await s.wait(15);
+  bus.setConnected(false);
+  await s.wait(1000);
+  bus.setConnected(true);
+  expect(await s.settle(Promise.all(outcomes))).toEqual(timeoutsMs.map((ms) => (ms < 1000 ? "TIMEOUT" : "ok")));
+});
+
+it("writes that queue behind lost ones are sent after the reconnect", async () => {
+  const { s, bus, ensemble } = await beginDistant("lost writes", 40);
+  await s.settle(ensemble.put("first", 1));
+  const value = "x".repeat(500_000);
+  for (let n = 0; n < 9; n += 1) ensemble.put(`k${n}`, value, { timeoutMs: 10_000 }).catch(() => undefined);
+  const queued = ensemble.put("queued", value);
+  await s.wait(15);
+  bus.setConnected(false);
+  await s.wait(1000);
+  bus.setConnected(true);
+  expect(await s.settle(queued)).toMatchObject({ key: "queued" });
+});
