@@ -5,6 +5,7 @@
  * - "wrong result": the test expects a result that was wrong. docs/operations/upgrading/ lists the correction.
  * - "wording": only a message, a page or the version number differs.
  * - "internal": the test reads internal keys, records or modules.
+ * - "speed": the test fails only on a slow machine. It may pass, and is excused only if its error matches `when`.
  */
 export const differences = [
   {
@@ -25,4 +26,18 @@ export const differences = [
     kind: "internal",
     reason: "The size is the project's own budget, which is 16 MB.",
   },
+  ...[
+    ["reproduction", "skips a test that fails in a new vitest process, and does not count it"],
+    ["reproduction", "skips a test that fails in a new node:test process, and does not count it"],
+    [
+      "command",
+      "a machine alone, and with a model > is covered by payloads that are found or given, and what is not has a reason",
+    ],
+  ].map(([name, test]) => ({
+    file: `test/coverage/${name}.e2e.test.ts`,
+    test,
+    kind: "speed",
+    when: /: (exploring|searching for \w+): .* steps/,
+    reason: "The test does not expect the line of progress that both versions print after five seconds.",
+  })),
 ];

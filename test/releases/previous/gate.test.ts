@@ -24,8 +24,15 @@ it.each([
   expect(complaintsAbout(results, [known])).toHaveLength(1);
 });
 
+it("a test that depends on speed may pass, and may fail only in the listed way", () => {
+  const listed = [{ ...known, when: /progress/ }];
+  expect(complaintsAbout([{ ...known, state: "passed" }], listed)).toEqual([]);
+  expect(complaintsAbout([{ ...failed, errors: "progress" }], listed)).toEqual([]);
+  expect(complaintsAbout([{ ...failed, errors: "exit code 1" }], listed)).toHaveLength(1);
+});
+
 it("each difference has an accepted kind and a reason", () => {
-  const kinds = ["wrong result", "wording", "internal"];
+  const kinds = ["wrong result", "wording", "internal", "speed"];
   expect(differences.filter(({ kind, reason }) => !kinds.includes(kind) || !reason)).toEqual([]);
 });
 
