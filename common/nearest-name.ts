@@ -23,7 +23,7 @@ export function nearestName(given: string, known: readonly string[]): string | u
 }
 
 /** The optimal string alignment distance, in which swapping two neighbours counts as one edit. */
-function editDistance(a: string, b: string): number {
+export function editDistance(a: string, b: string): number {
   const rows = Array.from({ length: a.length + 1 }, (): number[] => []);
   const at = (i: number, j: number): number => rows[i]?.[j] ?? Number.POSITIVE_INFINITY;
   for (const [i, row] of rows.entries())

@@ -98,10 +98,16 @@ export const outputThrows = "its output throws";
 
 export type EditNodes = (nodes: readonly AnyStateNode[], machine: AnyStateMachine) => void;
 
+const originals = new WeakMap<AnyStateMachine, AnyStateMachine>();
+
+/** Returns the user's machine, whose guards are not wrapped. */
+export const originalOf = ({ machine }: Chart): AnyStateMachine => originals.get(machine) ?? machine;
+
 /** Creates the instrumented copy of a machine. Mutation testing passes `edit` to change the copy before it is instrumented. */
 export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
   checkMajorVersion(machine);
   const copy = machine.provide({}) as AnyStateMachine;
+  originals.set(copy, machine);
   const { implementations } = copy as unknown as { readonly implementations: Record<string, object> };
   // Actors and delays that the application supplies later through `provide` get default implementations.
   implementations["actors"] = withDefault(implementations["actors"] ?? {}, idleActor);
@@ -204,7 +210,7 @@ function actorNames(nodes: readonly AnyStateNode[]): Map<string, string> {
 }
 
 /** Whether two states can be active at the same time. */
-function runTogether(a: AnyStateNode, b: AnyStateNode): boolean {
+export function runTogether(a: AnyStateNode, b: AnyStateNode): boolean {
   const above = new Set<AnyStateNode>();
   for (let at: AnyStateNode | undefined = a; at !== undefined; at = at.parent) above.add(at);
   let common = b;

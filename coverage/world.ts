@@ -19,11 +19,12 @@ import {
 import { isDeliveryExact } from "./delivery.ts";
 import { freeze, stored } from "./freeze.ts";
 import { isCheckName, stubChecks } from "./actions.ts";
-import { activePaths, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
+import { activePaths, originalOf, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
 import type { AnyModel, Outcome, Reaction } from "./model.ts";
 import { Checkpoint, copyPlain } from "./in-place.ts";
 import { isActorRef } from "./values.ts";
 import { type History, withoutPreempted } from "#common/xstate-conflicts";
+import { giveClasses } from "./infer/error-classes.ts";
 
 export interface AnyEvent {
   readonly type: string;
@@ -215,7 +216,7 @@ export class Stepper {
 
   #on(world: World, payload: unknown, run: (draft: WorldDraft) => void): Step {
     const draft: WorldDraft = { ...world, timers: [...world.timers], ...emptyRecord() };
-    return this.#run(draft, world, payload, () => run(draft));
+    return this.#run(draft, world, giveClasses(payload, originalOf(this.chart)), () => run(draft));
   }
 
   #run(draft: WorldDraft, before: World | null, payload: unknown, run: () => void): Step {

@@ -4,21 +4,32 @@ import { toCodedError } from "#common/coded-error";
 import { annotation, detailLines, headline } from "#coverage/check/describe";
 import type { Finding } from "#coverage/check/finding";
 import { counted } from "#coverage/emit/report";
-import { printable } from "#coverage/emit/text-report";
-import { checkMachine, loadForCheck, type MachineCheck } from "#coverage/project/check";
+import { printable, withoutCommands } from "#coverage/emit/text-report";
+import { checkMachine, loadForCheck, type MachineCheck, mayStartAsChild } from "#coverage/project/check";
 import { progressOfEach } from "#coverage/project/search";
 import { shellWord } from "#coverage/project/test-file";
 import { type Terminal, toJson } from "../terminal/output.ts";
+import { withoutSecrets } from "#coverage/secrets";
+import { sizeGap } from "#coverage/invariants/size";
 
 export interface CheckFlags {
   readonly strict?: true;
+  readonly verbose?: true;
   readonly effort?: number;
   readonly conditions?: readonly string[];
   readonly allowSideEffects?: true;
   readonly json?: true;
 }
 
-const linesOf = (lines: readonly string[]): string => lines.map((line) => `${printable(line)}\n`).join("");
+const maxObstacles = 3;
+
+const linesOf = (lines: readonly string[]): string =>
+  withoutSecrets(lines)
+    .map((line) => `${printable(line)}\n`)
+    .join("");
+/** Only these lines may keep the two colons with which a command of GitHub's runner begins. */
+const commandsOf = (lines: readonly string[]): string =>
+  lines.map((line) => `::${printable(line.slice(2))}\n`).join("");
 
 /** @returns whether the check has passed */
 export async function reportChecks(names: readonly string[], flags: CheckFlags, terminal: Terminal): Promise<boolean> {
@@ -31,9 +42,8 @@ export async function reportChecks(names: readonly string[], flags: CheckFlags, 
     try {
       const result = checkMachine(target, { effort: flags.effort, progress: progressOf(target) });
       machines.push(result);
-      // A child may need an input that only its running parent can give it.
       if (result.failure !== undefined)
-        (target.parent === undefined ? errors : notes).push(`${result.file}: ${result.failure}`);
+        (mayStartAsChild(target, result) ? notes : errors).push(`${result.file}: ${result.failure}`);
       // The whole file may yield the machine under another export, or not at all.
       const suffix = `#${target.from.name}`;
       const source = names.find((name) => resolve(name) === target.path + suffix) ?? result.file;
@@ -46,10 +56,11 @@ export async function reportChecks(names: readonly string[], flags: CheckFlags, 
   }
   const all = machines.flatMap(({ findings }) => findings);
   const open = all.filter(({ accepted }) => accepted === undefined);
-  const isFailing = ({ certainty }: Finding): boolean => certainty === "confirmed" || flags.strict === true;
+  const isFailing = ({ certainty, isAdvisory }: Finding): boolean =>
+    certainty === "confirmed" || (flags.strict === true && !isAdvisory);
   const passed = errors.length === 0 && !open.some(isFailing);
   if (flags.json === true) {
-    terminal.out(`${toJson({ passed, machines, errors, notes })}\n`);
+    terminal.out(`${withoutCommands(toJson(withoutSecrets({ passed, machines, errors, notes })))}\n`);
     return passed;
   }
   terminal.err(
@@ -57,8 +68,10 @@ export async function reportChecks(names: readonly string[], flags: CheckFlags, 
   );
   if (terminal.env["GITHUB_ACTIONS"] === "true") {
     const root = terminal.env["GITHUB_WORKSPACE"] ?? ".";
-    terminal.out(linesOf(open.map((finding) => annotationOf(finding, isFailing(finding), root))));
-    terminal.out(linesOf(errors.map((error) => annotation("error", { title: "quorate check" }, error))));
+    terminal.out(commandsOf(open.map((finding) => annotationOf(finding, isFailing(finding), root))));
+    terminal.out(
+      commandsOf(withoutSecrets(errors).map((error) => annotation("error", { title: "quorate check" }, error))),
+    );
   }
   const confirmed = open.filter(({ certainty }) => certainty === "confirmed").length;
   const counts = [
@@ -70,11 +83,7 @@ export async function reportChecks(names: readonly string[], flags: CheckFlags, 
   return passed;
 }
 
-function machineLines(
-  { machine, findings, states, notSearched }: MachineCheck,
-  source: string,
-  flags: CheckFlags,
-): string[] {
+function machineLines(result: MachineCheck, source: string, flags: CheckFlags): string[] {
   const inspect = [
     "quorate",
     "inspect",
@@ -85,13 +94,24 @@ function machineLines(
     .map(shellWord)
     .join(" ");
   return [
-    ...findings.flatMap((finding) => [
+    ...result.findings.flatMap((finding) => [
       headline(finding),
       ...detailLines(finding),
       ...(finding.sequence && finding.accepted === undefined ? [`  play it: ${inspect} --finding ${finding.id}`] : []),
     ]),
-    `searched ${counted(states, "state")} of ${machine}${notSearched.length === 0 ? "" : ", but"}`,
-    ...notSearched.map((gap) => `  ${gap}`),
+    ...reachLines(result, flags),
+  ];
+}
+
+function reachLines({ machine, reach, states, notSearched }: MachineCheck, { verbose }: CheckFlags): string[] {
+  if (reach === undefined) return [`reached no state of ${machine}, because it does not start`];
+  const { reached, total, obstacles } = reach;
+  const all = [...obstacles, ...notSearched];
+  const brief = [...obstacles.slice(0, maxObstacles), ...notSearched.filter((gap) => gap === sizeGap)];
+  const hint = verbose || brief.length === all.length ? "" : " (--verbose lists what was not searched)";
+  return [
+    `reached ${total === 0 ? "the only state" : `${reached} of ${counted(total, "state")}`} of ${machine}${hint}`,
+    ...(verbose ? [`searched ${counted(states, "snapshot")}`, ...all] : brief).map((line) => `  ${line}`),
   ];
 }
 

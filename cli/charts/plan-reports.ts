@@ -1,12 +1,13 @@
 /** Prints what `quorate coverage FILE...` has planned, in the format that `--report` names. */
 import { UsageError } from "#common/coded-error";
 import { type CoverageItem, type Report, toHtml, toJUnit, toText } from "#coverage/coverage";
-import { printable } from "#coverage/emit/text-report";
+import { printable, withoutCommands } from "#coverage/emit/text-report";
 import { firstModel, generateTests, isBinding, openProject, type Result } from "#coverage/project/generate";
 import type { GivenOptions } from "#coverage/project/job";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { chartSvg } from "#visualizer/chart/svg";
 import { type Terminal, toJson } from "../terminal/output.ts";
+import { withoutSecrets } from "#coverage/secrets";
 
 export const reportKinds = ["text", "json", "html", "junit", "svg", "recording"] as const;
 
@@ -21,7 +22,7 @@ export async function reportPlans(
   options: PlanOptions,
   terminal: Terminal,
 ): Promise<readonly string[]> {
-  const project = await openProject(names, options, (line) => terminal.err(`${printable(line)}\n`));
+  const project = await openProject(names, options, (line) => terminal.err(`${printable(withoutSecrets(line))}\n`));
   const { isSeveral } = project;
   const jobs = project.jobs.filter(({ target }) => target.parent === undefined);
   if (jobs.length > 1 && (options.init === true || !["text", "json", "junit"].includes(options.report))) {
@@ -39,7 +40,9 @@ export async function reportPlans(
     else if (results.length > 1 && options.report !== "json" && options.report !== "junit")
       terminal.err(`note: this report leaves out the child machine ${printable(result.report.machine)}\n`);
   });
-  if (options.report !== "text") terminal.out(await formatReports(results, options, isSeveral));
+  if (options.report === "text") return faults;
+  const escapes = /json|recording/.test(options.report) ? {} : { colon: "&#58;", bracket: "&#91;" };
+  terminal.out(withoutCommands(await formatReports(results, options, isSeveral), escapes));
   return faults;
 }
 
@@ -49,7 +52,7 @@ async function formatReports(results: readonly Result[], options: PlanOptions, i
   if (options.report === "json")
     return `${toJson(isSeveral ? reports : { ...first, ...(children.length > 0 && { children }) })}\n`;
   const itemsOf = (one: Report): CoverageItem[] =>
-    (results[reports.indexOf(one)]?.plan.coverage.items ?? []).filter(
+    withoutSecrets(results[reports.indexOf(one)]?.plan.coverage.items ?? []).filter(
       (item) => item.covered || isBinding(item, options),
     );
   if (options.report === "junit") return toJUnit(reports, itemsOf);

@@ -4,9 +4,14 @@ import { QuorateError } from "#common/errors";
 import { exitCodes, printError, type Terminal } from "../terminal/output.ts";
 import { watchForStalls } from "#coverage/project/watchdog";
 import { blocked } from "#coverage/side-effects/block";
+import { withoutCommands } from "#coverage/emit/text-report";
+import { withoutSecrets } from "#coverage/secrets";
 
 /** Whether the command has said why it ends the process. */
 let isReported = false;
+
+/** Makes a message safe that may quote the user's values. */
+export const fitForLogs = (text: string): string => withoutCommands(withoutSecrets(text));
 
 function ignore(): void {
   // Errors in the timers and promises of a user's file do not concern the command.
@@ -24,7 +29,7 @@ export async function withBlockedUserCode<T>(
 ): Promise<T> {
   terminal.reserveOut?.();
   const unwatch = watchForStalls((reason) => {
-    printError(terminal, new QuorateError("CONFIG", `${target}: ${reason}`), flags.json === true);
+    printError(terminal, new QuorateError("CONFIG", fitForLogs(`${target}: ${reason}`)), flags.json === true);
     isReported = true;
     // Node.js would add that it waits for a debugger, by which it means the watchdog.
     closeSync(2);
@@ -60,6 +65,9 @@ export async function withUserCode<T>(target: string, terminal: Terminal, work: 
   process.on("exit", onExit);
   try {
     return await work();
+  } catch (error) {
+    if (error instanceof Error) Reflect.set(error, "message", fitForLogs(String(error.message)));
+    throw error;
   } finally {
     process.off("exit", onExit);
     for (const [name, original] of originals) console[name] = original as never;

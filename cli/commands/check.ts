@@ -7,8 +7,9 @@ import { listItems } from "../input/parse.ts";
 import { CommandEnded, exitCodes, type Terminal } from "../terminal/output.ts";
 
 const examples = `
-It reports crashes, endless loops, rejections without onError, dead ends, discarded actions, unreachable states, and
-violations of a model's rules. It writes nothing. To accept a finding, put a comment with its kind above its line:
+It reports crashes, endless loops, rejections without onError, dead ends, discarded actions, unreachable states,
+mistakes that XState ignores in silence, and violations of a model's rules. It writes nothing.
+To accept a finding, put a comment with its kind above its line:
   // quorate-accept dead-end: the page reloads here
 
 Examples:
@@ -24,7 +25,8 @@ export function addCheckCommand(program: Command, terminal: Terminal): void {
     .command("check")
     .description("find the bugs of statecharts, without configuration")
     .argument("<file...>", "FILE, FILE#EXPORT, a folder or a glob; a leading ! excludes")
-    .option("--strict", "also fail for possible findings")
+    .option("--strict", "also fail for possible findings, except for those that are only listed")
+    .option("--verbose", "list what was not searched")
     .addOption(effortOption())
     .option("--conditions <list>", "conditions of package imports, for TypeScript files", listItems)
     .option("--allow-side-effects", "let your code write files, start processes and reach the network")

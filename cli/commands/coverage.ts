@@ -11,7 +11,7 @@ import { loadModel } from "#coverage/project/load";
 import { isFolder } from "#coverage/project/targets";
 import { defaultSeconds } from "#coverage/project/written";
 import { effortOption } from "../charts/effort.ts";
-import { withBlockedUserCode } from "../charts/user-code.ts";
+import { fitForLogs, withBlockedUserCode } from "../charts/user-code.ts";
 import type { RecordingOptions } from "../charts/recording.ts";
 import type { Terminal } from "../terminal/output.ts";
 import { listItems, timeIn, wholeNumber } from "../input/parse.ts";
@@ -177,7 +177,7 @@ async function run(names: readonly string[], options: CoverageFlags, terminal: T
   const faults = await withBlockedUserCode(names.join(", "), options, terminal, () =>
     reportPlans(names, { ...given, report }, terminal),
   );
-  if (faults.length > 0) throw new QuorateError("CONFIG", faults.join("; "));
+  if (faults.length > 0) throw new QuorateError("CONFIG", fitForLogs(faults.join("; ")));
 }
 
 // ------------------------------------------------------------------------------------------------------------ parsing

@@ -3,7 +3,7 @@
  * value no longer equals the made-up one, so only the syntax shows its origin. In doubt, a field counts as derived.
  */
 import type { AnyStateMachine } from "xstate";
-import { builtinOf, identifiersIn } from "../infer/functions.ts";
+import { builtinOf, computingFunctions, identifiersIn } from "../infer/functions.ts";
 import { isPlain } from "../infer/recording-proxy.ts";
 import {
   bare,
@@ -15,6 +15,7 @@ import {
   parseFunction,
   type Syntax,
 } from "../infer/syntax.ts";
+import { referencesOf } from "../infer/closures.ts";
 
 type Tree = FunctionSyntax["tree"];
 
@@ -47,6 +48,29 @@ export function derivedFields(machine: AnyStateMachine, actions: Iterable<object
       if (readsPayload || readsFields.some(isDerived)) derived.add(field);
   }
   return isDerived;
+}
+
+/** Whether an error comes from reading a property of a value that no payload has a part in. */
+export function isOwnMiss(error: string, machine: AnyStateMachine, actions: ReadonlySet<object>): boolean {
+  const [, property] = /\(reading '(\w+)'\)/.exec(error) ?? [];
+  if (property === undefined) return false;
+  const isDerived = derivedFields(machine, actions);
+  const functions = [machine.config.context, ...[...actions].flatMap((action) => computingFunctions(action, machine))];
+  const reads = functions.flatMap((run) => {
+    const nodes = nodesIn(parseFunction(run)?.tree);
+    // A branch or a helper may depend on a payload.
+    const isStraight = !nodes.some(({ type }) => /^(If|Switch|Conditional|Logical|Call|For|While)/.test(type));
+    const constants = referencesOf(run).flatMap(({ names, isGlobal }) => (isGlobal ? [] : names.join()));
+    return nodes
+      .filter((node) => node.type === "MemberExpression" && nameOf(node.property) === property)
+      .map(namesAlong)
+      .map((names) => {
+        const isOwn =
+          names[0] === "context" ? names.length > 2 && !isDerived(names[1] ?? "") : constants.includes(names.join());
+        return isStraight && isOwn && !names.includes("");
+      });
+  });
+  return reads.length > 0 && reads.every(Boolean);
 }
 
 function returnedBy(body: Syntax): Syntax[] {

@@ -8,12 +8,12 @@ export function headline({ file, line, certainty, kind, message, accepted }: Fin
   return `${file}:${line}: ${accepted === undefined ? certainty : "accepted"} ${kind}: ${message}`;
 }
 
-export function detailLines({ sequence, doubts, accepted, hint }: Finding): string[] {
+export function detailLines({ sequence, doubts, accepted, hint, isAdvisory }: Finding): string[] {
   if (accepted !== undefined) return [`  because ${accepted}`];
   const steps = sequence === undefined ? [] : sequenceLines(sequence);
   return [
     ...steps.map((line) => (line.length > maxLineLength ? `${line.slice(0, maxLineLength)}…` : line)),
-    ...doubts.map((doubt) => `  not confirmed: ${doubt}`),
+    ...doubts.map((doubt) => `  ${isAdvisory ? "only listed" : "not confirmed"}: ${doubt}`),
     ...(hint === undefined ? [] : [`  not accepted: ${hint}`]),
   ];
 }

@@ -1,9 +1,9 @@
 /** Collects the faults of one machine: those of the search, and those that its source proves. */
-import { readChart } from "../chart.ts";
+import { guardNamesIn, parseStubs, readChart } from "../chart.ts";
 import { describeTransition, withNames } from "../emit/transition-names.ts";
 import { type CheckOptions, searchFaults, type SearchResult } from "../invariants/check.ts";
 import type { AnyModel } from "../model.ts";
-import { startsOf } from "../plan/explore.ts";
+import { MachineFailure, startsOf } from "../plan/explore.ts";
 import { defectsOf } from "../plan/lint.ts";
 import { Proofs } from "../plan/proofs.ts";
 import { Stepper } from "../world.ts";
@@ -12,11 +12,33 @@ import type { Fault } from "./finding.ts";
 import { Judge } from "./judge.ts";
 import { mistypedGuards } from "./missing-guards.ts";
 import { failedStep } from "./symptoms.ts";
+import { mistakesOf } from "./mistakes/mistakes.ts";
 
 /** @throws MachineFailure when the machine does not start. */
 export function findFaults(model: AnyModel, options: CheckOptions): SearchResult {
-  const { rules, faults } = searchFaults(model, options);
-  return { rules, faults: withProved(model, faults) };
+  const { faults, ...rest } = searchFaults(model, options);
+  return { ...rest, faults: withProved(model, faults) };
+}
+
+/**
+ * A stub excuses an `input` function that throws, which could hide that a machine never starts. So if all starts have
+ * stubs, they are repeated with provided guards that give the same results.
+ * @throws MachineFailure if none of them succeeds, nor one without stubs.
+ */
+export function checkStubbedStarts(model: AnyModel): void {
+  const { transitions, guardOf, machine } = readChart(model.machine);
+  const named = transitions.flatMap(({ id }) => guardNamesIn(guardOf(id), machine));
+  let error: string | null = null;
+  for (const [name, input] of startsOf(model)) {
+    const stubs = Object.entries(parseStubs(name, model.outsideGuards).guards ?? {});
+    if (stubs.length === 0 || stubs.some(([guard]) => !named.includes(guard))) return;
+    for (const guards of [{}, Object.fromEntries(stubs.map(([guard, value]) => [guard, () => value]))]) {
+      ({ error } = new Stepper(readChart(model.machine.provide({ guards })), model).start(input));
+      if (error === null) return;
+    }
+  }
+  if (error !== null)
+    throw new MachineFailure(`the machine "${model.name}" does not start with any result of its guards: ${error}.`);
 }
 
 /** Returns the faults of a machine that does not start with any input. */
@@ -27,9 +49,9 @@ export function faultsOfStart(model: AnyModel, { file = { text: "" } }: CheckOpt
   const step = stepper.start(input, name);
   const symptom = failedStep(chart, { step });
   const judge = new Judge({ chart, stepper, model }, file, isInferred);
-  const doubts =
-    symptom && judge.doubtsOn({ start: { name, input, step }, moves: [] }, symptom, (one) => failedStep(chart, one));
-  return withProved(model, symptom && doubts ? [{ ...symptom, doubts }] : []);
+  const verdict =
+    symptom && judge.verdictOn({ start: { name, input, step }, moves: [] }, symptom, (one) => failedStep(chart, one));
+  return withProved(model, symptom && verdict ? [{ ...symptom, ...verdict }] : []);
 }
 
 /** Adds the faults that need no search, and replaces the ids of transitions by their names. */
@@ -41,9 +63,11 @@ function withProved({ machine }: AnyModel, found: readonly Fault[]): Fault[] {
     key: one.message,
     doubts: one.kind === "no-effect" ? ["it may be meant to ignore the event"] : [],
   }));
-  return [...found, ...discardedActions(machine), ...mistypedGuards(chart), ...defects].map((one) => ({
-    ...one,
-    message: named(one.message),
-    doubts: one.doubts.map(named),
-  }));
+  return [...found, ...discardedActions(machine), ...mistypedGuards(chart), ...defects, ...mistakesOf(machine)].map(
+    (one) => ({
+      ...one,
+      message: named(one.message),
+      doubts: one.doubts.map(named),
+    }),
+  );
 }

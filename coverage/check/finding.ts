@@ -13,7 +13,14 @@ export type FindingKind =
   | "invariant"
   | "step-invariant"
   | "always-reachable"
-  | "unknown-state";
+  | "unknown-state"
+  | "ignored-config"
+  | "async-function"
+  | "invalid-actor"
+  | "unknown-name"
+  | "unhandled-event"
+  | "overwritten-assignment"
+  | "idle-rule";
 
 /** What a finding points to. The first of these parts that has a place in the source gives its file and line. */
 export interface Subject {
@@ -23,6 +30,8 @@ export interface Subject {
   readonly rule?: string;
   readonly transition?: string | undefined;
   readonly state?: string | undefined;
+  /** A key in the configuration of the state or transition. */
+  readonly key?: string;
 }
 
 /** A fault as the search or a proof gives it, without its place in the source. */
@@ -34,7 +43,13 @@ export interface Fault {
   readonly subject: Subject;
   /** The reasons why a real run may not have the fault. Without any, it is confirmed. */
   readonly doubts: readonly string[];
+  /** Whether the fault is only listed as long as it has a doubt, also under `--strict`. */
+  readonly isAdvisory?: true;
   readonly test?: PlanTest;
+  /** The user's functions on which the fault depends. */
+  readonly functions?: readonly unknown[];
+  /** The fields of the machine's input for which the search has chosen among several values. */
+  readonly choices?: readonly { readonly path: string; readonly value: unknown }[];
 }
 
 /** A fault of a statechart, as reports give it. */
@@ -49,6 +64,8 @@ export interface Finding {
   readonly message: string;
   /** The reasons why the finding is only possible. */
   readonly doubts: readonly string[];
+  /** True for a possible finding that is only listed, and that does not fail `--strict`. */
+  readonly isAdvisory?: true;
   /** The shrunk sequence of inputs. A finding that follows from the source alone has none. */
   readonly sequence?: Sequence;
   /** The owner's reason for accepting the finding. */

@@ -75,7 +75,7 @@ export function checkGoal(rule: Rule, searched: Searched, maxSteps: number, isOv
 }
 
 /** Returns a function that adds some states to a set, with all states that lead to them. */
-function backwards(visits: readonly Visit[]): (ends: readonly Visit[], into?: Set<Visit>) => Set<Visit> {
+export function backwards(visits: readonly Visit[]): (ends: readonly Visit[], into?: Set<Visit>) => Set<Visit> {
   const earlier = new Map<Visit, Visit[]>(visits.map((visit) => [visit, []]));
   for (const visit of visits) for (const next of visit.next ?? []) earlier.get(next)?.push(visit);
   return (ends, into = new Set()) => {

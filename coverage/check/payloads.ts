@@ -10,6 +10,7 @@ import type { Graph } from "../plan/explore.ts";
 import { defaultCase } from "../plan/inputs.ts";
 import { tagOf } from "../values.ts";
 import { type AnyEvent, liveChildren, outcomeEvent, type Step, type World } from "../world.ts";
+import { namesClass } from "../infer/error-classes.ts";
 
 export interface Read {
   /** The field, such as `amount of PAY`. */
@@ -92,10 +93,17 @@ export class Payloads {
   readsIn({ start, moves }: Trail, atEnd: (arrival: Arrival) => unknown): Read[] {
     const { stepper, model } = this.#graph;
     const reads: Read[] = [];
+    const instances: Pick<Read, "move" | "path">[] = [];
     const noteFor =
       (key: string, owner: string, usual: unknown, move?: Move): Note =>
       (path, value) => {
-        const form = formOf(value, path, this.#types.get(key), valueAt(usual, path));
+        // No constructor has run for a made-up instance, so its fields may have values that its class rules out.
+        const isOfInstance = instances.some((one) => one.move === move && path.startsWith(`${one.path}.`));
+        if (namesClass(value)) instances.push({ move, path });
+        const form =
+          isOfInstance && !path.endsWith(".message")
+            ? "odd"
+            : formOf(value, path, this.#types.get(key), valueAt(usual, path));
         const isOfLastStep = move === moves.at(-1);
         reads.push({
           name: `${path} of ${owner}`,

@@ -6,6 +6,7 @@ import type { Arrival } from "../invariants/trail.ts";
 import { declaredFor } from "../plan/declared.ts";
 import { liveChildren, messageOf, outcomeEvent, type Step, type World } from "../world.ts";
 import type { Fault } from "./finding.ts";
+import { withoutSecrets } from "../secrets.ts";
 
 export interface Symptom extends Omit<Fault, "test"> {
   /** The world in which the fault shows. */
@@ -23,10 +24,9 @@ export function isRejection({ input, step }: Arrival): boolean {
 
 /** Returns the first line of a step's exception, without the one that XState puts before that of a guard. */
 export function reasonOf({ thrown }: Step): string {
-  return messageOf(thrown)
-    .replace(/^Unable to evaluate guard.*\n/, "")
-    .trim()
-    .replace(/\n.*/s, "");
+  const text = messageOf(thrown).replace(/^Unable to evaluate guard.*\n/, "");
+  // The cut must not leave the first line of a secret behind.
+  return (text.includes("\n") ? withoutSecrets(text) : text).trim().replace(/\n.*/s, "");
 }
 
 export function failedStep(chart: Chart, arrival: Arrival): Symptom | undefined {

@@ -58,18 +58,30 @@ export class Witnesses {
     const last = lastOf(trail);
     const symptom = detect(last);
     if (symptom === undefined) return;
-    const { kind, key, message, subject, world, broken } = symptom;
+    const { kind, key, message, subject, world, broken, isAdvisory } = symptom;
     const id = JSON.stringify([key, trail.start.name, trail.moves.map(({ input }) => input.label)]);
     if (this.#counts.has(id)) return;
     this.#counts.set(id, 1);
     const uses = frozenUses();
-    const doubts = this.#judge.doubtsOn(trail, symptom, detect);
+    const verdict = this.#judge.verdictOn(trail, symptom, detect);
     this.clockUses += frozenUses() - uses;
-    if (doubts === undefined) return;
-    if (kind === "dead-end") doubts.push(...this.#judge.doubtsOnExits(world, this.#moves.from(world)));
+    // A fault that would only be listed is not worth a line if it also rests on a guess.
+    if (verdict === undefined || (isAdvisory && verdict.isGuessed)) return;
+    const { doubts, functions, choices } = verdict;
+    if (kind === "dead-end" && !isAdvisory) doubts.push(...this.#judge.doubtsOnExits(world, this.#moves.from(world)));
     const test = trail.start.step.error === null ? testOf(this.#moves.graph, trail, world) : undefined;
     if (doubts.length < (this.faults.get(key)?.doubts.length ?? Infinity))
-      this.faults.set(key, { kind, key, message, subject, doubts, ...(test && { test }) });
+      this.faults.set(key, {
+        kind,
+        key,
+        message,
+        subject,
+        doubts,
+        functions,
+        choices,
+        ...(isAdvisory && { isAdvisory }),
+        ...(test && { test }),
+      });
     if (broken === undefined || test === undefined || this.violations.has(key)) return;
     // A stub counts only if the owner has listed its guard. A crash and a goal count only without any other doubt.
     if (this.#isInferred && doubts.includes(stubDoubt)) return;

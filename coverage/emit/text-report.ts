@@ -45,9 +45,21 @@ export function toText(found: Report): string {
   return `${lines.map(withNames(found.names)).map(printable).join("\n")}\n`;
 }
 
-/** Escapes control characters, so that a name cannot move the terminal's cursor or forge a line. */
+/**
+ * Escapes control characters, so that a name cannot move the terminal's cursor, forge a line or command a CI runner.
+ */
 export function printable(text: string): string {
-  return text.replaceAll(/[\p{Cc}\u2028\u2029]/gu, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return withoutCommands(
+    text.replaceAll(/[\p{Cc}\u2028\u2029]/gu, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`),
+  );
+}
+
+/**
+ * GitHub's runner obeys a line that begins with `::`, and `##[` anywhere in a line. The escapes are those of JSON,
+ * so a JSON text keeps its value.
+ */
+export function withoutCommands(text: string, { colon = "\\u003a", bracket = "\\u005b" } = {}): string {
+  return text.replaceAll(/^((?:[^\S\n]|\u0085)*):(?=:)/gm, `$1${colon}`).replaceAll("##[", `##${bracket}`);
 }
 
 function sections(title: string, lines: readonly string[]): string[] {

@@ -5,6 +5,7 @@ import { attempt } from "./recording-proxy.ts";
 import { childrenOf, namesAlong, nodesIn, parseFunction, type Syntax } from "./syntax.ts";
 
 const exchangeName = "$quorate";
+const compiledImport = /^(import_\w+|__vi\w+_\d+__)$/;
 
 /** Reads the variables with the given names from a function's closure. An in-thread inspector session replies synchronously. */
 export function closureOf(original: unknown, names: ReadonlySet<string>): Map<string, unknown> {
@@ -76,7 +77,15 @@ export function referencesOf(run: unknown): Reference[] {
   return chains.map(([root = "", ...rest]) => {
     const values = [variables.get(root)];
     for (const name of rest) values.push(attempt(() => (values.at(-1) as Record<string, unknown>)[name]));
-    const first = rest.length > 0 && /^(import_\w+|__vi\w+_\d+__)$/.test(root) ? 1 : 0;
+    const first = rest.length > 0 && compiledImport.test(root) ? 1 : 0;
     return { names: [root, ...rest].slice(first), values: values.slice(first), isGlobal: !variables.has(root) };
   });
+}
+
+/** Returns the function that a call inside `run` calls, if the closure of `run` has it. */
+export function calleeOf(run: unknown, call: { readonly callee: Syntax }): unknown {
+  const called = namesAlong(call.callee).filter((name) => !compiledImport.test(name));
+  return referencesOf(run)
+    .find(({ names }) => names.join() === called.join())
+    ?.values.at(-1);
 }

@@ -1,7 +1,7 @@
 /** Executes the steps of the payload search on a traced copy of the chart. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { stubChecks, type Check } from "../actions.ts";
-import { readChart, type Chart, type GuardRun, type TransitionInfo } from "../chart.ts";
+import { originalOf, readChart, type Chart, type GuardRun, type TransitionInfo } from "../chart.ts";
 import { clockReads } from "../freeze.ts";
 import { defineModel, type Rules } from "../model.ts";
 import { declaredFor, matches } from "../plan/declared.ts";
@@ -15,6 +15,8 @@ import { Cases, type Action } from "./inferred-cases.ts";
 import { attempt, join, probe, recordingProxy, spy, useAt } from "./recording-proxy.ts";
 import { Tracer, type Comparison } from "./tracer.ts";
 import { failureOf, type Invariant, type Invariants, observing } from "../invariants/evaluate.ts";
+import type { Secrets } from "../secrets.ts";
+import { classField, giveClasses } from "./error-classes.ts";
 
 /** A state that the search has reached. The chain of parents is the route to it. */
 export interface Reached {
@@ -44,6 +46,10 @@ export interface FurtherRules extends Omit<Rules, "invariants"> {
    * and without rules it ends when the guards are covered.
    */
   readonly isForFaults?: boolean | undefined;
+  /** Whether to find the payloads that 0.5.0 found, so that a test file of that release can be reproduced. */
+  readonly isEarlierSearch?: boolean | undefined;
+  /** The values that no payload may contain. */
+  readonly secrets?: Secrets | undefined;
 }
 
 export function routeTo(reached: Reached): Reached[] {
@@ -73,6 +79,7 @@ export class Executor {
   readonly #patterns = new Set<string>();
   readonly #literals: ReadonlySet<unknown>;
   readonly #isForFaults: boolean;
+  readonly #secrets: Secrets | undefined;
   /** The beginning of the latest step, which the step invariants read. */
   readonly #latest: { before?: World["snapshot"] | undefined; event?: AnyEvent | undefined } = {};
   #guards: string[] = [];
@@ -96,6 +103,7 @@ export class Executor {
     for (const [name, isGoal] of Object.entries(alwaysReachable))
       this.invariants.set(`goal ${name}`, (now) => !isGoal(now));
     this.#isForFaults = isForFaults;
+    this.#secrets = more.secrets;
     this.chart = readChart(machine);
     this.#stepper = new Stepper(this.chart, { ...defineModel(machine), input: recordingProxy(new Map()) } as never);
     this.usage = new UsageAnalysis(
@@ -195,6 +203,8 @@ export class Executor {
   /** Takes a step. Returns null if it is impossible. */
   run(parent: Reached | null, action: Action): Executed | null {
     this.steps += 1;
+    for (const sample of action.one.samples.values())
+      if ("value" in sample && this.#secrets?.areIn(sample.value)) return null;
     this.tracer.comparisons = [];
     this.#guards = [];
     this.#checks = [];
@@ -262,6 +272,7 @@ export class Executor {
           const isSet = [...samples.keys()].some((set) => `${path}.`.startsWith(`${set}.`));
           if (isSet || /^(type|actorId)$|\.(stack|cause)$/.test(path)) return undefined;
           useAt(uses, path);
+          if (samples.has(join(path, classField))) return undefined;
           if (template.isUntyped(path)) untyped.add(path);
           const isReplaced = value === undefined || (untyped.has(path) && (only ?? path) === path);
           return isReplaced ? recordingProxy(uses, path) : undefined;
@@ -279,7 +290,8 @@ export class Executor {
     return route.findIndex(({ action }) => action.one.template !== this.usage.templateOf(action.move.key));
   }
 
-  #step(world: World | null, { move, one, stubs }: Action, wrap: (payload: unknown) => unknown): Step | null {
+  #step(world: World | null, { move, one, stubs }: Action, watch: (payload: unknown) => unknown): Step | null {
+    const wrap = (payload: unknown): unknown => watch(giveClasses(payload, originalOf(this.chart)));
     const stepper = this.#stepper;
     return stepper.decided(stubs, () => {
       if (world === null) return move === startMove ? stepper.start(wrap(this.cases.payload(one, {}))) : null;

@@ -13,6 +13,11 @@ export function functionsOfAction(action: unknown, machine: AnyStateMachine): An
   return [isPlain(action) ? action["params"] : undefined, ...stored].flatMap(functionsIn);
 }
 
+/** Returns all functions that XState calls when it resolves an action, including those of an assignment. */
+export function computingFunctions(action: unknown, machine: AnyStateMachine): AnyFunction[] {
+  return [...functionsOfAction(action, machine), ...functionsIn(builtinOf(action, machine)?.assignment)];
+}
+
 /** Resolves an action by its name. Returns undefined unless it is a function. */
 export function builtinOf(action: unknown, machine: AnyStateMachine): BuiltInAction | undefined {
   if (typeof action === "function") return action as BuiltInAction;
@@ -55,6 +60,13 @@ export function partsOfGuard(guard: unknown, machine: AnyStateMachine): unknown[
   return [...(isPlain(params) ? Object.values(params).flat() : [params]), ...parts];
 }
 
+/** Lists the parts of the guards of all transitions. */
+export function guardPartsOfMachine(machine: AnyStateMachine): unknown[] {
+  return nodesBelow(machine.root)
+    .flatMap(definitionsOf)
+    .flatMap(({ guard }) => partsOfGuard(guard, machine));
+}
+
 export function syntaxOfGuard(guard: unknown, machine: AnyStateMachine): Syntax[] {
   return partsOfGuard(guard, machine).flatMap(syntaxOf);
 }
@@ -80,10 +92,7 @@ export function functionsOfMachine(machine: AnyStateMachine): unknown[] {
   const { guards, actions } = machine.implementations as unknown as Readonly<
     Record<string, Readonly<Record<string, unknown>>>
   >;
-  const ofAction = (action: unknown): AnyFunction[] => [
-    ...functionsOfAction(action, machine),
-    ...functionsIn(builtinOf(action, machine)?.assignment),
-  ];
+  const ofAction = (action: unknown): AnyFunction[] => computingFunctions(action, machine);
   const inline = nodesBelow(machine.root as AnyStateNode).flatMap((node) => [
     ...[...node.entry, ...node.exit, ...definitionsOf(node).flatMap((one) => one.actions)].flatMap(ofAction),
     ...node.invoke.flatMap(({ input }) => functionsIn(input)),

@@ -13,7 +13,7 @@ import { configurationOf, effectsOf, item, itemsOf } from "../plan/items.ts";
 import type { KeptTest } from "../plan/plan.ts";
 import { Proofs } from "../plan/proofs.ts";
 import { RepeatableRandom } from "../random.ts";
-import { keyOf } from "../values.ts";
+import { isEqual, keyOf } from "../values.ts";
 import { startMove, type SearchMove } from "./analyze-usage.ts";
 import { approach, byProgress, progressOf, type Progress } from "./approach.ts";
 import { Executor, routeTo, yearMs, type Executed, type FurtherRules, type Reached } from "./executor.ts";
@@ -29,6 +29,7 @@ import { sampleOf, tryVariants } from "./variants.ts";
 import type { Invariants } from "../invariants/evaluate.ts";
 import { isOutgrown } from "../invariants/size.ts";
 import { outsideGuards, outsideTest } from "./outside.ts";
+import { classField, nameOfClass } from "./error-classes.ts";
 
 export interface FindOptions {
   /** The source text of the machine's file. Its literals become candidate values, and its types shape the payloads. */
@@ -99,6 +100,7 @@ class Search {
   readonly #machine: AnyStateMachine;
   readonly #options: FindOptions;
   readonly #needsVariants: boolean;
+  readonly #isEarlierSearch: boolean;
   readonly #effort: number;
   readonly #executor: Executor;
   readonly #random = new RepeatableRandom(1);
@@ -146,6 +148,7 @@ class Search {
   ) {
     this.#machine = machine;
     this.#needsVariants = more?.isForFaults !== true || hasRules(more);
+    this.#isEarlierSearch = more?.isEarlierSearch === true;
     this.#options = options;
     this.#effort = options.effort ?? 1;
     this.#executor = new Executor(machine, file, invariants, more);
@@ -416,9 +419,11 @@ class Search {
   #addTask(reached: Reached, made: readonly Comparison[]): void {
     // A loop repeats its comparisons, and a few of each site and result are enough.
     const repeats = new Map<string, number>();
-    const all = made.filter(({ site, result }) => {
-      const count = repeats.get(site + Boolean(result)) ?? 0;
-      repeats.set(site + Boolean(result), count + 1);
+    const all = made.filter(({ owner, site, result }) => {
+      // The guards that one function makes from a table share their sites.
+      const key = `${this.#isEarlierSearch ? "" : owner} ${site} ${Boolean(result)}`;
+      const count = repeats.get(key) ?? 0;
+      repeats.set(key, count + 1);
       return count < maxRepeats;
     });
     const { error, action } = reached;
@@ -486,6 +491,12 @@ class Search {
       return one.template.places.map((slot) => ({ at, slot, value: valueAt(payload, slot.path) }));
     });
     for (const comparison of comparisons) {
+      const type = this.#missedClass(comparison);
+      const tested = fields.filter(
+        ({ at, value }) => type && at > 0 && attempt(() => isEqual(value, comparison.operands[0])),
+      );
+      for (const { at, slot } of tested.slice(-maxRepeats))
+        this.#replayChanged(route, at, `${slot.path}.${classField}`, { value: type });
       const words = new Set(comparison.site.match(/[\w$]+/g));
       const changes = fields.flatMap(({ at, slot, value }) => {
         const { exact = [], derived = [] } = attempt(() => replacements(value, slot, comparison)) ?? {};
@@ -523,6 +534,12 @@ class Search {
     for (const slot of one.template.places)
       for (const sample of one.template.samplesFor(slot, []).slice(0, 8))
         this.#replayChanged(route, route.length - 1, slot.path, sample);
+  }
+
+  /** Names the class of errors for which an `instanceof` has tested in vain. */
+  #missedClass({ operator, operands, result }: Comparison): string | undefined {
+    if (operator !== "instanceof" || result === true || this.#isEarlierSearch) return undefined;
+    return nameOfClass(operands[1], this.#machine);
   }
 
   /** Replays a route with one more step that changes one of the context `fields`, at the last position where that step is possible. */

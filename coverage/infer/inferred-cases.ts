@@ -6,6 +6,7 @@ import { defaultCase } from "../plan/inputs.ts";
 import { Expression, keyOf, literal, withText } from "../values.ts";
 import { startMove, type SearchMove, type UsageAnalysis } from "./analyze-usage.ts";
 import { valueAt, type Samples, type Template } from "./samples.ts";
+import { classField, errorLike, namesClass } from "./error-classes.ts";
 
 /** A payload: the template's default values, except for `samples`. A case keeps its template when more fields are discovered. */
 export interface Case {
@@ -79,7 +80,7 @@ export class Cases {
     if (kind === "done") return { done: output };
     // A literal omits an undefined field, which would turn these outcomes into `done`.
     if (kind === "snapshot") return { snapshot: snapshot ?? {} };
-    if (one.samples.has("error")) return { error: error ?? null };
+    if (one.samples.has("error") || namesClass(error)) return { error: error ?? null };
     return { error: errorLike(typeof error === "object" && error !== null ? { ...error } : {}) };
   }
 
@@ -113,8 +114,11 @@ export class Cases {
       return name;
     };
     // Events that added no coverage still need a payload, because planning sends every event.
+    // An error of no special class can come too, even if only one of a class has added coverage.
+    const hasClass = ({ samples }: Case): boolean => samples.has(`error.${classField}`);
     const defaults = [...this.#usual.keys()].filter(
-      (key) => key !== "" && !actions.some(({ move }) => move.key === key),
+      (key) =>
+        key !== "" && !actions.some(({ move, one }) => move.key === key && !(move.kind === "error" && hasClass(one))),
     );
     const moveOf = (key: string): SearchMove =>
       key === startMove.key ? startMove : ({ key, kind: /^xstate\.(\w+) /.exec(key)?.[1] ?? "send" } as SearchMove);
@@ -172,9 +176,4 @@ function codeFor(path: string): string {
     return /^[A-Za-z_$][\w$]*$/.test(key) ? `?.${key}` : `?.[${/^\d+$/.test(key) ? key : JSON.stringify(key)}]`;
   });
   return `context${parts.join("").replace(/^\?(\.(?=\[))?/, "")}`;
-}
-
-function errorLike(parts: Readonly<Record<string, unknown>>): Error {
-  const { message, ...rest } = parts;
-  return Object.assign(new Error(typeof message === "string" ? message : "failed"), rest);
 }

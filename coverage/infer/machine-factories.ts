@@ -4,14 +4,40 @@ import type { AnyStateMachine } from "xstate";
 import { observeNewMachines } from "#common/xstate-internals";
 import { probe, recordingProxy, type Uses } from "./recording-proxy.ts";
 import { Executor } from "./executor.ts";
-import { findModel } from "./infer-model.ts";
+import { findModelIn, type FindOptions } from "./infer-model.ts";
 import { Template, valueAt, type Samples } from "./samples.ts";
 import { isMachine } from "../model.ts";
 import { prototypesOf } from "../xstate-copies.ts";
+import { framesIn } from "../project/user-frames.ts";
 
 /** The loader runs an import inside its importer, so the frames below the loader are those of other files. */
 const importers = /\n[^\n]*[\\/]project[\\/]loader[\\/]modules\.[jt]s:.*/s;
 const creationStacks = new WeakMap<AnyStateMachine, string>();
+
+interface Creation {
+  /** The machine that `createMachine` returned. Those of `provide` share its configuration. */
+  readonly first: AnyStateMachine;
+  /** The file that called `createMachine`, with the line if it is one of the project's. */
+  readonly file: string;
+  /** Whether a package made the machine while it loaded, and so without any argument from the project. */
+  readonly isOfPackage: boolean;
+  /** This is the same object for all machines of one load. */
+  readonly load: object;
+}
+
+const origins = new WeakMap<object, Pick<Creation, "first" | "load">>();
+
+/** Says where a machine was declared. The result is undefined if no load has observed that. */
+export function placeOfCreation({ config }: AnyStateMachine): Creation | undefined {
+  const origin = origins.get(config);
+  if (origin === undefined) return undefined;
+  const frames = framesIn(creationStacks.get(origin.first)?.replace(/\n[^\n]*node:internal.*/s, "") ?? "").filter(
+    ({ path, isOwn }) =>
+      !isOwn && path !== "" && !/node_modules.(quorate-)?xstate[\\/]|[\\/]dist.(StateMachine-|xstate\.)/.test(path),
+  );
+  const isOfPackage = frames.length > 0 && frames.every(({ path }) => path.includes("node_modules"));
+  return { ...origin, file: frames[0]?.place ?? frames[0]?.path ?? "", isOfPackage };
+}
 
 /** Selects the machines that the file at `path` created, which excludes those of its imports. */
 export const madeIn = (path: string, machines: readonly AnyStateMachine[]): readonly AnyStateMachine[] =>
@@ -26,6 +52,7 @@ export async function machinesMade(
   const note = (machine: AnyStateMachine): void => {
     if (machines.includes(machine)) return;
     machines.push(machine);
+    if (!origins.has(machine.config)) origins.set(Object(machine.config) as object, { first: machine, load: machines });
     creationStacks.set(machine, String(new Error("made here").stack).replace(importers, ""));
   };
   const undo = prototypesOf("StateMachine", from).map((prototype) => observeNewMachines(prototype, note));
@@ -69,8 +96,9 @@ export function guessArguments(run: (...args: unknown[]) => unknown, count: numb
   const missedBy = (samples: Samples): number => {
     const made = probe(() => run(...argsOf(samples)));
     let missed = Infinity;
-    if (isMachine(made))
-      findModel(made, { steps: trials.steps, onProgress: ({ taken, total }) => (missed = total - taken) });
+    const options: FindOptions = { steps: trials.steps, onProgress: ({ taken, total }) => (missed = total - taken) };
+    // Written tests contain the arguments, so the search that chooses them must not change.
+    if (isMachine(made)) findModelIn({ text: "" }, made, options, undefined, { isEarlierSearch: true });
     return missed;
   };
   const plain = template.places.filter(({ kind, path }) => !/object|function/.test(kind) && !path.includes("()"));

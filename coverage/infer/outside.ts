@@ -9,7 +9,7 @@ import type { Chart } from "../chart.ts";
 import { builtinAt } from "../side-effects/calls.ts";
 import { type Reference, referencesOf } from "./closures.ts";
 import { identifiersIn, namesIn, partsOfGuard, syntaxOfMachine } from "./functions.ts";
-import { childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "./syntax.ts";
+import { nameOf, namesAlong, nodesIn, ownNodesOf, parseFunction, type Syntax } from "./syntax.ts";
 import { isBuiltInGuard } from "#common/xstate-internals";
 import { hasText } from "../values.ts";
 
@@ -36,11 +36,6 @@ function changedBy(node: Syntax): string[] {
 function initializedBy(node: Syntax): string[] {
   const name = node.type === "VariableDeclarator" && node.init ? nameOf(node.id) : undefined;
   return name === undefined ? [] : [name];
-}
-
-/** Lists the nodes of a function, without those of the functions inside it. */
-function ownNodesOf(node: Syntax): Syntax[] {
-  return childrenOf(node).flatMap((child) => ("params" in child ? [] : [child, ...ownNodesOf(child)]));
 }
 
 /** Lists the nodes with which a function changes its own local variables. A guard's variable of that name is another. */

@@ -4,6 +4,7 @@ import type { Declared } from "./declared-types.ts";
 import { Defaults } from "./defaults.ts";
 import { isPlain, type Use, type Uses } from "./recording-proxy.ts";
 import { isEqual, literal, withText } from "../values.ts";
+import { classField, errorLike } from "./error-classes.ts";
 
 /** A field of a payload, with its inferred type. */
 export interface PayloadSlot {
@@ -217,6 +218,9 @@ export class Template {
     const parts = [...inner.values()].filter(({ name }) => name !== "length" && name !== "*");
     const fields = (): object =>
       Object.fromEntries(parts.map((one) => [one.name, build(one)]).filter(([, part]) => part !== undefined));
+    const type = samples.get(`${path}.${classField}`);
+    if (sample === undefined && type !== undefined && "value" in type)
+      return errorLike({ name: type.value, ...(kind === "object" && fields()), [classField]: type.value });
     if (kind === "list") {
       if (sample !== undefined && typeof given !== "number") return given;
       // Nested lists stay short, because their sizes multiply.

@@ -98,6 +98,18 @@ export function nodesIn(root: Syntax | null | undefined, into: Syntax[] = []): S
   return into;
 }
 
+/** Lists the nodes of a function, without those of the functions inside it. */
+export function ownNodesOf(node: Syntax): Syntax[] {
+  return childrenOf(node).flatMap((child) => ("params" in child ? [] : [child, ...ownNodesOf(child)]));
+}
+
+/** Lists the expressions that a function returns. A `return` without a value is listed itself. */
+export function resultsOf(run: unknown): Syntax[] {
+  const body = parseFunction(run)?.tree.body;
+  if (body?.type !== "BlockStatement") return body === undefined ? [] : [bare(body)];
+  return ownNodesOf(body).flatMap((node) => (node.type === "ReturnStatement" ? bare(node.argument ?? node) : []));
+}
+
 /** Removes what surrounds an expression without changing its value: parentheses, `(0, f)`, and the assertions of TypeScript. */
 export function bare(node: Syntax): Syntax {
   if (node.type === "SequenceExpression") return bare(node.expressions.at(-1) as Syntax);

@@ -19,6 +19,9 @@ import { endOf, isCrash, listRules, type Rule } from "./rules.ts";
 import { isOutgrown, sizeGap } from "./size.ts";
 import type { Arrival } from "./trail.ts";
 import { hasGuesses, outsideReads, sharedStubs, startsRace, untaken } from "./unseen.ts";
+import { IdleRules } from "../check/idle-rules.ts";
+import { type Reach, reachOf } from "../check/reach.ts";
+import { checkStuckStates } from "../check/stuck-states.ts";
 
 export interface CheckOptions {
   /** The sequences of the search for payloads. With any, the model counts as inferred. */
@@ -36,6 +39,7 @@ export interface CheckOptions {
 export interface SearchResult {
   readonly rules: InvariantCheck;
   readonly faults: readonly Fault[];
+  readonly reach: Reach;
 }
 
 /** The limits of an inferred model are meant for its coarse abstraction, and this search has none. */
@@ -71,6 +75,10 @@ class Checker {
   readonly #isInferred: boolean;
   readonly #rules: readonly Rule[];
   readonly #taken = new Set<string>();
+  readonly #visited = new Set<string>();
+  /** The ids of the transitions whose guard has passed. */
+  readonly #passed = new Set<string>();
+  readonly #idle: IdleRules;
   readonly #usesBefore = frozenUses();
   /** The work of the second phase. It waits, so that each state is first reached in its most convincing way. */
   readonly #postponed: (() => void)[] = [];
@@ -90,6 +98,7 @@ class Checker {
     this.ruleSize = Math.max(this.#plainSize, this.#limits.states * meanSize);
     this.#graph = new Graph({ ...model, abstract: [] }, []);
     this.#rules = listRules(model);
+    this.#idle = new IdleRules(this.#rules);
     this.moves = new Moves(this.#graph);
     this.frontier = new Frontier(this.#graph, model);
     this.judge = new Judge(this.#graph, options.file ?? { text: "" }, this.#isInferred);
@@ -127,6 +136,7 @@ class Checker {
       this.#explore(steps * laterShare, states * (1 + laterShare), laterShare);
     for (const rule of this.#rules)
       if (rule.kind === "always-reachable") checkGoal(rule, this, steps, () => this.#isOver());
+    checkStuckStates(this, () => this.#isOver());
     return this.#result();
   }
 
@@ -158,7 +168,11 @@ class Checker {
       gaps: [...gaps],
       isInferred: this.#isInferred,
     };
-    return { rules, faults: [...faults.values(), ...misnamed] };
+    const found = [...faults.values(), ...misnamed];
+    const idle = this.#rules
+      .filter(({ name }) => !found.some(({ subject }) => subject.rule === name))
+      .flatMap((rule) => this.#idle.faultsOf(rule, chart));
+    return { rules, faults: [...found, ...idle], reach: reachOf(chart, this.#visited, this.#passed) };
   }
 
   #isOver(): boolean {
@@ -262,8 +276,12 @@ class Checker {
 
   #examine(visit: Visit, arrival: Arrival): void {
     const { chart } = this.#graph;
-    const { taken, error } = arrival.step;
+    const { taken, error, visited, outcomes } = arrival.step;
     for (const id of taken) this.#taken.add(id);
+    for (const path of visited) this.#visited.add(path);
+    for (const { transition, condition, value } of outcomes)
+      if (value && condition === "") this.#passed.add(transition);
+    this.#idle.observe(arrival);
     if (error !== null && !isRejection(arrival))
       this.#firstFailure ??= `${visit.label || "the start"} (${reasonOf(arrival.step)})`;
     const failed = failedStep(chart, arrival);

@@ -3,6 +3,7 @@ import { formatStubs } from "../chart.ts";
 import type { InvariantCheck, PlanStep, PlanTest } from "../plan/plan.ts";
 import { anything, isLong, isRecord, isWritable, literal, loosened } from "../values.ts";
 import { isOutsideRead } from "./unseen.ts";
+import { Secrets } from "../secrets.ts";
 
 export interface InvariantReport extends Omit<InvariantCheck, "violations"> {
   readonly violations: readonly {
@@ -18,7 +19,11 @@ export interface InvariantReport extends Omit<InvariantCheck, "violations"> {
   }[];
 }
 
-const code = (value: unknown): string => literal(value).replaceAll(/,?\n *(?=[\]}])|\n */g, " ");
+/** The second mask covers what only `literal` turns into text: keys, errors, URLs and the fields of instances. */
+function code(value: unknown): string {
+  const secrets = new Secrets();
+  return secrets.masked(literal(secrets.masked(value))).replaceAll(/,?\n *(?=[\]}])|\n */g, " ");
+}
 
 /** A payload of the user's model can contain itself, which no literal can express. */
 function payloadCode(value: unknown): string {

@@ -4,6 +4,7 @@ import type { AnyMachineSnapshot } from "xstate";
 import { freeze } from "../freeze.ts";
 import { Checkpoint } from "../in-place.ts";
 import { messageOf, type World } from "../world.ts";
+import { withoutSecrets } from "../secrets.ts";
 
 export type Invariant = (snapshot: AnyMachineSnapshot) => unknown;
 export type Invariants = Readonly<Record<string, Invariant>>;
@@ -28,7 +29,8 @@ export function failureOf(invariant: Invariant, world: World): string | undefine
       Promise.resolve(result).catch(() => undefined);
       return "returned a promise, but it cannot be async";
     }
-    return `returned ${inspect(result, { depth: 0, breakLength: Infinity, compact: true, maxStringLength: 40 })}`;
+    // A secret that `inspect` has shortened would no longer be recognised.
+    return `returned ${inspect(result && withoutSecrets(result), { depth: 0, breakLength: Infinity, compact: true, maxStringLength: 40 })}`;
   } catch (thrown) {
     return `threw: ${messageOf(thrown)}`;
   }

@@ -3,16 +3,16 @@ import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { toCodedError, UsageError } from "#common/coded-error";
 import { readChart } from "../chart.ts";
-import { faultsOfStart, findFaults } from "../check/faults.ts";
+import { checkStubbedStarts, faultsOfStart, findFaults } from "../check/faults.ts";
 import type { Fault, Finding } from "../check/finding.ts";
 import { guardGaps } from "../check/missing-guards.ts";
 import { withRuleLiterals } from "../check/rule-literals.ts";
 import { fixLocale } from "../freeze.ts";
-import { type AnyModel, unknownOptions } from "../model.ts";
+import { type AnyModel, hasRules, unknownOptions } from "../model.ts";
 import { MachineFailure } from "../plan/explore.ts";
 import type { InvariantCheck } from "../plan/plan.ts";
 import { withChildren } from "./child-models.ts";
-import { findingsOf, withoutSecrets } from "./findings.ts";
+import { findingsOf } from "./findings.ts";
 import { projectOf } from "./folders.ts";
 import { countCalls, declaresMachine, expandNames, mayExportMachine } from "./globs.ts";
 import { hasOwnModel, type LoadedModel, loadModels } from "./load.ts";
@@ -21,6 +21,12 @@ import { homeOf, searchModel, type SearchOptions, withEffort } from "./search.ts
 import { openSource } from "./source-files.ts";
 import { withoutDuplicates } from "./targets.ts";
 import { unsetVariables } from "./unset-variables.ts";
+import { withoutSecrets } from "../secrets.ts";
+import type { Reach } from "../check/reach.ts";
+import { declaredEvents, withDeclaredEvents } from "../check/wildcards.ts";
+import { placeOfCreation } from "../infer/machine-factories.ts";
+import { locateMachine } from "./locate.ts";
+import { asUsed, type UsedModel } from "./parents.ts";
 
 export interface MachineCheck {
   readonly machine: string;
@@ -29,6 +35,8 @@ export interface MachineCheck {
   readonly findings: readonly Finding[];
   /** The number of distinct states that were searched. */
   readonly states: number;
+  /** How many of the chart's states the search has reached. It is absent if the machine does not start. */
+  readonly reach?: Reach;
   /** What a real run can do, and the search has not. */
   readonly notSearched: readonly string[];
   /** The reason if the machine does not start. */
@@ -36,7 +44,7 @@ export interface MachineCheck {
 }
 
 export interface Loaded {
-  readonly targets: readonly (LoadedModel & { readonly parent?: LoadedModel })[];
+  readonly targets: readonly UsedModel[];
   /** One sentence for each file whose machine or rules did not load. */
   readonly errors: readonly string[];
   readonly notes: readonly string[];
@@ -44,6 +52,8 @@ export interface Loaded {
 
 /** The steps of the search at the normal effort, if the machine has no rules. */
 const plainSteps = 3000;
+const browserGlobal =
+  /^[A-Z_]|^(request|cancel|getComputed|inner|outer|scroll|device|indexed|screen|history|caches|speech|visual)/;
 
 /** @throws UsageError for a file that does not exist, and if there is no machine at all. */
 export async function loadForCheck(names: readonly string[], conditions: readonly string[] = []): Promise<Loaded> {
@@ -60,7 +70,11 @@ export async function loadForCheck(names: readonly string[], conditions: readonl
     }
     try {
       const loaded = await loadModels(file, { cwd: process.cwd(), willRun: true, conditions, withEveryModel: true });
-      all.push(...loaded);
+      const own = loaded.filter((one) => !isOfPackage(one));
+      // A file that has nothing but a package's machines is the way to name them.
+      const chosen = own.length > 0 ? own : loaded;
+      all.push(...chosen);
+      notes.push(...loaded.filter((one) => !chosen.includes(one)).map(packageNote));
       if (existsSync(file) && countCalls(file, "createMachine") > withChildren(loaded).length)
         notes.push(`${file} creates further machines, which are not checked: export them`);
       errors.push(...loaded.flatMap(lostMachines));
@@ -76,11 +90,26 @@ export async function loadForCheck(names: readonly string[], conditions: readonl
   if (all.length + errors.length === 0) throw new UsageError(`there is no XState 5 machine in ${names.join(", ")}`);
   for (const { notice, replacements, blocked, model } of all)
     notes.push(...[notice ?? [], replacements, blocked.notices, unknownOptions(model)].flat());
+  const used = asUsed(withoutDuplicates(all, isModelOf));
+  const foreign = used.filter((one) => one.parent !== undefined && isOfPackage(one));
+  notes.push(...foreign.map(packageNote));
   return {
-    targets: withChildren(withoutDuplicates(all, isModelOf)),
+    targets: used.filter((one) => !foreign.includes(one)),
     errors: [...new Set(errors)],
     notes: [...new Set(notes)],
   };
+}
+
+const packageNote = ({ model }: LoadedModel): string =>
+  `${model.name} comes from node_modules, and is not checked: name its file to check it`;
+
+function isOfPackage(loaded: UsedModel): boolean {
+  const { model, path, files, parent } = loaded;
+  if (hasOwnModel(loaded) || path.includes("node_modules")) return false;
+  const creation = placeOfCreation(model.machine);
+  if (creation?.isOfPackage === true || parent === undefined) return creation?.isOfPackage === true;
+  // A package's factory has made this child, or a package's own copy of XState, which no load observes.
+  return creation?.file.includes("node_modules") ?? locateMachine(model.machine, files, ".").states.size === 0;
 }
 
 /** Machines without an id often share their states, such as `idle` and `loading`, and each must be checked. */
@@ -105,39 +134,56 @@ export interface Searched {
   readonly model: AnyModel;
   readonly faults: readonly Fault[];
   readonly rules?: InvariantCheck;
+  readonly reach?: Reach;
   readonly failure?: string;
 }
 
-export function searchMachine(loaded: LoadedModel, options: SearchOptions): Searched {
+export function searchMachine(loaded: UsedModel, options: SearchOptions): Searched {
   const { effort = 1, progress, isOver } = options;
-  const found = loaded.from.isModel ? undefined : searchModel(loaded, { ...options, isForFaults: true });
+  const file = openSource(homeOf(loaded));
+  const inferred = loaded.from.isModel ? undefined : searchModel(loaded, { ...options, isForFaults: true });
+  const found = inferred && withDeclaredEvents(inferred, readChart(loaded.model.machine), declaredEvents(file));
   const model = found === undefined ? withEffort(loaded.model, effort) : withRuleLiterals(found.model);
   const given = {
     // A machine with a single state has no route, but its model is inferred all the same.
     routes: found && [...found.routes, { start: "", labels: [] }],
-    file: openSource(homeOf(loaded)),
+    file,
     plainSteps: plainSteps * effort,
     isOver,
     onProgress: ({ steps }: { readonly steps: number }) => progress?.(() => `searching for faults: ${steps} steps`),
   };
   try {
+    checkStubbedStarts(model);
     return { model, ...findFaults(model, given) };
   } catch (error) {
     if (!(error instanceof MachineFailure)) throw error;
     const failure = [error.message, ...unsetVariables(loaded.path, loaded.files)].join(" Also, ");
-    return { model, faults: faultsOfStart(model, given, found !== undefined), failure };
+    // The input that a parent writes out is no guess.
+    const input = loaded.uses?.find((use) => use.given?.input !== undefined)?.given?.input;
+    const started = input === undefined ? model : { ...model, input, inputs: undefined };
+    return { model, faults: faultsOfStart(started, given, found !== undefined && input === undefined), failure };
   }
 }
 
-export function checkMachine(loaded: LoadedModel, options: SearchOptions): MachineCheck {
-  const { faults, rules, failure } = searchMachine(loaded, options);
+export function checkMachine(loaded: UsedModel, options: SearchOptions): MachineCheck {
+  const { faults, rules, reach, failure } = searchMachine(loaded, options);
   const gaps = rules && [...rules.gaps, ...guardGaps(readChart(loaded.model.machine))];
   return {
     machine: loaded.title ?? loaded.model.name,
     file: relative(".", loaded.path),
     findings: findingsOf(loaded, faults, options.effort ?? 1),
     states: rules?.states ?? 0,
+    ...(reach && { reach }),
     notSearched: gaps?.map(withoutSecrets) ?? ["the machine does not start"],
     ...(failure !== undefined && { failure: withoutSecrets(failure) }),
   };
+}
+
+/** Whether a machine that does not start here may do so under its parent, with an input or an actor from there. */
+export function mayStartAsChild({ parent, uses = [], model }: UsedModel, { failure = "" }: MachineCheck): boolean {
+  // The rules of a machine that does not start would go unchecked.
+  if ((parent === undefined && uses.length === 0) || hasRules(model)) return false;
+  // No parent can declare a variable, but a browser has globals that are missing here.
+  const [, variable] = /(\w+) is not defined/.exec(failure) ?? [];
+  return variable === undefined || browserGlobal.test(variable);
 }

@@ -7,7 +7,7 @@ import type { Plan } from "../plan/plan.ts";
 import type { LoadedModel } from "./load.ts";
 
 /** Each file is loaded separately, so two copies of one machine are not the same object. */
-function shapeOf({ root }: AnyStateMachine): string {
+export function shapeOf({ root }: AnyStateMachine): string {
   return JSON.stringify(nodesBelow(root).map((node) => [node.id, definitionsOf(node).map(nameTransition)]));
 }
 

@@ -6,16 +6,18 @@ import { unusedCalls, wordsOf } from "../check/discarded.ts";
 import type { Fault, Finding, Subject } from "../check/finding.ts";
 import { nameOf, namesAlong, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
 import { attempt } from "../infer/recording-proxy.ts";
-import { type Sequence, sequenceOf } from "../invariants/describe.ts";
+import { sequenceOf } from "../invariants/describe.ts";
 import { type AnyModel, ruleOptions } from "../model.ts";
 import { shortHash } from "../values.ts";
 import { projectOf } from "./folders.ts";
 import type { LoadedModel } from "./load.ts";
 import { scriptFile } from "./loader/assets.ts";
 import { locateMachine, type Places } from "./locate.ts";
-import { homeOf } from "./search.ts";
+import { judgedAsUsed, type UsedModel, usesAmong } from "./parents.ts";
 import { unsetVariables } from "./unset-variables.ts";
 import { framesIn } from "./user-frames.ts";
+import { withoutSecrets } from "../secrets.ts";
+import { VariableFlow } from "./variable-flow.ts";
 
 /** The id of a finding begins with this text, by which the inspector selects the machine in a file. */
 export function idPrefixOf({ model, from, path }: LoadedModel): string {
@@ -29,28 +31,28 @@ export function idOf(loaded: LoadedModel, { key }: Fault, effort: number): strin
   return `${idPrefixOf(loaded)}${shortHash(key).slice(0, 4)}${effort === 1 ? "" : `@${effort}`}`;
 }
 
-/** A context or an error can hold a secret from the environment, and findings end in the logs of CI. */
-export function withoutSecrets(text: string): string {
-  return Object.entries(process.env).reduce(
-    (shown, [name, value = ""]) =>
-      /key|token|secret|pass|credential/i.test(name) && value.length >= 8 ? shown.replaceAll(value, "***") : shown,
-    text.replaceAll(/(?<=:\/\/)[^\s/"@]+(?=@)/g, "***"),
-  );
-}
-
-function masked({ input, steps, states, context }: Sequence): Sequence {
-  return { input: withoutSecrets(input), steps: steps.map(withoutSecrets), states, context: withoutSecrets(context) };
-}
-
-export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort: number): Finding[] {
+export function findingsOf(loaded: UsedModel, faults: readonly Fault[], effort: number): Finding[] {
   if (faults.length === 0) return [];
   const { actors } = readChart(loaded.model.machine);
   const locator = new Locator(loaded);
   const findings = new Map<string, Finding>();
-  for (const fault of faults.toSorted((a, b) => a.doubts.length - b.doubts.length)) {
+  const { parent, uses = usesAmong(parent ? [parent] : [])(loaded.model.machine) } = loaded;
+  let flow: VariableFlow | undefined;
+  const doubtsOnEnvironment = ({ functions = [] }: Fault): string[] =>
+    functions.length === 0
+      ? []
+      : unsetVariables(loaded.path, loaded.files, (name) =>
+          (flow ??= new VariableFlow(loaded.files)).reaches(name, functions),
+        );
+  for (const fault of judgedAsUsed(faults, uses).toSorted((a, b) => a.doubts.length - b.doubts.length)) {
     const { kind, message, test } = fault;
     const [, file = "", line = "1"] = /^(.*):(\d+)$/s.exec(locator.placeOf(fault.subject)) ?? [];
-    const doubts = [...fault.doubts, ...doubtsOnLoad(loaded, fault), ...doubtsOnEnvironment(loaded, fault)];
+    const doubts = [
+      ...fault.doubts,
+      ...doubtsOnLoad(loaded, fault),
+      ...doubtsOnEnvironment(fault),
+      ...doubtsOnKey(loaded, fault),
+    ];
     const { reason, hint } = acceptance(file, Number(line), kind);
     const accepted = reason ?? claimOf(loaded.model, fault);
     // Several events often reach one line that throws.
@@ -63,8 +65,9 @@ export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort
       file,
       line: Number(line),
       message: withoutSecrets(message),
-      doubts,
-      ...(test && { sequence: masked(sequenceOf(test, actors)) }),
+      doubts: withoutSecrets(doubts),
+      ...(fault.isAdvisory && doubts.length > 0 && { isAdvisory: true }),
+      ...(test && { sequence: sequenceOf(test, actors) }),
       ...(accepted !== undefined && { accepted }),
       ...(accepted === undefined && hint !== undefined && { hint }),
     });
@@ -74,25 +77,24 @@ export function findingsOf(loaded: LoadedModel, faults: readonly Fault[], effort
   );
 }
 
-function doubtsOnLoad({ notice, blocked, from }: LoadedModel, { kind }: Fault): string[] {
-  if (kind === "discarded-action") return [];
+function doubtsOnLoad({ notice, blocked, from }: LoadedModel, { kind, subject }: Fault): string[] {
+  if (/discarded-action|async-function/.test(kind) || (kind === "ignored-config" && subject.key !== undefined))
+    return [];
   const file = from.loader?.replace?.find((name) => scriptFile.test(name));
   return [
     ...(notice === undefined ? [] : ["the arguments of the machine's factory are guessed"]),
     ...(blocked.hasInertResults ? ["a blocked call had a made-up result while the file loaded"] : []),
-    ...(file !== undefined && /unreachable|unknown-state|dead-end/.test(kind)
+    ...(file !== undefined && /unreachable|unknown-state|dead-end|unhandled-event/.test(kind)
       ? [`${file} did not load, and may hold a part of the chart`]
       : []),
   ];
 }
 
-/**
- * A constant from a variable that is not set can make any step throw. Other faults seldom come from one, and most
- * projects have such a variable somewhere, so for them only the machine's own file counts.
- */
-function doubtsOnEnvironment(loaded: LoadedModel, { kind, test }: Fault): string[] {
-  if (kind === "crash" || kind === "endless-loop") return unsetVariables(loaded.path, loaded.files);
-  return test === undefined || kind === "rejection" ? [] : unsetVariables(loaded.path, [homeOf(loaded)]);
+/** XState keeps the keys that it ignores, so an application can give one a meaning of its own. */
+function doubtsOnKey({ files }: LoadedModel, { kind, doubts, subject: { key = "" } }: Fault): string[] {
+  if (kind !== "ignored-config" || doubts.length > 0 || !/^\w+$/.test(key) || key === "type") return [];
+  const read = new RegExp(String.raw`\b(config|transition)\??\.${key}\b`);
+  return files.some((file) => read.test(textOf(file))) ? ["the application reads a key of that name"] : [];
 }
 
 const textOf = (file: string): string => attempt(() => readFileSync(file, "utf8")) ?? "";
@@ -129,22 +131,30 @@ function claimOf({ unreachable = {} }: AnyModel, { kind, subject }: Fault): stri
 class Locator {
   readonly #loaded: LoadedModel;
   readonly #places: Places;
+  readonly #keys = new Map<string, string>();
   readonly #nodes = new Map<string, Syntax[]>();
   /** Equal calls get their lines in the order of the source. */
   readonly #usedCalls = new Set<Syntax>();
 
   constructor(loaded: LoadedModel) {
     this.#loaded = loaded;
-    this.#places = locateMachine(loaded.model.machine, loaded.files, process.cwd(), loaded);
+    this.#places = locateMachine(loaded.model.machine, loaded.files, process.cwd(), loaded, (state, key, place) =>
+      this.#keys.set(`${state}|${key}`, place),
+    );
   }
 
   /** Returns `file:line`. */
-  placeOf({ stack, call, rule, transition = "", state = "" }: Subject): string {
+  placeOf({ stack, call, rule, key, transition = "", state = "" }: Subject): string {
     const { states, transitions } = this.#places;
     const thrower = framesIn(String(stack)).find(({ place, isOwn }) => isOwn || place !== undefined)?.place;
     const written = call ? this.#callPlace(call) : rule === undefined ? undefined : this.#rulePlace(rule);
     return (
-      thrower ?? written ?? transitions.get(transition) ?? states.get(state) ?? `${relative(".", this.#loaded.path)}:1`
+      thrower ??
+      written ??
+      transitions.get(transition) ??
+      this.#keys.get(`${state}|${key}`) ??
+      states.get(state) ??
+      `${relative(".", this.#loaded.path)}:1`
     );
   }
 

@@ -48,6 +48,8 @@ import { isOfEarlierRelease } from "./earlier-file.ts";
 import { withoutLibraryFields } from "./library-objects.ts";
 import { openSource } from "./source-files.ts";
 import { unsetVariables } from "./unset-variables.ts";
+import { Secrets, withoutSecrets } from "../secrets.ts";
+import { withoutSecretValues } from "./secret-values.ts";
 
 export interface Result {
   readonly report: Report;
@@ -167,9 +169,9 @@ function isNewChild({ target, path, options }: Job, { jobs }: Project): boolean 
 }
 
 /** Returns the user's model or infers one, with the limits and criteria of the command. */
-function modelOf({ target, options: { effort = 1 }, progress }: Job): Pick<Found, "model" | "routes"> {
+function modelOf({ target, options: { effort = 1 }, progress, isEarlierSearch }: Job): Pick<Found, "model" | "routes"> {
   const { model, from } = target;
-  if (!from.isModel) return searchModel(target, { effort, progress });
+  if (!from.isModel) return searchModel(target, { effort, progress, isEarlierSearch });
   return {
     model: { ...withEffort(model, effort), cover: model.cover ?? [...usualCriteria, "conditions"] },
     routes: [],
@@ -218,24 +220,40 @@ async function planOf(job: Job, old: string | null): Promise<Planned> {
       onProgress,
     });
     const own = withoutLibraryFields({ ...first, ...checked }, target.files);
-    const { plan, notices } = steadyPlan(own.plan, again);
-    return { plan, notices: [...own.notices, ...notices], search: () => searched ?? attempt(search) };
+    const steady = steadyPlan(own.plan, again);
+    const safe = job.isEarlierSearch ? undefined : withoutSecretValues(steady.plan, new Secrets(target.text));
+    const notices = [...own.notices, ...steady.notices, ...(safe?.notices ?? [])];
+    return { plan: (safe ?? steady).plan, notices, search: () => searched ?? attempt(search) };
   });
 }
 
-/** A file that does not ask for exact delivery is also current if the simpler delivery gives its tests. */
+/**
+ * A file does not name the release that wrote it. So it is also current if the search of 0.5.0 gives its tests, with
+ * the simpler delivery of 0.4.0 unless it asks for the exact one.
+ */
 async function coverAsWritten(job: Job, blocked: BlockedCalls): Promise<Result> {
-  const exact = await cover(job, blocked);
-  if (job.options.check !== true || exact.faults.length === 0 || exact.plan.invariants?.violations.length) return exact;
+  const today = await cover(job, blocked);
+  if (job.options.check !== true || today.faults.length === 0 || today.report.written?.passed === true) return today;
+  const old = readExisting(job);
+  if (old === null || today.plan.invariants?.violations.length) return today;
+  const coverEarlier = (): Promise<Result> => cover({ ...job, isEarlierSearch: true }, blocked);
+  const accepted = (result: Result, flaw: string): Result => {
+    job.note(`warning: ${job.path} ${flaw}: write it again without --check`);
+    const { invariants, findings = [] } = today.report;
+    return { ...result, report: { ...result.report, findings, ...(invariants && { invariants }) } };
+  };
+  const exact = await coverEarlier();
+  if (exact.faults.length === 0)
+    return accepted(
+      exact,
+      new Secrets(job.target.text).areIn(old) ? "contains a secret" : "has the payloads of an earlier release",
+    );
   const isAffected =
     [...exact.plan.graph.nodes.values()].some(({ world }) => world.needsExactDelivery) ||
     exact.plan.tests.some((test) => test.needsExactDelivery);
-  if (!isAffected || readExisting(job)?.includes("exactDelivery") !== false) return exact;
-  const simple = await withSimpleDelivery(() => cover(job, blocked));
-  if (simple.faults.length > 0) return exact;
-  job.note(`warning: ${job.path} leaves out events that XState delivers: write it again without --check`);
-  const { invariants, findings = [] } = exact.report;
-  return { ...simple, report: { ...simple.report, findings, ...(invariants && { invariants }) } };
+  if (!isAffected || old.includes("exactDelivery")) return today;
+  const simple = await withSimpleDelivery(coverEarlier);
+  return simple.faults.length > 0 ? today : accepted(simple, "leaves out events that XState delivers");
 }
 
 async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
@@ -276,7 +294,7 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
     ],
   };
   return {
-    report: { ...all, written },
+    report: withoutSecrets({ ...all, written }),
     plan,
     faults: [...verdicts(all, options, run.passed || skipped.length > 0), ...faults],
   };

@@ -19,12 +19,14 @@ export interface Places {
 /**
  * The maps are empty if no call of `createMachine` in `files` resembles the machine. Among calls that resemble it
  * equally, the one behind the export of `origin` wins, and then the one with the fewest differences.
+ * @param onKey receives the place of each key of a state and of its `invoke`
  */
 export function locateMachine(
   machine: AnyStateMachine,
   files: readonly string[],
   cwd: string,
   origin?: Pick<LoadedModel, "path" | "from">,
+  onKey?: (state: string, key: string, place: string) => void,
 ): Places {
   const sources = new SourceValues(files, cwd);
   const places: Places = { states: new Map(), transitions: new Map() };
@@ -49,6 +51,9 @@ export function locateMachine(
   visit(root, best.config, best.config);
   for (const [node, { config, at }] of declared) {
     places.states.set(node.path.join("."), sources.placeOf(at));
+    const invoked = onKey && sources.member(config, "invoke")?.value;
+    for (const part of onKey ? [...sources.elementsOf(invoked), config] : [])
+      for (const { name, key } of sources.membersOf(part)) onKey?.(node.path.join("."), name, sources.placeOf(key));
     for (const transition of definitionsOf(node)) {
       // XState gives the root a transition for each state that declares a route.
       const routed = transition.eventType === "xstate.route" ? declared.get(transition.target?.[0] ?? node) : undefined;

@@ -8,6 +8,7 @@ import { defaultLimits } from "../plan/explore.ts";
 import type { LoadedModel } from "./load.ts";
 import { openSource } from "./source-files.ts";
 import { madeIn } from "../infer/machine-factories.ts";
+import { Secrets } from "../secrets.ts";
 
 const progressMs = 5000;
 
@@ -15,6 +16,7 @@ export interface SearchOptions {
   /** A factor on the search's step budget. Default 1. */
   readonly effort?: number | undefined;
   readonly isForFaults?: boolean;
+  readonly isEarlierSearch?: boolean | undefined;
   readonly isOver?: (() => boolean) | undefined;
   readonly progress?: Progress;
 }
@@ -27,7 +29,7 @@ export function homeOf({ model, path, files, from }: LoadedModel): string {
 
 export function searchModel(
   loaded: LoadedModel,
-  { effort = 1, progress, isOver, isForFaults }: SearchOptions = {},
+  { effort = 1, progress, isOver, isForFaults, isEarlierSearch }: SearchOptions = {},
 ): Found {
   const { model } = loaded;
   const options: FindOptions = {
@@ -39,6 +41,8 @@ export function searchModel(
   const found = findModelIn(openSource(homeOf(loaded)), model.machine, options, model.invariants, {
     ...rulesOf(model),
     isForFaults,
+    isEarlierSearch,
+    secrets: isForFaults === true || isEarlierSearch === true ? undefined : new Secrets(loaded.text),
   });
   return { ...found, model: { ...found.model, name: model.name } };
 }

@@ -7,18 +7,29 @@ import { environmentOf } from "./loader/import-meta.ts";
 const access = /(import\.meta|process)\.env(?:\??\.|\[["'])(\w+)/g;
 const alias = /\b(\w+)\s*=\s*(import\.meta|process)\.env(?![\w.?[])/g;
 const destructuring = /\{([^{}]*)\}\s*=\s*(import\.meta|process)\.env\b/g;
+/** A helper such as `setting("MAX_TRIES")` looks a variable up by its argument. */
+const lookup = /(import\.meta|process)\.env\[\w/;
+const namedArgument = /(?<![.\w])\w+\(["']([A-Z][A-Z\d_]+)["']/g;
 
 /** Returns a sentence, or none if every variable is set. `path` is the machine's file, and `files` are all that it loads. */
-export function unsetVariables(path: string, files: readonly string[]): string[] {
+export function unsetVariables(
+  path: string,
+  files: readonly string[],
+  counts: (name: string) => boolean = () => true,
+): string[] {
   const root = projectOf(dirname(path)) ?? dirname(path);
   const ofVite = environmentOf(root, "test");
   const names = new Set<string>();
   const note = (owner = "", name = ""): void => {
     const isSet = name in (owner === "process" ? process.env : ofVite);
-    if (!isSet && name !== "" && name !== "NODE_ENV") names.add(`${owner}.env.${name}`);
+    if (!isSet && name !== "" && name !== "NODE_ENV" && counts(name)) names.add(`${owner}.env.${name}`);
   };
-  for (const file of files.filter((one) => /\.[cm]?[jt]sx?$/.test(one) && existsSync(one))) {
-    const text = readFileSync(file, "utf8");
+  const texts = files
+    .filter((one) => /\.[cm]?[jt]sx?$/.test(one) && existsSync(one))
+    .map((file) => readFileSync(file, "utf8"));
+  const [, looksUp] = texts.map((text) => lookup.exec(text)).find(Boolean) ?? [];
+  for (const text of texts) {
+    for (const [, name] of looksUp === undefined ? [] : text.matchAll(namedArgument)) note(looksUp, name);
     for (const [, owner, name] of text.matchAll(access)) note(owner, name);
     for (const [, variable, owner] of text.matchAll(alias))
       for (const [, name] of text.matchAll(new RegExp(String.raw`(?<![\w.])${variable}\.([A-Z]\w*)`, "g")))

@@ -232,7 +232,7 @@ it("names the guards without an implementation, and takes a near miss for a poss
       go: { guard: not({ type: "isOK" }) },
       pay: { guard: "hasCredit" }, stay: { guard: "isOk" } } }, { guards: { isOk: () => true } });`,
   );
-  expect(await check("guards.js")).toEqual(
+  expect(await check("guards.js", "--verbose")).toEqual(
     ends(0, /guards.js:3: possible crash.*did you mean "isOk".*"hasCredit" has no implementation.*, 1 possible/s),
   );
 });

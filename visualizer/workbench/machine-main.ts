@@ -21,6 +21,7 @@ import { withChildren } from "#coverage/project/child-models";
 import { childStates } from "#coverage/child-states";
 import { blocked } from "#coverage/side-effects/block";
 import { openSimulation, violationsIn } from "./open-simulation.ts";
+import { asUsed } from "#coverage/project/parents";
 
 type Result = Omit<MachineReply, "isQuorateReply">;
 
@@ -41,7 +42,8 @@ async function load(options: WorkbenchOptions, wanted: string): Promise<Result> 
     willRun: true,
     withEveryModel: options.finding !== undefined,
   });
-  for (const one of withChildren(found)) all.set(freeName(all, one.model.name), one);
+  for (const one of options.finding === undefined ? withChildren(found) : asUsed(found))
+    all.set(freeName(all, one.model.name), one);
   const names = [...all.keys()];
   const [ofFinding] = [...all].find(([, one]) => options.finding?.startsWith(idPrefixOf(one))) ?? [];
   const name = all.has(wanted) ? wanted : (ofFinding ?? names[0] ?? "");

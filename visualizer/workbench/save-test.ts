@@ -18,6 +18,8 @@ import type { Simulation } from "./simulation.ts";
 import { withoutLibraryFields } from "#coverage/project/library-objects";
 import { importPath, typedImportPath } from "#coverage/project/placement";
 import { unblocked } from "#coverage/side-effects/block";
+import { withoutSecretValues } from "#coverage/project/secret-values";
+import { Secrets } from "#coverage/secrets";
 
 export interface SaveOptions {
   /** `FILE` as it was typed. */
@@ -52,7 +54,8 @@ export function saveTest(simulation: Simulation, loaded: LoadedModel, options: S
   const isCompiled = isTyped && loader === undefined && runner !== "node:test";
   const path = isCompiled ? typedImportPath(loaded.path, file) : importPath(loaded.path, file, false);
   const from = { ...loaded.from, ...(loader && { loader }), path, isTyped };
-  const text = emit(plan, { runner, from, allowSideEffects, command: `quorate inspect ${target}` });
+  const safe = withoutSecretValues(plan, new Secrets(loaded.text)).plan;
+  const text = emit(safe, { runner, from, allowSideEffects, command: `quorate inspect ${target}` });
   unblocked(() => {
     mkdirSync(directory, { recursive: true });
     writeFileSync(file, text, { flag: "wx" });

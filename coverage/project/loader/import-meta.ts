@@ -4,6 +4,7 @@ import { createRequire } from "node:module";
 import { dirname, join, posix, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseEnv } from "node:util";
+import { noteVariables } from "../../secrets.ts";
 
 interface GlobOptions {
   readonly eager?: boolean;
@@ -26,6 +27,7 @@ export function environmentOf(root: string, mode: string): object {
     .filter((path) => existsSync(path))
     .flatMap((path) => Object.entries(parseEnv(readFileSync(path, "utf8"))));
   const variables = [...declared, ...Object.entries(process.env)].filter(([name]) => name.startsWith("VITE_"));
+  noteVariables(variables);
   return { ...Object.fromEntries(variables), MODE: mode, DEV: true, PROD: false, SSR: true, BASE_URL: "/" };
 }
 

@@ -9,6 +9,18 @@
  */
 export const differences = [
   {
+    file: "test/coverage/check.e2e.test.ts",
+    test: "prints the reports that the README and the guide show",
+    kind: "wording",
+    reason: "The report counts the states of the chart that it has reached, and not the snapshots.",
+  },
+  {
+    file: "test/coverage/check.e2e.test.ts",
+    test: "names the guards without an implementation, and takes a near miss for a possible crash",
+    kind: "wording",
+    reason: "The list of what was not searched needs --verbose.",
+  },
+  {
     file: "test/cli/program.test.ts",
     test: "cluster status > prints a table for people",
     kind: "wording",

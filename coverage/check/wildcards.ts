@@ -1,0 +1,55 @@
+/** Deals with the event types that the search invents for wildcards, such as `item.anything` for `item.*`. */
+import { type Chart, originalOf } from "../chart.ts";
+import { declaredTypes } from "../infer/declared-types.ts";
+import { actionsAround, computingFunctions, partsOfGuard } from "../infer/functions.ts";
+import type { Found } from "../infer/infer-model.ts";
+import type { SourceFile } from "../infer/source-file.ts";
+import { parseFunction } from "../infer/syntax.ts";
+import type { Move } from "../invariants/moves.ts";
+import { declaredFor, matches } from "../plan/declared.ts";
+import { defaultCase, sendable } from "../plan/inputs.ts";
+
+export const declaredEvents = (file: SourceFile): string[] =>
+  [...declaredTypes(file).keys()].filter((type) => sendable(type) === type);
+
+/** Sends the declared types that match a wildcard in place of the invented one, with its payloads. */
+export function withDeclaredEvents(found: Found, { transitions }: Chart, declared: readonly string[]): Found {
+  const descriptors = new Set(transitions.map(({ event }) => event));
+  const events = { ...found.model.events };
+  const replaced = new Map<string, string>();
+  for (const descriptor of descriptors) {
+    const invented = sendable(descriptor);
+    const real = declared.filter((type) => matches(descriptor, type));
+    if (invented === null || descriptors.has(invented) || declared.includes(invented) || real[0] === undefined)
+      continue;
+    for (const type of real) events[type] = { [defaultCase]: {}, ...events[invented], ...events[type] };
+    replaced.set(invented, real.find((type) => !descriptors.has(type)) ?? real[0]);
+  }
+  if (replaced.size === 0) return found;
+  const renamed = (label: string): string =>
+    label.replace(/^.*?anything(?=$|[: ])/, (type) => replaced.get(type) ?? type);
+  return {
+    ...found,
+    model: { ...found.model, events, internal: [...replaced.keys()] },
+    routes: found.routes.map(({ start, labels }) => ({ start, labels: labels.map(renamed) })),
+  };
+}
+
+/** Whether a move sends a type that no application may have, and that makes a difference. */
+export function isInvented({ input, before, step }: Move, chart: Chart, declared: readonly string[]): boolean {
+  if (input.kind !== "send" || declared.includes(input.type) || input.payloadCase.startsWith("from a rule"))
+    return false;
+  if (chart.transitions.some(({ event }) => event === input.type)) return false;
+  if (declared.length > 0 || /Expected event/.test(step.error ?? "")) return true;
+  if (!chart.transitions.some(({ event }) => sendable(event) === input.type)) return false;
+  const machine = originalOf(chart);
+  // A bare `*` is the usual trap for events that must never come.
+  return declaredFor(chart, before, input.type).some(
+    ({ id, event, definition }) =>
+      event === "*" ||
+      [
+        ...partsOfGuard(chart.guardOf(id), machine),
+        ...actionsAround(definition).flatMap((one) => computingFunctions(one, machine)),
+      ].some((run) => /\b(event|throw)\b/.test(parseFunction(run)?.text ?? "")),
+  );
+}
