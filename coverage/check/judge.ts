@@ -21,7 +21,7 @@ import { observing } from "../invariants/evaluate.ts";
 import type { Move } from "../invariants/moves.ts";
 import { endOf } from "../invariants/rules.ts";
 import { type Arrival, lastOf, type Trail } from "../invariants/trail.ts";
-import { matches } from "../plan/declared.ts";
+import { declaredFor, matches } from "../plan/declared.ts";
 import type { Graph } from "../plan/explore.ts";
 import { defaultCase, sendable } from "../plan/inputs.ts";
 import { keyOf } from "../values.ts";
@@ -135,6 +135,7 @@ export class Judge {
     const { deciding, functions, relevant } = this.#functionsOf(steps, actions, symptom);
     const read = [...fields, ...refusedFields(this.#graph.chart, trail), ...fieldsNamedBy(deciding)];
     doubts.push(...this.#ofActions(actions, relevant, steps, symptom), ...this.#ofPlaceholders(actions, steps, read));
+    if (symptom.kind !== "rejection") doubts.push(...this.#ofErrorClasses(trail, functions));
     if (symptom.kind === "crash") doubts.push(...this.#ofDelays(last.step));
     return { doubts: [...new Set(doubts)], functions, choices: this.#choicesIn(reads), isGuessed };
   }
@@ -189,6 +190,17 @@ export class Judge {
           form !== "plausible" || !isTextOrNumber(value) || value !== valueAt(input ?? inputs?.[defaultCase], path),
       )
       .map(({ path = "", value }) => ({ path, value }));
+  }
+
+  /** An actor that fails only by its own `throw` may never give an error of the class that the search has chosen. */
+  #ofErrorClasses({ moves }: Trail, functions: readonly unknown[]): string[] {
+    if (!functions.some((run) => /\binstanceof (?!Error\b)/.test(parseFunction(run)?.text ?? ""))) return [];
+    return moves.flatMap(({ input, before }) => {
+      if (!this.#isInferred || input.kind !== "settle" || !("error" in input.outcome)) return [];
+      const logic = logicOf(before, input.child);
+      const isOpen = isPromiseLogic(logic) && canReject(logic.config, { withThrows: false });
+      return isOpen ? [] : "the class of the error is made up";
+    });
   }
 
   #ofEvents({ moves }: Trail): string[] {
@@ -303,8 +315,9 @@ export class Judge {
     const [name] =
       Object.entries(this.#graph.model.machine.implementations.actors).find(([, one]) => one === logic) ?? [];
     if (name !== undefined && onlyThrows(logic.config, true)) return [`the actor ${name} is a placeholder`];
-    const isRefused = arrival.step.outcomes.length > 0 && !canReject(logic.config, { withThrows: false });
-    return isRefused ? ["the error is made up, and the guards may take each one that the actor throws"] : [];
+    const handlers = declaredFor(this.#graph.chart, before, outcomeEvent(input.child, input.outcome).type);
+    const isRefused = handlers.length > 0 && !canReject(logic.config, { withThrows: false });
+    return isRefused ? ["the error is made up, and onError may take each one that the actor throws"] : [];
   }
 
   #ofActions(

@@ -147,7 +147,8 @@ class Locator {
   placeOf({ stack, call, rule, key, transition = "", state = "" }: Subject): string {
     const { states, transitions } = this.#places;
     const thrower = framesIn(String(stack)).find(({ place, isOwn }) => isOwn || place !== undefined)?.place;
-    const written = call ? this.#callPlace(call) : rule === undefined ? undefined : this.#rulePlace(rule);
+    const user = transitions.get(transition) ?? states.get(state);
+    const written = call ? this.#callPlace(call, user) : rule === undefined ? undefined : this.#rulePlace(rule);
     return (
       thrower ??
       written ??
@@ -178,8 +179,14 @@ class Locator {
     return (inModel ?? this.#search(word, (node) => [node].filter(isNamed))[0])?.place;
   }
 
-  /** The compiler changes a function's text, so the call with the most similar words is taken. */
-  #callPlace({ name, words }: NonNullable<Subject["call"]>): string | undefined {
+  /**
+   * The compiler changes a function's text, so the call with the most similar words is taken. Of equal calls, it is the
+   * one nearest to `user`, the place of the state or transition that has the action.
+   */
+  #callPlace({ name, words }: NonNullable<Subject["call"]>, user = ""): string | undefined {
+    const [file, line] = user.split(/:(?=\d+$)/);
+    const linesTo = (place: string): number =>
+      place.startsWith(`${file}:`) ? Math.abs(Number(place.split(":").at(-1)) - Number(line)) : Number.MAX_SAFE_INTEGER;
     const [best] = this.#search(name, (node) =>
       /^(Arrow)?Function(Expression|Declaration)$/.test(node.type) && "params" in node ? unusedCalls(node.body) : [],
     )
@@ -189,7 +196,7 @@ class Locator {
         const distance = 2 * new Set([...own, ...words]).size - own.size - new Set(words).size;
         return { ...one, distance: distance + (this.#usedCalls.has(one.node) ? 0.5 : 0) };
       })
-      .sort((a, b) => a.distance - b.distance);
+      .sort((a, b) => a.distance - b.distance || linesTo(a.place) - linesTo(b.place));
     if (best !== undefined) this.#usedCalls.add(best.node);
     return best?.place;
   }

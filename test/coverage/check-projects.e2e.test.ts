@@ -155,3 +155,14 @@ it("keeps a file of 0.5.0 current, and covers tables and classes of errors when 
   vi.stubEnv("TOOLS_TOKEN", "another-token");
   expect(await generate("tools.js", "--check")).toEqual(ends(0));
 });
+
+it("a comment accepts no equal call of another machine", async () => {
+  save(
+    "twins.js",
+    `// quorate-accept discarded-action: it is never started
+    export const first = createMachine({ id: "first", entry: () => { assign({ n: 1 }); } });
+
+    export const second = createMachine({ id: "second", entry: () => { assign({ n: 1 }); } });`,
+  );
+  expect(await check("twins.js#second")).toMatchObject(ends(1, "twins.js:5: confirmed"));
+});

@@ -213,3 +213,29 @@ describe("what is reached", () => {
       expect(search(chart(a)).reach.reached).toBe(2);
   });
 });
+
+describe("the class of a made-up error", () => {
+  const throwsGone = fromPromise(async ({ input }) => {
+    if (input) throw new Gone();
+  });
+  const store = assign({ n: ({ event }: Args) => Number(event.error instanceof Gone) });
+  const rethrow = assign(({ event }: Args) => {
+    if (event.error instanceof Gone) return { n: 1 };
+    throw event.error;
+  });
+  it.each([
+    ["dead-end", store],
+    ["rejection", rethrow],
+  ])("confirms a %s only if the actor can fail in other ways than its own throws", (kind, actions) => {
+    const retrying = { on: { retry: { guard: isSet, target: "a" } } };
+    const verdictsWith = (logic: object) =>
+      search(
+        chart(
+          { invoke: { src: logic, onDone: { target: "a", reenter: true }, onError: { target: "b", actions } } },
+          retrying,
+        ),
+      ).verdicts;
+    expect(verdictsWith(throwsGone)).toEqual([`possible ${kind}`]);
+    expect(verdictsWith(src)).toEqual([`confirmed ${kind}`]);
+  });
+});

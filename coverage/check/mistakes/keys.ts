@@ -122,7 +122,7 @@ function fits(meant: string, value: unknown, node: AnyStateNode): boolean {
   if (types.isProxy(value)) return false;
   if (Array.isArray(value)) return value.some((one) => fits(meant, one, node));
   if (/^(entry|exit|actions)$/.test(meant)) return builtinOf(value, node.machine) !== undefined;
-  if (meant === "guard") return resolveGuard(value, node.machine) !== undefined;
+  if (meant === "guard") return typeof value === "string" || resolveGuard(value, node.machine) !== undefined;
   if (meant === "reenter") return value === true;
   if (meant === "invoke") return isPlain(value) && "src" in value;
   if (/^(on|after)$/.test(meant)) return isPlain(value) && fits("target", Object.values(value), node);
@@ -135,6 +135,9 @@ function fits(meant: string, value: unknown, node: AnyStateNode): boolean {
 function isProved(key: string, meant: string | undefined, config: Config, level: Level, node: AnyStateNode): boolean {
   const value = config[key];
   if (key === "onError") return node.invoke.some(({ onError }) => !onError) && fits(key, value, node);
+  // A key in capitals that holds a whole transition is an event outside of `on`.
+  if (level !== transition && /^[A-Z][A-Z\d_.]+$/.test(key) && isPlain(value) && fits("target", value, node))
+    return !node.transitions.has(key);
   // A chart for both versions of XState has the old key beside the new one.
   if (meant === undefined || config[meant] !== undefined) return false;
   if (meant === "target" && level !== transition) return false;

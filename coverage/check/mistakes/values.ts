@@ -60,7 +60,12 @@ export function ignoredValues(node: AnyStateNode): Fault[] {
 function flawOf(event: string, value: unknown, node: AnyStateNode): string | undefined {
   if (/^(done\.(invoke|state)|error\.(platform|execution))\b/.test(event))
     return 'is an event of XState 4: use "onDone" or "onError"';
-  if (event === "always" || (/^on(Done|Error)$/.test(event) && (node.invoke.length > 0 || node.type !== "atomic")))
+  const hasDelays = event === "after" && isPlain(value) && Object.keys(value).some((key) => /^\d+$/.test(key));
+  if (
+    event === "always" ||
+    hasDelays ||
+    (/^on(Done|Error)$/.test(event) && (node.invoke.length > 0 || node.type !== "atomic"))
+  )
     return "is taken for the name of an event";
   if (event.replace(/(^|\.)\*$/, "").includes("*")) return 'is no wildcard: only "*" and a final ".*" are';
   const isPlainFunction = typeof value === "function" && !types.isProxy(value) && !isBuiltInAction(value);
