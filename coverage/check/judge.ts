@@ -134,7 +134,10 @@ export class Judge {
     if (!needsContext) return { doubts: [...new Set(doubts)], functions: [], choices: [], isGuessed };
     const { deciding, functions, relevant } = this.#functionsOf(steps, actions, symptom);
     const read = [...fields, ...refusedFields(this.#graph.chart, trail), ...fieldsNamedBy(deciding)];
-    doubts.push(...this.#ofActions(actions, relevant, steps, symptom), ...this.#ofPlaceholders(actions, steps, read));
+    doubts.push(...this.#ofActions(actions, relevant, steps, symptom));
+    // The owner of a model with payloads has stated its rules for the machine as it is.
+    if (this.#isInferred || symptom.subject.rule === undefined)
+      doubts.push(...this.#ofPlaceholders(actions, steps, read));
     if (symptom.kind !== "rejection") doubts.push(...this.#ofErrorClasses(trail, functions));
     if (symptom.kind === "crash") doubts.push(...this.#ofDelays(last.step));
     return { doubts: [...new Set(doubts)], functions, choices: this.#choicesIn(reads), isGuessed };
