@@ -75,6 +75,9 @@ export function canReject(run: unknown, { withThrows = true } = {}, depth = 0): 
     if (node.type === "NewExpression")
       return withThrows && name === "Promise" && first !== undefined && "params" in first && first.params.length > 1;
     if (/\.catch$|^Promise\.(resolve|allSettled)$|(sleep|delay|setTimeout)$/.test(name)) return false;
+    // RxJS catches inside a pipe, which is often kept in a variable.
+    if (/((first|last)ValueFrom|\.toPromise)$/.test(name) && nodesIn(tree).some((one) => nameOf(one) === "catchError"))
+      return false;
     if (/\.(then|finally)$/.test(name) && node.callee.type === "MemberExpression")
       return second === undefined && mayFail(node.callee.object, true);
     if (name.startsWith("Promise.") && first?.type === "ArrayExpression")

@@ -49,6 +49,8 @@ it.each<[string, (args: Args) => unknown, boolean]>([
   ["a global", async ({ input }) => JSON.stringify(input), false],
   ["a formatter", async ({ input }) => new Intl.NumberFormat().format(input), false],
   ["a pure helper", async (args) => isSet(args), false],
+  ["an observable", async ({ input: rx }) => await rx.lastValueFrom(rx.source), true],
+  ["a caught observable", async ({ input: rx }) => await rx.lastValueFrom(rx.source.pipe(rx.catchError(rx.of))), false],
   ["a caught call", async ({ input }) => input.client.load().catch(String), false],
 ])("whether a returned call can reject: %s", (_, run, expected) => {
   expect(canReject(run)).toBe(expected);
