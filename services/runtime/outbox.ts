@@ -19,6 +19,7 @@ import type { Message, PeerMessage } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Bus, Channel, Clock, Storage, TimerHandle, WriteBatch } from "#machines/protocol/ports";
 import { DiskLatency } from "./disk-latency.ts";
+import { DiskWatch } from "./disk-watch.ts";
 import { messageBytes } from "./link/message-bytes.ts";
 import { type OnSent, publishAll, push } from "./publish.ts";
 
@@ -31,8 +32,6 @@ const messageOverhead = 40;
 /** What `withNextTurn` has collected waits at most this long for a turn that has other work. */
 export const maxHoldBackMs = 2;
 
-/** A disk counts as hung when one write has taken this long. */
-const hungAfterMs = 10_000;
 /**
  * This many bytes may wait for the disk. Beyond that, followers take no puts, and messages that would have to wait are
  * dropped, as on a lossy network.
@@ -138,6 +137,7 @@ export interface OutboxOptions {
 export class Outbox {
   readonly #options: OutboxOptions;
   readonly #latency = new DiskLatency();
+  readonly #disk: DiskWatch;
   #turn: OutboxTurn = emptyTurn();
   #early = new Map<NodeName, PeerMessage[]>();
   #earlyReplies = new Map<string, Message[]>();
@@ -148,9 +148,6 @@ export class Outbox {
   /** Whether a callback of `withNextTurn` is running, whose writes must not schedule a flush. */
   #isCollectingLate = false;
   #flushing = false;
-  /** The start of the running disk write, or null. */
-  #writingSinceMs: number | null = null;
-  #hasReportedHang = false;
   #closed = false;
   #batchId = 0;
   #written = 0;
@@ -158,6 +155,7 @@ export class Outbox {
 
   constructor(options: OutboxOptions) {
     this.#options = options;
+    this.#disk = new DiskWatch(options.clock);
   }
 
   /**
@@ -247,7 +245,8 @@ export class Outbox {
   }
 
   publish(channel: Channel, message: Message): void {
-    this.#reportHang();
+    // Gossip calls this method regularly, so a hang needs no timer of its own.
+    this.#disk.report(this.#options.onHung);
     if (this.#admits(message)) this.#turn.others.push({ channel, message });
     this.#schedule();
   }
@@ -274,8 +273,7 @@ export class Outbox {
 
   /** The duration of the running disk write if it counts as hung, and otherwise 0. */
   get hungMs(): number {
-    const ms = this.#writingSinceMs === null ? 0 : this.#options.clock.now() - this.#writingSinceMs;
-    return ms < hungAfterMs ? 0 : ms;
+    return this.#disk.hungMs;
   }
 
   /** Whether `maxWaitingBytes` wait for the running disk write. */
@@ -310,13 +308,6 @@ export class Outbox {
     if (this.isBackedUp) return false;
     if (this.#flushing) this.#turn.bytes += waitingOverheadBytes + messageBytes(message);
     return true;
-  }
-
-  /** Heartbeats and gossip call `publish` regularly, so a hang needs no timer of its own. */
-  #reportHang(): void {
-    if (this.#hasReportedHang || this.hungMs === 0) return;
-    this.#hasReportedHang = true;
-    this.#options.onHung?.(this.hungMs);
   }
 
   #write(ensemble: EnsembleName, key: string, object: StoredObject | null): void {
@@ -418,11 +409,9 @@ export class Outbox {
     const sinceMs = clock.now();
     const batch = toBatch(turn);
     this.#latency.began(batch, sinceMs);
-    this.#writingSinceMs = sinceMs;
+    this.#disk.began();
     await storage.persist(batch);
-    this.#writingSinceMs = null;
-    this.#hasReportedHang = false;
-    const durationMs = clock.now() - sinceMs;
+    const durationMs = this.#disk.ended();
     this.#latency.record(durationMs);
     metrics?.stored(durationMs);
   }
