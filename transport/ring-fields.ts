@@ -1,5 +1,6 @@
 /** Fields and shapes of the ring's messages. A bucket or key that is an atom travels as a list of its one text. */
 import {
+  type OwnCommand,
   ringEnds,
   ringOps,
   type RingReply,
@@ -76,6 +77,7 @@ const bodies = {
 const body = f.tagged<VnodeBody>("a vnode's reply", "kind", bodies);
 
 const question = { op: f.oneOf(ringOps), bucket: term, key: term, value: f.value, stamp: stampOrNull };
+const own = { name: f.key, requestId: f.key };
 const reply = f.tuple<RingReply>({ partition, node: f.name, fallback: f.bool, body, incomplete: f.optional(f.bool) });
 
 /** In the order of their numbers, after those of schema.ts. */
@@ -95,6 +97,7 @@ export const ringShapes = {
     required: f.uint,
     primaries: f.uint,
     timeoutMs: f.ms,
+    own: f.optional(f.tuple<OwnCommand>(own)),
   } satisfies f.MessageFields<RingRequest>,
   ringResponse: {
     id: f.uint,

@@ -7,6 +7,15 @@ export const ringOps = ["get", "put", "delete", "ping"] as const;
 export type RingOp = (typeof ringOps)[number];
 
 /**
+ * Turns a ping into a command of the application, whose argument is the request's `value`. A node of an earlier release
+ * answers the ping, from which the client learns at once that no handler has run.
+ */
+export interface OwnCommand {
+  readonly name: string;
+  readonly requestId: string;
+}
+
+/**
  * The fields common to client requests and vnode commands. `stamp` is set only for writes, and `value` only for puts.
  */
 interface RingRequestFields {
@@ -94,6 +103,7 @@ export interface RingRequest extends RingRequestFields {
   /** How many of the required replies must come from primaries. */
   readonly primaries: number;
   readonly timeoutMs: number;
+  readonly own?: OwnCommand | undefined;
 }
 
 export interface RingReply {

@@ -3,7 +3,7 @@
  * Requests", `wait_for_reqid`: the caller has its own timeout, independent of the coordinator's.
  *
  * A request is sent to another node if it was undelivered, or if its node is silent and also ignores a probe. Executing
- * a request twice is harmless, because each write carries its timestamp.
+ * a request twice is harmless, because each write carries its timestamp, and each own command its id.
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
@@ -14,6 +14,7 @@ import { nextReadBytes, smallBytes } from "../../rpc/sending/byte-window.ts";
 import type { Deadline, Deadlines } from "../../rpc/timeouts/deadlines.ts";
 import * as callErrors from "../../rpc/call-errors.ts";
 import { PendingCalls } from "../../rpc/pending-calls.ts";
+import { Coordinators } from "./coordinators.ts";
 import { RingWindow } from "./ring-window.ts";
 
 /** The pause between two `locate` requests, while no node is known. */
@@ -66,6 +67,7 @@ interface PendingRingCall {
   readonly beganMs: number;
   /** Returns the call's deadline, which changes when the client learns the nodes' default timeout. */
   readonly deadlineMs: () => number;
+  readonly onSent: ((node: NodeName) => void) | undefined;
   /** The timer that probes a silent node, or gives up on it. */
   silenceTimer: Deadline | undefined;
   /** All nodes that the request was sent to. `sent` describes the latest attempt. */
@@ -100,21 +102,27 @@ export class RingRequests {
   /** Small requests have a window of their own, so that they do not wait behind large values. */
   readonly #small: RingWindow;
   readonly #large: RingWindow;
+  /** An own command takes as long as its handler, which must not hold back reads and writes. */
+  readonly #own: RingWindow;
+  readonly #coordinators: Coordinators;
   /**
    * The size that the next read is expected to return. The initial guess is large enough to throttle a first burst of
    * reads of unknown size.
    */
   #readBytes = 16 * 1024;
+  /** The size that the next own command is expected to return. */
+  #resultBytes = 0;
   #scheduled = false;
   #nextLocate: Deadline | undefined;
   #locatedAtMs = Number.NEGATIVE_INFINITY;
-  #turn = 0;
   #closed = false;
 
   constructor(ports: RingRequestPorts) {
     this.#ports = ports;
     this.#small = new RingWindow(ports.clock);
     this.#large = new RingWindow(ports.clock);
+    this.#own = new RingWindow(ports.clock);
+    this.#coordinators = new Coordinators(ports.clock);
   }
 
   /** The number of pending calls, for tests and status. */
@@ -123,7 +131,12 @@ export class RingRequests {
   }
 
   /** @throws (rejects) QuorateError SPLIT_CLUSTER, CLOSED, CANCELLED. */
-  request(command: RingCommand, deadlineMs: () => number, signal?: AbortSignal): Promise<RingResult> {
+  request(
+    command: RingCommand,
+    deadlineMs: () => number,
+    signal?: AbortSignal,
+    onSent?: (node: NodeName) => void,
+  ): Promise<RingResult> {
     const refusal = this.#closed ? callErrors.closed() : this.#ports.refusal();
     if (refusal !== null) return Promise.reject(refusal);
     const call: PendingRingCall = {
@@ -131,6 +144,7 @@ export class RingRequests {
       command,
       beganMs: this.#ports.clock.now(),
       deadlineMs,
+      onSent,
       window: undefined,
       sentTo: new Set(),
       silenceTimer: undefined,
@@ -247,14 +261,13 @@ export class RingRequests {
     const { end, partitions, missing, message, noSpace } = response;
     const { id, command, hasUnansweredAttempt, window, chargedBytes, beganMs } = call;
     const sentAtMs = call.sent?.atMs ?? beganMs;
+    // The timeout of an own command may be that of a hung handler, which says nothing about the load.
+    const isLate = end === "timeout" && command.own === undefined;
     // The response to an earlier attempt would seem faster than it was.
-    if (end === "timeout" || hasUnansweredAttempt) window?.wasLate(chargedBytes, sentAtMs);
+    if (isLate || hasUnansweredAttempt) window?.wasLate(chargedBytes, sentAtMs);
     else if (end === "met") window?.succeeded(chargedBytes, sentAtMs, call.deadlineMs() - beganMs);
-    if (command.op === "get")
-      this.#readBytes = nextReadBytes(
-        this.#readBytes,
-        Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0))),
-      );
+    if (command.op === "get") this.#readBytes = nextReadBytes(this.#readBytes, largestValueIn(replies));
+    if (command.own !== undefined) this.#resultBytes = nextReadBytes(this.#resultBytes, largestValueIn(replies));
     this.#pending.resolve(id, { end, partitions, missing, message, replies, noSpace, hasUnansweredAttempt });
   }
 
@@ -268,7 +281,8 @@ export class RingRequests {
     });
   }
 
-  #release({ id, window, chargedBytes, silenceTimer }: PendingRingCall): void {
+  #release({ id, window, chargedBytes, silenceTimer, sent }: PendingRingCall): void {
+    if (sent !== undefined) this.#coordinators.closed(sent);
     window?.release(chargedBytes);
     if (chargedBytes === 0) window?.waiting.delete(id);
     else if (this.#hasUnsent) this.#schedule();
@@ -278,7 +292,7 @@ export class RingRequests {
   // ---------------------------------------------------------------------------------------------------------- sending
 
   get #hasUnsent(): boolean {
-    return this.#ready.length + this.#small.waiting.size + this.#large.waiting.size > 0;
+    return this.#ready.length + this.#small.waiting.size + this.#large.waiting.size + this.#own.waiting.size > 0;
   }
 
   #enqueue(id: number): void {
@@ -295,7 +309,7 @@ export class RingRequests {
     });
   }
 
-  /** Sends the queued requests that have room. The nodes are chosen round-robin. */
+  /** Sends the queued requests that have room. */
   #flush(): void {
     if (this.#closed) return;
     this.#ready = this.#ready.filter((id) => this.#pending.get(id) !== undefined);
@@ -306,7 +320,7 @@ export class RingRequests {
       this.#waitForNode();
       return;
     }
-    const nextNode = (): NodeName => nodes[(this.#turn += 1) % nodes.length] as NodeName;
+    const nextNode = (): NodeName => this.#coordinators.choose(nodes);
     const { maxFrameBytes } = this.#ports.bus;
     let batch: RingRequest[] = [];
     let bytes = 0;
@@ -337,7 +351,7 @@ export class RingRequests {
       ids.push(call.id);
     };
     const nowMs = this.#ports.clock.now();
-    for (const window of [this.#small, this.#large])
+    for (const window of [this.#small, this.#large, this.#own])
       for (const id of window.waiting) {
         if (!window.hasRoom) break;
         window.waiting.delete(id);
@@ -348,7 +362,7 @@ export class RingRequests {
       }
     for (const id of this.#ready.splice(0)) {
       const call = this.#pending.get(id) as PendingRingCall;
-      call.window ??= this.#valueBytes(call.command) > smallBytes ? this.#large : this.#small;
+      call.window ??= this.#windowFor(call.command);
       if (call.chargedBytes > 0) ids.push(id);
       else if (call.window.hasRoom) admit(call.window, call);
       else call.window.waiting.add(id);
@@ -356,8 +370,14 @@ export class RingRequests {
     return ids;
   }
 
-  #valueBytes({ op, value }: RingCommand): number {
-    return op === "get" ? this.#readBytes : (value?.length ?? 0);
+  #windowFor(command: RingCommand): RingWindow {
+    if (command.own !== undefined) return this.#own;
+    return this.#valueBytes(command) > smallBytes ? this.#large : this.#small;
+  }
+
+  #valueBytes({ op, value, own }: RingCommand): number {
+    if (op === "get") return this.#readBytes;
+    return (value?.length ?? 0) + (own === undefined ? 0 : this.#resultBytes);
   }
 
   #toRequest(id: number): RingRequest {
@@ -374,6 +394,9 @@ export class RingRequests {
         const call = this.#pending.get(id);
         if (call === undefined) continue;
         const sent: SentRingRequest = { node, frame, frames, atMs: this.#ports.clock.now() };
+        if (call.sent !== undefined) this.#coordinators.closed(call.sent);
+        this.#coordinators.opened(node);
+        call.onSent?.(node);
         call.sent = sent;
         call.sentTo.add(node);
         this.#ports.deadlines.cancel(call.silenceTimer);
@@ -399,6 +422,10 @@ export class RingRequests {
     this.#locatedAtMs = clock.now();
     bus.publish({ kind: "discover" }, [{ type: "locate", id: nextId(), ensemble: null }]);
   }
+}
+
+function largestValueIn(replies: readonly RingReply[]): number {
+  return Math.max(0, ...replies.map(({ body }) => ("value" in body ? body.value.length : 0)));
 }
 
 function cancelled(): QuorateError {
