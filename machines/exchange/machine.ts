@@ -17,6 +17,7 @@
 import { assign, setup } from "quorate-xstate";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { handleReply, sendAll, type QuorumEnd } from "../protocol/consensus/quorum-messaging.ts";
+import { ignore } from "../ignore.ts";
 import * as steps from "./steps.ts";
 import type {
   DeleteParams,
@@ -179,110 +180,227 @@ const storeObjects = {
   }),
 } as const;
 
-const timesOut = { exchangeTimeout: { target: "#exchange.failed", actions: ["noteTimeout"] } } as const;
-const refusal = { guard: "isRefused", target: "#exchange.failed", actions: ["noteRefusal"] } as const;
+const timesOut = {
+  exchangeTimeout: {
+    target: "#exchange.failed",
+    actions: ["noteTimeout"],
+    description: "The other peer or its own disk has not answered in time.",
+  },
+} as const;
+const refusal = {
+  guard: "isRefused",
+  target: "#exchange.failed",
+  actions: ["noteRefusal"],
+  description: "The other peer has refused to go on.",
+} as const;
 
 export const exchangeMachine = exchangeSetup.createMachine({
   id: "exchange",
   context: ({ input }) => steps.initialContext(input),
   initial: "asking",
   on: {
-    failed: { target: ".failed", actions: ["noteReason"] },
-    corrupted: { target: ".corrupted", actions: ["noteReason"], meta: { kind: "fault" } },
+    failed: { target: ".failed", actions: ["noteReason"], description: "Its node could not carry out the last step." },
+    corrupted: {
+      target: ".corrupted",
+      actions: ["noteReason"],
+      meta: { kind: "fault" },
+      description: "It has found damage in its own hash tree.",
+    },
   },
   states: {
     asking: {
       description: "may I read your data?",
+      meta: { purpose: "The replica asks to read the data of its leader or, as a new leader, of a majority." },
       entry: ["askPeers"],
-      after: { exchangeTimeout: { target: "failed", actions: ["noteNoQuorum"] } },
+      after: {
+        exchangeTimeout: {
+          target: "failed",
+          actions: ["noteNoQuorum"],
+          description: "Too few peers have agreed to be read.",
+        },
+      },
       on: {
-        reply: [{ guard: "isAwaited", actions: ["collectReply"] }, { actions: [] }],
-        quorumMet: { target: "verifying", actions: ["choosePeers"] },
-        timeout: { target: "failed", actions: ["noteNoQuorum"] },
+        reply: [
+          {
+            guard: "isAwaited",
+            actions: ["collectReply"],
+            description: "A peer has answered whether its data may be read.",
+          },
+          ignore,
+        ],
+        quorumMet: {
+          target: "verifying",
+          actions: ["choosePeers"],
+          description: "It may read the data, and first checks its own hash tree.",
+        },
+        timeout: { target: "failed", actions: ["noteNoQuorum"], description: "Too few peers have agreed to be read." },
       },
     },
     /** Source: riak_ensemble `verify_upper`. */
     verifying: {
       description: "verifies its own inner pages",
+      meta: { purpose: "The replica checks its own hash tree, because a damaged one would hide differences." },
       entry: ["verifyUpper"],
       after: timesOut,
-      on: { upperVerified: { target: "choosing" } },
+      on: { upperVerified: { target: "choosing", description: "Its own hash tree is intact." } },
     },
     choosing: {
+      meta: { purpose: "The replica picks the next peer to compare with, if one is left." },
       always: [
-        { guard: "hasPeers", target: "comparing", actions: ["beginPeer"] },
-        { guard: "hasSurplus", target: "deleting" },
-        { target: "complete" },
+        {
+          guard: "hasPeers",
+          target: "comparing",
+          actions: ["beginPeer"],
+          description: "It asks the other peer for the top of its hash tree.",
+        },
+        {
+          guard: "hasSurplus",
+          target: "deleting",
+          description: "All is compared, and it has keys that the leader does not have.",
+        },
+        { target: "complete", description: "No peer is left to compare with, so its copy is up to date." },
       ],
     },
     comparing: {
       description: "compares trees from the top down",
+      meta: {
+        purpose: "The replica compares two hash trees from the top down, and skips each branch whose hashes are equal.",
+      },
       initial: "questioning",
       states: {
         /** Waits for pages of the other tree. */
         questioning: {
+          meta: { purpose: "The replica waits for hashes from the other peer's tree." },
           entry: ["takeQuestion", askForPages],
           after: timesOut,
           on: {
-            reply: [{ guard: "isPages", target: "reading", actions: ["notePages"] }, refusal, { actions: [] }],
+            reply: [
+              {
+                guard: "isPages",
+                target: "reading",
+                actions: ["notePages"],
+                description: "The other peer's hashes have arrived, so it reads its own.",
+              },
+              refusal,
+              ignore,
+            ],
           },
         },
         /** Waits for the same pages of its own. */
         reading: {
+          meta: { purpose: "The replica reads the same hashes from its own tree." },
           entry: [readOwnPages],
           after: timesOut,
-          on: { pagesRead: { target: "turning", actions: ["compare"] } },
+          on: {
+            pagesRead: {
+              target: "turning",
+              actions: ["compare"],
+              description: "It has both sets of hashes, and compares them.",
+            },
+          },
         },
         turning: {
+          meta: { purpose: "The replica decides what the compared hashes call for." },
           always: [
-            { guard: "isStillWanting", target: "#exchange.pulling" },
-            { guard: "hasSurplusBatch", target: "#exchange.deleting" },
-            { guard: "hasOpenPages", target: "questioning" },
-            { target: "#exchange.choosing", actions: ["nextPeer"] },
+            {
+              guard: "isStillWanting",
+              target: "#exchange.pulling",
+              description: "Some keys are missing here or newer there, so it fetches them.",
+            },
+            {
+              guard: "hasSurplusBatch",
+              target: "#exchange.deleting",
+              description: "It has found a batch of keys that the leader does not have.",
+            },
+            {
+              guard: "hasOpenPages",
+              target: "questioning",
+              description: "Some branches still differ, so it asks for the hashes below them.",
+            },
+            {
+              target: "#exchange.choosing",
+              actions: ["nextPeer"],
+              description: "No differing branch is left, so it is done with this peer.",
+            },
           ],
         },
       },
     },
     pulling: {
       description: "fetches what is newer there",
+      meta: { purpose: "The replica fetches only the keys that it lacks, or that are newer at the other peer." },
       initial: "fetching",
       states: {
         fetching: {
+          meta: { purpose: "The replica waits for the values that it has asked for." },
           entry: ["nextReq", askForObjects],
           after: timesOut,
           on: {
             reply: [
-              { guard: "isWithoutSome", target: "#exchange.failed", actions: ["noteMissing"] },
-              { guard: "isObjects", target: "storing", actions: [storeObjects] },
+              {
+                guard: "isWithoutSome",
+                target: "#exchange.failed",
+                actions: ["noteMissing"],
+                description: "The other peer has lost a value that its tree lists.",
+              },
+              {
+                guard: "isObjects",
+                target: "storing",
+                actions: [storeObjects],
+                description: "The values have arrived, so it writes them to disk.",
+              },
               refusal,
-              { actions: [] },
+              ignore,
             ],
           },
         },
         /** Waits until they are durable. */
         storing: {
+          meta: { purpose: "The replica waits until the fetched values are on disk." },
           after: timesOut,
-          on: { stored: { target: "judging", actions: ["noteStored"] } },
+          on: {
+            stored: { target: "judging", actions: ["noteStored"], description: "The fetched values are on disk." },
+          },
         },
         judging: {
-          always: [{ guard: "isStillWanting", target: "fetching" }, { target: "#exchange.comparing.turning" }],
+          meta: { purpose: "The replica checks whether keys of this batch are still missing." },
+          always: [
+            { guard: "isStillWanting", target: "fetching", description: "More keys are missing, so it fetches those." },
+            {
+              target: "#exchange.comparing.turning",
+              description: "It has all keys of this batch, and returns to the trees.",
+            },
+          ],
         },
       },
     },
     /** Waits until it is gone, durably. */
     deleting: {
       description: "deletes what its leader does not have",
+      meta: { purpose: "A replica that had lost data deletes the keys that its leader does not have." },
       entry: [{ type: "deleteSurplus", params: ({ context }): DeleteParams => ({ surplus: context.surplus }) }],
       after: timesOut,
       on: {
         surplusDeleted: [
-          { guard: "hasPeers", target: "comparing.turning", actions: ["noteDeleted"] },
-          { target: "complete", actions: ["noteDeleted"] },
+          {
+            guard: "hasPeers",
+            target: "comparing.turning",
+            actions: ["noteDeleted"],
+            description: "The obsolete keys are deleted, so it returns to the trees.",
+          },
+          {
+            target: "complete",
+            actions: ["noteDeleted"],
+            description: "The obsolete keys are deleted, so its copy is up to date.",
+          },
         ],
       },
     },
-    complete: { type: "final" },
-    failed: { type: "final" },
-    corrupted: { type: "final" },
+    complete: { meta: { purpose: "The replica has everything that the other peers had." }, type: "final" },
+    failed: { meta: { purpose: "The exchange has ended early, and its peer will try again." }, type: "final" },
+    corrupted: {
+      meta: { purpose: "The replica's own hash tree is damaged, so its peer must repair it." },
+      type: "final",
+    },
   },
 });

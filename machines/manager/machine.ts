@@ -13,6 +13,7 @@
 import { assign, setup } from "quorate-xstate";
 import type { ClusterState } from "../protocol/cluster/cluster-state.ts";
 import type { ErrorCode } from "#common/errors";
+import { ignore } from "../ignore.ts";
 import * as c from "./context.ts";
 import { clusterToJoin, haveAllAccepted, mayAccept, mayPropose, describeBlocker, withAnswer } from "./first-start.ts";
 import type {
@@ -176,26 +177,51 @@ const refuseEnabled = refuseCall(
 const refuseRemoved = refuseCall("NOT_A_MEMBER", (context) => c.removedMessage(context.self, clusterOf(context)));
 const refuseLoading = refuseCall("UNAVAILABLE", ({ self }) => `node ${self} is starting; ask again`);
 
-const takenIn = { guard: "namesSelf", target: "#manager.enabled", actions: ["adopt", "save", "apply"] } as const;
+const takenIn = {
+  guard: "namesSelf",
+  target: "#manager.enabled",
+  actions: ["adopt", "save", "apply"],
+  description: "Another node's cluster state lists it as a member.",
+} as const;
 const removal = {
   guard: "removesSelf",
   target: "#manager.removed",
   actions: ["merge", "markRemoved", "save", "apply"],
+  description: "The root ensemble has taken it out of the cluster.",
 } as const;
-const merged = { guard: "isNews", actions: ["merge", "save", "apply"] } as const;
+const merged = {
+  guard: "isNews",
+  actions: ["merge", "save", "apply"],
+  description: "Another node has sent a newer cluster state, so it starts and stops its peers to match.",
+} as const;
 const spreadNews = { type: "spread", params: withState((_, state) => ({ state })) } as const;
-const mergedReport = { guard: "isNews", actions: ["merge", "save", "apply", spreadNews] } as const;
+const mergedReport = {
+  guard: "isNews",
+  actions: ["merge", "save", "apply", spreadNews],
+  description: "One of its own peers has news, which it saves and tells the other nodes.",
+} as const;
 const begun = { target: "#manager.enabled", actions: ["begin", "save", "apply"] } as const;
 const askAll = { type: "askCluster", params: { node: "" } } as const;
-const allAccepted = { guard: "haveAllAccepted", ...begun } as const;
+const allAccepted = {
+  guard: "haveAllAccepted",
+  ...begun,
+  description: "All first members have accepted the proposal, so the cluster exists.",
+} as const;
 const proposeOrAsk = [
-  { guard: "mayPropose", target: "#manager.forming", reenter: true, actions: ["propose", "save"] },
+  {
+    guard: "mayPropose",
+    target: "#manager.forming",
+    reenter: true,
+    actions: ["propose", "save"],
+    description: "No first member is in a cluster, so it proposes a new one.",
+  },
   {
     target: "#manager.forming",
     reenter: true,
     actions: [
       { type: "reportWait", params: ({ context }: ManagerArgs): WaitParams => ({ reason: describeBlocker(context) }) },
     ],
+    description: "There is no cluster to join yet, so it asks again.",
   },
 ] as const;
 /** The first members go on trying. */
@@ -213,50 +239,87 @@ export const managerMachine = managerSetup.createMachine({
   context: ({ input }) => ({ ...input, members: [], record: null, change: null, answers: [] }),
   initial: "loading",
   on: {
-    settingsChanged: { actions: ["takeSettings"] },
-    stop: { target: ".stopped" },
+    settingsChanged: { actions: ["takeSettings"], description: "It adopts the changed settings." },
+    stop: { target: ".stopped", description: "Its node stops it." },
   },
   states: {
     /** Reads what the disk holds. */
     loading: {
       description: "reads what the disk holds",
+      meta: { purpose: "The node reads from disk whether it belongs to a cluster." },
       entry: ["load"],
       on: {
         loaded: [
-          { guard: "isRemovedRecord", target: "removed", actions: ["takeRecord"] },
-          { guard: "isMemberRecord", target: "enabled", actions: ["takeRecord", "apply"] },
-          { guard: "isFirstStart", target: "forming", actions: ["takeRecord"] },
-          { target: "disabled" },
+          {
+            guard: "isRemovedRecord",
+            target: "removed",
+            actions: ["takeRecord"],
+            description: "Its disk says that it was removed from the cluster.",
+          },
+          {
+            guard: "isMemberRecord",
+            target: "enabled",
+            actions: ["takeRecord", "apply"],
+            description: "Its disk says that it is a member, so it starts its peers.",
+          },
+          {
+            guard: "isFirstStart",
+            target: "forming",
+            actions: ["takeRecord"],
+            description: "Its disk names no cluster, so it asks the other nodes whether there is one.",
+          },
+          { target: "disabled", description: "Its disk names no cluster, so it waits to be told which one to join." },
         ],
-        enable: { actions: [refuseLoading] },
-        join: { actions: [refuseLoading] },
+        enable: { actions: [refuseLoading], description: "It refuses the call, because it is still starting." },
+        join: { actions: [refuseLoading], description: "It refuses the call, because it is still starting." },
       },
     },
 
     /** In no cluster. */
     disabled: {
       description: "in no cluster",
+      meta: { purpose: "The node is in no cluster, and waits for a call to create or join one." },
       // Entry comes after the answers, which name the call.
       entry: ["endChange"],
       on: {
-        enable: { target: "enabling", actions: ["beginEnable"] },
+        enable: {
+          target: "enabling",
+          actions: ["beginEnable"],
+          description: "It was asked to create a cluster, and first looks for an existing one.",
+        },
         join: [
-          { guard: "isSelf", actions: [refuseSelf] },
-          { target: "joining", actions: ["beginJoin"] },
+          { guard: "isSelf", actions: [refuseSelf], description: "It refuses to join itself." },
+          {
+            target: "joining",
+            actions: ["beginJoin"],
+            description: "It was told to join another node, and asks which cluster that one is in.",
+          },
         ],
         // The answer to an earlier request to join was lost.
-        gossiped: [takenIn, { actions: [] }],
+        gossiped: [takenIn, ignore],
       },
     },
 
     /** A cluster is enabled once: looks for one of this name before it makes it. Source: riak_ensemble "Cluster activation". */
     enabling: {
       description: "looks for a cluster before making one",
+      meta: { purpose: "The node makes sure that no cluster of this name exists, before it creates one." },
       entry: [askAll],
-      after: { surveyTime: { target: "enabled", actions: ["makeCluster", "save", "apply", answerOk] } },
+      after: {
+        surveyTime: {
+          target: "enabled",
+          actions: ["makeCluster", "save", "apply", answerOk],
+          description: "No node has reported a cluster, so it creates one.",
+        },
+      },
       on: {
         clusterAnswered: [
-          { guard: "isOwnPlace", target: "joining.requesting", actions: ["joinCluster"] },
+          {
+            guard: "isOwnPlace",
+            target: "joining.requesting",
+            actions: ["joinCluster"],
+            description: "The cluster exists and lists its name, so it asks for its place back.",
+          },
           {
             guard: "isTaken",
             target: "disabled",
@@ -272,31 +335,49 @@ export const managerMachine = managerSetup.createMachine({
                 ),
               },
             ],
+            description: "The cluster exists already, so it creates no second one.",
           },
-          { actions: [] },
+          ignore,
         ],
-        enable: { actions: [refuseBusy] },
-        join: { actions: [refuseBusy] },
-        gossiped: [takenIn, { actions: [] }],
+        enable: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        join: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        gossiped: [takenIn, ignore],
       },
     },
 
     /** See first-start.ts. Asks everybody again and again until there is a cluster. */
     forming: {
       description: "makes the cluster with the other first members, or joins it",
+      meta: {
+        purpose: "The node creates the cluster together with the other first members, or finds the existing one.",
+      },
       // A node that was started earlier hears of this one without asking again.
       entry: ["endChange", askAll, "notifyMembers"],
       initial: "asking",
       states: {
         asking: {
+          meta: { purpose: "The node waits for the others to say which cluster they are in." },
           after: { surveyTime: [allAccepted, ...proposeOrAsk] },
-          on: { clusterAnswered: { guard: "isLastAnswer", target: "answered", actions: ["noteAnswer"] } },
+          on: {
+            clusterAnswered: {
+              guard: "isLastAnswer",
+              target: "answered",
+              actions: ["noteAnswer"],
+              description: "It has the answers that it needs, and waits briefly for others.",
+            },
+          },
         },
         answered: {
+          meta: { purpose: "The node waits briefly for late answers, which could reveal a second cluster." },
           after: {
             lastAnswerTime: [
               allAccepted,
-              { guard: "mayJoin", target: "#manager.joining.requesting", actions: ["joinWhatIsThere"] },
+              {
+                guard: "mayJoin",
+                target: "#manager.joining.requesting",
+                actions: ["joinWhatIsThere"],
+                description: "The cluster exists, so it asks the root ensemble to admit it.",
+              },
               ...proposeOrAsk,
             ],
           },
@@ -304,29 +385,51 @@ export const managerMachine = managerSetup.createMachine({
       },
       on: {
         clusterAnswered: [
-          { guard: "hasTakenIn", target: "enabled", actions: ["adoptCluster", "save", "apply"] },
-          { guard: "completes", ...begun },
-          { guard: "isProposal", actions: ["accept", "save", "notifyMembers"] },
-          { actions: ["noteAnswer"] },
+          {
+            guard: "hasTakenIn",
+            target: "enabled",
+            actions: ["adoptCluster", "save", "apply"],
+            description: "Another node's cluster state lists it as a member.",
+          },
+          {
+            guard: "completes",
+            ...begun,
+            description: "All first members have accepted the proposal, so the cluster exists.",
+          },
+          {
+            guard: "isProposal",
+            actions: ["accept", "save", "notifyMembers"],
+            description: "It accepts the first member's proposal of a cluster.",
+          },
+          { actions: ["noteAnswer"], description: "It notes another node's answer." },
         ],
-        enable: { actions: [refuseBusy] },
-        join: { actions: [refuseBusy] },
-        gossiped: [takenIn, { actions: [] }],
+        enable: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        join: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        gossiped: [takenIn, ignore],
       },
     },
 
     /** Source: riak_ensemble "Adding a node". */
     joining: {
       description: "asks to be taken in",
+      meta: { purpose: "The node asks to become a member of an existing cluster." },
       initial: "asking",
       on: {
-        enable: { actions: [refuseBusy] },
-        join: { actions: [refuseBusy] },
-        gossiped: [{ ...takenIn, actions: ["adopt", "save", "apply", answerOk] }, { actions: [] }],
+        enable: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        join: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        gossiped: [
+          {
+            ...takenIn,
+            actions: ["adopt", "save", "apply", answerOk],
+            description: "Another node's cluster state lists it as a member.",
+          },
+          ignore,
+        ],
       },
       states: {
         /** Which cluster is the other node in? */
         asking: {
+          meta: { purpose: "The node asks another one which cluster that is in." },
           entry: [askTarget],
           after: {
             callTimeout: {
@@ -337,30 +440,48 @@ export const managerMachine = managerSetup.createMachine({
                   ({ change }) => `node ${change?.target} did not answer: is it up, and its name right?`,
                 ),
               ],
+              description: "The other node has not answered in time.",
             },
           },
           on: {
             clusterAnswered: [
-              { guard: "isTargetEnabled", target: "requesting", actions: ["joinCluster"] },
+              {
+                guard: "isTargetEnabled",
+                target: "requesting",
+                actions: ["joinCluster"],
+                description: "The other node has named its cluster, so it asks the root ensemble to admit it.",
+              },
               {
                 guard: "isTarget",
                 target: "#manager.disabled",
                 actions: [
                   refuse("NOT_ENABLED", ({ change }) => `node ${change?.target} is in no cluster: enable it first`),
                 ],
+                description: "The other node is in no cluster.",
               },
-              { actions: [] },
+              ignore,
             ],
           },
         },
         /** The root ensemble decides. */
         requesting: {
+          meta: { purpose: "The node waits for the root ensemble, which decides by consensus who is a member." },
           entry: [{ type: "askRoot", params: ({ context }: ManagerArgs): JoinParams => c.joinParams(context) }],
           on: {
             joinAnswered: [
-              { guard: "isTakenIn", target: "#manager.enabled", actions: ["adoptAnswer", "save", "apply", answerOk] },
-              { guard: "isInDoubt", target: "awaiting" },
-              { guard: "isFirstJoin", target: "#manager.forming", actions: [reportRefusal] },
+              {
+                guard: "isTakenIn",
+                target: "#manager.enabled",
+                actions: ["adoptAnswer", "save", "apply", answerOk],
+                description: "The root ensemble has admitted it, so it saves the cluster state and can run peers.",
+              },
+              { guard: "isInDoubt", target: "awaiting", description: "The reply leaves open whether it was admitted." },
+              {
+                guard: "isFirstJoin",
+                target: "#manager.forming",
+                actions: [reportRefusal],
+                description: "It was not admitted, and will try again.",
+              },
               {
                 guard: "isCurrentJoin",
                 target: "#manager.disabled",
@@ -372,16 +493,22 @@ export const managerMachine = managerSetup.createMachine({
                     ),
                   },
                 ],
+                description: "It was not admitted, and tells the caller why.",
               },
-              { actions: [] },
+              ignore,
             ],
           },
         },
         /** Nobody could tell: if it was taken in, gossip will say so. It is not asked for again (PROTOCOL R9). */
         awaiting: {
+          meta: { purpose: "The node waits for gossip to show whether it was admitted." },
           after: {
             callTimeout: [
-              { guard: "hasFirstMembers", target: "#manager.forming" },
+              {
+                guard: "hasFirstMembers",
+                target: "#manager.forming",
+                description: "No gossip has listed it as a member, so it tries again.",
+              },
               {
                 target: "#manager.disabled",
                 actions: [
@@ -391,6 +518,7 @@ export const managerMachine = managerSetup.createMachine({
                       `it is not known whether ${self} was taken in; if it was, it will notice by itself. Joining again is safe`,
                   ),
                 ],
+                description: "No gossip has listed it as a member, so it reports an unknown outcome.",
               },
             ],
           },
@@ -401,53 +529,87 @@ export const managerMachine = managerSetup.createMachine({
     /** A member: knows the cluster, runs its peers, tells others. */
     enabled: {
       description: "a member of a cluster",
+      meta: { purpose: "The node is a member, and runs the peers that the cluster state assigns to it." },
       tags: ["member"],
       entry: ["endChange"],
       initial: "resting",
       on: {
-        enable: { actions: [refuseEnabled] },
+        enable: { actions: [refuseEnabled], description: "It answers that it is in a cluster already." },
         join: [
-          { guard: "isSelf", actions: [refuseSelf] },
-          { actions: [{ type: "answer", params: on<"join", CallAnswerParams>(c.refuseSecondJoin) }] },
+          { guard: "isSelf", actions: [refuseSelf], description: "It refuses to join itself." },
+          {
+            actions: [{ type: "answer", params: on<"join", CallAnswerParams>(c.refuseSecondJoin) }],
+            description: "It answers that it is in a cluster already.",
+          },
         ],
         gossiped: [
           removal,
-          { guard: "marksLeaving", target: "leaving", actions: ["merge", "save", "apply"] },
+          {
+            guard: "marksLeaving",
+            target: "leaving",
+            actions: ["merge", "save", "apply"],
+            description: "The root ensemble has begun to remove it, and moves its peers away first.",
+          },
           merged,
-          { actions: [] },
+          ignore,
         ],
-        reported: [mergedReport, { actions: [] }],
+        reported: [mergedReport, ignore],
       },
       states: {
-        resting: { entry: ["gossip"], after: { gossipInterval: { target: "resting", reenter: true } } },
+        resting: {
+          meta: { purpose: "The node sends its cluster state to other nodes at intervals." },
+          entry: ["gossip"],
+          after: {
+            gossipInterval: {
+              target: "resting",
+              reenter: true,
+              description: "It is time to send its cluster state to other nodes.",
+            },
+          },
+        },
       },
     },
 
     /** Still a member, but its peers are being moved away. Source: riak_ensemble "Removing a node", which has no such state. */
     leaving: {
       description: "its peers are being moved away",
+      meta: { purpose: "The node stays a member until its peers have moved to other nodes." },
       tags: ["member"],
       initial: "resting",
       on: {
-        enable: { actions: [refuseBusy] },
-        join: { actions: [refuseBusy] },
-        gossiped: [removal, merged, { actions: [] }],
-        reported: [mergedReport, { actions: [] }],
+        enable: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        join: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        gossiped: [removal, merged, ignore],
+        reported: [mergedReport, ignore],
       },
-      always: { guard: "isStaying", target: "enabled" },
+      always: { guard: "isStaying", target: "enabled", description: "Its removal was cancelled." },
       states: {
-        resting: { entry: ["gossip"], after: { gossipInterval: { target: "resting", reenter: true } } },
+        resting: {
+          meta: { purpose: "The node sends its cluster state to other nodes at intervals." },
+          entry: ["gossip"],
+          after: {
+            gossipInterval: {
+              target: "resting",
+              reenter: true,
+              description: "It is time to send its cluster state to other nodes.",
+            },
+          },
+        },
       },
     },
 
     /** For ever: this data directory counts for nothing any more (PROTOCOL P13). */
     removed: {
       description: "was removed: fenced",
+      meta: { purpose: "The node was removed, and its data directory can never take part again." },
       entry: ["reportRemoval"],
-      on: { enable: { actions: [refuseRemoved] }, join: { actions: [refuseRemoved] } },
+      on: {
+        enable: { actions: [refuseRemoved], description: "It refuses the call, because it was removed." },
+        join: { actions: [refuseRemoved], description: "It refuses the call, because it was removed." },
+      },
     },
 
-    stopped: { type: "final", entry: ["close"] },
+    stopped: { meta: { purpose: "The node has shut down." }, type: "final", entry: ["close"] },
   },
 });
 

@@ -8,6 +8,7 @@
  *
  * Leaving it, for whatever reason, ends its rounds at once (PROTOCOL R6).
  */
+import { ignore } from "../ignore.ts";
 import * as effect from "./effects.ts";
 import * as members from "./members.ts";
 import { on, peerSetup, refuseCommit, startExchange, type PeerArgs } from "./setup.ts";
@@ -31,17 +32,29 @@ const handOverOutside = {
 
 /** PROTOCOL R16, R20: nothing is served before the sync. */
 const tree = peerSetup.createStateConfig({
+  meta: { purpose: "The leader tracks whether it has every acknowledged write." },
   initial: "syncing",
   states: {
     syncing: {
+      meta: { purpose: "The new leader runs an exchange with a majority, before it serves any client." },
       tags: ["syncing", "exchanging"],
       entry: ["nextJob", startExchange("sync")],
       on: {
-        exchangeComplete: [{ guard: "isCurrentJob", target: "ready", actions: ["noteSync"] }, { actions: [] }],
+        exchangeComplete: [
+          {
+            guard: "isCurrentJob",
+            target: "ready",
+            actions: ["noteSync"],
+            description:
+              "It has compared its data with a majority, so it has every acknowledged write and serves clients.",
+          },
+          ignore,
+        ],
       },
     },
     /** From now on it holds all that was ever acknowledged. */
     ready: {
+      meta: { purpose: "The leader has every acknowledged write, and serves clients." },
       tags: ["serving"],
       on: {
         exchange: {
@@ -51,6 +64,7 @@ const tree = peerSetup.createStateConfig({
               params: on<"exchange", AnswerParams>((c, e) => effect.answerExchange(c, e, true)),
             },
           ],
+          description: "A follower asks to copy its data, and it answers.",
         },
       },
     },
@@ -59,11 +73,13 @@ const tree = peerSetup.createStateConfig({
 
 /** PROTOCOL R14: commits flow as soon as the epoch is won, and at once when the fact changes. */
 const commit = peerSetup.createStateConfig({
+  meta: { purpose: "The leader keeps proving that a majority follows it." },
   initial: "committing",
   states: {
     committing: {
+      meta: { purpose: "The leader has sent a heartbeat, and waits for a majority to acknowledge it." },
       entry: ["askCommit"],
-      after: { quorumTimeout: { actions: ["giveUpRound"] } },
+      after: { quorumTimeout: { actions: ["giveUpRound"], description: "The time for replies is up." } },
       on: {
         quorumMet: [
           {
@@ -79,53 +95,103 @@ const commit = peerSetup.createStateConfig({
                 })),
               },
             ],
+            description: "A majority has acknowledged its heartbeat, which renews its lease.",
           },
-          { actions: [] },
+          ignore,
         ],
-        timeout: { target: "#peer.probe" },
+        timeout: {
+          target: "#peer.probe",
+          description: "No majority has acknowledged its heartbeat, so it stops leading.",
+        },
         // What was asked is out of date: its answers are heard, and its quorum is not waited for.
-        factChanged: { target: "committing", reenter: true },
+        factChanged: {
+          target: "committing",
+          reenter: true,
+          description: "The membership has changed, so it tells the followers at once.",
+        },
       },
     },
     idle: {
-      always: { guard: "isCarried", target: "carried" },
-      after: { tick: { target: "committing" } },
-      on: { factChanged: { target: "committing" } },
+      meta: { purpose: "The leader waits until the next heartbeat is due." },
+      always: {
+        guard: "isCarried",
+        target: "carried",
+        description: "Its followers are up to date, so the beats between the nodes can replace its heartbeats.",
+      },
+      after: { tick: { target: "committing", description: "The next heartbeat is due." } },
+      on: {
+        factChanged: {
+          target: "committing",
+          description: "The membership has changed, so it tells the followers at once.",
+        },
+      },
     },
     /** Beats between the nodes stand for its commits. */
     carried: {
+      meta: { purpose: "The beats between the nodes renew the leader's lease." },
       entry: ["carryLease"],
       // Also when the fact changes: before the chart hears of it.
-      always: { guard: "isNotCarried", target: "idle" },
-      on: { commitDue: { target: "committing", actions: ["noteSilentNodes"] } },
+      always: {
+        guard: "isNotCarried",
+        target: "idle",
+        description: "The beats between the nodes no longer suffice, so it returns to its own heartbeats.",
+      },
+      on: {
+        commitDue: {
+          target: "committing",
+          actions: ["noteSilentNodes"],
+          description: "The beats between the nodes no longer suffice, so it returns to its own heartbeats.",
+        },
+      },
     },
   },
 });
 
 /** Where a change of the members stands. A new leader goes on where the fact that it adopted stands. */
 const views = peerSetup.createStateConfig({
+  meta: { purpose: "The leader changes the members, one change at a time." },
   initial: "stable",
   states: {
     stable: {
+      meta: { purpose: "No change of members is under way." },
       always: [
-        { guard: "isProposed", target: "proposed" },
-        { guard: "isJoint", target: "joint" },
-        { guard: "isSettling", target: "settling" },
+        {
+          guard: "isProposed",
+          target: "proposed",
+          description: "It continues the change of members that an earlier leader began.",
+        },
+        {
+          guard: "isJoint",
+          target: "joint",
+          description: "It continues the change of members that an earlier leader began.",
+        },
+        {
+          guard: "isSettling",
+          target: "settling",
+          description: "It continues the change of members that an earlier leader began.",
+        },
       ],
       on: {
         updateMembers: [
-          { guard: "mayChange", target: "proposed", actions: ["propose", "saveRecord", "raiseFactChanged"] },
-          { actions: [refuseChange] },
+          {
+            guard: "mayChange",
+            target: "proposed",
+            actions: ["propose", "saveRecord", "raiseFactChanged"],
+            description: "It was asked to change the members, and proposes the new ones.",
+          },
+          { actions: [refuseChange], description: "It refuses a change of members that is not valid." },
         ],
       },
     },
     /** PROTOCOL R25: the old view alone decides while the new members copy the data. That may take any time, as long as they reply. */
     proposed: {
+      meta: { purpose: "The old members still decide alone, while the new ones copy the data." },
       entry: ["watchMembers"],
       always: {
         guard: "isProposalTaken",
         target: "joint",
         actions: ["takeJointViews", "saveRecord", "raiseFactChanged"],
+        description: "The new members have the data, so old and new members now decide together.",
       },
       after: {
         changeTimeout: [
@@ -133,8 +199,14 @@ const views = peerSetup.createStateConfig({
             guard: "mustAbandon",
             target: "stable",
             actions: [answerChange(members.changeAbandoned), "endChange", "saveRecord", "raiseFactChanged"],
+            description: "The new members do not answer, so it abandons the change.",
           },
-          { target: "proposed", reenter: true, actions: ["noteSilentPeers"] },
+          {
+            target: "proposed",
+            reenter: true,
+            actions: ["noteSilentPeers"],
+            description: "The new members are not ready yet, so it goes on waiting.",
+          },
         ],
       },
       on: {
@@ -149,44 +221,84 @@ const views = peerSetup.createStateConfig({
               "saveRecord",
               "raiseFactChanged",
             ],
+            description: "The change of members was cancelled.",
           },
-          { actions: [refuseChange] },
+          { actions: [refuseChange], description: "It refuses a second change of members while one is under way." },
         ],
       },
     },
     /** Everything needs a quorum of both views. PROTOCOL R12: the new one stands alone when a quorum of it has copied the leader. */
     joint: {
+      meta: { purpose: "Each decision needs a majority of the old members and one of the new members." },
       entry: ["watchMembers"],
       always: {
         guard: "isNewViewReady",
         target: "settling",
         actions: ["takeNewView", "saveRecord", "raiseFactChanged"],
+        description: "A majority of the new members is up to date, so they can decide alone.",
       },
-      after: { changeTimeout: { target: "joint", reenter: true, actions: ["noteSilentPeers"] } },
-      on: { updateMembers: { actions: [refuseChange] } },
+      after: {
+        changeTimeout: {
+          target: "joint",
+          reenter: true,
+          actions: ["noteSilentPeers"],
+          description: "The new members are not ready yet, so it goes on waiting.",
+        },
+      },
+      on: {
+        updateMembers: {
+          actions: [refuseChange],
+          description: "It refuses a second change of members while one is under way.",
+        },
+      },
     },
     /** PROTOCOL R14: both views count until the commit of [new] has its quorum. */
     settling: {
+      meta: { purpose: "The leader waits until a majority has stored the new list of members." },
       always: [
-        { guard: "isOutside", target: "leaving" },
+        {
+          guard: "isOutside",
+          target: "leaving",
+          description: "The new members are in force, and it is not one of them.",
+        },
         {
           guard: "isNewViewCommitted",
           target: "stable",
           actions: [answerChange(members.changeDone), "endChange", "saveRecord", "raiseFactChanged"],
+          description: "A majority has stored the new list of members, so the change is done.",
         },
       ],
-      on: { updateMembers: { actions: [refuseChange] } },
+      on: {
+        updateMembers: {
+          actions: [refuseChange],
+          description: "It refuses a second change of members while one is under way.",
+        },
+      },
     },
     /**
      * Begins nothing more, and ends what it has begun: the new members acknowledge that as they would for any leader of this epoch.
      * Then it hands over, and is no peer any more.
      */
     leaving: {
+      meta: { purpose: "The leader is no longer a member, and finishes its requests before it hands over." },
       entry: ["drain"],
-      after: { drainTimeout: { target: "#peer.stopped", actions: [handOverOutside, "notifyRemoved"] } },
+      after: {
+        drainTimeout: {
+          target: "#peer.stopped",
+          actions: [handOverOutside, "notifyRemoved"],
+          description: "Its last requests take too long, so it hands over now.",
+        },
+      },
       on: {
-        drained: { target: "#peer.stopped", actions: [handOverOutside, "notifyRemoved"] },
-        updateMembers: { actions: [refuseChange] },
+        drained: {
+          target: "#peer.stopped",
+          actions: [handOverOutside, "notifyRemoved"],
+          description: "Its last requests are done, so it hands over.",
+        },
+        updateMembers: {
+          actions: [refuseChange],
+          description: "It refuses a second change of members while one is under way.",
+        },
       },
     },
   },
@@ -194,24 +306,60 @@ const views = peerSetup.createStateConfig({
 
 export const leading = peerSetup.createStateConfig({
   description: "serves clients",
+  meta: { purpose: "The peer orders all reads and writes of its ensemble, for as long as a majority follows it." },
   type: "parallel",
   entry: ["beginEpoch", "saveRecord", { type: "lead", params: ({ context }) => ({ epoch: context.promised.epoch }) }],
   exit: ["closeRound", "cancelExchange", "resign", answerChange(members.changeLeft)],
   on: {
     commit: [
-      { guard: "isHigherCommit", target: "#peer.probe", actions: ["noteCommitEpoch", refuseCommit] },
-      { actions: [refuseCommit] },
+      {
+        guard: "isHigherCommit",
+        target: "#peer.probe",
+        actions: ["noteCommitEpoch", refuseCommit],
+        description: "It has heard from a newer leader, so it stops leading.",
+      },
+      { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
     ],
     reply: [
-      { guard: "isAwaitedGrant", actions: ["noteGrant", "collectReply"] },
-      { guard: "isAwaitedReply", actions: ["collectReply"] },
-      { guard: "isGrant", actions: ["noteGrant"] },
+      {
+        guard: "isAwaitedGrant",
+        actions: ["noteGrant", "collectReply"],
+        description: "It counts a follower's acknowledgement towards a majority.",
+      },
+      {
+        guard: "isAwaitedReply",
+        actions: ["collectReply"],
+        description: "It counts a reply towards the majority that it needs.",
+      },
+      { guard: "isGrant", actions: ["noteGrant"], description: "It notes a late acknowledgement of its heartbeat." },
     ],
-    higherEpochSeen: [{ guard: "isAboveEpoch", target: "#peer.probe", actions: ["noteHigherEpoch"] }, { actions: [] }],
-    commitDue: { actions: ["noteSilentNodes"] },
-    leaseLost: [{ guard: "isThisEpoch", target: "#peer.prepare" }, { actions: [] }],
+    higherEpochSeen: [
+      {
+        guard: "isAboveEpoch",
+        target: "#peer.probe",
+        actions: ["noteHigherEpoch"],
+        description: "Another member knows a newer epoch, so it stops leading.",
+      },
+      ignore,
+    ],
+    commitDue: { actions: ["noteSilentNodes"], description: "It notes which nodes are silent." },
+    leaseLost: [
+      {
+        guard: "isThisEpoch",
+        target: "#peer.prepare",
+        description: "Its lease has run out without a majority to renew it, so it must stand for election again.",
+      },
+      ignore,
+    ],
     // After a pause: without a quorum of trusted members the next leader fails as well.
-    exchangeFailed: [{ guard: "isCurrentJob", target: "#peer.probe.delaying" }, { actions: [] }],
+    exchangeFailed: [
+      {
+        guard: "isCurrentJob",
+        target: "#peer.probe.delaying",
+        description: "It could not compare its data with a majority, so it stops leading.",
+      },
+      ignore,
+    ],
     stepDown: {
       target: "#peer.probe",
       actions: [
@@ -223,6 +371,7 @@ export const leading = peerSetup.createStateConfig({
           })),
         },
       ],
+      description: "It was asked to step down, and hands over.",
     },
   },
   states: { tree, commit, views },

@@ -8,6 +8,7 @@
  * This file is the chart; election.ts and leading.ts have its larger parts. The other files have events, guards, changes and effects.
  * Effects are named actions with plain data. Without a host (`machine.provide`) they do nothing.
  */
+import { ignore } from "../ignore.ts";
 import * as change from "./context.ts";
 import * as effect from "./effects.ts";
 import { election, prefollow, prelead, prepare } from "./election.ts";
@@ -32,34 +33,67 @@ export const peerMachine = peerSetup.createMachine({
   initial: "setup",
   // What any state does unless it says otherwise.
   on: {
-    probe: { actions: [{ type: "answer", params: on<"probe", AnswerParams>(effect.answerProbe) }] },
+    probe: {
+      actions: [{ type: "answer", params: on<"probe", AnswerParams>(effect.answerProbe) }],
+      description: "Another peer asks who leads, and it tells what it knows.",
+    },
     exchange: {
       actions: [{ type: "answer", params: on<"exchange", AnswerParams>((c, e) => effect.answerExchange(c, e)) }],
+      description: "Another peer asks to read its data, which only its own new leader may do.",
     },
     prepare: [
       repeatPromise,
-      { guard: "mayPromise", target: ".prefollow", actions: [...promiseActions] },
-      { actions: [refusePrepare] },
+      {
+        guard: "mayPromise",
+        target: ".prefollow",
+        actions: [...promiseActions],
+        description: "A candidate asks for its vote in a newer epoch, so it promises to follow.",
+      },
+      {
+        actions: [refusePrepare],
+        description: "It refuses to vote: the epoch is not new, or another leader's lease still binds it.",
+      },
     ],
-    newEpoch: { actions: [refuseNewEpoch] },
+    newEpoch: { actions: [refuseNewEpoch], description: "It refuses an epoch that it is not waiting for." },
     commit: [
       removal,
-      { guard: "mayAcceptCommit", target: ".following", actions: [...acceptCommitActions] },
-      { actions: [refuseCommit] },
+      {
+        guard: "mayAcceptCommit",
+        target: ".following",
+        actions: [...acceptCommitActions],
+        description: "A leader's heartbeat has arrived, so it follows that leader.",
+      },
+      { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
     ],
-    reply: { guard: "isAwaitedReply", actions: ["collectReply"] },
-    higherEpochSeen: { actions: ["noteHigherEpoch"] },
-    leasePromiseEnded: { actions: ["clearLeasePromise"] },
-    settingsChanged: { actions: ["takeSettings"] },
-    treeCorrupted: { target: ".repair", meta: { kind: "fault" } },
-    backendReset: { target: ".probe", meta: { kind: "fault" } },
-    removed: { target: ".stopped", actions: ["notifyRemoved"] },
-    stop: { target: ".stopped" },
+    reply: {
+      guard: "isAwaitedReply",
+      actions: ["collectReply"],
+      description: "It counts a reply towards the majority that it needs.",
+    },
+    higherEpochSeen: { actions: ["noteHigherEpoch"], description: "It notes that another peer knows a newer epoch." },
+    leasePromiseEnded: {
+      actions: ["clearLeasePromise"],
+      description: "The lease that it granted has run out, so it may vote again.",
+    },
+    settingsChanged: { actions: ["takeSettings"], description: "It adopts the changed settings." },
+    treeCorrupted: {
+      target: ".repair",
+      meta: { kind: "fault" },
+      description: "It has found damage in its stored data.",
+    },
+    backendReset: {
+      target: ".probe",
+      meta: { kind: "fault" },
+      description: "Its storage was reset, so it starts over.",
+    },
+    removed: { target: ".stopped", actions: ["notifyRemoved"], description: "It is no longer a member, so it stops." },
+    stop: { target: ".stopped", description: "Its node stops it." },
   },
   states: {
     /** Reads what the disk holds. Source: riak_ensemble "Setup state". */
     setup: {
       description: "reads what the disk holds",
+      meta: { purpose: "The peer reads its last promise and its members from disk, and answers nobody until then." },
       entry: ["open"],
       on: {
         ready: {
@@ -71,69 +105,133 @@ export const peerMachine = peerSetup.createMachine({
               params: ({ context }) => ({ id: context.leasePromise?.id ?? 0, ms: context.restartWaitMs }),
             },
           ],
+          description: "It has read its disk, and looks for a leader.",
         },
         // Nothing is answered before the promise is known.
-        probe: { actions: [] },
-        exchange: { actions: [] },
-        prepare: { actions: [] },
-        newEpoch: { actions: [] },
-        commit: { actions: [] },
-        treeCorrupted: { actions: [] },
-        backendReset: { actions: [] },
+        probe: ignore,
+        exchange: ignore,
+        prepare: ignore,
+        newEpoch: ignore,
+        commit: ignore,
+        treeCorrupted: ignore,
+        backendReset: ignore,
       },
     },
 
     /** Asks who leads before disturbing anybody. Source: riak_ensemble "Probe state". */
     probe: {
       description: "asks who leads",
+      meta: { purpose: "The peer asks the others who leads, so that it does not disturb a working leader." },
       entry: ["forgetLeader"],
       initial: "deciding",
       states: {
         deciding: {
+          meta: { purpose: "The peer checks whether it is a member." },
           always: [
-            { guard: "isRemoved", target: "#peer.stopped", actions: ["notifyRemoved"] },
-            { guard: "isPending", target: "#peer.pending" },
-            { target: "asking" },
+            {
+              guard: "isRemoved",
+              target: "#peer.stopped",
+              actions: ["notifyRemoved"],
+              description: "It is no longer a member, so it stops.",
+            },
+            {
+              guard: "isPending",
+              target: "#peer.pending",
+              description: "It is not a member yet, so it waits for a leader to add it.",
+            },
+            { target: "asking", description: "It is a member, so it asks the others who leads." },
           ],
         },
         asking: {
+          meta: { purpose: "The peer waits for a majority to say who leads." },
           entry: ["askProbe"],
           exit: ["closeRound"],
-          after: { quorumTimeout: { actions: ["giveUpRound"] } },
+          after: { quorumTimeout: { actions: ["giveUpRound"], description: "The time for replies is up." } },
           on: {
             quorumMet: [
-              { guard: "isOutsider", target: "deciding", actions: ["noteProbedFacts"] },
-              { guard: "hasLeader", target: "#peer.following", actions: ["noteProbedFacts", "followProbedLeader"] },
-              { guard: "hasLostTrust", target: "#peer.exchange", actions: ["noteProbedFacts"] },
-              { target: "#peer.election", actions: ["noteProbedFacts"] },
+              {
+                guard: "isOutsider",
+                target: "deciding",
+                actions: ["noteProbedFacts"],
+                description: "The replies show that it is not among the members.",
+              },
+              {
+                guard: "hasLeader",
+                target: "#peer.following",
+                actions: ["noteProbedFacts", "followProbedLeader"],
+                description: "A majority has answered and named a leader, so it follows that one.",
+              },
+              {
+                guard: "hasLostTrust",
+                target: "#peer.exchange",
+                actions: ["noteProbedFacts"],
+                description: "Nobody leads, and it lacks data, so it may not stand for election.",
+              },
+              {
+                target: "#peer.election",
+                actions: ["noteProbedFacts"],
+                description: "A majority has answered and knows no leader, so an election is due.",
+              },
             ],
-            timeout: { target: "delaying", actions: ["noteProbedFacts"] },
+            timeout: {
+              target: "delaying",
+              actions: ["noteProbedFacts"],
+              description: "No majority has answered, so it pauses before it asks again.",
+            },
           },
         },
-        delaying: { after: { probeDelay: { target: "deciding" } } },
+        delaying: {
+          meta: { purpose: "The peer pauses before it asks who leads." },
+          after: {
+            probeDelay: { target: "deciding", description: "The pause is over, so it looks for a leader again." },
+          },
+        },
       },
     },
 
     /** In no view: waits to be taken in. Source: riak_ensemble "Pending state". */
     pending: {
       description: "waits to be taken in",
+      meta: { purpose: "The peer is not a member yet, and waits for a leader to add it." },
       after: {
         pendingTimeout: [
           // This peer once had a leader, and may have been removed since. Only a probe can show that (PROTOCOL P13).
-          { guard: "hasHadLeader", target: "#peer.probe.asking", actions: ["forgetProbedFact"] },
-          { target: "probe", actions: ["forgetProbedFact"] },
+          {
+            guard: "hasHadLeader",
+            target: "#peer.probe.asking",
+            actions: ["forgetProbedFact"],
+            description: "No leader has added it in time, so it asks whether it was removed.",
+          },
+          {
+            target: "probe",
+            actions: ["forgetProbedFact"],
+            description: "No leader has added it in time, so it checks the members again.",
+          },
         ],
       },
       on: {
         prepare: [
           repeatPromise,
-          { guard: "mayPromise", target: "prefollow", actions: [...promiseActions] },
-          { actions: [refusePrepare] },
+          {
+            guard: "mayPromise",
+            target: "prefollow",
+            actions: [...promiseActions],
+            description: "A candidate asks for its vote in a newer epoch, so it promises to follow.",
+          },
+          {
+            actions: [refusePrepare],
+            description: "It refuses to vote: the epoch is not new, or another leader's lease still binds it.",
+          },
         ],
         commit: [
           removal,
-          { guard: "mayAcceptCommit", target: "following", actions: [...acceptCommitActions] },
-          { actions: [refuseCommit] },
+          {
+            guard: "mayAcceptCommit",
+            target: "following",
+            actions: [...acceptCommitActions],
+            description: "A leader's heartbeat has arrived, so it follows that leader.",
+          },
+          { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
         ],
       },
     },
@@ -145,80 +243,188 @@ export const peerMachine = peerSetup.createMachine({
     /** Replicates for a leader. Source: riak_ensemble "Following state". */
     following: {
       description: "replicates for a leader",
+      meta: { purpose: "The peer stores its leader's writes, and watches that the leader is alive." },
       type: "parallel",
       tags: ["replicating"],
       exit: ["cancelExchange"],
       on: {
         // A removal is taken by what is inside (leader), which is always active.
         commit: [
-          { guard: "mayAcceptCommit", target: "following", reenter: true, actions: [...acceptCommitActions] },
-          { guard: "isStaleCommit", actions: [refuseCommit] },
-          { actions: [] },
+          {
+            guard: "mayAcceptCommit",
+            target: "following",
+            reenter: true,
+            actions: [...acceptCommitActions],
+            description: "The heartbeat comes from a newer leader, so it follows that one.",
+          },
+          { guard: "isStaleCommit", actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
+          ignore,
         ],
-        leaderGone: [{ guard: "isLeaderGone", target: "probe" }, { actions: [] }],
+        leaderGone: [
+          {
+            guard: "isLeaderGone",
+            target: "probe",
+            description: "Nothing answers for the leader's node any more, so it gives that leader up.",
+          },
+          ignore,
+        ],
         handover: [
-          { guard: "isNamedSuccessor", target: "prepare", actions: ["dropLeasePromise"] },
-          { guard: "isFromLeader", target: "election", actions: ["dropLeasePromise"] },
-          { actions: [] },
+          {
+            guard: "isNamedSuccessor",
+            target: "prepare",
+            actions: ["dropLeasePromise"],
+            description: "The leader has named it as successor, so it asks for votes at once.",
+          },
+          {
+            guard: "isFromLeader",
+            target: "election",
+            actions: ["dropLeasePromise"],
+            description: "The leader has stepped down, so an election is due.",
+          },
+          ignore,
         ],
       },
       states: {
         leader: {
+          meta: { purpose: "The follower tracks whether its leader is alive." },
           initial: "inContact",
           states: {
             inContact: {
-              after: { followerTimeout: { target: "#peer.probe" } },
+              meta: { purpose: "The follower expects a heartbeat from its leader before a timeout." },
+              after: {
+                followerTimeout: {
+                  target: "#peer.probe",
+                  description: "It has heard nothing from the leader for too long, so it gives that leader up.",
+                },
+              },
               on: {
                 // A probe may have named this leader. Without the pause, the next probe names it again at once.
-                leaderGone: { guard: "isLeaderGone", target: "#peer.probe.delaying" },
+                leaderGone: {
+                  guard: "isLeaderGone",
+                  target: "#peer.probe.delaying",
+                  description: "Nothing answers for the leader's node any more, so it gives that leader up.",
+                },
                 commit: [
                   removal,
-                  { guard: "mayBeCarried", target: "carried", actions: [...acceptCommitActions] },
-                  { guard: "isHeartbeat", target: "inContact", reenter: true, actions: [...acceptCommitActions] },
+                  {
+                    guard: "mayBeCarried",
+                    target: "carried",
+                    actions: [...acceptCommitActions],
+                    description:
+                      "It is up to date, so the beats between the nodes can replace this ensemble's heartbeats.",
+                  },
+                  {
+                    guard: "isHeartbeat",
+                    target: "inContact",
+                    reenter: true,
+                    actions: [...acceptCommitActions],
+                    description: "The leader's heartbeat has arrived, so it renews the lease.",
+                  },
                 ],
               },
             },
             /** Beats of its leader's node stand for the next commits, and grant the lease. The host says when they have ended. */
             carried: {
+              meta: { purpose: "One beat between two nodes replaces the heartbeats of all their quiet ensembles." },
               entry: ["joinBeats"],
               exit: ["leaveBeats"],
               on: {
                 commit: [
                   removal,
-                  { guard: "mayBeCarried", target: "carried", reenter: true, actions: [...acceptCommitActions] },
-                  { guard: "isHeartbeat", target: "inContact", actions: [...acceptCommitActions] },
+                  {
+                    guard: "mayBeCarried",
+                    target: "carried",
+                    reenter: true,
+                    actions: [...acceptCommitActions],
+                    description:
+                      "It is up to date, so the beats between the nodes can replace this ensemble's heartbeats.",
+                  },
+                  {
+                    guard: "isHeartbeat",
+                    target: "inContact",
+                    actions: [...acceptCommitActions],
+                    description: "Something is changing, so it needs the leader's own heartbeats again.",
+                  },
                 ],
                 // What is on disk must cover the lease that is granted: the next commit sees to it.
-                settingsChanged: { target: "inContact", actions: ["takeSettings"] },
+                settingsChanged: {
+                  target: "inContact",
+                  actions: ["takeSettings"],
+                  description: "The settings have changed, so it needs a heartbeat to grant the next lease.",
+                },
                 // It may promise another candidate from now on.
-                leasePromiseEnded: { target: "inContact", actions: ["clearLeasePromise"] },
+                leasePromiseEnded: {
+                  target: "inContact",
+                  actions: ["clearLeasePromise"],
+                  description: "The lease that it granted has run out, so it may vote again.",
+                },
               },
             },
           },
         },
         /** Copies the leader, as soon as that serves. */
         tree: {
+          meta: { purpose: "The follower tracks whether its copy of the data is complete." },
           initial: "exchanging",
           states: {
             exchanging: {
+              meta: { purpose: "The follower runs an exchange, to fetch what it lacks from the leader." },
               tags: ["exchanging"],
               entry: ["nextJob", "beginCopy", startExchange("copy")],
               on: {
                 exchangeComplete: [
-                  { guard: "isCurrentJob", target: "ready", actions: ["endCopy", "saveRecord"] },
-                  { actions: [] },
+                  {
+                    guard: "isCurrentJob",
+                    target: "ready",
+                    actions: ["endCopy", "saveRecord"],
+                    description: "Its exchange is complete, so it has all of the leader's data.",
+                  },
+                  ignore,
                 ],
-                exchangeFailed: [{ guard: "isCurrentJob", target: "waiting" }, { actions: [] }],
-                commit: { guard: "mustCopyAgain", target: "exchanging", reenter: true },
-                objectsDamaged: { target: "exchanging", reenter: true },
+                exchangeFailed: [
+                  {
+                    guard: "isCurrentJob",
+                    target: "waiting",
+                    description: "Its exchange has failed, so it pauses before the next one.",
+                  },
+                  ignore,
+                ],
+                commit: {
+                  guard: "mustCopyAgain",
+                  target: "exchanging",
+                  reenter: true,
+                  description: "The members have changed since its copy began, so it compares with the leader again.",
+                },
+                objectsDamaged: {
+                  target: "exchanging",
+                  reenter: true,
+                  description: "It has found damaged values, and fetches them from the leader.",
+                },
               },
             },
-            waiting: { tags: ["exchanging"], after: { probeDelay: { target: "exchanging" } } },
+            waiting: {
+              meta: { purpose: "The follower pauses after a failed exchange." },
+              tags: ["exchanging"],
+              after: {
+                probeDelay: { target: "exchanging", description: "The pause is over, so it starts another exchange." },
+              },
+            },
             ready: {
+              meta: { purpose: "The follower has a complete copy of the data." },
               on: {
-                commit: { guard: "mustCopyAgain", target: "exchanging" },
-                objectsDamaged: { target: "exchanging" },
-                writesMissed: { target: "exchanging" },
+                commit: {
+                  guard: "mustCopyAgain",
+                  target: "exchanging",
+                  description: "The members have changed since its copy began, so it compares with the leader again.",
+                },
+                objectsDamaged: {
+                  target: "exchanging",
+                  description: "It has found damaged values, and fetches them from the leader.",
+                },
+                writesMissed: {
+                  target: "exchanging",
+                  description: "It has missed writes, and fetches them from the leader.",
+                },
               },
             },
           },
@@ -236,30 +442,53 @@ export const peerMachine = peerSetup.createMachine({
     /** Reads all that is stored, and restores what can be restored from it. Source: riak_ensemble "Repair state". */
     repair: {
       description: "checks and restores its own data",
+      meta: { purpose: "The peer reads all of its stored data, and rebuilds its hash tree from it." },
       entry: ["forgetCopy", "nextJob", { type: "startRepair", params: ({ context }) => ({ job: context.job }) }],
       on: {
         repairComplete: [
-          { guard: "isRepaired", target: "probe" },
-          { guard: "isCurrentJob", target: "exchange", actions: ["distrust", "saveRecord"] },
-          { actions: [] },
+          {
+            guard: "isRepaired",
+            target: "probe",
+            description: "The repair has lost nothing, so it looks for the leader.",
+          },
+          {
+            guard: "isCurrentJob",
+            target: "exchange",
+            actions: ["distrust", "saveRecord"],
+            description: "The repair could not restore everything, so it needs a leader to copy.",
+          },
+          ignore,
         ],
-        prepare: { actions: [refusePrepare] },
+        prepare: { actions: [refusePrepare], description: "It does not vote during a repair." },
         // Its promises count, whatever its data is worth (PROTOCOL R21): or else a leader with one member down would lose its quorum.
-        commit: [{ guard: "mayAcceptCommit", actions: [...acceptCommitActions] }, { actions: [refuseCommit] }],
+        commit: [
+          {
+            guard: "mayAcceptCommit",
+            actions: [...acceptCommitActions],
+            description: "It acknowledges the heartbeat, so that the leader keeps its majority.",
+          },
+          { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
+        ],
         exchange: {
           actions: [{ type: "answer", params: on<"exchange", AnswerParams>((c, e) => effect.nack(c, e, "untrusted")) }],
+          description: "Nobody may read its data during a repair.",
         },
-        treeCorrupted: { actions: [] },
+        treeCorrupted: ignore,
       },
     },
 
     /** Has lost data, and found no leader to copy. Source: riak_ensemble "Exchange state", which compares with others here. */
     exchange: {
       description: "waits for a leader to copy",
-      after: { probeDelay: { target: "probe" } },
+      meta: { purpose: "The peer has lost data, so it may not lead, and waits for a leader to copy." },
+      after: { probeDelay: { target: "probe", description: "The pause is over, so it looks for a leader again." } },
     },
 
-    stopped: { type: "final", entry: ["close"] },
+    stopped: {
+      meta: { purpose: "The peer has ended, because it was removed or its node has stopped it." },
+      type: "final",
+      entry: ["close"],
+    },
   },
 });
 

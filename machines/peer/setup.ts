@@ -304,13 +304,18 @@ const promiseLease = {
   params: ({ context }: PeerArgs) => ({ id: context.leasePromise?.id ?? 0, ms: context.settings.leaseMs }),
 } as const;
 
-export const repeatPromise = { guard: "isRepeatedPromise", actions: [answerPromise] } as const;
+export const repeatPromise = {
+  guard: "isRepeatedPromise",
+  actions: [answerPromise],
+  description: "The same candidate asks again, so it repeats its promise.",
+} as const;
 export const promiseActions = ["makePromise", "saveRecord", answerPromise] as const;
 export const acceptCommitActions = ["acceptCommit", "saveRecord", promiseLease, answerCommit] as const;
 /** A commit that says that this peer is a member no more: it is answered, so that nobody goes on telling, and the peer stops. */
 export const removal = {
   guard: "isRemoval",
   actions: ["acceptCommit", "saveRecord", answerCommit, "raiseRemoved"],
+  description: "The leader says that it is no longer a member.",
 } as const;
 export const startExchange = (purpose: "sync" | "copy") =>
   ({

@@ -14,6 +14,7 @@
  */
 import { assign, enqueueActions, setup } from "quorate-xstate";
 import { invariant } from "#common/errors";
+import { ignore } from "../ignore.ts";
 import {
   afterNodeGone,
   askedPlacements,
@@ -79,34 +80,88 @@ export const requestMachine = setup({
   initial: "init",
   states: {
     /** The caller's arguments are there, and whoever wants to watch watches. */
-    init: { on: { begin: { target: "prepare" } } },
-    prepare: { entry: ["choosePreferenceList"], always: { target: "execute" } },
+    init: {
+      meta: { purpose: "The request has its arguments, and waits to begin." },
+      on: { begin: { target: "prepare", description: "A client has asked for a key of the ring." } },
+    },
+    prepare: {
+      meta: { purpose: "The request looks up which vnodes hold the key." },
+      entry: ["choosePreferenceList"],
+      always: { target: "execute", description: "It knows the key's vnodes, and sends the request to all of them." },
+    },
     execute: {
+      meta: { purpose: "The request goes out to all of the key's vnodes." },
       entry: [{ type: "send", params: ({ context }) => ({ req: context.req, to: askedPlacements(context) }) }],
-      always: { target: "waiting" },
+      always: { target: "waiting", description: "Everything is sent, so it waits for replies." },
     },
     waiting: {
-      after: { requestTimeout: { target: "timeout", actions: ["noteTimeout"] } },
+      meta: { purpose: "The request counts replies until it has its quorum." },
+      after: {
+        requestTimeout: {
+          target: "timeout",
+          actions: ["noteTimeout"],
+          description: "Too few vnodes have replied in time.",
+        },
+      },
       always: [
-        { guard: "isReadMet", target: "repair", actions: ["noteMet"] },
-        { guard: "isNoneRemaining", target: "stop", actions: ["noteMet"] },
-        { guard: "isOutOfReach", target: "stop", actions: ["noteOutOfReach"] },
+        {
+          guard: "isReadMet",
+          target: "repair",
+          actions: ["noteMet"],
+          description: "The read has its quorum, so it answers the client.",
+        },
+        {
+          guard: "isNoneRemaining",
+          target: "stop",
+          actions: ["noteMet"],
+          description: "The write has its quorum, so it answers the client.",
+        },
+        {
+          guard: "isOutOfReach",
+          target: "stop",
+          actions: ["noteOutOfReach"],
+          description: "Too few vnodes are left for a quorum, so it fails at once.",
+        },
       ],
       on: {
         // Without re-entering: the time that is left goes on.
-        reply: [{ guard: "isAwaited", target: "waiting", actions: ["noteReply"] }, { actions: [] }],
-        nodeGone: { target: "waiting", actions: ["askFallbacks"] },
+        reply: [
+          {
+            guard: "isAwaited",
+            target: "waiting",
+            actions: ["noteReply"],
+            description: "It counts a vnode's reply towards its quorum.",
+          },
+          ignore,
+        ],
+        nodeGone: {
+          target: "waiting",
+          actions: ["askFallbacks"],
+          description: "A node is gone, so it asks a fallback instead.",
+        },
       },
     },
     repair: {
+      meta: { purpose: "The read waits for the other replies, to update replicas that are behind." },
       entry: [{ type: "respond", params: ({ context }) => ({ context }) }],
       exit: ["repairLaggards"],
-      after: { lateReplies: { target: "stop" } },
-      always: { guard: "hasAllReplies", target: "stop" },
-      on: { reply: [{ guard: "isAwaited", actions: ["noteReply"] }, { actions: [] }] },
+      after: {
+        lateReplies: {
+          target: "stop",
+          description: "It waits no longer, and updates any replica that has replied with an old value.",
+        },
+      },
+      always: {
+        guard: "hasAllReplies",
+        target: "stop",
+        description: "All vnodes have replied, and it updates any that is behind.",
+      },
+      on: {
+        reply: [{ guard: "isAwaited", actions: ["noteReply"], description: "A further reply has arrived." }, ignore],
+      },
     },
-    stop: { type: "final" },
-    timeout: { type: "final" },
+    stop: { meta: { purpose: "The request has ended." }, type: "final" },
+    timeout: { meta: { purpose: "The request has ended without its quorum." }, type: "final" },
   },
 });
 
