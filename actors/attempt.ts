@@ -286,9 +286,9 @@ export class Attempt {
       let mayBeStored = false;
       await persist(runtime, this.#givenUp, () =>
         runtime.records
-          .update(this.#address, runtime.workerCall(this.trace), (record) => {
+          .update(this.#address, runtime.workerCall(this.trace), (record, call) => {
             hasJob = false;
-            return decide(record);
+            return decide(record, call);
           })
           .catch((error: unknown) => {
             mayBeStored ||= hasCode(error, "UNKNOWN_OUTCOME");

@@ -18,14 +18,29 @@ export class Call {
   readonly hasTimeout: boolean;
   /** The span of the call, which the jobs of its commits remember. */
   trace: string | undefined;
+  /** The call has done the family's jobs before this time, so it may fire the timers until then. */
+  heardUntil = -Infinity;
+  /** The call does not queue for an actor. See `outOfTurn`. */
+  isOutOfTurn = false;
   readonly #clock: Clock;
-  readonly #deadline: number;
+  #deadline: number;
 
   constructor(clock: Clock, options?: CallOptions) {
     this.#clock = clock;
     this.signal = options?.signal;
     this.hasTimeout = options?.timeoutMs !== undefined;
     this.#deadline = clock.now() + (options?.timeoutMs ?? defaultTimeoutMs);
+  }
+
+  /**
+   * Returns a call with the same deadline and signal, for the changes of relatives that this one needs while it has the
+   * turn of its own actor. If those changes queued too, two calls could wait for each other.
+   */
+  outOfTurn(): Call {
+    const call = new Call(this.#clock, this.next());
+    call.#deadline = this.#deadline;
+    call.isOutOfTurn = true;
+    return call;
   }
 
   get leftMs(): number {

@@ -129,7 +129,7 @@ export class EffectRun {
       await records.update(
         address,
         call,
-        ifUnclaimed((record, own) => this.#begin(record, own, time)),
+        ifUnclaimed((record, own) => this.#begin(record, own, time, call)),
         known,
       );
     } catch (error) {
@@ -148,11 +148,11 @@ export class EffectRun {
   }
 
   /** Claims a job, unless something else must be stored first. */
-  #begin(record: ActorRecord, job: EffectJob, time: number): Decision {
+  #begin(record: ActorRecord, job: EffectJob, time: number, call: Call): Decision {
     const [runtime, address] = [this.#runtime, this.#address];
     if (job.kind === "promise") {
       const step = runtime.open(address, record);
-      const earlier = runtime.catchUp(step, time);
+      const earlier = runtime.catchUp(step, time, call);
       if (earlier !== undefined) return earlier;
       // A migration may have left the state that invoked the promise.
       if (!step.save().record.jobs.includes(job)) return { record };
@@ -314,11 +314,11 @@ export class EffectRun {
     if (hasTimedOut) runtime.report(live.value, address);
     try {
       return await storeResult((trim) =>
-        this.#finish(held, call, (record, own) => {
+        this.#finish(held, call, (record, own, current) => {
           if (!counts(own)) return undefined;
           const step = runtime.open(address, record);
           if (!record.jobs.includes(own)) return { ...changeOf(step.save()), again: true };
-          const earlier = runtime.catchUp(step, endedAt);
+          const earlier = runtime.catchUp(step, endedAt, current);
           if (earlier !== undefined) return earlier;
           if (isInDoubt) dropJob(record, address, own, "an attempt has not ended, so it may have taken effect");
           else removeJob(record, own);
@@ -356,14 +356,14 @@ export class EffectRun {
   async #finish(
     held: Held,
     { trace }: Call,
-    decide: (record: ActorRecord, job: EffectJob) => Decision,
+    decide: (record: ActorRecord, job: EffectJob, call: Call) => Decision,
   ): Promise<boolean> {
     const runtime = this.#runtime;
     const claim = claimOf(held.wakeKey);
     let isStored = false;
-    const finish = ofJob(held.record.life, held.job, (record, own) => {
+    const finish = ofJob(held.record.life, held.job, (record, own, call) => {
       const before = runnableEffects(record);
-      const change = decide(record, own);
+      const change = decide(record, own, call);
       if (change === undefined || "first" in change || change.again === true) return change;
       delete own.running;
       delete own.isHung;

@@ -59,6 +59,16 @@ export function isColocated(address: Address): boolean {
   return colocatedSegment.test(address);
 }
 
+/** Returns the part of an address that selects its shard. */
+export function tagOf(address: Address): string {
+  return address.split(colocatedSegment, 1)[0] ?? "";
+}
+
+/** Returns how the tagged addresses of a root's descendants begin. */
+function taggedBelow(root: Address, life: string, where: "colocated" | "spread"): string {
+  return `{${root}${where === "spread" ? "/" : "}("}${life}.`;
+}
+
 /** Writes an address into a key. The segments of colocated children stand behind the tag. */
 function tagged(address: Address): string {
   const end = address.search(colocatedSegment);
@@ -140,7 +150,7 @@ export class Keys {
 
   /** The prefix of the records of a root's descendants: those with its tag, or those with others. */
   descendants(root: Address, life: string, where: "colocated" | "spread"): string {
-    return `${this.children}{${root}${where === "spread" ? "/" : "}("}${life}.`;
+    return this.children + taggedBelow(root, life, where);
   }
 
   /** Without `slot`, the prefix of all entries of the actor's history. */
@@ -197,6 +207,11 @@ export class Keys {
   /** This key has no time, so workers also find the events and messages of a sender whose clock is ahead. */
   inbox(address: Address): string {
     return `${this.startOf("steps")}-/${tagged(address)}/${inboxSeq}`;
+  }
+
+  /** The prefix of the inbox keys of a root's descendants. */
+  inboxesBelow(root: Address, life: string, where: "colocated" | "spread"): string {
+    return `${this.startOf("steps")}-/${taggedBelow(root, life, where)}`;
   }
 
   /** The bound below all wake keys that are due at `time` or later. */

@@ -29,7 +29,7 @@ interface Stepper {
   readonly records: Records;
   readonly now: number;
   open(address: Address, record: ActorRecord): Step;
-  catchUp(step: Step, time: number): Decision;
+  catchUp(step: Step, time: number, call: Call): Decision;
   failure(address: Address, record: ActorRecord, job: Job, error: unknown): Change;
   recordDrop(address: Address, life: string, dropped: Drop): Promise<void>;
   report(error: unknown, address: Address): void;
@@ -115,10 +115,13 @@ export class Messages {
     try {
       return await storeResult((trim) =>
         this.#runtime.records.update(job.to, call, async (record) => {
+          const lastSeq = record?.seq ?? 0;
           const decision = await this.#decide(delivery, record);
-          return job.message.type !== "end" || decision === undefined || "first" in decision
-            ? decision
-            : trim(decision);
+          if (decision === undefined || "first" in decision) return decision;
+          // A change with `again` is that of an overdue timer, and not of this message.
+          for (const sent of decision.again === true ? [] : (decision.record?.jobs ?? []))
+            if (sent.kind === "message" && sent.seq > lastSeq) sent.depth = (job.depth ?? 0) + 1;
+          return job.message.type === "end" ? trim(decision) : decision;
         }),
       );
     } catch (error) {
@@ -147,7 +150,7 @@ export class Messages {
     }
     if (record?.life !== life || !(await this.#isNew(delivery, record))) return undefined;
     const step = record.status === "active" && delivery.isForced !== true ? runtime.open(to, record) : undefined;
-    const earlier = step && runtime.catchUp(step, due - 1);
+    const earlier = step && runtime.catchUp(step, due - 1, delivery.call);
     if (earlier !== undefined) return earlier;
     const child = job.isAfterEnd === true ? undefined : childAt(record, to, from);
     if (child === undefined) await this.#hear(delivery, record);
@@ -241,24 +244,6 @@ export class Messages {
     }
   }
 
-  /** Delivers what the ancestors have sent until `time`, so that a child which they have stopped fires no timer. */
-  async hearAncestors(address: Address, time: number, call: Call): Promise<void> {
-    const parent = parentOf(address);
-    if (parent === undefined) return;
-    await this.hearAncestors(parent, time, call);
-    await this.#flush(parent, address, call, ({ due }) => due < time);
-  }
-
-  /** Delivers what the invoked children have sent until `time`, so that a backlog does not turn a result into a timeout. */
-  async hearChildren(address: Address, { life, children }: ActorRecord, time: number, call: Call): Promise<void> {
-    for (const child of children) {
-      // A timer must not depend on another shard.
-      const isNear = child.isColocated === true || !this.#runtime.records.isKeyspace;
-      if (child.isMachine && child.isInvoked && child.state === "running" && isNear)
-        await this.#flush(childAddress(address, life, child), address, call, ({ due }) => due < time);
-    }
-  }
-
   /**
    * Fires the overdue timers of the ancestors, and delivers their stops, so that no promise begins after its timeout.
    * @throws QuorateError STEP_FAILED or ACTOR_MISMATCH if such a timer cannot fire.
@@ -273,7 +258,7 @@ export class Messages {
     await runtime.records.update(parent, call, (record) =>
       record === undefined || firstInput(record, time, time) === undefined
         ? undefined
-        : runtime.catchUp(runtime.open(parent, record), time),
+        : runtime.catchUp(runtime.open(parent, record), time, call),
     );
     await this.#flush(parent, address, call, ({ message }) => message.type === "stop");
   }

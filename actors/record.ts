@@ -74,7 +74,14 @@ type JobBody =
       readonly isExternal?: true;
     }
   /** `isAfterEnd` marks a message that an action has sent after its actor had finished. */
-  | { readonly kind: "message"; readonly to: Address; readonly message: Message; readonly isAfterEnd?: true }
+  | {
+      readonly kind: "message";
+      readonly to: Address;
+      readonly message: Message;
+      readonly isAfterEnd?: true;
+      /** The number of messages that have led to this one, each by causing the next. */
+      depth?: number;
+    }
   /**
    * Its `ActionPayload` has a key of its own, so that waiting actions do not enlarge each step. It is optional if the
    * machine that has made the step had no implementation.

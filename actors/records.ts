@@ -15,6 +15,7 @@ import { type Drop, takeDrops } from "./drops.ts";
 import { BacklogError, describeActor, hasCode, isTransient, NewerActorError } from "./errors.ts";
 import { formatOf, latestFormat, stepsWakeTime } from "./format.ts";
 import { type Address, addressIn, Keys, unknownTimerSeq } from "./keys.ts";
+import { Queues } from "./queues.ts";
 import {
   type ActionPayload,
   type ActorRecord,
@@ -70,7 +71,7 @@ export type Update = (decide: Decide) => Promise<ActorRecord | undefined>;
 export type Decision = Change | Detour | undefined;
 
 /** Decides on a change. It may alter the record that it gets, and is called again after a conflict. */
-export type Decide = (record: ActorRecord | undefined) => Decision | Promise<Decision>;
+export type Decide = (record: ActorRecord | undefined, call: Call) => Decision | Promise<Decision>;
 
 /** A commit with an unknown outcome is recognised until this many other processes have changed the actor. */
 const maxWriters = 64;
@@ -93,8 +94,9 @@ export class Records {
   readonly drops: DropList = new DropList(this);
   readonly #writer: string;
   #commits = 0;
-  /** The end of the queue of each actor that this process is changing. */
-  readonly #queues = new Map<Address, Promise<unknown>>();
+  readonly #queues = new Queues();
+  /** The actors for which a commit is under way. `findCommit` knows only a writer's last one, so no second may begin. */
+  readonly #committing = new Set<Address>();
 
   constructor(store: ActorStore, name: string, clock: Clock, random: Random) {
     this.store = store;
@@ -170,12 +172,8 @@ export class Records {
    * @throws QuorateError UNKNOWN_OUTCOME only if the outcome could not be found in time; the errors of `decide`.
    */
   async update(address: Address, call: Call, decide: Decide, known?: Known): Promise<ActorRecord | undefined> {
-    const before = this.#queues.get(address);
-    let leave!: () => void;
-    const own = new Promise<void>((resolve) => (leave = resolve));
-    const end = before === undefined ? own : before.then(() => own);
-    this.#queues.set(address, end);
-    void end.then(() => this.#queues.get(address) === end && this.#queues.delete(address));
+    const place = call.isOutOfTurn ? undefined : this.#queues.join(address);
+    const before = place?.before;
     try {
       if (before !== undefined) await call.wait(before);
       return await this.#update(address, call, decide, before === undefined ? known : undefined);
@@ -183,7 +181,7 @@ export class Records {
       if (!(error instanceof BacklogError) || !(await this.#makeRoom(address, call))) throw error;
       return await this.#update(address, call, decide);
     } finally {
-      leave();
+      place?.leave();
     }
   }
 
@@ -205,7 +203,7 @@ export class Records {
       const olderJobs = call.trace === undefined ? undefined : new Set(record?.jobs);
       let change: Decision;
       try {
-        change = await decide(record);
+        change = await decide(record, call);
       } catch (error) {
         if (guess === undefined) throw error;
       }
@@ -316,6 +314,8 @@ export class Records {
     change: Change,
     call: Call,
   ): Promise<string | boolean> {
+    if (this.#committing.has(address)) return false;
+    this.#committing.add(address);
     try {
       return (await commit.commit(call.next())).versions.get(this.keys.actor(address)) ?? true;
     } catch (error) {
@@ -329,6 +329,8 @@ export class Records {
       const found = findCommit(recordOf(settled), change.record);
       if (found === undefined && read !== undefined) throw error;
       return found ?? false;
+    } finally {
+      this.#committing.delete(address);
     }
   }
 
@@ -349,11 +351,11 @@ export class Records {
 export function ofJob<J extends Job>(
   life: string,
   { seq }: J,
-  decide: (record: ActorRecord, job: J) => Decision,
+  decide: (record: ActorRecord, job: J, call: Call) => Decision,
 ): Decide {
-  return (record) => {
+  return (record, call) => {
     const job = record?.life === life ? record.jobs.find((one) => one.seq === seq) : undefined;
-    return record === undefined || job === undefined ? undefined : decide(record, job as J);
+    return record === undefined || job === undefined ? undefined : decide(record, job as J, call);
   };
 }
 

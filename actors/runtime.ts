@@ -18,6 +18,7 @@ import {
   NewerActorError,
   textOf,
 } from "./errors.ts";
+import { FamilyOrder, type Pending } from "./family-order.ts";
 import { type Address, idOf, unknownTimerSeq, type Wake } from "./keys.ts";
 import { implementedActionsOf, stateOfAction } from "./logic.ts";
 import { Messages } from "./messages.ts";
@@ -64,6 +65,7 @@ export class Runtime implements Surroundings {
   readonly random: Random;
   readonly messages: Messages = new Messages(this);
   readonly effectOwner = new EffectOwner((error, address) => this.report(error, address));
+  readonly #order: FamilyOrder;
   readonly #reporter: Reporter;
   readonly #tracer: Tracer | undefined;
   /** The wake keys of timers that this machine lacks too, whose actors need not be read again. */
@@ -75,6 +77,7 @@ export class Runtime implements Surroundings {
     this.code = code;
     this.records = records;
     this.random = records.random;
+    this.#order = new FamilyOrder(records, (pending, call, isFirst) => this.#perform(pending, call, isFirst));
     this.#reporter = reporter;
     this.#tracer = tracer;
     records.ownActions = implementedActionsOf(code.machine);
@@ -137,7 +140,7 @@ export class Runtime implements Surroundings {
       lastSeq ??= stored?.seq;
       const earlier = stored && waitingEvent(stored);
       if (stored !== undefined && earlier !== undefined && earlier.seq <= (lastSeq ?? 0)) {
-        const first = this.catchUp(this.open(address, stored), earlier.due);
+        const first = this.catchUp(this.open(address, stored), earlier.due, call);
         invariant(first !== undefined, "a waiting event is an input at its own time");
         return first;
       }
@@ -146,7 +149,7 @@ export class Runtime implements Surroundings {
       if (record.status !== "active") throw actorFinished(address, record);
       sentAt ??= this.now;
       step = this.open(address, record);
-      const first = this.catchUp(step, sentAt);
+      const first = this.catchUp(step, sentAt, call);
       if (first !== undefined) return first;
       if (!step.apply(event, sentAt).hasTakenTransition && strict === true) {
         const where = `${describeActor(address)} in the state ${formatArgument(stateText(record.value))}`;
@@ -160,10 +163,11 @@ export class Runtime implements Surroundings {
   }
 
   /** Returns what must precede an input of this time: a stored event or result (A2), or an overdue timer (A3). */
-  catchUp(step: Step, time: number): Decision {
+  catchUp(step: Step, time: number, call: Call): Decision {
     const { address, record } = step;
     const first = firstInput(record, time, step.now);
-    if (first === undefined || first.kind === "timer") return this.fireOverdue(step, time);
+    if (first === undefined || first.kind === "timer")
+      return (first && this.#order.before(step, first, call)) ?? this.fireOverdue(step, time);
     return { first: async (update) => void (await this.attempt(address, record.life, first, update, true)) };
   }
 
@@ -207,13 +211,15 @@ export class Runtime implements Surroundings {
     try {
       return await storeResult((trim) =>
         update(
-          ofJob(life, job, (record, own) => {
+          ofJob(life, job, (record, own, call) => {
             const step = this.open(address, record);
             const time = own.kind === "event" && own.isSetAside === true ? step.now : timeOf(own);
             const next =
               (isFirst ? undefined : firstInput(record, time, step.now)) ?? (own.kind === "timer" ? undefined : own);
             // The machine has changed, and the record must be stored as it was adapted.
             if (next === undefined || !record.jobs.includes(next)) return changeOf(step.save());
+            const detour = this.#order.before(step, next, call);
+            if (detour !== undefined) return detour;
             [tried, hasOpened] = [next, true];
             const change = changeOf(this.#apply(step, next));
             return next.kind === "promise" ? trim(change) : change;
@@ -256,12 +262,7 @@ export class Runtime implements Surroundings {
       if (record !== undefined) checkNotNewer(this.code, address, record);
       const job = record && dueStepJob(record, until, this.now);
       if (record !== undefined && job !== undefined) {
-        const span = { operation: "step", name: nameOf(job, record), actor: idOf(address), cause: job } as const;
-        const after = await this.traced(span, call, () =>
-          job.kind === "message"
-            ? this.messages.deliver(address, record.life, job, call)
-            : this.#serveInput(address, record.life, job, known, call),
-        );
+        const after = await this.#perform({ address, record, job }, call, false, known);
         if (after?.status === "active" && dueStepJob(after, until, this.now) === undefined) return false;
         continue;
       }
@@ -276,18 +277,21 @@ export class Runtime implements Surroundings {
     return true;
   }
 
-  async #serveInput(
-    address: Address,
-    life: string,
-    job: Input,
-    known: Known,
+  /** Does a stored job in a span of its own, and returns the record of its actor. */
+  #perform(
+    { address, record, job }: Pending,
     call: Call,
+    isFirst: boolean,
+    known?: Known,
   ): Promise<ActorRecord | undefined> {
-    if (job.kind === "timer") await this.messages.hearAncestors(address, job.due, call);
-    if (job.kind === "timer" && known.record !== undefined)
-      await this.messages.hearChildren(address, known.record, job.due, call);
+    const span = { operation: "step", name: nameOf(job, record), actor: idOf(address), cause: job } as const;
     const guesses = address.includes("/") ? [] : [known];
-    return this.attempt(address, life, job, (decide) => this.records.update(address, call, decide, guesses.pop()));
+    const update: Update = (decide) => this.records.update(address, call, decide, guesses.pop());
+    return this.traced(span, call, () =>
+      job.kind === "message"
+        ? this.messages.deliver(address, record.life, job, call)
+        : this.attempt(address, record.life, job, update, isFirst),
+    );
   }
 
   /** Takes over the timers that the machine of another process lacks, if this one has them. */

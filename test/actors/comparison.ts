@@ -1,7 +1,7 @@
 /**
  * Sends seeded events, times and results of promises to `createActor` on a simulated clock, and to a durable actor that
  * each step rebuilds from the store. Whenever both are at rest, they must be equal. Some events come in bursts, while
- * the messages between the durable actors are still under way.
+ * the messages between the durable actors are still under way, and some during an outage of the worker.
  */
 import { expect, vi } from "vitest";
 import {
@@ -38,6 +38,11 @@ export interface Subject {
   readonly mayThrow?: boolean;
   /** The type of a child's event that leads to the same snapshot if it comes later. It lets events come in bursts. */
   readonly commuting?: string;
+  /**
+   * Lets the worker have outages. A delay would count from a later step after one, so the timers must be set before it.
+   * Returns an event for the end of an outage, whose result does not depend on the messages that it overtakes.
+   */
+  lateEventFor?(below: Below): AnyEventObject;
   /** Returns the context that a durable actor would have with the late events of children that it has dropped. */
   withDropped?(snapshot: AnyMachineSnapshot, drops: readonly Dropped[]): unknown;
 }
@@ -47,6 +52,10 @@ export interface Run {
   /** The number of events that were sent while a message was under way. */
   readonly overtaking: number;
   readonly times: number;
+  /** The number of outages in which a timer fell due while a message was under way. */
+  readonly outages: number;
+  /** The number of those in which an event was sent after the deadline. */
+  readonly lateEvents: number;
   readonly promises: number;
   readonly actions: number;
   /** The snapshots at rest, which were equal. */
@@ -110,22 +119,31 @@ export async function compareWithXstate(cluster: TestCluster, subject: Subject, 
   const { store, name, work } = await processOf(cluster, subject.machineIn(durableWorld), { onError, keepDropsMs });
   const rebuilt = () => durable(subject.machineIn(durableWorld), { store, name, onError, keepDropsMs });
   const failure = (): string | undefined => messageOf((errors[0] as Error | undefined)?.cause);
-  /** At rest, only the timers and the promises that XState has too are left. */
+  /** At rest, only future timers and the promises that XState has too are left. */
   const expectRest = async (): Promise<void> => {
     if (errors.length > 0) return;
     const running = durableWorld.waiting;
     const listing = store.list({ start: `actors/${name}/actor/`, end: `actors/${name}/child0` });
     const jobs = (await listing.toArray()).flatMap(({ value }) => (value as Partial<ActorRecord>).jobs ?? []);
-    const left = jobs.flatMap(({ kind }) => (kind === "timer" ? [] : kind));
+    const now = testTimeOf(store)!.clock.wall();
+    const left = jobs.flatMap(({ kind, due }) => (kind === "timer" && due > now ? [] : kind));
     const { waiting } = plainWorld;
     expect([listing.isConsistent, left, running]).toEqual([true, waiting.map(() => "promise"), waiting]);
   };
 
-  work();
+  let stopWorker = work();
   plain.start();
   await rebuilt().start("a", { input });
   const below = numbers(seed + 1_000_000);
-  const made = { events: 0, overtaking: 0, times: 0, promises: 0, snapshots: [] as AnyMachineSnapshot[] };
+  const made = {
+    events: 0,
+    overtaking: 0,
+    times: 0,
+    outages: 0,
+    lateEvents: 0,
+    promises: 0,
+    snapshots: [] as AnyMachineSnapshot[],
+  };
   const sendEvents = async (count: number): Promise<void> => {
     const held = count > 1 ? [...testTimeOf(store)!.workers] : [];
     await Promise.all(held.map((worker) => worker.hold()));
@@ -144,6 +162,27 @@ export async function compareWithXstate(cluster: TestCluster, subject: Subject, 
     }
     for (const worker of held) worker.release();
   };
+  const jump = async (): Promise<void> => {
+    const ms = jumpMs(below);
+    clock.increment(ms);
+    await cluster.advance(ms);
+    made.times += 1;
+  };
+  const haveOutage = async (late: AnyEventObject | undefined): Promise<void> => {
+    await stopWorker();
+    await sendEvents(1);
+    await jump();
+    const now = testTimeOf(store)!.clock.wall();
+    const due = (await operatorOf({ store, name }).read()).jobs.filter((job) => job.due <= now);
+    const isRace = ["timer", "message"].every((kind) => due.some((job) => job.kind === kind));
+    made.outages += Number(isRace);
+    if (late !== undefined) {
+      plain.send(late);
+      await rebuilt().send("a", late);
+      made.lateEvents += Number(isRace);
+    }
+    stopWorker = work();
+  };
   for (let move = 0; move <= moves; move += 1) {
     await vi.waitFor(expectRest, { ...patience, interval: 2 });
     const snapshot = plain.getSnapshot() as AnyMachineSnapshot;
@@ -159,12 +198,10 @@ export async function compareWithXstate(cluster: TestCluster, subject: Subject, 
     made.snapshots.push(snapshot);
     if (snapshot.status !== "active" || move === moves) break;
     const [choice, { waiting }] = [below(10), plainWorld];
-    if (choice < 2) {
-      const ms = jumpMs(below);
-      clock.increment(ms);
-      await cluster.advance(ms);
-      made.times += 1;
-    } else if (choice < 5 && waiting.length > 0) {
+    if (choice < 2) await jump();
+    else if (choice >= 6 && subject.lateEventFor !== undefined)
+      await haveOutage(choice >= 8 ? subject.lateEventFor(below) : undefined);
+    else if (choice < 5 && waiting.length > 0) {
       const token = waiting[below(waiting.length)] ?? "";
       const outcome = below(4) > 0 ? { result: subject.resultFor(token, below) } : "rejected";
       for (const world of [plainWorld, durableWorld]) world.end(token, outcome);

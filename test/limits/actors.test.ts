@@ -1,12 +1,22 @@
 /** The limits of durable actors in docs/reference/LIMITS.md. */
 /* oxlint-disable vitest/no-standalone-expect -- `limit` defines a test. */
 import { expect } from "vitest";
-import { assign, createMachine, enqueueActions } from "xstate";
+import { assign, createMachine, enqueueActions, sendParent, sendTo, spawnChild } from "xstate";
 import { diagnose } from "#actors/diagnosis";
 import { type Drop, drop } from "#actors/drops";
 import { addJob, type Job, markFailing, newRecord } from "#actors/record";
 import { compareSent, noteSent, printOf } from "#actors/sent-events";
-import { all, day, dropsOf, ensemble, machineOf, operatorOf, processOf, started } from "#test/actors/support";
+import {
+  all,
+  day,
+  dropsOf,
+  ensemble,
+  machineOf,
+  operatorOf,
+  processOf,
+  started,
+  untilIdle,
+} from "#test/actors/support";
 import { useTestCluster } from "#test/support/test-cluster";
 import { limit } from "./rows.ts";
 
@@ -57,6 +67,45 @@ limit("microsteps of a step", async (probe) => {
   await actors.start("a");
   await probe.at(actors.send("a", { type: "COUNT", n: probe.figure() - 1 }));
   await probe.past(actors.send("a", { type: "COUNT", n: probe.figure() }));
+});
+
+/** Returns a process without a worker, whose actor waits a day for an answer of its child "0". */
+async function asking(child: object, children: number): ReturnType<typeof started> {
+  const entry = Array.from({ length: children }, (_, n) => spawnChild(n === 0 ? "child" : "idle", { id: String(n) }));
+  const on = { ASK: { actions: sendTo("0", { type: "ASK" }) }, ANSWER: "answered" };
+  const states = { open: { entry, on, after: { [day]: "late" } }, answered: {}, late: {} };
+  const actors = { child: machineOf(child), idle: machineOf({}) };
+  const one = await started(cluster(), machineOf({ initial: "open", states }, { actors }));
+  await untilIdle(one).then(one.work());
+  return one;
+}
+const answer = { actions: sendParent({ type: "ANSWER" }) };
+
+limit("family whose overdue timers", async (probe) => {
+  const stateWith = async (members: number): Promise<unknown> => {
+    const { actors } = await asking({ after: { [day / 2]: answer } }, members - 1);
+    await cluster().advance(2 * day);
+    return (await actors.send("a", { type: "LOOK" })).value;
+  };
+  await probe.at(async () => expect(await stateWith(probe.figure())).toBe("answered"));
+  expect(await stateWith(probe.figure() + 1)).toBe("late");
+});
+
+limit("chain of messages", async (probe) => {
+  const stateAfter = async (messages: number): Promise<unknown> => {
+    const one = await asking({ on: { ASK: answer } }, 1);
+    await one.actors.send("a", { type: "ASK" });
+    const { records, call } = operatorOf(one);
+    // The question and its answer are the last two messages of the chain.
+    await records.update("a", call(), (record) => {
+      for (const job of record!.jobs) if (job.kind === "message") job.depth = messages - 2;
+      return { record: record! };
+    });
+    await cluster().advance(2 * day);
+    return (await one.actors.send("a", { type: "LOOK" })).value;
+  };
+  await probe.at(async () => expect(await stateAfter(probe.figure())).toBe("answered"));
+  expect(await stateAfter(probe.figure() + 1)).toBe("late");
 });
 
 limit("history of an actor", async (probe) => {
