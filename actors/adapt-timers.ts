@@ -10,6 +10,7 @@ import { migrateEvent, type Restoring } from "./code.ts";
 import { latestTime } from "./keys.ts";
 import { nodesOf } from "./logic.ts";
 import { type ActorRecord, addJob, isAfterTimer, type JobOf } from "./record.ts";
+import { withStepTime } from "./step-time.ts";
 
 type Description = Pick<JobOf<"timer">, "leadsTo" | "isHandled">;
 
@@ -47,7 +48,7 @@ function forget(record: ActorRecord, id: string): void {
   record.jobs = record.jobs.filter((job) => job.kind !== "timer" || job.id !== id);
 }
 
-function delayNamed(machine: AnyStateMachine, delay: unknown): unknown {
+export function delayNamed(machine: AnyStateMachine, delay: unknown): unknown {
   return typeof delay === "string" ? machine.implementations.delays[delay] : delay;
 }
 
@@ -58,7 +59,7 @@ function deadlineOf(restoring: Restoring, snapshot: AnyMachineSnapshot, delay: u
   const from = isDated(named) ? now : record.at;
   const system = { ...refs.system, [stepTime]: from };
   const args = { context: snapshot.context as unknown, event: migrateEvent, self: refs.self, system };
-  const ms: unknown = typeof named === "function" ? named(args) : named;
+  const ms: unknown = typeof named === "function" ? withStepTime(from, (): unknown => named(args)) : named;
   if (Number.isNaN(ms)) throw new Error(`the delay ${formatArgument(delay)} is NaN, as from an invalid date`);
   if (typeof ms !== "number") return undefined;
   return Math.min(Math.ceil(Math.max(from + ms, isDated(named) ? record.at : 0)), latestTime);
@@ -92,7 +93,10 @@ export function adaptTimers(restoring: Restoring, snapshot: AnyMachineSnapshot, 
     for (const job of timers) {
       if (job.id !== former) continue;
       Object.assign(job, { id, event: { type: id } }, describeTimer(machine, id));
-      if (hasNewDate) Object.assign(job, { due: deadlineOf(restoring, snapshot, delay) });
+      if (!hasNewDate) continue;
+      Object.assign(job, { due: deadlineOf(restoring, snapshot, delay), setAt: now });
+      delete job.pastDate;
+      delete job.movedTo;
     }
     return true;
   };

@@ -4,7 +4,25 @@ import { formatArgument } from "#services/rpc/arguments";
 
 /** Under this key, the actor system of a step has the time from which its delays count. */
 export const stepTime = Symbol.for("quorate.stepTime");
+/** Under this key, it has the list of the dates that the step has computed. */
+export const computedDates = Symbol.for("quorate.computedDates");
 const dated = Symbol.for("quorate.at");
+
+/** One call of a delay that `at` has made. */
+export interface ComputedDate {
+  readonly delay: unknown;
+  readonly context: unknown;
+  readonly event: unknown;
+  readonly delayMs: number;
+}
+
+interface DelayArgs extends Pick<ComputedDate, "context" | "event"> {
+  readonly system?: { readonly [stepTime]?: number; readonly [computedDates]?: ComputedDate[] };
+}
+
+export function dateText(time: number): string {
+  return new Date(time).toJSON() ?? String(time);
+}
 
 /** Whether `at` has made this delay. */
 export function isDated(delay: unknown): boolean {
@@ -18,7 +36,7 @@ export function delayUntil<Args>(
   onPlainDelay?: (ms: number) => void,
 ): (args: Args) => number {
   const delay = (args: Args): number => {
-    const { system } = Object(args) as { readonly system?: { readonly [stepTime]?: number } };
+    const { system, context, event } = Object(args) as DelayArgs;
     const now = system?.[stepTime] ?? clock.wall();
     const result: unknown = time({ ...args, now });
     const ms = Object.prototype.toString.call(result) === "[object Date]" ? Number(result) : result;
@@ -26,6 +44,7 @@ export function delayUntil<Args>(
       const what = typeof ms === "number" ? "an invalid date" : formatArgument(result);
       throw new RangeError(`the function of at() must return a Date or milliseconds since 1970, not ${what}`);
     }
+    system?.[computedDates]?.push({ delay, context, event, delayMs: ms - now });
     // Node.js warns of a negative timeout, while a durable actor orders an added timer by its past time.
     if (system?.[stepTime] !== undefined) return ms - now;
     onPlainDelay?.(ms - now);

@@ -13,6 +13,7 @@ import { type Address, childAddress, parentOf } from "./keys.ts";
 import { erase, post } from "./operations.ts";
 import { type ActorRecord, type Child, type Job, type JobOf, newRecord, removeJob } from "./record.ts";
 import { type Change, type Decision, ofJob, type Records } from "./records.ts";
+import { sameStates } from "./restore.ts";
 import { changeOf, storeResult } from "./results.ts";
 import { firstInput, firstMessageTo } from "./schedule.ts";
 import type { Step } from "./step.ts";
@@ -164,7 +165,9 @@ export class Messages {
     }
     const wasRunning = child?.state === "running";
     if (message.type === "end") {
-      const isEmpty = message.status === "stopped" || (message.value === undefined && child?.hasCausedStop === true);
+      // An end with the time of the child's event follows from the same cause, so that event was its result.
+      const hasMadeLeave = child?.hasCausedStop === true || child?.movedParentAt === job.due;
+      const isEmpty = message.status === "stopped" || (message.value === undefined && hasMadeLeave);
       if (!wasRunning && !isEmpty)
         drop(record, { ...dropOf(record, from, job, "its state was left before it arrived"), name: child?.src ?? "" });
       if (step !== undefined) return changeOf(step.endChild(child?.seq ?? 0, message, due));
@@ -179,11 +182,13 @@ export class Messages {
       drop(record, dropOf(record, from, job, "its sender was stopped, and another child has taken its id"));
       return step.save();
     }
+    const before = step.snapshot.value as ActorRecord["value"];
     step.receive(job, message.event, due, from);
     // The step itself records a message that was failing.
     if (sender === "stopped" && !step.hasTakenTransition && job.failure === undefined)
       drop(record, dropOf(record, from, job, "its sender was stopped, and no transition takes it"));
     if (wasRunning && child.state !== "running") child.hasCausedStop = true;
+    else if (wasRunning && !sameStates(before, record.value)) child.movedParentAt = job.due;
     return step;
   }
 

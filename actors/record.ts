@@ -61,6 +61,28 @@ interface TimerBody {
   isHandled?: true;
   /** The timer is due, but the machine of the last writer lacks it. */
   isUnknown?: true;
+  /** The `now` with which `at` has computed the date of this `after`. */
+  setAt?: number;
+  /** The date from `at`, if it had passed when the timer was set. */
+  pastDate?: number;
+  /** The date to which a step has last moved it, or null for an invalid one. The timer does not follow. */
+  movedTo?: number | null;
+}
+
+/** Counts the firings in a row of a timer whose date had passed when it was set. */
+export interface DateLoop {
+  /** The type of the timer's event. */
+  readonly name: string;
+  readonly date: number;
+  readonly count: number;
+  /** The fingerprint of the context at these firings. */
+  readonly print: string;
+  /** The actor's `seq` at the last firing. */
+  readonly seq: number;
+  /** The deadline of the last firing. */
+  readonly due: number;
+  /** The actor has sent a message to a child since then. */
+  hasSent?: true;
 }
 
 type JobBody =
@@ -149,6 +171,8 @@ export interface Child {
   inputPrint?: string;
   /** One of its own events has made the parent stop it. */
   hasCausedStop?: true;
+  /** The time of its last event that has made the parent leave a state without stopping it. */
+  movedParentAt?: number;
   /** It was stopped, and an input other than its own events has started another child under its id. */
   isReplaced?: true;
   /** The former child under its id, if an event of that child has started this one. */
@@ -199,6 +223,7 @@ export interface ActorRecord {
   order?: readonly string[] | undefined;
   /** The `after` timers of active states that have fired. */
   spent: string[];
+  loops?: DateLoop[];
   children: Child[];
   /** The number of the last message that was taken from each sender other than a child. */
   heard: [Address, number][];

@@ -119,7 +119,7 @@ function snapshotAt(machine: AnyStateMachine, record: ActorRecord, value: StateV
   return Object.assign(snapshot, { status: record.status });
 }
 
-function sameStates(a: StateValue, b: StateValue): boolean {
+export function sameStates(a: StateValue, b: StateValue): boolean {
   if (typeof a === "string" || typeof b === "string") return a === b;
   return statePaths(a).sort().join("\n") === statePaths(b).sort().join("\n");
 }

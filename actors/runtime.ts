@@ -7,6 +7,7 @@ import { formatArgument } from "#services/rpc/arguments";
 import { Call, workerTimeoutMs } from "./call.ts";
 import type { Code } from "./code.ts";
 import { EffectOwner } from "./current-effect.ts";
+import { endLoops } from "./date-loops.ts";
 import { diagnose } from "./diagnosis.ts";
 import { type Drop, drop, dropJob, droppedError, nameOf } from "./drops.ts";
 import {
@@ -151,6 +152,7 @@ export class Runtime implements Surroundings {
       step = this.open(address, record);
       const first = this.catchUp(step, sentAt, call);
       if (first !== undefined) return first;
+      endLoops(record);
       if (!step.apply(event, sentAt).hasTakenTransition && strict === true) {
         const where = `${describeActor(address)} in the state ${formatArgument(stateText(record.value))}`;
         throw new QuorateError("EVENT_IGNORED", `${where} has no transition that takes ${formatArgument(event.type)}`);

@@ -22,13 +22,15 @@ import {
 import type { Random } from "#machines/protocol/ports";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import { describeTimer, endUnknownTimers } from "./adapt-timers.ts";
-import { stepTime } from "./at.ts";
+import { type ComputedDate, computedDates, stepTime } from "./at.ts";
 import { type Code, originOf } from "./code.ts";
+import { noteInput, slowLoops } from "./date-loops.ts";
 import { drop, dropOf, nameOf } from "./drops.ts";
 import { endActor, stopChild } from "./endings.ts";
 import { BacklogError, describeActor, hasCode, mismatch, notDurable, stepFailed, textOf } from "./errors.ts";
 import { type Address, childAddress } from "./keys.ts";
 import { checkChild, fingerprintsOf, inputPrintOf, isEventOf, isMachine, positionIn } from "./logic.ts";
+import { MovedDates } from "./moved-dates.ts";
 import { laneOf } from "./policy.ts";
 import {
   type ActionPayload,
@@ -47,6 +49,7 @@ import {
 } from "./record.ts";
 import { type Ref, Refs } from "./refs.ts";
 import { machineOf, restore } from "./restore.ts";
+import { withStepTime } from "./step-time.ts";
 import { addressOf, pack, packThrown } from "./values.ts";
 
 /** A step with more microsteps counts as endless. The count includes the events that the actor sends to itself. */
@@ -100,6 +103,7 @@ export class Step {
   readonly #spawned: ChildOptions[] = [];
   /** The numbers of the timers whose delay is NaN. */
   readonly #invalidTimers: number[] = [];
+  readonly #dates: ComputedDate[] = [];
   /** The actor whose job has the event of this step. */
   #sender: Address | undefined;
   #value: StateValue;
@@ -120,7 +124,7 @@ export class Step {
     this.#value = record.value;
     this.machine = machineOf(code, address, record);
     this.refs = new Refs(address, record, this.#send, () => this.snapshot);
-    Object.assign(this.refs.system, { [stepTime]: now });
+    Object.assign(this.refs.system, { [stepTime]: now, [computedDates]: this.#dates });
     if (record.steps === 0) return;
     const invoke = (id: string, src: string, input: unknown): void => {
       const child = this.#addChild(id, src, input);
@@ -128,7 +132,9 @@ export class Step {
       this.#startChild(child);
     };
     const { machine, refs, guessedTimers } = this;
-    this.snapshot = restore({ code, machine, address, record, refs, now, invoke, guessedTimers });
+    this.snapshot = withStepTime(now, () =>
+      restore({ code, machine, address, record, refs, now, invoke, guessedTimers }),
+    );
     this.#value = this.snapshot.value as StateValue;
   }
 
@@ -158,6 +164,7 @@ export class Step {
       throw mismatch(this.address, record, `only the code of its sender has the event ${formatArgument(event.type)}`);
     const { steps, at } = record;
     this.#sender = from;
+    noteInput(record, this.address, job, from);
     this.apply(event, causedAt);
     if (job.kind === "timer" || this.hasTakenTransition) return this;
     if (job.failure === undefined) {
@@ -248,13 +255,17 @@ export class Step {
     const { record } = this;
     invariant(record.status === "active" && this.history === undefined, "a commit has one step of an active actor");
     const scope = this.#scope();
+    const lastSeq = record.seq;
+    const moved = new MovedDates(record, this.refs, this.snapshot);
     this.#causedAt = causedAt;
     this.#isComputing = true;
     try {
-      this.#settle(first(scope));
-      // XState takes the events that an actor sends to itself before any other, so they belong to this step.
-      for (const next of this.#mailbox)
-        if (this.snapshot.status === "active") this.#settle(this.machine.transition(this.snapshot, next, scope));
+      withStepTime(this.now, () => {
+        this.#settle(first(scope));
+        // XState takes the events that an actor sends to itself before any other, so they belong to this step.
+        for (const next of this.#mailbox)
+          if (this.snapshot.status === "active") this.#settle(this.machine.transition(this.snapshot, next, scope));
+      });
       this.#checkTimers();
     } catch (cause) {
       if (hasCode(cause, "INVALID_ARGUMENT")) throw cause;
@@ -266,7 +277,11 @@ export class Step {
     record.at = this.now;
     const value = this.snapshot.value as StateValue;
     this.history = { life: record.life, step: record.steps, at: this.now, event: this.#packEvent(event), value };
-    return this.save();
+    this.save();
+    const loops = slowLoops(record, this.address, lastSeq);
+    for (const error of [...loops, ...moved.find(this.address, this.snapshot, this.now, this.#dates)])
+      this.#afterCommit.push(() => this.#around.report(error, this.address));
+    return this;
   }
 
   /** An invalid delay does no harm if the same step has cancelled its timer, as by leaving a state through `always`. */
@@ -424,10 +439,13 @@ export class Step {
 
   readonly #schedule = (target: unknown, event: AnyEventObject, delayMs: number, id?: string): void => {
     const to = this.#targetOf(target);
+    // XState passes only the number, by which the call of `at` is found.
+    const isPast = delayMs < 0 && this.#dates.some((date) => date.delayMs === delayMs);
     const timer = {
       kind: "timer",
       id,
       event: pack(event),
+      ...(isPast && { pastDate: Math.ceil(this.now + delayMs) }),
       ...(to === this.address ? describeTimer(this.machine, event.type) : { to, ...originOf(this.#code, event.type) }),
     } as const;
     const seq = addJob(this.record, this.now + (delayMs > 0 ? delayMs : 0), timer);

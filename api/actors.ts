@@ -8,6 +8,7 @@ import { checkDurable, createDurable } from "#actors/durable";
 import { statesWithInlineLogic } from "#actors/logic";
 import { mergeMetrics } from "#actors/metrics";
 import type { Reporter } from "#actors/runtime";
+import { runningStepTime } from "#actors/step-time";
 import type { DurableActors, DurableKind, DurableOptions } from "#actors/types";
 import { isError } from "#common/realms";
 import { redact } from "#common/secrets";
@@ -62,6 +63,7 @@ export function durable<M extends AnyStateMachine>(machine: M, options: DurableO
  * Makes an XState delay from a point in time, which is a `Date` or milliseconds since 1970. A durable actor stores that
  * time, and `now` follows `cluster.advance`. A past time is due at once, and an invalid one fails the step. In
  * `createActor` it is an ordinary delay, so beyond the 24.8 days of `setTimeout` it fires at once, with a warning.
+ * `onError` gets a CONFIG if a step moves the date of a pending `after`, or if an actor keeps returning to a past date.
  * @throws QuorateError INVALID_ARGUMENT unless `time` is a function.
  * @example
  * setup({ delays: { renewal: at(({ context }) => context.paidUntil) } });
@@ -70,6 +72,16 @@ export function at<Args>(time: (args: Args & { now: number }) => Date | number):
   if (typeof time !== "function")
     throw invalid(`at takes a function, such as ({ context }) => context.paidUntil, not ${formatArgument(time)}`);
   return delayUntil(time, systemClock, warnOnOverflow);
+}
+
+/**
+ * Returns the time of the running step in milliseconds since 1970, as `history` shows it. Use it in `assign` and guards.
+ * It follows `cluster.advance`. Outside of a durable step, as in an effect or in `createActor`, it is `Date.now()`.
+ * @example
+ * assign({ approvedAt: () => stepTime() });
+ */
+export function stepTime(): number {
+  return runningStepTime() ?? systemClock.wall();
 }
 
 /**

@@ -6,6 +6,7 @@ import { diagnose } from "#actors/diagnosis";
 import { type Drop, drop } from "#actors/drops";
 import { addJob, type Job, markFailing, newRecord } from "#actors/record";
 import { compareSent, noteSent, printOf } from "#actors/sent-events";
+import { at } from "#api/actors";
 import {
   all,
   day,
@@ -15,6 +16,7 @@ import {
   operatorOf,
   processOf,
   started,
+  until,
   untilIdle,
 } from "#test/actors/support";
 import { useTestCluster } from "#test/support/test-cluster";
@@ -106,6 +108,17 @@ limit("chain of messages", async (probe) => {
   };
   await probe.at(async () => expect(await stateAfter(probe.figure())).toBe("answered"));
   expect(await stateAfter(probe.figure() + 1)).toBe("late");
+});
+
+limit("firings in a row", async (probe) => {
+  const again = { after: { past: { target: "again", reenter: true } } };
+  const one = await started(
+    cluster(),
+    machineOf({ initial: "again", states: { again } }, { delays: { past: at(() => 0) } }),
+  );
+  await until(() => one.errors.length > 0).then(one.work());
+  await probe.at(async () => expect((await operatorOf(one).read()).steps).toBeGreaterThan(probe.figure()));
+  await probe.past(Promise.reject(one.errors[0] as Error), `fired ${probe.figure()} times`);
 });
 
 limit("history of an actor", async (probe) => {

@@ -1,0 +1,78 @@
+/** "Return to a date that has passed" in docs/guides/ACTORS.md. */
+import { expect, it } from "vitest";
+import { assign, forwardTo, fromPromise, raise, sendParent } from "xstate";
+import { at } from "#api/actors";
+import { useTestCluster } from "#test/support/test-cluster";
+import { day, ensemble, machineOf, operatorOf, started, until, untilIdle } from "./support.ts";
+
+const cluster = useTestCluster(ensemble);
+const mail = fromPromise(async () => undefined);
+const mailer = machineOf(
+  { invoke: { src: "mail", onDone: { actions: sendParent({ type: "SENT" }) } } },
+  { actors: { mail } },
+);
+const mailing = { invoke: { src: "mail", onDone: "waiting" } };
+type Args = { context: { n: number } };
+const rounds = 12;
+
+function loopOf(reminding: object, waiting: object = { after: { past: "reminding" } }) {
+  const states = { waiting, reminding, approved: {} };
+  const delays = { past: at(() => 0), next: at(({ context }: Args) => context.n * day) };
+  const config = { context: { n: 0 }, initial: "waiting", on: { APPROVE: ".approved" }, states };
+  return machineOf(config, { actors: { mail, mailer }, delays });
+}
+
+it.each([
+  ["a promise", loopOf(mailing)],
+  ["a child", loopOf({ invoke: { src: "mailer" }, on: { SENT: "waiting" } })],
+  ["a timer without a delay", loopOf({ after: { 0: "waiting" } })],
+  ["a flag that it resets", loopOf({ ...mailing, entry: assign({ n: 1 }), exit: assign({ n: 0 }) })],
+  ["raise", loopOf(mailing, { entry: raise({ type: "RING" }, { delay: "past" }), on: { RING: "reminding" } })],
+])("a loop through %s is reported and slowed down, and takes events", async (_, machine) => {
+  const one = await started(cluster(), machine);
+  const stop = one.work();
+  await until(() => one.errors.length > 0);
+  await cluster().advance(1000);
+  await until(() => one.errors.length > 1);
+  expect(one.errors.slice(0, 2)).toMatchObject(
+    [/10 times .* 1970-01-01.* 1000 ms/, /11 times .* 2000 ms/].map((text) => ({
+      code: "CONFIG",
+      message: expect.stringMatching(text),
+    })),
+  );
+  await until(async () => {
+    const record = await operatorOf(one).read();
+    return record.jobs.some(({ due }) => due > record.at + 1000);
+  }).then(stop);
+  expect((await one.actors.send("a", { type: "APPROVE" })).value).toBe("approved");
+  expect(await operatorOf(one).read()).not.toHaveProperty("loops");
+});
+
+it.each(["past", "next"])("a loop that counts its rounds is left alone, with the date %j", async (date) => {
+  const always = [{ guard: ({ context }: Args) => context.n < rounds, target: "waiting" }, "approved"];
+  const counting = { entry: assign({ n: ({ context }) => context["n"] + 1 }), always };
+  const one = await started(cluster(), loopOf(counting, { after: { [date]: "reminding" } }));
+  await one.actors.waitFor("a", ({ value }) => value === "approved").then(one.work());
+  expect([one.errors, (await operatorOf(one).read()).loops?.length]).toEqual([[], 1]);
+});
+
+it.each(["send", "a stored event", "its parent", "a timer"])(
+  "a loop that waits for %s is left alone",
+  async (cause) => {
+    const loop = loopOf({ on: { AGAIN: "waiting" }, after: { [day]: "waiting" } });
+    const parent = machineOf(
+      { invoke: { id: "loop", src: "loop" }, on: { AGAIN: { actions: forwardTo("loop") } } },
+      { actors: { loop } },
+    );
+    const one = await started(cluster(), cause === "its parent" ? parent : loop);
+    one.work();
+    for (let round = 0; round < rounds; round += 1) {
+      await untilIdle(one);
+      await cluster().advance(10);
+      if (cause === "a timer") await cluster().advance(day);
+      else if (cause === "a stored event") await operatorOf(one).post({ type: "AGAIN" });
+      else await one.actors.send("a", { type: "AGAIN" });
+    }
+    expect(one.errors).toEqual([]);
+  },
+);
