@@ -119,7 +119,7 @@ const keyspaceFiles = [
   "test/services/features/expiry/expiry.test.ts",
   "test/services/features/transactions/calls.test.ts",
   "test/api/keyv.test.ts",
-  "test/actors/{steps,effects,children,operations}.test.ts",
+  "test/actors/{steps,effects,children,operations,index}.test.ts",
 ];
 
 /** These tests of the tools run again with machines of the oldest XState that a user may have. */

@@ -13,6 +13,7 @@ export interface Code {
   readonly migrate: Migrate | undefined;
   readonly migrateChildren?: DurableOptions["migrateChildren"];
   readonly effects?: DurableOptions["effects"];
+  readonly index?: DurableOptions["index"];
   readonly keepMs: number;
   readonly keepDropsMs?: number | undefined;
 }

@@ -18,6 +18,8 @@ import { type ActorRecord, statePaths, type StateValue, unlessExpired } from "./
 import { Records } from "./records.ts";
 import { Refs } from "./refs.ts";
 import { type Reporter, Runtime } from "./runtime.ts";
+import { actorsWithTerm } from "./search.ts";
+import { checkTerm, updateTerms } from "./terms.ts";
 import type { Tracer } from "./tracing.ts";
 import type { DurableKind, DurableOptions, WorkOptions } from "./types.ts";
 import { unpack } from "./values.ts";
@@ -63,6 +65,7 @@ export function checkDurable(machine: unknown, options: DurableOptions): void {
     "migrate",
     "migrateChildren",
     "effects",
+    "index",
     "keepMs",
     "keepDropsMs",
     "onError",
@@ -82,7 +85,7 @@ export function checkDurable(machine: unknown, options: DurableOptions): void {
     if (ms !== undefined && !(typeof ms === "number" && ms >= 0))
       throw invalid(`${option} must be a number of milliseconds from 0 on, not ${formatNumber(ms)}`);
   }
-  for (const option of ["migrate", "onError"] as const)
+  for (const option of ["migrate", "index", "onError"] as const)
     if (options[option] !== undefined && typeof options[option] !== "function")
       throw invalid(`the option ${option} must be a function`);
   if (options.effects !== undefined) checkEffects(machine, options.effects);
@@ -104,7 +107,8 @@ export function checkChildMigrations(
 export function createDurable(machine: AnyStateMachine, options: DurableOptions, ports: Ports): Actors {
   const { store, name = machine.id, version = 1, migrate, migrateChildren, effects, keepMs = defaultKeepMs } = options;
   const records = new Records(store, name, ports.clock, ports.random);
-  const code = { machine, version, migrate, migrateChildren, effects, keepMs, keepDropsMs: options.keepDropsMs };
+  const { index, keepDropsMs } = options;
+  const code = { machine, version, migrate, migrateChildren, effects, index, keepMs, keepDropsMs };
   const runtime = new Runtime(code, records, ports.reporter, ports.tracer);
   const callOf = (given: CallOptions | undefined, ...others: string[]): Call => {
     checkOptions(given, 1, others, []);
@@ -196,7 +200,8 @@ function checkedWork(options: WorkOptions): ConstructorParameters<typeof Worker>
 type Selector = NonNullable<Parameters<Actors["list"]>[0]>;
 
 function checkSelector(machine: AnyStateMachine, selector: Selector): void {
-  checkNames("list", selector, ["state", "status", "strict"]);
+  checkNames("list", selector, ["state", "status", "strict", "index"]);
+  if (selector.index !== undefined) checkTerm(selector.index);
   checkStrict(selector.strict);
   const { state, status } = selector;
   if (status !== undefined && !["active", "done", "error"].includes(status))
@@ -208,14 +213,19 @@ function checkSelector(machine: AnyStateMachine, selector: Selector): void {
 
 async function* list(
   runtime: Runtime,
-  { state, status, strict }: Selector,
+  { state, status, strict, index }: Selector,
   onNewer: (error: unknown, address: Address) => void,
 ): ReturnType<Actors["list"]> {
   const isSelected = (value: unknown): boolean =>
     state === undefined || statePaths(value as StateValue).includes(state);
   let misfit: Error | undefined;
   let others = 0;
-  for await (const { address, record } of runtime.records.list(runtime.records.keys.roots, onNewer)) {
+  const { records, code } = runtime;
+  const candidates =
+    index === undefined
+      ? records.list(records.keys.roots, onNewer)
+      : actorsWithTerm(records, index, { onNewer, hasIndex: code.index !== undefined });
+  for await (const { address, record } of candidates) {
     others += 1;
     if (unlessExpired(record, runtime.now) === undefined || (status !== undefined && record.status !== status))
       continue;
@@ -232,7 +242,7 @@ async function* list(
     }
   }
   // If no actor fits, the machine is the wrong one, and an empty list would hide that.
-  if (misfit !== undefined && others === 0) throw misfit;
+  if (misfit !== undefined && others === 0 && index === undefined) throw misfit;
 }
 
 async function* history(runtime: Runtime, address: Address): ReturnType<Actors["history"]> {
@@ -254,7 +264,10 @@ async function* history(runtime: Runtime, address: Address): ReturnType<Actors["
 }
 
 async function migrateAll(runtime: Runtime, signal: AbortSignal | undefined): ReturnType<Actors["migrateAll"]> {
-  const { records } = runtime;
+  const { records, code } = runtime;
+  const mayChange = (record: ActorRecord): boolean =>
+    record.status === "active" ||
+    (code.index !== undefined && record.src.length === 0 && unlessExpired(record, runtime.now) !== undefined);
   const result: Awaited<ReturnType<Actors["migrateAll"]>> = { migrated: 0, failed: [] };
   const fail = (error: unknown, address: Address): void => {
     if (!isJobFailure(error) && !(error instanceof NewerActorError)) throw error;
@@ -263,13 +276,16 @@ async function migrateAll(runtime: Runtime, signal: AbortSignal | undefined): Re
   const migrate = (address: Address): Promise<unknown> =>
     records
       .update(address, new Call(records.clock, signal && { signal }), (record: ActorRecord | undefined) => {
-        if (record?.status !== "active") return undefined;
-        const standing = (): string => [record.version, record.seq, ...record.jobs.map(({ due }) => due)].join();
+        if (record === undefined || !mayChange(record)) return undefined;
+        const standing = (): string =>
+          JSON.stringify([record.version, record.seq, record.terms, record.jobs.map(({ due }) => due)]);
         const before = standing();
-        const { guessedTimers } = runtime.open(address, record).save();
+        const step = runtime.open(address, record);
+        if (record.status === "active") step.save();
+        else updateTerms(code, address, record, step.snapshot);
         const committed = (): void => {
           result.migrated += 1;
-          for (const timer of guessedTimers)
+          for (const timer of step.guessedTimers)
             runtime.report(new QuorateError("CONFIG", `${describeActor(address)} has got ${timer}`), address);
         };
         return standing() === before ? undefined : { record, committed };
@@ -278,8 +294,7 @@ async function migrateAll(runtime: Runtime, signal: AbortSignal | undefined): Re
   for (const prefix of [records.keys.roots, records.keys.children]) {
     const batch: Address[] = [];
     for await (const { address, record } of records.list(prefix, fail))
-      if (record.status === "active" && batch.push(address) === migratedAtOnce)
-        await Promise.all(batch.splice(0).map(migrate));
+      if (mayChange(record) && batch.push(address) === migratedAtOnce) await Promise.all(batch.splice(0).map(migrate));
     await Promise.all(batch.map(migrate));
   }
   return result;

@@ -34,6 +34,18 @@ export class NewerActorError extends QuorateError {
   }
 }
 
+/** A worker leaves such an actor to the others too. It reports that, because all workers may lack the option (A11). */
+export class MissingIndexError extends NewerActorError {
+  constructor(address: Address, record: ActorRecord) {
+    super(address, record, "is indexed, so only a process with the option index can make its steps");
+  }
+}
+
+/** Whether the error is a normal part of a deployment, which nobody needs to hear of. */
+export function isLeftToNewerCode(error: unknown): boolean {
+  return error instanceof NewerActorError && !(error instanceof MissingIndexError);
+}
+
 /** A step has too many jobs only until earlier named actions have run, which wait for no step. */
 export class BacklogError extends QuorateError {
   constructor(message: string) {

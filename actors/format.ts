@@ -1,13 +1,13 @@
 /**
  * Chooses the `format` of a record. A process refuses a higher format than its own, so a record has format 1 for as
  * long as release 0.3 handles it correctly. Both releases then share the actor during a deployment. Likewise, it has
- * format 3 only while release 0.4 would mishandle it.
+ * format 3 only while release 0.4 would mishandle it, and format 4 only while release 0.5 would.
  */
 import { type Address, isColocated } from "./keys.ts";
 import type { ActorRecord, Job } from "./record.ts";
 import { earliestTimer, nextStepJob, wakeTime } from "./schedule.ts";
 
-export const latestFormat = 3;
+export const latestFormat = 4;
 
 /** Returns the time of the wake key in the lane `steps`. In format 1, only the first job of each kind counts. */
 export function stepsWakeTime(record: ActorRecord, format = record.format): number | undefined {
@@ -29,6 +29,8 @@ function needsFormat2(job: Job): boolean {
 }
 
 export function formatOf(address: Address, record: ActorRecord): number {
+  // Release 0.5 would not maintain the index. An active actor without a term can get one with its next step.
+  if (record.terms !== undefined && (record.terms.length > 0 || record.status === "active")) return 4;
   // Release 0.4 would neither keep to a rate, nor maintain the wake keys of its lane.
   if (record.jobs.some(({ lane }) => lane !== undefined)) return 3;
   const isNew =

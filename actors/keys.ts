@@ -131,6 +131,7 @@ export class Keys {
   readonly drops: string;
   readonly dropLists: string;
   readonly paced: string;
+  readonly index: string;
 
   constructor(name: string) {
     this.prefix = `${keyPrefix}${escapeName(name)}/`;
@@ -142,6 +143,7 @@ export class Keys {
     this.drops = `${this.prefix}dropped/`;
     this.dropLists = `${this.prefix}drops/`;
     this.paced = `${this.prefix}paced/`;
+    this.index = `${this.prefix}index/`;
   }
 
   actor(address: Address): string {
@@ -177,6 +179,15 @@ export class Keys {
 
   dropList(address: Address, list: string): string {
     return `${this.dropLists}${tagged(address)}/${list}`;
+  }
+
+  /** The prefix of the keys of a term. It has a hash, because a key with the longest id has no room for the term. */
+  withTerm(term: string): string {
+    return `${this.index}${createHash("sha256").update(term, "utf16le").digest("base64url").slice(0, 22)}/`;
+  }
+
+  term(term: string, address: Address): string {
+    return this.withTerm(term) + tagged(address);
   }
 
   rate(lane: PacedLane): string {

@@ -137,8 +137,8 @@ export class Lane {
     try {
       if (await serve(wake, feed.shard.name)) feed.consider(key);
     } catch (error) {
+      onError(error, wake);
       if (!(error instanceof NewerActorError)) {
-        onError(error, wake);
         if (this.#records.isKeyspace && hasCode(error, "UNAVAILABLE")) feed.restart();
         else feed.consider(key, errorPauseMs);
       }

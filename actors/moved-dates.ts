@@ -29,6 +29,7 @@ type Deadline = (context: unknown) => number | null;
 
 function datedTimers({ jobs }: ActorRecord, snapshot: AnyMachineSnapshot): DatedTimer[] {
   const found: DatedTimer[] = [];
+  if (!jobs.some(({ kind }) => kind === "timer")) return found;
   for (const node of activeNodes(snapshot))
     for (const { eventType, delay: name } of node.after) {
       const delay = delayNamed(snapshot.machine, name);

@@ -16,6 +16,7 @@ import {
   unlessExpired,
 } from "./record.ts";
 import type { ActorStore, Listed, Records } from "./records.ts";
+import { actorsWithTerm } from "./search.ts";
 import { plain } from "./values.ts";
 
 /** Returns the names of the kinds that have a key in the store. It reads one key of each. */
@@ -64,6 +65,8 @@ export interface ActorDetails extends Omit<ActorSummary, "jobs"> {
   readonly context: unknown;
   /** The output or the error of a finished actor. */
   readonly result?: unknown;
+  /** The terms of an indexed actor. */
+  readonly terms?: readonly string[];
   readonly jobs: readonly JobSummary[];
   /** The descendants that are stored. The id of each is the path of its ancestors' and its own. */
   readonly children: readonly Omit<ActorDetails, "children">[];
@@ -87,12 +90,15 @@ function jobSummary(job: Job, record: ActorRecord): JobSummary {
   return { number: numberOf(job), kind, name: nameOf(job, record), due: timeText(due), ...shown };
 }
 
-/** Yields the actors that callers have started, in the order of their keys. */
+/** Yields the actors that callers have started, or those of them with a term, in the order of their keys. */
 export async function* actorsOf(
   records: Records,
   onNewer?: (error: Error) => void,
+  term?: string,
 ): AsyncGenerator<{ readonly id: string; readonly record: ActorRecord }> {
-  for await (const { address, record } of records.list(records.keys.roots, onNewer))
+  const found =
+    term === undefined ? records.list(records.keys.roots, onNewer) : actorsWithTerm(records, term, { onNewer });
+  for await (const { address, record } of found)
     if (unlessExpired(record, records.clock.wall()) !== undefined) yield { id: idOf(address), record };
 }
 
@@ -160,6 +166,7 @@ export async function detailsOf(records: Records, address: Address, call: Call):
     value: record.value,
     context: plain(record.context),
     ...(record.result !== undefined && { result: plain(record.result) }),
+    ...(record.terms !== undefined && { terms: record.terms }),
     jobs: record.jobs.map((job) => jobSummary(job, record)),
   });
   const stored = new Map<Address, ActorRecord>();

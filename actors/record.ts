@@ -224,6 +224,8 @@ export interface ActorRecord {
   /** The `after` timers of active states that have fired. */
   spent: string[];
   loops?: DateLoop[];
+  /** The sorted result of the option `index`. A root that has this field is indexed, even if the list is empty. */
+  terms?: readonly string[];
   children: Child[];
   /** The number of the last message that was taken from each sender other than a child. */
   heard: [Address, number][];

@@ -245,8 +245,8 @@ export class Records {
   }
 
   /**
-   * Returns the keys that follow from a record: those that wake workers, and those of actions and failures. The value
-   * of an effect's wake key is true if its time is no deadline.
+   * Returns the keys that follow from a record: those that wake workers, and those of actions, failures and terms. The
+   * value of an effect's wake key is true if its time is no deadline.
    */
   keysOf(address: Address, record: ActorRecord | null | undefined): Map<string, true | null> {
     const { keys } = this;
@@ -258,6 +258,7 @@ export class Records {
     if (unknown !== undefined) owned.set(keys.wake("steps", unknown.due, address, unknownTimerSeq), null);
     if (immediateJob(record) !== undefined) owned.set(keys.inbox(address), null);
     if (record.alert !== undefined) owned.set(keys.alert(address), null);
+    for (const term of record.terms ?? []) owned.set(keys.term(term, address), null);
     for (const job of runnableEffects(record))
       owned.set(wakeKeyOf(keys, address, job), job.failure === undefined || null);
     for (const job of record.jobs) {

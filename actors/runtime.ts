@@ -16,7 +16,7 @@ import {
   describeActor,
   hasCode,
   isJobFailure,
-  NewerActorError,
+  isLeftToNewerCode,
   textOf,
 } from "./errors.ts";
 import { FamilyOrder, type Pending } from "./family-order.ts";
@@ -168,15 +168,10 @@ export class Runtime implements Surroundings {
   catchUp(step: Step, time: number, call: Call): Decision {
     const { address, record } = step;
     const first = firstInput(record, time, step.now);
-    if (first === undefined || first.kind === "timer")
-      return (first && this.#order.before(step, first, call)) ?? this.fireOverdue(step, time);
+    if (first === undefined) return undefined;
+    if (first.kind === "timer")
+      return this.#order.before(step, first, call) ?? { ...changeOf(this.#apply(step, first)), again: true };
     return { first: async (update) => void (await this.attempt(address, record.life, first, update, true)) };
-  }
-
-  /** Returns the change that fires a timer, if that is the actor's first input until `time`. */
-  fireOverdue(step: Step, time: number): Change | undefined {
-    const timer = firstInput(step.record, time, step.now);
-    return timer?.kind === "timer" ? { ...changeOf(this.#apply(step, timer)), again: true } : undefined;
   }
 
   #apply(step: Step, job: Input): Step {
@@ -365,7 +360,7 @@ export class Runtime implements Surroundings {
   }
 
   report(error: unknown, address: Address): void {
-    if (!(error instanceof NewerActorError)) this.#reporter.error(error, idOf(address));
+    if (!isLeftToNewerCode(error)) this.#reporter.error(error, idOf(address));
   }
 
   post(to: Address, life: string, event: AnyEventObject): void {

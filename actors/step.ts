@@ -50,6 +50,7 @@ import {
 import { type Ref, Refs } from "./refs.ts";
 import { machineOf, restore } from "./restore.ts";
 import { withStepTime } from "./step-time.ts";
+import { updateTerms } from "./terms.ts";
 import { addressOf, pack, packThrown } from "./values.ts";
 
 /** A step with more microsteps counts as endless. The count includes the events that the actor sends to itself. */
@@ -202,6 +203,7 @@ export class Step {
     const nodes = activeNodes(snapshot);
     const remembered = Object.entries(snapshot.historyValue as Record<string, AnyStateNode[]>);
     invariant(record.version <= this.#code.version, "the version of an actor never falls");
+    updateTerms(this.#code, this.address, record, snapshot);
     record.version = this.#code.version;
     record.keepMs = this.#code.keepMs;
     if ((this.#code.keepDropsMs ?? record.keepDropsMs) !== undefined) record.keepDropsMs = this.#code.keepDropsMs;

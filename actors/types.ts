@@ -64,7 +64,6 @@ export interface Dropped {
 /** A drop that is not acknowledged. `actor` is the id of its actor, or of that actor's first ancestor. */
 export type ListedDrop = Dropped & { id: string; actor: string; at: Date };
 
-// oxlint-disable-next-line no-unused-vars
 export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
   /** The ensemble that holds the actors, under keys that begin with `actors/`. */
   readonly store: Omit<EnsembleClient<unknown>, "snapshot">;
@@ -80,6 +79,14 @@ export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
    * attempt, a promise takes `onError`, and an action waits for `quorate actors retry` or `skip`.
    */
   readonly effects?: Readonly<Record<string, EffectPolicy>> | undefined;
+  /**
+   * Returns the terms under which `list({ index })` finds an actor: up to 64 strings of 1 to 256 bytes of UTF-8. They are
+   * stored in the commit of each step, so an error here fails the step. It must depend only on the snapshot, and is not
+   * called for children. A process without this option cannot make the steps of an indexed actor.
+   * @example
+   * index: ({ context }) => context.waitingFor.map((name) => `reviewer:${name}`)
+   */
+  readonly index?: ((snapshot: SnapshotFrom<M>) => readonly string[]) | undefined;
   /**
    * How long a finished actor and its history are kept after its last job, in milliseconds. Default: 7 days. One that
    * has ended in an error is kept for at least a day, unless `start` uses its id again after this time.
@@ -164,6 +171,7 @@ export interface DurableActors<M extends AnyStateMachine> {
    * Stores every active actor and child as this machine and version have it. A sleeping actor otherwise gets its new
    * timers and invokes only with its next step. Resolves with the number of changed actors, and those that do not fit.
    * `onError` gets a CONFIG for each added timer whose delay is a plain function, because it may fire early.
+   * With the option `index`, it also stores the terms of all actors, finished ones included.
    */
   migrateAll(options?: {
     signal?: AbortSignal | undefined;
@@ -199,6 +207,19 @@ export interface DurableActors<M extends AnyStateMachine> {
 
 /** The actors of one machine with their drops, as `durable` returns them. */
 export interface DurableKind<M extends AnyStateMachine> extends DurableActors<M> {
+  /**
+   * Lists actors like `DurableActors.list`. With `index`, it reads only the actors that were stored with this term, and
+   * the other selectors filter those. An actor from before the option `index` is found after its next step or `migrateAll`.
+   * @throws QuorateError INVALID_ARGUMENT for a bad term, or if neither this process nor the stored actors have an index.
+   * @example
+   * for await (const { id } of documents.list({ index: "reviewer:bob" })) console.log(id);
+   */
+  list(selector?: {
+    index?: string | undefined;
+    state?: string | undefined;
+    status?: "active" | "done" | "error" | undefined;
+    strict?: boolean | undefined;
+  }): AsyncIterable<{ id: string; snapshot: SnapshotFrom<M> }>;
   /**
    * Yields the drops of the kind that are not acknowledged, those of children too. If an actor has more than its list
    * takes, a drop with the name `quorate.overflow` counts the rest.

@@ -28,6 +28,7 @@ const flags = {
   starts: { type: "string" },
   "data-keys": { type: "string", default: "10000" },
   "idle-ensembles": { type: "string", default: "250" },
+  actors: { type: "string", default: "100000" },
   timers: { type: "string", default: "20000" },
   effects: { type: "string", default: "4000" },
   quiet: { type: "string", default: "60" },
@@ -69,6 +70,7 @@ sizes, with the parts that use them:
   --starts N            start: its rounds, default --rounds
   --data-keys N         start, lists, ring: stored keys, default ${flags["data-keys"].default}
   --idle-ensembles L    ensembles: default ${flags["idle-ensembles"].default}
+  --actors N            search: actors of the large kind, default ${flags.actors.default}
   --timers N            workers: timers that are due at once, default ${flags.timers.default}
   --effects N           workers: effects that are due at once (rate: half as many), default ${flags.effects.default}
   --quiet S             quiet: its duration, default ${flags.quiet.default}
@@ -135,6 +137,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
       starts: whole("starts", values.starts ?? values.rounds),
       dataKeys: whole("data-keys", values["data-keys"]),
       idleEnsembles: wholes("idle-ensembles", values["idle-ensembles"]),
+      actors: whole("actors", values.actors),
       timers: whole("timers", values.timers),
       effects: whole("effects", values.effects),
       quietMs: 1000 * number("quiet", values.quiet, 0.1),

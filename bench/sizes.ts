@@ -20,6 +20,8 @@ export interface Sizes {
   readonly idleEnsembles: readonly number[];
   readonly timers: number;
   readonly effects: number;
+  /** The number of actors among which an index finds a few. */
+  readonly actors: number;
   readonly quietMs: number;
   readonly nodes: readonly number[];
   readonly ensembles: readonly number[];

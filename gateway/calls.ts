@@ -1,9 +1,12 @@
 /** Executes each validated request with the calls of the user's client, and returns the JSON text of its reply. */
 import { Call } from "#actors/call";
 import { followRecord } from "#actors/follow";
+import { idOf } from "#actors/keys";
 import { checkedAddress, checkKindName, post } from "#actors/operations";
-import { type ActorDetails, cursorOf, detailsOf } from "#actors/overview";
+import { type ActorDetails, cursorOf, detailsOf, summaryOf } from "#actors/overview";
+import { statePaths } from "#actors/record";
 import type { Records } from "#actors/records";
+import { actorsWithTerm } from "#actors/search";
 import { invariant, QuorateError } from "#common/errors";
 import { fencingTokenOf } from "#machines/protocol/operations/lock";
 import type { Clock, Random } from "#machines/protocol/ports";
@@ -57,6 +60,13 @@ interface Paged extends Request {
 interface ToActor extends Request {
   readonly name: string;
   readonly id: string;
+}
+
+interface ActorSearch extends Omit<Paged, "prefix"> {
+  readonly name: string;
+  readonly index: string;
+  readonly state?: string;
+  readonly status?: string;
 }
 
 /** Each function declares the request that the call's schema admits. */
@@ -131,6 +141,7 @@ export const handlers: Readonly<Record<CallName, Handler>> = {
     return "{}";
   },
   "actor-get": getActor,
+  "actor-list": listActors,
 };
 
 export function timeoutOf({ timeoutMs }: Request): CallOptions {
@@ -258,4 +269,22 @@ async function getActor(request: ToActor & { readonly cursor?: string | null }, 
     if (error instanceof QuorateError && error.code === "NO_SUCH_ACTOR") return '{"actor":null}';
     throw error;
   }
+}
+
+async function listActors(request: ActorSearch, context: CallContext): Promise<string> {
+  const { name, index, state, status, limit = 100 } = request;
+  checkKindName(name);
+  const call = new Call(context.clock, timeoutOf(request));
+  const search = { cursor: request.cursor ?? undefined, next: () => call.next() };
+  const page = new Page("actors", context.maxBytes);
+  let [count, passed] = [0, ""];
+  for await (const { address, record, cursor } of actorsWithTerm(context.recordsOf(name), index, search)) {
+    if (count === limit) return page.text(passed);
+    const id = idOf(address);
+    const isSelected =
+      (status ?? record.status) === record.status && (state === undefined || statePaths(record.value).includes(state));
+    if (isSelected && !page.add(() => JSON.stringify(summaryOf(id, record)), id, cursor)) return page.text(passed);
+    [count, passed] = [count + 1, cursor];
+  }
+  return page.text(null);
 }

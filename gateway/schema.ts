@@ -78,6 +78,15 @@ const actor = {
   name: text("The kind of actor: the `name` of `durable`, or the machine's id."),
   id: text("The id of the actor."),
 };
+const actorSummary = {
+  id: actor.id,
+  status: text("`active`, `done`, `error` or `stopped`."),
+  state: text("The state, such as `paid.packing`."),
+};
+const nextPage: Schema = {
+  type: ["string", "null"],
+  description: "Pass it in the next request to get the next page. It is null on the last page.",
+};
 const waitMs = (description: string): Schema => integer(description, { minimum: 0, maximum: maxWaitMs, default: 0 });
 const warned = {
   warnings: arrayOf(
@@ -192,10 +201,7 @@ export const callSchemas = {
     ),
     reply: open({
       entries: arrayOf(entrySchema, "The entries. There can be fewer than `limit` even if more pages follow."),
-      cursor: {
-        type: ["string", "null"],
-        description: "Pass it in the next request to get the next page. It is null on the last page.",
-      },
+      cursor: nextPage,
     }),
   },
   commit: {
@@ -279,9 +285,7 @@ export const callSchemas = {
       actor: {
         ...open(
           {
-            id: actor.id,
-            status: text("`active`, `done`, `error` or `stopped`."),
-            state: text("The state, such as `paid.packing`."),
+            ...actorSummary,
             value: { description: "The state in the form of XState's `snapshot.value`." },
           },
           {
@@ -298,6 +302,29 @@ export const callSchemas = {
         type: ["object", "null"],
         description: "The actor as `quorate actors get --json` prints it, or null if there is no such actor.",
       },
+    }),
+  },
+  "actor-list": {
+    summary: "Reads a page of the durable actors that have a term in their index.",
+    request: request(
+      { name: actor.name, index: text("A term that the option `index` of `durable` returns, such as `reviewer:bob`.") },
+      {
+        state: text("Only actors in this stored state, such as `paid.packing`."),
+        status: { type: "string", enum: ["active", "done", "error"], description: "Only actors with this status." },
+        limit: integer("The maximum number of actors in the page, before `state` and `status` filter them.", {
+          minimum: 1,
+          maximum: maxListLimit,
+          default: 100,
+        }),
+        cursor,
+      },
+    ),
+    reply: open({
+      actors: arrayOf(
+        open(actorSummary),
+        "The actors as `quorate actors list --json` prints them. A page can be empty even if more pages follow.",
+      ),
+      cursor: nextPage,
     }),
   },
 } as const satisfies Record<string, CallSchema>;

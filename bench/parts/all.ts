@@ -2,6 +2,7 @@
 import type { Part } from "../part.ts";
 import { actors } from "./actors/actors.ts";
 import { rate } from "./actors/rate.ts";
+import { search } from "./actors/search.ts";
 import { workers } from "./actors/workers.ts";
 import { ensembles } from "./ensembles.ts";
 import { footprint } from "./footprint.ts";
@@ -32,6 +33,7 @@ export const defaultParts: readonly Part[] = [
   actors,
   workers,
   rate,
+  search,
   imports,
   sizes,
   network,

@@ -46,6 +46,7 @@ import { table, type Terminal } from "../terminal/output.ts";
 
 interface Flags extends TargetOptions, ConfirmOptions {
   readonly ensemble: string;
+  readonly index?: string;
   readonly state?: string;
   readonly status?: string;
   readonly failing?: true;
@@ -65,7 +66,7 @@ interface Context {
 
 /** The arguments of each subcommand's examples. */
 const examples: Readonly<Record<string, readonly string[]>> = {
-  list: ["", " order --state waiting"],
+  list: ["", " order --state waiting", " document --index reviewer:bob"],
   get: [" order 4711"],
   history: [" order 4711"],
   send: [` order 4711 '{"type":"PAY"}' --once click-1`],
@@ -109,6 +110,7 @@ export function addActorsCommand(program: Command, terminal: Terminal, connect: 
   };
   const jobFlag = ["--job <number>", "only this job", wholeNumber(1, Number.MAX_SAFE_INTEGER)] as const;
   add("list [kind]", "list the actors of a kind, or else the kinds", list)
+    .option("--index <term>", "only those with this term of the index, without reading the others")
     .option("--state <path>", "only those in this state, such as paid.packing")
     .option("--status <status>", "only those that are active, done or error", oneOf(["active", "done", "error"]))
     .option("--failing", "only those that have failed, or have a failing job or child")
@@ -172,8 +174,14 @@ async function metrics(context: Context): Promise<void> {
 
 async function listKinds(context: Context): Promise<void> {
   const { flags, terminal } = context;
-  if ([flags.state, flags.status, flags.failing, flags.dropped, flags.limit].some((flag) => flag !== undefined))
-    throw new UsageError("--state, --status, --failing, --dropped and --limit need a kind: quorate actors list KIND");
+  if (
+    [flags.index, flags.state, flags.status, flags.failing, flags.dropped, flags.limit].some(
+      (flag) => flag !== undefined,
+    )
+  )
+    throw new UsageError(
+      "--index, --state, --status, --failing, --dropped and --limit need a kind: quorate actors list KIND",
+    );
   const figures = [...(await figuresOfKinds(context))];
   if (flags.json === true) for (const [kind, one] of figures) print(context, { kind, ...one }, "");
   else if (figures.length === 0) terminal.err(`ensemble ${flags.ensemble} has no durable actors\n`);
@@ -216,10 +224,11 @@ async function list(context: Context, kind?: string): Promise<void> {
   let count = 0;
   async function* candidates(): ReturnType<typeof actorsOf> {
     const unlisted = new Set(failing);
-    for await (const actor of actorsOf(records, leaveOut)) {
+    for await (const actor of actorsOf(records, leaveOut, flags.index)) {
       unlisted.delete(actor.id);
       yield actor;
     }
+    if (flags.index !== undefined) return;
     const left = addresses?.filter((address) => unlisted.has(idOf(address))) ?? [];
     for (const { address, record } of await childrenAmong(records, left, () => callOf(context)))
       if (unlisted.delete(idOf(address))) yield { id: idOf(address), record };
@@ -242,7 +251,7 @@ async function list(context: Context, kind?: string): Promise<void> {
 }
 
 function detailsText(title: string, actor: Omit<ActorDetails, "children">): string {
-  const { id, status, state, version, at, context, result, jobs, alert, dropped } = actor;
+  const { id, status, state, version, at, context, result, terms, jobs, alert, dropped } = actor;
   const jobRows = jobs.flatMap(({ number, kind, name, due, failure }) => [
     [
       `job ${number}`,
@@ -255,6 +264,7 @@ function detailsText(title: string, actor: Omit<ActorDetails, "children">): stri
     ["state", `${showText(state)} (${status}, version ${version}, last step ${at})`],
     ["context", showValue(context ?? null)],
     ...(result === undefined ? [] : [[status === "error" ? "error" : "output", showValue(result)]]),
+    ...(terms === undefined ? [] : [["index", showValue(terms)]]),
     ...(alert === undefined ? [] : [["alert", showText(alert)]]),
     ...(dropped === undefined ? [] : [["dropped", `${dropped}: see quorate actors history and drops`]]),
     ...jobRows,

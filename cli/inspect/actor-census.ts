@@ -14,6 +14,8 @@ export interface ActorQuery {
   readonly state: string;
   /** A part of the id. */
   readonly text: string;
+  /** A term of the index, or empty for all. */
+  readonly index: string;
   readonly page: number;
 }
 
@@ -27,7 +29,7 @@ const minRestMs = 1000;
 /** A count stops if no page has asked for it for this long. */
 const abandonedMs = 10_000;
 
-/** One pass over all actors of a kind. */
+/** One pass over all actors of a kind, or over those with a term. */
 class Count {
   readonly states = new Map<string, { count: number; crashed: number }>();
   readonly statuses = { active: 0, done: 0, error: 0, stopped: 0 };
@@ -43,9 +45,10 @@ class Count {
   askedAt = systemClock.now();
   isAbandoned = false;
   isOutdated = false;
+  isIndexed = false;
 
-  constructor(records: Records) {
-    this.ended = this.#run(records)
+  constructor(records: Records, term: string | undefined) {
+    this.ended = this.#run(records, term)
       .catch((error: unknown) => void (this.error = toError(error)))
       .then(() => {
         const now = systemClock.now();
@@ -61,14 +64,15 @@ class Count {
     return this.nextAt !== undefined && (this.isOutdated || systemClock.now() >= this.nextAt);
   }
 
-  async #run(records: Records): Promise<void> {
-    for await (const { id, record } of actorsOf(records, () => (this.total += 1))) {
+  async #run(records: Records, term: string | undefined): Promise<void> {
+    for await (const { id, record } of actorsOf(records, () => (this.total += 1), term)) {
       this.total += 1;
       this.isAbandoned = this.total % 1000 === 0 && systemClock.now() - this.askedAt > abandonedMs;
       if (this.isAbandoned) return;
       const { status, value, at } = record;
       const [state, paths] = [stateText(value), statePaths(value)];
       this.statuses[status] += 1;
+      this.isIndexed ||= record.terms !== undefined;
       this.paths.set(state, paths);
       if (this.rows.length < maxRows) this.rows.push({ id, status, state, atMs: at });
       for (const path of paths) {
@@ -82,7 +86,7 @@ class Count {
   }
 }
 
-/** The passes of one kind. All pages share them, and see the last complete one while the next one runs. */
+/** The passes of one kind or term. All pages share them, and see the last complete one while the next one runs. */
 export class Census {
   #current: Count | undefined;
   #complete: Count | undefined;
@@ -90,7 +94,7 @@ export class Census {
   async read(records: Records, query: ActorQuery): Promise<Omit<ActorCensus, "due" | "oldestDueMs" | "chartVersion">> {
     const idsOf = (addresses: readonly string[]): Set<string> => new Set(addresses.map(idOf));
     const [count, failing, dropped] = await Promise.all([
-      this.#latest(records),
+      this.#latest(records, query.index === "" ? undefined : query.index),
       failingAddresses(records, maxRows).then(idsOf),
       addressesBelow(records, [records.keys.drops], maxRows).then(idsOf),
     ]);
@@ -106,10 +110,13 @@ export class Census {
         passes(row) && row.id.includes(text) && (state === "" || count.paths.get(row.state)?.includes(state) === true),
     );
     const page = Math.max(0, Math.min(query.page, Math.ceil(matches.length / actorsPerPage) - 1));
+    const sizeOf = (ids: ReadonlySet<string>): number =>
+      query.index === "" ? ids.size : count.rows.filter(({ id }) => ids.has(id)).length;
     return {
       states: Array.from(count.states, ([path, tally]) => ({ path, ...tally })),
-      totals: { ...count.statuses, all: count.total, failing: failing.size, dropped: dropped.size },
+      totals: { ...count.statuses, all: count.total, failing: sizeOf(failing), dropped: sizeOf(dropped) },
       isComplete: count === this.#complete,
+      isIndexed: count.isIndexed || query.index !== "",
       ageMs: systemClock.now() - count.beganAt,
       unlisted: count.total - count.rows.length,
       rows: matches
@@ -125,9 +132,9 @@ export class Census {
     if (this.#current !== undefined) this.#current.isOutdated = true;
   }
 
-  async #latest(records: Records): Promise<Count> {
+  async #latest(records: Records, term: string | undefined): Promise<Count> {
     if (this.#current?.isComplete === true) this.#complete = this.#current;
-    if (this.#current === undefined || this.#current.hasRested) this.#current = new Count(records);
+    if (this.#current === undefined || this.#current.hasRested) this.#current = new Count(records, term);
     const current = this.#current;
     current.askedAt = systemClock.now();
     await pause(systemClock, firstWaitMs, undefined, current.ended);

@@ -22,7 +22,7 @@ import { type ActorQuery, Census } from "./actor-census.ts";
 import { actorView, dropsView, familyAt, isFailing } from "./actor-view.ts";
 import { failingActors } from "./failing-actors.ts";
 
-/** The inspector keeps the lists of this many kinds. */
+/** The inspector keeps the lists of this many kinds and terms. */
 const maxCensuses = 8;
 
 const asJson = (value: unknown): Json => JSON.parse(valueJson(value)) as Json;
@@ -53,7 +53,7 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
     ...reading(["kind", "id", ...args], async (given, call) => {
       const records = await recordsOf(given);
       await change(records, checkedAddress(given["id"]), call, given);
-      censuses.get(censusName(given, records))?.hurry();
+      for (const [name, census] of censuses) if (name.startsWith(censusName(given, records))) census.hurry();
       return {};
     }),
     changes: true,
@@ -75,20 +75,23 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
       if (view === null) throw invalid("view is no view of a chart");
       return layouts.layout((await chartOf(await recordsOf(args), args)).definition, view);
     }),
-    "actors.count": reading(["kind", "filter", "state", "text", "page"], async (args, call): Promise<ActorCensus> => {
-      const [records, query] = [await recordsOf(args), queryOf(args)];
-      const name = censusName(args, records);
-      const census = censuses.get(name) ?? new Census();
-      censuses.delete(name);
-      censuses.set(name, census);
-      for (const oldest of [...censuses.keys()].slice(0, -maxCensuses)) censuses.delete(oldest);
-      const [counted, { due, oldestDueMs }, chart] = await Promise.all([
-        census.read(records, query),
-        measureJobs(records, call),
-        records.store.get(records.keys.chart),
-      ]);
-      return { ...counted, due, oldestDueMs, chartVersion: chart?.version ?? "" };
-    }),
+    "actors.count": reading(
+      ["kind", "filter", "state", "text", "index", "page"],
+      async (args, call): Promise<ActorCensus> => {
+        const [records, query] = [await recordsOf(args), queryOf(args)];
+        const name = censusName(args, records) + query.index;
+        const census = censuses.get(name) ?? new Census();
+        censuses.delete(name);
+        censuses.set(name, census);
+        for (const oldest of [...censuses.keys()].slice(0, -maxCensuses)) censuses.delete(oldest);
+        const [counted, { due, oldestDueMs }, chart] = await Promise.all([
+          census.read(records, query),
+          measureJobs(records, call),
+          records.store.get(records.keys.chart),
+        ]);
+        return { ...counted, due, oldestDueMs, chartVersion: chart?.version ?? "" };
+      },
+    ),
     "actors.get": reading(["kind", "id", "member"], async (args, call) =>
       actorView(await recordsOf(args), checkedAddress(args["id"]), args["member"], call),
     ),
@@ -106,12 +109,13 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
   return { commands, close: () => layouts.close() };
 }
 
-function queryOf({ filter: wanted = "all", state = "", text = "", page = 0 }: CommandArgs): ActorQuery {
+function queryOf({ filter: wanted = "all", state = "", text = "", index = "", page = 0 }: CommandArgs): ActorQuery {
   const filter = actorFilters.find((one) => one === wanted);
   if (filter === undefined) throw invalid(`filter must be one of ${actorFilters.join(", ")}`);
   if (typeof state !== "string" || typeof text !== "string") throw invalid("state and text must be strings");
+  if (typeof index !== "string") throw invalid("index must be a string");
   if (!Number.isSafeInteger(page)) throw invalid("page must be a whole number");
-  return { filter, state, text, page: page as number };
+  return { filter, state, text, index, page: page as number };
 }
 
 async function chartOf({ store, keys }: Records, { src = [] }: CommandArgs): Promise<KindChart> {

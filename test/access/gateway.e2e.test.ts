@@ -71,7 +71,8 @@ it.each([
   ["other", "FORBIDDEN", "FORBIDDEN"],
 ])("below %s/, a restricted user has the rights that it has with the client", async (place, read, write) => {
   const [prefix, key, store] = [`${place}/`, `${place}/k`, aliceStore];
-  const actors = (of: EnsembleClient<unknown>) => durable(createMachine({ id: place }), { store: of });
+  const actors = (of: EnsembleClient<unknown>) =>
+    durable(createMachine({ id: place }), { store: of, index: () => ["all"] });
   await actors(all).start("1");
   const actor = { name: place, id: "1" };
   type Case = [
@@ -86,6 +87,12 @@ it.each([
     ["FORBIDDEN", "list", () => ({ prefix: "" }), () => store.list({ prefix: "" }).toArray()],
     [read, "changes", () => ({ prefix }), async () => (await store.mirror({ prefix }))[Symbol.asyncDispose]()],
     [read, "commit", (version) => ({ checks: [{ key, version }] }), (v) => store.atomic().check(key, v).commit()],
+    [
+      read,
+      "actor-list",
+      () => ({ name: place, index: "all" }),
+      () => actors(store).list({ index: "all" })[Symbol.asyncIterator]().next(),
+    ],
     [read, "actor-get", () => actor, () => actors(store).get("1")],
     [write, "put", () => ({ key, value: 1 }), () => store.put(key, 1)],
     [write, "create", () => ({ key: `${key}1`, value: 1 }), () => store.create(`${key}2`, 1)],

@@ -48,6 +48,20 @@ it("a restored backup has the timers, the receipts and the effect that was runni
   await working;
 });
 
+it("a restored backup has the index of its time", async () => {
+  const machine = paying(() => 1);
+  const index = ({ value }: { value: unknown }): string[] => [value as string];
+  const { actors, client, name } = await processOf(cluster(), machine, { index });
+  await actors.start("a");
+  const out = new PassThrough();
+  const [bytes] = await Promise.all([buffer(out), client.backup(out, { ensembles: [ensemble] })]);
+  await actors.send("a", { type: "CANCEL" });
+  await client.restore(Readable.from([bytes]), { as: { [ensemble]: "indexed" } });
+  const restored = durable(machine, { store: client.ensemble("indexed"), name, index });
+  const found = await Promise.all(["busy", "late"].map((term) => all(restored.list({ index: term }))));
+  expect(found).toMatchObject([[{ id: "a" }], []]);
+});
+
 it("the right to one kind's prefix is enough, and the right to read changes nothing", async () => {
   const { admin } = await cluster().connect();
   const prefix = [`${ensemble}/actors/loan/`];

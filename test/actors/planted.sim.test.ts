@@ -84,10 +84,10 @@ const plants: Record<string, Plant> = {
   },
   "A3: an event fires timers that are not due": {
     patch: () =>
-      wrap(Runtime.prototype, "fireOverdue", (fire, step: Step, time: number) => {
+      wrap(Runtime.prototype, "catchUp", (fire, step: Step, time: number, call: unknown) => {
         for (const job of step.record.jobs)
           if (job.kind === "timer") Object.assign(job, { due: Math.min(job.due, time) });
-        return fire(step, time);
+        return fire(step, time, call);
       }),
   },
   "A4: a failed effect becomes a new job": {

@@ -13,7 +13,7 @@ import { isFull } from "#test/support/short-run";
 const main = fileURLToPath(new URL("../../dist/bench/main.js", import.meta.url));
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const tiny = `--rounds 1 --seconds 0.1 --concurrency 1,4 --bytes 1024 --keys 300 --data-keys 300 --rest 0.1 --quiet 0.3
-  --nodes 1 --ensembles 3 --idle-ensembles 3 --timers 40 --effects 20 --store-keys 1000`.split(/\s+/);
+  --nodes 1 --ensembles 3 --idle-ensembles 3 --timers 40 --effects 20 --actors 60 --store-keys 1000`.split(/\s+/);
 const sample = ["actors", "workers", "gateway", "keyspace"];
 
 let dir: string;

@@ -205,3 +205,16 @@ it("lists and acknowledges drops, and shows the causes and the stack of a failur
   expect(await json("acknowledge", one.name, ...ids)).toEqual([{ acknowledged: 2 }]);
   expect([await json("drops", one.name), (await actors("acknowledge", one.name, ...ids)).code]).toEqual([[], 1]);
 });
+
+it("list --index finds the actors with a term, and refuses a kind without an index", async () => {
+  const one = await processOf(cluster(), order(), { index: ({ value }) => [`in:${value}`] });
+  const plain = await processOf(cluster(), order());
+  await Promise.all([one.actors.start("a"), one.actors.start("b"), plain.actors.start("a")]);
+  await one.actors.send("b", { type: "PAY" });
+  expect(await json("list", one.name, "--index", "in:paid")).toMatchObject([{ id: "b" }]);
+  expect(await json("list", one.name, "--index", "in:paid", "--state", "waiting")).toEqual([]);
+  expect(await json("list", one.name, "--index", "in:")).toEqual([]);
+  expect((await actors("get", one.name, "b")).out).toMatch(/^index +\["in:paid"\]/m);
+  expect((await actors("list", one.name, "--index", "")).err).toContain("1 to 256 bytes");
+  expect((await actors("list", plain.name, "--index", "in:paid")).err).toContain("not indexed");
+});

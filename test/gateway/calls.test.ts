@@ -151,6 +151,28 @@ it("actor-get waits for the snapshot after its cursor", async () => {
   expect(await ask("actor-get", { name: "door", id: "d", cursor: "?" })).toEqual(refusal("INVALID_ARGUMENT"));
 });
 
+it("actor-list pages through the actors with a term", async () => {
+  const states = { open: { on: { CLOSE: "closed" } }, closed: { type: "final" as const } };
+  const machine = createMachine({
+    id: "task",
+    context: ({ input }) => ({ owner: input as string }),
+    initial: "open",
+    states,
+  });
+  const tasks = durable(machine, { store, index: ({ context }) => [context.owner] });
+  for (const id of ["a", "b", "c", "d/1"]) await tasks.start(id, { input: id === "b" ? "eve" : "bob" });
+  await tasks.send("d/1", { type: "CLOSE" });
+  const list = (more: object) => ask("actor-list", { name: "task", index: "bob", limit: 2, ...more });
+  const { actors, cursor } = await list({});
+  expect(actors).toMatchObject([{ id: "a", state: "open" }, { id: "c" }]);
+  for (const filter of [{ state: "closed" }, { status: "done" }]) {
+    expect(await list(filter)).toEqual({ actors: [], cursor });
+    expect(await list({ ...filter, cursor })).toMatchObject({ actors: [{ id: "d/1" }], cursor: null });
+  }
+  for (const bad of [{ index: "" }, { cursor: "?" }, { index: "eve", cursor }])
+    expect(await list(bad)).toEqual(refusal("INVALID_ARGUMENT"));
+});
+
 it("an event reaches a durable actor once", async () => {
   const add = assign(({ context, event }) => ({ sum: context["sum"] + event["by"] }));
   const machine = createMachine({ id: "tally", context: { sum: 0 }, on: { ADD: { actions: add } } });

@@ -64,6 +64,22 @@ limit("pending jobs of an actor", async (probe) => {
   await probe.at(actors.send("a", { type: "END" }));
 });
 
+limit("terms of an actor", async (probe) => {
+  const termsOf = (count: number, filler: string): string[] =>
+    Array.from({ length: count }, (_, n) => String(n).padEnd(probe.figure(1), filler));
+  let terms = termsOf(probe.figure(), "/");
+  // The longest name and id leave the least room in a key.
+  const { actors } = await processOf(cluster(), machine, { name: "}".repeat(64), index: () => terms });
+  const id = "/".repeat(256);
+  await probe.at(actors.start(id));
+  terms = termsOf(probe.figure(), "%");
+  await probe.at(actors.send(id, { type: "WAIT", n: 1 }));
+  terms = termsOf(probe.figure() + 1, "/");
+  await probe.past(actors.start("b"));
+  terms = ["é".padEnd(probe.figure(1))];
+  await probe.past(actors.start("b"), probe.figure(1));
+});
+
 limit("microsteps of a step", async (probe) => {
   const { actors } = await processOf(cluster(), machine);
   await actors.start("a");

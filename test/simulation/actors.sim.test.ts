@@ -1,4 +1,4 @@
-/** The workload `actors` catches a planted bug in each of the five rules of docs/guides/ACTORS.md, and in dates, rates and drops. */
+/** The workload `actors` catches a planted bug in each of the five rules of docs/guides/ACTORS.md, and in dates, rates, drops and the index. */
 import { expect, it, vi } from "vitest";
 import * as children from "#actors/adapt-children";
 import * as dates from "#actors/at";
@@ -8,6 +8,7 @@ import * as endings from "#actors/endings";
 import * as keys from "#actors/keys";
 import { RateWindow } from "#actors/rate";
 import { Step } from "#actors/step";
+import * as terms from "#actors/terms";
 import { activeNodes } from "#common/xstate-internals";
 import { runAlone } from "./alone.ts";
 
@@ -84,6 +85,17 @@ const plants: [string, number, RegExp, () => unknown][] = [
         return typeof grant === "number"
           ? grant
           : Object.defineProperty(grant, "lastBegunAt", { get: () => grant.from, set: () => {} });
+      });
+    },
+  ],
+  [
+    "of the index: the last step keeps the terms of the one before",
+    1,
+    /^index:/,
+    () => {
+      const { updateTerms } = terms;
+      vi.spyOn(terms, "updateTerms").mockImplementation((code, address, record, snapshot) => {
+        if (snapshot.status === "active") updateTerms(code, address, record, snapshot);
       });
     },
   ],

@@ -66,13 +66,22 @@ it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one
   await showView(page, "actors");
   await page.getByText("This ensemble has no durable actors").waitFor();
 
-  const orders = durable(order, { store: client.ensemble("demo"), onError: () => undefined });
+  const orders = durable(order, {
+    store: client.ensemble("demo"),
+    index: ({ context }) => [`note:${context.note}`],
+    onError: () => undefined,
+  });
   void orders.work({ signal: new AbortController().signal });
   await forEachOf(0, 120, 16, (n) => orders.start(`order-${n}`, { input: { note: "" } }));
   await orders.start(markup, { input: { note: markup } });
   await orders.send(markup, { type: "PAY" });
   await page.locator('[data-count="waiting"]', { hasText: /^120$/ }).waitFor();
   await page.locator('[data-count="paid.packing"]', { hasText: /^1$/ }).waitFor();
+  await page.getByLabel("Index term").fill(`note:${markup}`);
+  await page.getByRole("button", { name: "Look up" }).click();
+  await page.getByText("1–1 of 1", { exact: true }).waitFor();
+  await page.getByLabel("Index term").fill("");
+  await page.getByText("1–100 of 121").waitFor();
   await page.locator('[data-state="waiting"]').click();
   await page.getByText("1–100 of 120").waitFor();
   await page.getByRole("button", { name: "Next", exact: true }).click();

@@ -26,6 +26,8 @@ export interface ActorCensus {
   readonly totals: Readonly<Record<ActorFilter, number>>;
   /** Is false while the first count is still running. */
   readonly isComplete: boolean;
+  /** Whether the kind has an index. If the question has a term, all counts of actors are of those with that term. */
+  readonly isIndexed: boolean;
   /** The time since this count began. The more actors there are, the less often they are counted. */
   readonly ageMs: number;
   /** The number of actors that no page lists: those beyond the limit, and those of a later release. */

@@ -9,6 +9,8 @@ export type Command =
   | { readonly type: "work" | "count" }
   | { readonly type: "steps" | "orders"; readonly callers: number; readonly ms: number }
   | { readonly type: "start"; readonly input: "steps" | "timers" | "effects" | "charges"; readonly count: number }
+  | { readonly type: "index"; readonly count: number; readonly hits: number }
+  | { readonly type: "search"; readonly hits: number; readonly ms: number }
   | { readonly type: "verify"; readonly count: number };
 
 /** The counts are those since the last answer. */
@@ -82,10 +84,31 @@ async function verify(count: number): Promise<void> {
   });
 }
 
+/** Earlier releases refuse the option, so only the commands that need it pass it. */
+const openIndexed = (): typeof actors => durable(machine, { store, name, index: ({ context }) => [context.kind] });
+
+async function startIndexed(count: number, hits: number): Promise<void> {
+  const indexed = openIndexed();
+  const termOf = (n: number): string => ((n * hits) % count < hits ? "wanted" : `other ${n % 1000}`);
+  await forEachOf(0, count, 256, (n) => untilItWorks(() => indexed.start(String(n), { input: termOf(n) })));
+}
+
+async function searchUntil(end: number, hits: number): Promise<void> {
+  const indexed = openIndexed();
+  do {
+    const found = new Set<string>();
+    for await (const { id } of indexed.list({ index: "wanted" })) found.add(id);
+    if (found.size !== hits) throw new Error(`the index has found ${found.size} of ${hits} actors`);
+    counts.calls += 1;
+  } while (performance.now() < end);
+}
+
 async function obey(command: Command): Promise<void> {
   const began = performance.now();
   if (command.type === "work") void actors.work({ signal: new AbortController().signal });
   else if (command.type === "verify") await verify(command.count);
+  else if (command.type === "index") await startIndexed(command.count, command.hits);
+  else if (command.type === "search") await searchUntil(began + command.ms, command.hits);
   else if (command.type === "start")
     await forEachOf(0, command.count, 256, (n) =>
       untilItWorks(() => actors.start(String(n), { input: command.input })),

@@ -1,7 +1,7 @@
 /**
  * The workload `actors`: accounts pay through a bank, while workers and callers die, effects fail, and changed code is
  * rolled out. In the end all work has finished, and the bank's ledger equals what the accounts say or report.
- * In half of the runs, the same processes also bill subscriptions: see billing.ts.
+ * In half of the runs, the same processes also bill subscriptions: see billing.ts. In half, the accounts are indexed.
  */
 import type { AnyStateMachine } from "xstate";
 import { Call } from "#actors/call";
@@ -22,6 +22,7 @@ import { accountMachine, chargingStates, declinedStatus, type Edition } from "./
 import { type Account, audit, type Evidence, unfinishedWork } from "./audit.ts";
 import { Billing } from "./billing.ts";
 import { Customer, type Shop } from "./customer.ts";
+import { auditIndex, termsOf } from "./index-audit.ts";
 import { loseCommits } from "./lost-commits.ts";
 import { Outside } from "./outside.ts";
 
@@ -61,6 +62,7 @@ class Accounts implements Workload, Shop {
   readonly #workers: Fleet;
   readonly #customers: Fleet;
   readonly #effects: NonNullable<DurableOptions["effects"]>;
+  readonly #isIndexed: boolean;
   /** The code that a starting process gets. */
   #edition: Edition;
 
@@ -79,6 +81,7 @@ class Accounts implements Workload, Shop {
     };
     const policy = { attempts: drawn.between(1, 3), timeoutMs: drawn.pick([1000, 5000]), retryIf: isPassing };
     this.#effects = drawn.chance(0.8) ? { "*": policy, receipt: { attempts: Infinity } } : {};
+    this.#isIndexed = stage.random("actors/index").chance(0.5);
     this.#billing = stage.random("billing").chance(0.5) ? new Billing(this) : undefined;
     this.#workers = new Fleet(stage, {
       role: "worker",
@@ -168,8 +171,21 @@ class Accounts implements Workload, Shop {
     await cluster.runUntil(cluster.nowMs + finishWithinMs, () => waiting.size === 0 && unbilled === "");
     if (unbilled !== "") stage.found("actors", unbilled);
     for (const left of waiting.values()) stage.found("actors", left);
+    if (this.#isIndexed) await this.#checkIndex(auditor, records);
     auditor.clock.kill();
     this.#workers.stop();
+  }
+
+  async #checkIndex(auditor: SimulatedClient, records: Records): Promise<void> {
+    const { stage } = this;
+    let result = "TIMEOUT" as string[] | string;
+    stage.run(auditor, async () => {
+      while (typeof (result = await auditIndex(records).catch(codeOf)) === "string") await pause(auditor, 1000);
+    });
+    await stage.cluster.runUntil(stage.cluster.nowMs + finishWithinMs, () => typeof result !== "string");
+    count(this.counts, "indexes compared");
+    for (const what of typeof result === "string" ? [`index: it cannot be read: ${result}`] : result)
+      stage.found("actors", what);
   }
 
   /** Audits an account if it has finished. @returns the work that it has left, or "". */
@@ -209,6 +225,7 @@ class Accounts implements Workload, Shop {
         context,
       }),
       effects: this.#effects,
+      index: this.#isIndexed ? termsOf : undefined,
     };
     const reporter = { error, warn: () => count(this.counts, "warnings"), log: () => undefined };
     return createDurable(machine, options, {

@@ -91,6 +91,7 @@ export class Caller {
       add: this.#useCounters(),
       "actor-send": mailbox,
       "actor-get": mailbox,
+      "actor-list": mailbox,
     };
     return Promise.all([...Object.values(programs), this.#useOldLocks()]);
   }

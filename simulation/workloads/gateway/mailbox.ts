@@ -1,16 +1,16 @@
 /**
- * The calls `actor-send` and `actor-get`. A caller stores events for an actor of its own, which no worker serves. So the
+ * The calls for durable actors. A caller stores events for an actor of its own, which no worker serves. So the
  * actor's jobs must show each acknowledged event once, and in order. The workload `actors` has such events applied.
  */
 import { createMachine } from "quorate-xstate";
 import { createDurable } from "#actors/durable";
-import type { ActorDetails } from "#actors/overview";
+import type { ActorDetails, ActorSummary } from "#actors/overview";
 import type { DurableOptions } from "#actors/types";
 import { codeOf, pause } from "../stage.ts";
 import type { JsonProcess } from "./gateways.ts";
 
 const name = "mailbox";
-const machine = createMachine({ id: name, on: { "*": {} } });
+const machine = createMachine({ id: name, context: ({ input }) => ({ owner: input as string }), on: { "*": {} } });
 const maxEvents = 8;
 const ignore = (): void => undefined;
 
@@ -19,13 +19,16 @@ export async function useMailbox(process: JsonProcess): Promise<void> {
   const reporter = { error: ignore, warn: ignore, log: ignore };
   const actors = createDurable(
     machine,
-    { store: client.ensemble as DurableOptions["store"] },
+    {
+      store: client.ensemble as DurableOptions["store"],
+      index: ({ context }) => [(context as { owner: string }).owner],
+    },
     { clock: client.clock, random, reporter, describe: ({ id }) => id, workers: undefined },
   );
   for (let number = 1; !stage.isHealed; number += 1) {
     const id = `${client.name}-${number}`;
     const isSameEra = stage.sameEra();
-    if (typeof (await actors.start(id).catch(codeOf)) !== "string") await fill(process, id, isSameEra);
+    if (typeof (await actors.start(id, { input: id }).catch(codeOf)) !== "string") await fill(process, id, isSameEra);
     await pause(client, 1000);
   }
 }
@@ -49,4 +52,7 @@ async function fill({ stage, client, random, ask }: JsonProcess, id: string, isS
     }
     await pause(client, 10 + random.exponential(4000));
   }
+  const listed = await ask<{ actors: ActorSummary[] }>("actor-list", { name, index: id });
+  if (isSameEra() && listed.error === undefined && listed.actors.map((actor) => actor.id).join() !== id)
+    stage.found("gateway", `actor: the term ${id} finds ${JSON.stringify(listed.actors)}`);
 }

@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { type AnyStateMachine, assign } from "xstate";
 import { currentEffect, durable, type DurableOptions } from "#api/actors";
 import {
+  all,
   day,
   deferred,
   ensemble,
@@ -124,4 +125,19 @@ it("996bc727 refuses a family in one shard, and this release continues a spread 
   expect(await codeOf(old.get("b"))).toBe("ACTOR_MISMATCH");
   void next.work({ signal: new AbortController().signal });
   expect([await outcomeOf({ actors: next }), (await old.get("a"))?.value]).toEqual(["paid", "paid"]);
+});
+
+it("153b2fae refuses an indexed actor, and one that it starts is found after migrateAll", async () => {
+  const entry = pathToFileURL(join(checkout, "../153b2fae", exports["./actors"].default));
+  const previous = (await import(entry.href)) as typeof former;
+  const machine = paying(() => 1);
+  const { actors, store, name } = await started(cluster(), machine, {
+    index: ({ value }) => (value === "late" ? ["late"] : []),
+  });
+  const old = previous.durable(machine, { store, name });
+  expect(await codeOf(old.send("a", { type: "CANCEL" }))).toBe("ACTOR_MISMATCH");
+  await old.start("b").then(() => old.send("b", { type: "CANCEL" }));
+  await actors.migrateAll();
+  expect(await all(actors.list({ index: "late" }))).toMatchObject([{ id: "b" }]);
+  expect(await codeOf(old.delete("b"))).toBe("ACTOR_MISMATCH");
 });

@@ -8,6 +8,12 @@
  * - "speed": the test fails only on a slow machine. It may pass, and is excused only if its error matches `when`.
  */
 export const differences = [
+  ...["GATEWAY.md", "gateway.asyncapi.json"].map((page) => ({
+    file: "test/gateway/reference.test.ts",
+    test: `docs/reference/${page} is up to date`,
+    kind: "wording",
+    reason: "The old page lacks the new call actor-list.",
+  })),
   {
     file: "test/coverage/check.e2e.test.ts",
     test: "prints the reports that the README and the guide show",

@@ -1,5 +1,5 @@
-/** Lists the actors of a kind in pages, by status, state and id. */
-import type { Signal } from "@preact/signals";
+/** Lists the actors of a kind in pages, by status, state, id and term of the index. */
+import { type Signal, useSignal } from "@preact/signals";
 import { type ActorCensus, type ActorFilter, actorFilters, actorsPerPage } from "../../cluster/actor-views.ts";
 import { listedState } from "./durable-state.ts";
 import { Problem, type Reply } from "../widgets/reply.tsx";
@@ -7,7 +7,12 @@ import { go, route } from "../state/route.ts";
 import { durationText } from "../widgets/text.ts";
 import { TableHead } from "../widgets/widgets.tsx";
 
-export type ListQuery = { readonly filter: ActorFilter; readonly text: string; readonly page: number };
+export type ListQuery = {
+  readonly filter: ActorFilter;
+  readonly text: string;
+  readonly page: number;
+  readonly index?: string;
+};
 
 const recentMs = 3000;
 const number = (count: number): string => count.toLocaleString("en-US");
@@ -22,9 +27,13 @@ const filterNames: Readonly<Record<ActorFilter, string>> = {
 
 export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensus>; query: Signal<ListQuery> }>) {
   const ask = (change: Partial<ListQuery>): void => void (query.value = { ...query.value, page: 0, ...change });
+  const { index = "" } = query.value;
+  // The field stays after a refused term, so that the term can be corrected.
+  const termField = (index !== "" || reply.result?.isIndexed === true) && <TermField term={index} ask={ask} />;
   if (reply.result === undefined)
     return (
       <section class="pane durable" aria-label="Ids">
+        {termField}
         {reply.problem === undefined ? <p class="empty">Counting …</p> : <Problem reply={reply} />}
       </section>
     );
@@ -33,6 +42,7 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
   const paths = [...new Set(["", ...states.map(({ path }) => path), listedState.value])].sort();
   return (
     <section class="pane durable" aria-label="Ids" aria-busy={reply.isStale}>
+      {termField}
       <p class="buttons" data-census={isComplete ? totals.all : "counting"}>
         {actorFilters.map((filter) => (
           <button
@@ -89,6 +99,35 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
       <p class="hint">{`Counted and listed ${ageMs < recentMs ? "just now" : `${durationText(ageMs)} ago`}.`}</p>
       {unlisted > 0 && <p class="problem">{`${number(unlisted)} actors are not listed: see quorate actors list.`}</p>}
     </section>
+  );
+}
+
+/** A term matches only as a whole, so it is asked for on Enter, and not with each letter. */
+function TermField({ term, ask }: Readonly<{ term: string; ask: (change: Partial<ListQuery>) => void }>) {
+  const typed = useSignal(term);
+  return (
+    <form
+      class="buttons"
+      onSubmit={(event) => {
+        event.preventDefault();
+        ask({ index: typed.value });
+      }}
+    >
+      <input
+        type="search"
+        class="grow"
+        aria-label="Index term"
+        placeholder="A term of the index"
+        size={8}
+        maxLength={256}
+        value={typed.value}
+        onInput={(event) => {
+          typed.value = event.currentTarget.value;
+          if (typed.value === "") ask({ index: "" });
+        }}
+      />
+      <button type="submit">Look up</button>
+    </form>
   );
 }
 
