@@ -55,7 +55,7 @@ const portFiles = [
   "services/backup/{file-format,sorted-spool}.ts", // give temporary files unique names, and a backup its date
   "services/transfer/{tagged-json,date-text}.ts", // convert dates that are users' values, and read no clock
   "docs/examples/**", // are users' programs
-  "actors/{drop-list,durable,overview}.ts", // turn stored times into dates, and read no clock
+  "actors/{storage/drop-list,calls/durable,calls/overview,step/at}.ts", // turn stored times into dates, and read no clock
   "gateway/discovery.ts", // formats the time of the port Clock
   "services/rpc/values/value-text.ts", // draws a mark that no user's text can contain
   "scripts/**",

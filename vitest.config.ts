@@ -29,7 +29,7 @@ const endToEndSample = [
 
 /** `npm test` leaves these long files of the plain tier to the gate. Shorter ones cover each of their areas. */
 const longPlain = [
-  "test/actors/{drops,effects,failures,isolation,steps}.test.ts",
+  "test/actors/{deadlines,drops,effects,failures,isolation,steps}.test.ts",
   "test/api/{adapters-differential,advance}.test.ts",
   "test/cli/{flags,import-export,keyspaces,locks-command,names-like-shards,placement}.test.ts",
   "test/gateway/{locks,write-back}.test.ts",

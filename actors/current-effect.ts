@@ -1,7 +1,7 @@
 /** Tells the user's code which effect it runs for: by its arguments, or else by the async context. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { invalid } from "#services/rpc/arguments";
-import type { Address } from "./keys.ts";
+import type { Address } from "./storage/keys.ts";
 import type { Effect } from "./types.ts";
 
 /** The effects of one kind of actor in this process. */

@@ -2,8 +2,8 @@
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import { formatArgument, invalid } from "#services/rpc/arguments";
-import { type Address, idOf } from "./keys.ts";
-import { type ActorRecord, stateText } from "./record.ts";
+import { type Address, idOf } from "./storage/keys.ts";
+import { type ActorRecord, stateText } from "./storage/actor-record.ts";
 
 export function describeActor(address: Address): string {
   return `${address.includes("/") ? "a child of the" : "the"} actor ${formatArgument(idOf(address))}`;

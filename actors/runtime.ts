@@ -4,12 +4,12 @@ import { invariant, QuorateError } from "#common/errors";
 import type { ExecutableAction } from "#common/xstate-internals";
 import type { Random } from "#machines/protocol/ports";
 import { formatArgument } from "#services/rpc/arguments";
-import { Call, workerTimeoutMs } from "./call.ts";
-import type { Code } from "./code.ts";
+import { Call, workerTimeoutMs } from "./storage/call.ts";
+import type { Code } from "./step/code.ts";
 import { EffectOwner } from "./current-effect.ts";
-import { endLoops } from "./date-loops.ts";
-import { diagnose } from "./diagnosis.ts";
-import { type Drop, drop, dropJob, droppedError, nameOf } from "./drops.ts";
+import { endLoops } from "./step/date-loops.ts";
+import { diagnose } from "./storage/diagnosis.ts";
+import { type Drop, drop, dropJob, droppedError, nameOf } from "./storage/drops.ts";
 import {
   actorFinished,
   BacklogError,
@@ -19,12 +19,12 @@ import {
   isLeftToNewerCode,
   textOf,
 } from "./errors.ts";
-import { FamilyOrder, type Pending } from "./family-order.ts";
-import { type Address, idOf, unknownTimerSeq, type Wake } from "./keys.ts";
-import { implementedActionsOf, stateOfAction } from "./logic.ts";
-import { Messages } from "./messages.ts";
-import { existing } from "./operations.ts";
-import { keepReceipts, Receipt } from "./receipts.ts";
+import { FamilyOrder, type Pending } from "./family/family-order.ts";
+import { type Address, idOf, unknownTimerSeq, type Wake } from "./storage/keys.ts";
+import { implementedActionsOf, stateOfAction } from "./step/logic.ts";
+import { Messages } from "./family/messages.ts";
+import { existing } from "./storage/operations.ts";
+import { keepReceipts, Receipt } from "./storage/receipts.ts";
 import {
   type ActorRecord,
   addJob,
@@ -35,12 +35,12 @@ import {
   removeJob,
   stateText,
   unlessExpired,
-} from "./record.ts";
-import { type Change, type Decision, type Known, ofJob, type Records, type Update } from "./records.ts";
-import { checkNotNewer } from "./restore.ts";
-import { changeOf, storeResult } from "./results.ts";
-import { dueStepJob, firstInput, type Input, timeOf, waitingEvent, wakeTime } from "./schedule.ts";
-import { Step, type Surroundings } from "./step.ts";
+} from "./storage/actor-record.ts";
+import { type Change, type Decision, type Known, ofJob, type Records, type Update } from "./storage/records.ts";
+import { checkNotNewer } from "./step/restore.ts";
+import { changeOf, storeResult } from "./step/results.ts";
+import { dueStepJob, firstInput, type Input, timeOf, waitingEvent, wakeTime } from "./storage/schedule.ts";
+import { Step, type Surroundings } from "./step/step.ts";
 import type { Tracer } from "./tracing.ts";
 
 /** How the runtime reaches the people who run it. */

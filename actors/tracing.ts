@@ -1,5 +1,5 @@
 /** The port through which steps and attempts become spans. api/wiring/actor-spans.ts implements it. */
-import type { Job } from "./record.ts";
+import type { Job } from "./storage/actor-record.ts";
 
 export interface SpanSubject {
   readonly operation: "step" | "attempt";

@@ -6,7 +6,7 @@
  */
 import "./wiring/text-globals.ts";
 import { EventEmitter } from "node:events";
-import { keyPrefix as actorsPrefix } from "#actors/keys";
+import { keyPrefix as actorsPrefix } from "#actors/storage/keys";
 import { QuorateError } from "#common/errors";
 import { maxTtlMs } from "#machines/protocol/operations/expiry";
 import type { EnsembleClient, Entry, Keyspace } from "#services/types/public-types";

@@ -1,12 +1,12 @@
 /** Executes each validated request with the calls of the user's client, and returns the JSON text of its reply. */
-import { Call } from "#actors/call";
-import { followRecord } from "#actors/follow";
-import { idOf } from "#actors/keys";
-import { checkedAddress, checkKindName, post } from "#actors/operations";
-import { type ActorDetails, cursorOf, detailsOf, summaryOf } from "#actors/overview";
-import { statePaths } from "#actors/record";
-import type { Records } from "#actors/records";
-import { actorsWithTerm } from "#actors/search";
+import { Call } from "#actors/storage/call";
+import { followRecord } from "#actors/calls/follow";
+import { idOf } from "#actors/storage/keys";
+import { checkedAddress, checkKindName, post } from "#actors/storage/operations";
+import { type ActorDetails, cursorOf, detailsOf, summaryOf } from "#actors/calls/overview";
+import { statePaths } from "#actors/storage/actor-record";
+import type { Records } from "#actors/storage/records";
+import { actorsWithTerm } from "#actors/calls/search";
 import { invariant, QuorateError } from "#common/errors";
 import { fencingTokenOf } from "#machines/protocol/operations/lock";
 import type { Clock, Random } from "#machines/protocol/ports";

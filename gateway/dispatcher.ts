@@ -1,5 +1,5 @@
 /** Turns the bytes of a request into its reply. It knows nothing of NATS. Start here to read this folder. */
-import { Records } from "#actors/records";
+import { Records } from "#actors/storage/records";
 import { invariant, QuorateError, requestError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import { anyUser, nodesUser } from "#machines/protocol/identifiers";

@@ -1,5 +1,5 @@
 /** Turns the `ensemble` of a request into the store that the calls work on. No other file of the gateway does that. */
-import type { ActorStore } from "#actors/records";
+import type { ActorStore } from "#actors/storage/records";
 import { readKeyspaceChanges } from "#services/client/keyspace/change-feed";
 import { storeNamed } from "#services/client/stores";
 import { internalsOf } from "#services/cluster/client-internals";

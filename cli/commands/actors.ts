@@ -3,17 +3,24 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { AnyStateMachine } from "xstate";
-import { Call } from "#actors/call";
-import type { StoredChart } from "#actors/chart";
-import { checkActors, unhandledInvokes } from "#actors/check";
-import { diagnosisLines } from "#actors/diagnosis";
-import { checkChildMigrations } from "#actors/durable";
+import { Call } from "#actors/storage/call";
+import type { StoredChart } from "#actors/storage/chart";
+import { checkActors, unhandledInvokes } from "#actors/calls/check";
+import { diagnosisLines } from "#actors/storage/diagnosis";
+import { checkChildMigrations } from "#actors/calls/durable";
 import { noSuchActor } from "#actors/errors";
-import { type Address, escapeName, idOf, latestTime } from "#actors/keys";
-import { checkMachine, isMachine } from "#actors/logic";
-import { parseDropId } from "#actors/drop-list";
-import { type JobFigures, measureJobs, metricsText } from "#actors/metrics";
-import { checkedAddress, checkKindName, deleteActor, isAwaited, post, resolveFailing } from "#actors/operations";
+import { type Address, escapeName, idOf, latestTime } from "#actors/storage/keys";
+import { checkMachine, isMachine } from "#actors/step/logic";
+import { parseDropId } from "#actors/storage/drop-list";
+import { type JobFigures, measureJobs, metricsText } from "#actors/calls/metrics";
+import {
+  checkedAddress,
+  checkKindName,
+  deleteActor,
+  isAwaited,
+  post,
+  resolveFailing,
+} from "#actors/storage/operations";
 import {
   type ActorDetails,
   actorsOf,
@@ -24,9 +31,9 @@ import {
   historyOf,
   kindsIn,
   summaryOf,
-} from "#actors/overview";
-import { type Job, numberOf, statePaths, unlessExpired } from "#actors/record";
-import { type Listed, Records } from "#actors/records";
+} from "#actors/calls/overview";
+import { type Job, numberOf, statePaths, unlessExpired } from "#actors/storage/actor-record";
+import { type Listed, Records } from "#actors/storage/records";
 import type { Migrate } from "#actors/types";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { UsageError } from "#common/coded-error";

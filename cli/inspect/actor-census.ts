@@ -1,8 +1,8 @@
 /** Counts the actors of a kind, and lists them in pages. */
-import { idOf } from "#actors/keys";
-import { actorsOf, addressesBelow, failingAddresses } from "#actors/overview";
-import { statePaths, stateText } from "#actors/record";
-import type { Records } from "#actors/records";
+import { idOf } from "#actors/storage/keys";
+import { actorsOf, addressesBelow, failingAddresses } from "#actors/calls/overview";
+import { statePaths, stateText } from "#actors/storage/actor-record";
+import type { Records } from "#actors/storage/records";
 import { systemClock } from "#api/wiring/system-ports";
 import { toError } from "#common/realms";
 import { pause } from "#common/waits";

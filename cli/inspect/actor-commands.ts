@@ -1,11 +1,11 @@
 /** What the inspector's tab "Actors" may ask for. All of it is read from the store, so it needs no application's code. */
-import { Call } from "#actors/call";
-import type { StoredChart } from "#actors/chart";
+import { Call } from "#actors/storage/call";
+import type { StoredChart } from "#actors/storage/chart";
 import { noSuchActor } from "#actors/errors";
-import { measureJobs } from "#actors/metrics";
-import { checkedAddress, checkKindName, deleteActor, post, resolveFailing } from "#actors/operations";
-import { kindsIn } from "#actors/overview";
-import { Records } from "#actors/records";
+import { measureJobs } from "#actors/calls/metrics";
+import { checkedAddress, checkKindName, deleteActor, post, resolveFailing } from "#actors/storage/operations";
+import { kindsIn } from "#actors/calls/overview";
+import { Records } from "#actors/storage/records";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
 import type { Json } from "#machines/protocol/trace";

@@ -1,13 +1,20 @@
 /** Reads one actor, or the drops of a kind, for the page, with the user's data apart from the rest. */
-import type { Call } from "#actors/call";
-import { diagnosisLines } from "#actors/diagnosis";
-import { nameOf } from "#actors/drops";
-import { type Address, idOf, latestTime } from "#actors/keys";
-import { existing } from "#actors/operations";
-import { familyHistory, summaryOf } from "#actors/overview";
-import { type ActorRecord, type HistoryRecord, type Job, numberOf, statePaths, stateText } from "#actors/record";
-import type { Listed, Records } from "#actors/records";
-import { plain } from "#actors/values";
+import type { Call } from "#actors/storage/call";
+import { diagnosisLines } from "#actors/storage/diagnosis";
+import { nameOf } from "#actors/storage/drops";
+import { type Address, idOf, latestTime } from "#actors/storage/keys";
+import { existing } from "#actors/storage/operations";
+import { familyHistory, summaryOf } from "#actors/calls/overview";
+import {
+  type ActorRecord,
+  type HistoryRecord,
+  type Job,
+  numberOf,
+  statePaths,
+  stateText,
+} from "#actors/storage/actor-record";
+import type { Listed, Records } from "#actors/storage/records";
+import { plain } from "#actors/storage/values";
 import { valueJson } from "#services/rpc/values/value-text";
 import type {
   ActorView,

@@ -1,9 +1,9 @@
 /** Finds the failing actors and the waiting jobs of a whole cluster, so that nobody has to open each kind. */
-import { Call } from "#actors/call";
-import { idOf } from "#actors/keys";
-import { measureJobs } from "#actors/metrics";
-import { failingAddresses, kindsIn } from "#actors/overview";
-import { Records } from "#actors/records";
+import { Call } from "#actors/storage/call";
+import { idOf } from "#actors/storage/keys";
+import { measureJobs } from "#actors/calls/metrics";
+import { failingAddresses, kindsIn } from "#actors/calls/overview";
+import { Records } from "#actors/storage/records";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { keyspaceOf } from "#machines/protocol/cluster/keyspace";

@@ -1,5 +1,5 @@
 /** Reads the entries for the tab "Keys". Durable actors have many internal keys, which would bury the user's own. */
-import { keyPrefix } from "#actors/keys";
+import { keyPrefix } from "#actors/storage/keys";
 import type { Store } from "#services/client/stores";
 import type { Entry, Selector } from "#services/types/public-types";
 

@@ -1,4 +1,4 @@
-/** A worker of durable actors, from its start to its stop. It runs in the application (actors/worker.ts). */
+/** A worker of durable actors, from its start to its stop. It runs in the application (actors/worker/worker.ts). */
 import { setup } from "quorate-xstate";
 
 export type WorkerEvent =

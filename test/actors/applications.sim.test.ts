@@ -5,8 +5,8 @@
 import { delimiter, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { type AnyEventObject, type AnyStateMachine, type AnyStateNode, fromPromise } from "xstate";
-import { isMachine } from "#actors/logic";
-import { statePaths, type StateValue } from "#actors/record";
+import { isMachine } from "#actors/step/logic";
+import { statePaths, type StateValue } from "#actors/storage/actor-record";
 import { sized } from "#test/support/short-run";
 import { useTestCluster } from "#test/support/test-cluster";
 import { compareWithXstate, type Subject } from "./comparison.ts";

@@ -11,7 +11,7 @@ import {
   createActor,
   SimulatedClock,
 } from "xstate";
-import type { ActorRecord } from "#actors/record";
+import type { ActorRecord } from "#actors/storage/actor-record";
 import { hasCode } from "#actors/errors";
 import { type Dropped, durable } from "#api/actors";
 import type { TestCluster } from "#api/testing";

@@ -1,7 +1,7 @@
 /** "Dates" in docs/guides/ACTORS.md. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createActor, raise, SimulatedClock, waitFor } from "xstate";
-import { checkActors } from "#actors/check";
+import { checkActors } from "#actors/calls/check";
 import { at } from "#api/actors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
 import { all, day, ensemble, machineOf, operatorOf, processOf, started } from "./support.ts";

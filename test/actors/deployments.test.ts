@@ -1,7 +1,7 @@
 /** Rule 2 of docs/guides/ACTORS.md: a job belongs to the code that made it. */
 import { describe, expect, it } from "vitest";
 import { type AnyActorRef, createMachine, fromPromise, raise, sendParent, sendTo } from "xstate";
-import { checkActors } from "#actors/check";
+import { checkActors } from "#actors/calls/check";
 import { currentEffect } from "#api/actors";
 import { QuorateError } from "#common/errors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";

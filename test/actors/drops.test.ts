@@ -2,8 +2,8 @@
 import { expect, it, vi } from "vitest";
 import { type AnyActorRef, assign, forwardTo, fromPromise, sendParent } from "xstate";
 import { hasCode } from "#actors/errors";
-import { erase } from "#actors/operations";
-import { addJob, maxJobs } from "#actors/record";
+import { erase } from "#actors/storage/operations";
+import { addJob, maxJobs } from "#actors/storage/actor-record";
 import { Runtime } from "#actors/runtime";
 import { currentEffect } from "#api/actors";
 import { useTestCluster } from "#test/support/test-cluster";

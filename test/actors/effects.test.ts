@@ -1,7 +1,7 @@
 /** The rules of docs/internals/ACTORS.md for promises and named actions: A4 and A5. */
 import { describe, expect, it } from "vitest";
 import { assign, enqueueActions, fromPromise, setup } from "xstate";
-import { claimedBy } from "#actors/keys";
+import { claimedBy } from "#actors/storage/keys";
 import { currentEffect, type Effect } from "#api/actors";
 import { QuorateError } from "#common/errors";
 import { useTestCluster } from "#test/support/test-cluster";

@@ -3,9 +3,9 @@ import { expect, it, onTestFinished } from "vitest";
 import { trace } from "@opentelemetry/api";
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
 import { assign } from "xstate";
-import { unhandledInvokes } from "#actors/check";
-import { resolveFailing } from "#actors/operations";
-import { failingAddresses } from "#actors/overview";
+import { unhandledInvokes } from "#actors/calls/check";
+import { resolveFailing } from "#actors/storage/operations";
+import { failingAddresses } from "#actors/calls/overview";
 import { currentEffect, metricsOf } from "#api/actors";
 import { useTestCluster } from "#test/support/test-cluster";
 import {

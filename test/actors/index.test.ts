@@ -148,6 +148,6 @@ it("the snapshot has the machine's type, and options without a machine still fit
   expectTypeOf(own).toExtend<DurableOptions>();
   const actors = durable(typed, { ...shared, index: ({ context }) => [context.owner] });
   await actors.start("a");
-  expectTypeOf((await durable(typed, shared).start("a")).context).toEqualTypeOf<{ owner: string }>();
+  expectTypeOf((await durable(typed, { ...shared }).start("a")).context).toEqualTypeOf<{ owner: string }>();
   expect(await all(actors.list({ index: "bob" }))).toHaveLength(1);
 });

@@ -1,8 +1,8 @@
 /** Rule 5 of docs/guides/ACTORS.md: one fault costs one actor. */
 import { expect, it, onTestFinished } from "vitest";
 import { type AnyActorRef, assign, forwardTo, fromPromise, sendParent, sendTo, spawnChild } from "xstate";
-import { checkActors } from "#actors/check";
-import { failingAddresses } from "#actors/overview";
+import { checkActors } from "#actors/calls/check";
+import { failingAddresses } from "#actors/calls/overview";
 import { Runtime } from "#actors/runtime";
 import { durable } from "#api/actors";
 import { QuorateError } from "#common/errors";

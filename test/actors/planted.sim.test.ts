@@ -1,7 +1,7 @@
 /** The judge of the survival test finds planted bugs in the rules A1 to A4, and nothing without them. */
 import { expect, it, vi } from "vitest";
 import { Runtime } from "#actors/runtime";
-import { Step } from "#actors/step";
+import { Step } from "#actors/step/step";
 import { QuorateError } from "#common/errors";
 import type { Atomic } from "#services/types/public-types";
 import { useTestCluster } from "#test/support/test-cluster";

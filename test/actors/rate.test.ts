@@ -1,7 +1,7 @@
 /** "Rates" in docs/guides/ACTORS.md. */
 import { expect, it } from "vitest";
-import { pacedLane } from "#actors/keys";
-import { type Grant, RateWindow } from "#actors/rate";
+import { pacedLane } from "#actors/storage/keys";
+import { type Grant, RateWindow } from "#actors/worker/rate";
 import { currentEffect } from "#api/actors";
 import { useTestCluster } from "#test/support/test-cluster";
 import {

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { runInNewContext } from "node:vm";
 import { expect, it } from "vitest";
 import { fromPromise } from "xstate";
-import { post } from "#actors/operations";
+import { post } from "#actors/storage/operations";
 import { currentEffect } from "#api/actors";
 import { useTestCluster } from "#test/support/test-cluster";
 import { all, day, ensemble, machineOf, operatorOf, started, untilIdle } from "./support.ts";

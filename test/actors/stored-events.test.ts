@@ -1,9 +1,9 @@
 /** A2 for the events that a sender without the machine has stored, such as the gateway or the command line. */
 import { expect, it } from "vitest";
 import { type AnyEventObject, assign, fromPromise, setup } from "xstate";
-import { Call } from "#actors/call";
-import { post } from "#actors/operations";
-import { Records } from "#actors/records";
+import { Call } from "#actors/storage/call";
+import { post } from "#actors/storage/operations";
+import { Records } from "#actors/storage/records";
 import { testTimeOf } from "#api/wiring/test-time";
 import { systemRandom } from "#api/wiring/system-ports";
 import { useTestCluster } from "#test/support/test-cluster";

@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { onTestFinished, vi } from "vitest";
 import { type AnyStateMachine, createMachine, fromPromise } from "xstate";
-import { Call } from "#actors/call";
-import { post, resolveFailing } from "#actors/operations";
-import { Records } from "#actors/records";
+import { Call } from "#actors/storage/call";
+import { post, resolveFailing } from "#actors/storage/operations";
+import { Records } from "#actors/storage/records";
 import {
   type Dropped,
   durable,

@@ -2,10 +2,10 @@
 /* oxlint-disable vitest/no-standalone-expect -- `limit` defines a test. */
 import { expect } from "vitest";
 import { assign, createMachine, enqueueActions, sendParent, sendTo, spawnChild } from "xstate";
-import { diagnose } from "#actors/diagnosis";
-import { type Drop, drop } from "#actors/drops";
-import { addJob, type Job, markFailing, newRecord } from "#actors/record";
-import { compareSent, noteSent, printOf } from "#actors/sent-events";
+import { diagnose } from "#actors/storage/diagnosis";
+import { type Drop, drop } from "#actors/storage/drops";
+import { addJob, type Job, markFailing, newRecord } from "#actors/storage/actor-record";
+import { compareSent, noteSent, printOf } from "#actors/worker/sent-events";
 import { at } from "#api/actors";
 import {
   all,

@@ -35,7 +35,7 @@ const bugs: readonly Bug[] = [
     "context)), ...expiryOf(request)",
     "context)), ...(request.guard === undefined && expiryOf(request))",
   ],
-  ["drill steps", { workloads: ["actors"] }, "actors/step.ts", "pack(info.context)", "pack(snapshot.context)"],
+  ["drill steps", { workloads: ["actors"] }, "actors/step/step.ts", "pack(info.context)", "pack(snapshot.context)"],
   [
     "count:",
     { workloads: ["placement"], nemesis: ["placeByHand"] },

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { type Mutant, mutantsOf } from "./sites.ts";
 
 const bugs = {
-  repeatedMessage: ["actors/messages.ts", "job.seq > heard", "job.seq >= heard"],
-  lostCommit: ["actors/records.ts", "own[1] === commit", "true"],
+  repeatedMessage: ["actors/family/messages.ts", "job.seq > heard", "job.seq >= heard"],
+  lostCommit: ["actors/storage/records.ts", "own[1] === commit", "true"],
   ignoredGuard: ["gateway/calls.ts", "commit(await guardedOptions(request, context))", "commit(timeoutOf(request))"],
   earlyRemoval: [
     "services/storage/writer.ts",

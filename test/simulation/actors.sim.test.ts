@@ -1,14 +1,14 @@
 /** The workload `actors` catches a planted bug in each of the five rules of docs/guides/ACTORS.md, and in dates, rates, drops and the index. */
 import { expect, it, vi } from "vitest";
-import * as children from "#actors/adapt-children";
-import * as dates from "#actors/at";
-import { DropList } from "#actors/drop-list";
-import * as drops from "#actors/drops";
-import * as endings from "#actors/endings";
-import * as keys from "#actors/keys";
-import { RateWindow } from "#actors/rate";
-import { Step } from "#actors/step";
-import * as terms from "#actors/terms";
+import * as children from "#actors/step/adapt-children";
+import * as dates from "#actors/step/at";
+import { DropList } from "#actors/storage/drop-list";
+import * as drops from "#actors/storage/drops";
+import * as endings from "#actors/storage/endings";
+import * as keys from "#actors/storage/keys";
+import { RateWindow } from "#actors/worker/rate";
+import { Step } from "#actors/step/step";
+import * as terms from "#actors/step/terms";
 import { activeNodes } from "#common/xstate-internals";
 import { runAlone } from "./alone.ts";
 

@@ -1,8 +1,8 @@
 /** What the inspector answers to the tab "Actors". Source: docs/guides/INSPECTOR.md, "Actors". */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { fromPromise, setup } from "xstate";
-import { failingAddresses } from "#actors/overview";
-import { Records } from "#actors/records";
+import { failingAddresses } from "#actors/calls/overview";
+import { Records } from "#actors/storage/records";
 import { durable } from "#api/actors";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { actorCommands } from "#cli/inspect/actor-commands";

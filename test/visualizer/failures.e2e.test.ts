@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { createMachine, fromPromise, setup } from "xstate";
-import type { ActorDetails } from "#actors/overview";
+import type { ActorDetails } from "#actors/calls/overview";
 import { durable } from "#api/actors";
 import type { ClusterHealth } from "#machines/protocol/cluster/health";
 import type { QuorateClient } from "#services/types/public-types";

@@ -1,6 +1,6 @@
 /** Counts the commits that competing workers send for a backlog of jobs. */
 import { setTimeout as delay } from "node:timers/promises";
-import { Keys } from "#actors/keys";
+import { Keys } from "#actors/storage/keys";
 import { counted, elapsedMs, type Part, type Turn } from "../../part.ts";
 import type { RunningQuorate } from "../../systems/quorate.ts";
 import { startRemote } from "./remote.ts";

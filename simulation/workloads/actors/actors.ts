@@ -4,11 +4,11 @@
  * In half of the runs, the same processes also bill subscriptions: see billing.ts. In half, the accounts are indexed.
  */
 import type { AnyStateMachine } from "xstate";
-import { Call } from "#actors/call";
-import { createDurable } from "#actors/durable";
-import { checkedAddress } from "#actors/operations";
-import { detailsOf, failingAddresses, historyOf } from "#actors/overview";
-import { Records } from "#actors/records";
+import { Call } from "#actors/storage/call";
+import { createDurable } from "#actors/calls/durable";
+import { checkedAddress } from "#actors/storage/operations";
+import { detailsOf, failingAddresses, historyOf } from "#actors/calls/overview";
+import { Records } from "#actors/storage/records";
 import type { DurableActors, DurableOptions } from "#actors/types";
 import { InvariantError } from "#common/errors";
 import type { SimulatedClient } from "../../cluster.ts";

@@ -1,5 +1,5 @@
 /** Compares what an account says or reports with what its callers were told, and with the ledgers of the outside. */
-import type { ActorDetails, StepSummary } from "#actors/overview";
+import type { ActorDetails, StepSummary } from "#actors/calls/overview";
 import type { AccountContext, AccountEvent } from "./account.ts";
 import type { Order } from "./outside.ts";
 

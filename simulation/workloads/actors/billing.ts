@@ -3,7 +3,7 @@
  * bank never sees more than the rate, and that each charge and each coupon is either booked or listed as a drop.
  */
 import type { AnyStateMachine } from "xstate";
-import { createDurable } from "#actors/durable";
+import { createDurable } from "#actors/calls/durable";
 import type { DurableKind, DurableOptions, Effect } from "#actors/types";
 import { InvariantError } from "#common/errors";
 import type { Clock } from "#machines/protocol/ports";

@@ -1,10 +1,10 @@
 /** The index of the accounts, and the check that it equals a full list (A11). */
 import type { AnyMachineSnapshot } from "xstate";
-import { Call } from "#actors/call";
-import { addressIn } from "#actors/keys";
-import { type ActorRecord, unlessExpired } from "#actors/record";
-import type { Records } from "#actors/records";
-import { actorsWithTerm } from "#actors/search";
+import { Call } from "#actors/storage/call";
+import { addressIn } from "#actors/storage/keys";
+import { type ActorRecord, unlessExpired } from "#actors/storage/actor-record";
+import type { Records } from "#actors/storage/records";
+import { actorsWithTerm } from "#actors/calls/search";
 import type { AccountContext } from "./account.ts";
 
 /** The terms need only what a record has too, so the audit can compute them whichever edition has stored it. */

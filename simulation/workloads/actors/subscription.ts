@@ -1,7 +1,7 @@
 /** The second application of the workload `actors`: a subscription that is charged at each of its dates. */
 import { assign, fromPromise, setup } from "quorate-xstate";
 import type { AnyStateMachine } from "xstate";
-import { delayUntil } from "#actors/at";
+import { delayUntil } from "#actors/step/at";
 import { currentEffect } from "#actors/current-effect";
 import type { Effect } from "#actors/types";
 import type { Clock } from "#machines/protocol/ports";

@@ -1,6 +1,6 @@
 /** Opens the durable actors of a drill. */
 import type { AnyStateMachine } from "xstate";
-import { createDurable } from "#actors/durable";
+import { createDurable } from "#actors/calls/durable";
 import type { DurableKind, DurableOptions } from "#actors/types";
 import { InvariantError } from "#common/errors";
 import type { Attempt } from "./attempt.ts";

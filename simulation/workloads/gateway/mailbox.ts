@@ -3,8 +3,8 @@
  * actor's jobs must show each acknowledged event once, and in order. The workload `actors` has such events applied.
  */
 import { createMachine } from "quorate-xstate";
-import { createDurable } from "#actors/durable";
-import type { ActorDetails, ActorSummary } from "#actors/overview";
+import { createDurable } from "#actors/calls/durable";
+import type { ActorDetails, ActorSummary } from "#actors/calls/overview";
 import type { DurableOptions } from "#actors/types";
 import { codeOf, pause } from "../stage.ts";
 import type { JsonProcess } from "./gateways.ts";

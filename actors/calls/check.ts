@@ -1,0 +1,101 @@
+/** Finds the stored actors that a changed machine could not continue. It changes nothing, and runs no effect. */
+import type { AnyStateMachine, AnyStateNode } from "xstate";
+import { isInlineSource } from "#common/xstate-internals";
+import { formatArgument } from "#services/rpc/arguments";
+import type { Code } from "../step/code.ts";
+import { hasCode, mismatch } from "../errors.ts";
+import { findTear, spreadChildren, tornError } from "../family/torn-families.ts";
+import { idOf } from "../storage/keys.ts";
+import type { Open } from "../family/last-messages.ts";
+import { familyOf, nodesOf } from "../step/logic.ts";
+import { type ActorRecord, unlessExpired } from "../storage/actor-record.ts";
+import type { Records } from "../storage/records.ts";
+import { Step } from "../step/step.ts";
+
+const ignore = (): void => undefined;
+const nowhere = {
+  post: ignore,
+  runInline: ignore,
+  log: ignore,
+  warnOnce: ignore,
+  report: ignore,
+  random: { below: () => 0 },
+  isKeyspace: false,
+};
+
+/**
+ * Yields each actor and child, with the reason if it does not fit.
+ * @param code without a version, it has that of each actor, so that nothing is migrated.
+ */
+export async function* checkActors(
+  records: Records,
+  code: Pick<Code, "machine" | "migrate" | "migrateChildren"> & { readonly version: number | undefined },
+): AsyncGenerator<{ readonly id: string; readonly problem?: string; readonly doubts?: readonly string[] }> {
+  const open: Open = (address, record) =>
+    new Step(
+      { ...code, version: code.version ?? record.version, keepMs: 0 },
+      nowhere,
+      address,
+      record,
+      records.clock.wall(),
+    );
+  for (const prefix of [records.keys.roots, records.keys.children])
+    for await (const { address, record } of records.list(prefix)) {
+      const [id, now] = [idOf(address), records.clock.wall()];
+      if (unlessExpired(record, now) === undefined) continue;
+      // Nothing reads a finished child through its machine.
+      if (record.src.length > 0 && record.status !== "active" && record.jobs.length === 0) continue;
+      const tear = records.isKeyspace ? await findTear(records, open, { address, record }) : undefined;
+      if (tear !== undefined) {
+        yield { id, problem: tornError(address, tear).message };
+        continue;
+      }
+      try {
+        const { machine, guessedTimers } = open(address, record);
+        const { actions } = machine.implementations;
+        for (const job of record.jobs)
+          if (job.kind === "action" && job.isOptional !== true && actions[job.name] === undefined)
+            throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);
+        const doubts = [...doubtsOf(record, records.isKeyspace), ...guessedTimers.map((timer) => `get ${timer}`)];
+        if (code.version === undefined && record.version > 1)
+          doubts.push(
+            `have the version ${record.version}, which was not checked because the file exports no version: code of a lower version cannot continue them`,
+          );
+        yield { id, doubts };
+      } catch (error) {
+        if (!hasCode(error, "ACTOR_MISMATCH")) throw error;
+        yield { id, problem: error.message };
+      }
+    }
+}
+
+/** Says what the records cannot prove about an actor that fits. Each text continues a number of actors. */
+function doubtsOf(record: ActorRecord, isKeyspace: boolean): string[] {
+  const doubts: string[] = [];
+  if (record.children.some(({ state, src, isMachine }) => state === "running" && !isMachine && isInlineSource(src)))
+    doubts.push(
+      "wait for an inline promise, which is known only by its text and its input: if a variable that it uses has a new meaning, let migrate stop it",
+    );
+  if (isKeyspace && spreadChildren(record).length > 0)
+    doubts.push(
+      "have children of release 0.3 in other shards: a backup that is taken while workers run can lack messages between them",
+    );
+  return doubts;
+}
+
+/** Describes each invoke, also of a child machine, whose error no state handles. Such an error ends its actor. */
+export function unhandledInvokes(root: AnyStateMachine): string[] {
+  const handles = (node: AnyStateNode | undefined, type: string): boolean =>
+    node !== undefined &&
+    ([...node.transitions.keys()].some(
+      (one) => one === type || (one.endsWith("*") && type.startsWith(one.slice(0, -1))),
+    ) ||
+      handles(node.parent, type));
+  return [...familyOf(root)]
+    .flatMap((machine) => nodesOf(machine.root))
+    .flatMap((node) =>
+      node.invoke
+        .filter(({ id }) => !handles(node, `xstate.error.actor.${id}`))
+        .map(({ src }) => `the state ${formatArgument(node.id)} invokes ${formatArgument(src)} without onError`),
+    );
+}

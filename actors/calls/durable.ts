@@ -1,0 +1,301 @@
+/** Builds the object that `durable()` returns. It checks the arguments of each call. */
+import type { AnyStateMachine } from "xstate";
+import { QuorateError } from "#common/errors";
+import { pause } from "#common/waits";
+import type { Clock, Random } from "#machines/protocol/ports";
+import { checkOptions, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
+import type { CallOptions } from "#services/types/public-types";
+import { Call } from "../storage/call.ts";
+import { describeActor, hasCode, isFatal, isJobFailure, isTransient, NewerActorError } from "../errors.ts";
+import { waitFor, watchSnapshots } from "./follow.ts";
+import { type Address, idOf } from "../storage/keys.ts";
+import { checkMachine, childLogicOf, familyOf, isMachine } from "../step/logic.ts";
+import { measureJobs, metricsText } from "./metrics.ts";
+import { checkedAddress, checkEvent, checkKindName, checkOnce, deleteActor, existing } from "../storage/operations.ts";
+import { familyHistory } from "./overview.ts";
+import { checkEffects, checkTable } from "../step/policy.ts";
+import { type ActorRecord, statePaths, type StateValue, unlessExpired } from "../storage/actor-record.ts";
+import { Records } from "../storage/records.ts";
+import { Refs } from "../step/refs.ts";
+import { type Reporter, Runtime } from "../runtime.ts";
+import { actorsWithTerm } from "./search.ts";
+import { checkTerm, updateTerms } from "../step/terms.ts";
+import type { Tracer } from "../tracing.ts";
+import type { DurableKind, DurableOptions, WorkOptions } from "../types.ts";
+import { unpack } from "../storage/values.ts";
+import { Worker } from "../worker/worker.ts";
+import { writeChart } from "../storage/chart.ts";
+import { childChartsOf } from "./child-charts.ts";
+
+export interface Ports {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly reporter: Reporter;
+  readonly tracer?: Tracer;
+  /** Returns what the inspector needs to draw a machine. */
+  readonly describe: (machine: AnyStateMachine) => unknown;
+  /** Holds the running workers, if a test cluster moves their time. */
+  readonly workers: Set<Pick<Worker, "hold" | "catchUp" | "release">> | undefined;
+}
+
+type Actors = DurableKind<AnyStateMachine>;
+
+const defaultKeepMs = 7 * 86_400_000;
+const defaultConcurrency = 64;
+const maxConcurrency = 1000;
+/** The chart may be in another shard than the actor, so `start` waits for it only once, and only this long. */
+const chartWaitMs = 1000;
+const migratedAtOnce = 32;
+
+function checkNames(what: string, options: unknown, known: readonly string[]): void {
+  if (typeof options !== "object" || options === null)
+    throw invalid(`${what} takes an object with ${known.join(", ")}, not ${formatArgument(options)}`);
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw invalid(`there is no option ${formatArgument(unknown)}: ${what} takes ${known.join(", ")}`);
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function checkDurable(machine: unknown, options: DurableOptions): void {
+  checkMachine(machine);
+  checkNames("durable", options, [
+    "store",
+    "name",
+    "version",
+    "migrate",
+    "migrateChildren",
+    "effects",
+    "index",
+    "keepMs",
+    "keepDropsMs",
+    "onError",
+  ]);
+  const { store, name = machine.id, version = 1 } = options;
+  if (typeof (store as Partial<typeof store> | null)?.atomic !== "function")
+    throw invalid('the option store must be an ensemble, such as client.ensemble("orders")');
+  if (options.name === undefined && machine.config.id === undefined)
+    throw invalid(
+      "the machine has no id, under which its actors could be stored: give it one, or pass the option name",
+    );
+  checkKindName(name);
+  if (!Number.isSafeInteger(version) || version < 1)
+    throw invalid(`version must be a whole number from 1 on, not ${formatNumber(version)}`);
+  for (const option of ["keepMs", "keepDropsMs"] as const) {
+    const ms = options[option];
+    if (ms !== undefined && !(typeof ms === "number" && ms >= 0))
+      throw invalid(`${option} must be a number of milliseconds from 0 on, not ${formatNumber(ms)}`);
+  }
+  for (const option of ["migrate", "index", "onError"] as const)
+    if (options[option] !== undefined && typeof options[option] !== "function")
+      throw invalid(`the option ${option} must be a function`);
+  if (options.effects !== undefined) checkEffects(machine, options.effects);
+  checkChildMigrations(machine, options.migrateChildren);
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function checkChildMigrations(
+  machine: AnyStateMachine,
+  table: unknown,
+): asserts table is DurableOptions["migrateChildren"] {
+  if (table === undefined) return;
+  const names = [...familyOf(machine)].flatMap(childLogicOf).flatMap(([src, logic]) => (isMachine(logic) ? [src] : []));
+  checkTable("migrateChildren", table, "child machine", names);
+  for (const [name, migrate] of Object.entries(table as object))
+    if (typeof migrate !== "function") throw invalid(`migrateChildren[${formatArgument(name)}] must be a function`);
+}
+
+export function createDurable(machine: AnyStateMachine, options: DurableOptions, ports: Ports): Actors {
+  const { store, name = machine.id, version = 1, migrate, migrateChildren, effects, keepMs = defaultKeepMs } = options;
+  const records = new Records(store, name, ports.clock, ports.random);
+  const { index, keepDropsMs } = options;
+  const code = { machine, version, migrate, migrateChildren, effects, index, keepMs, keepDropsMs };
+  const runtime = new Runtime(code, records, ports.reporter, ports.tracer);
+  const callOf = (given: CallOptions | undefined, ...others: string[]): Call => {
+    checkOptions(given, 1, others, []);
+    return new Call(ports.clock, given);
+  };
+  let isFirstStart = true;
+  let chart: Promise<void> | undefined;
+  const storeChart = (call: Call): Promise<void> =>
+    (chart ??= writeChart(
+      records,
+      { version, definition: ports.describe(machine), ...childChartsOf(machine, ports.describe) },
+      call,
+    ).catch((error: unknown) => {
+      // The actors work without their drawing. Only an outage is worth another try.
+      if (isTransient(error) || call.signal?.aborted === true) chart = undefined;
+      else if (!isFatal(error)) runtime.report(error, "");
+    }));
+
+  return {
+    start: async (id, given) => {
+      const [address, call] = [checkedAddress(id), callOf(given, "input")];
+      const span = { operation: "step", name: "xstate.init", actor: id } as const;
+      const snapshot = await runtime.traced(span, call, () => runtime.start(address, given?.input, call));
+      if (chart === undefined) await pause(ports.clock, isFirstStart ? chartWaitMs : 0, undefined, storeChart(call));
+      isFirstStart = false;
+      return snapshot;
+    },
+    send: async (id, event: unknown, given) => {
+      const [address, call] = [checkedAddress(id), callOf(given, "once", "strict")];
+      checkEvent(event);
+      checkOnce(given?.once);
+      checkStrict(given?.strict);
+      const span = { operation: "step", name: event.type, actor: id } as const;
+      return runtime.traced(span, call, () => runtime.send(address, event, given ?? {}, call));
+    },
+    get: async (id, given) => {
+      const address = checkedAddress(id);
+      const record = unlessExpired(await records.read(address, callOf(given)), runtime.now);
+      return record === undefined ? undefined : runtime.open(address, record).snapshot;
+    },
+    waitFor: async (id, condition, given) => {
+      if (typeof condition !== "function") throw invalid("waitFor takes a function from a snapshot to a boolean");
+      return waitFor(runtime, checkedAddress(id), condition, callOf(given));
+    },
+    watch: (id, given = {}) => watchSnapshots(runtime, checkedAddress(id), checkedSignal("watch", given)),
+    migrateAll: async (given = {}) => migrateAll(runtime, checkedSignal("migrateAll", given)),
+    list: (selector = {}) => {
+      checkSelector(machine, selector);
+      return list(runtime, selector, (error, address) => {
+        if (selector.strict === true) throw error;
+        ports.reporter.error(error, idOf(address));
+      });
+    },
+    history: (id) => history(runtime, checkedAddress(id)),
+    drops: () => records.drops.all(),
+    acknowledgeDrop: async (id) => void (await records.drops.acknowledge(id, new Call(ports.clock))),
+    delete: async (id, given) => void (await deleteActor(records, checkedAddress(id), callOf(given))),
+    work: async (given) => {
+      const worker = new Worker(runtime, checkedWork(given));
+      const stored = given.signal.aborted ? undefined : storeChart(new Call(ports.clock));
+      ports.workers?.add(worker);
+      await worker.run(stored).finally(() => ports.workers?.delete(worker));
+    },
+    metrics: async (given) => metricsText(store.name, new Map([[name, await measureJobs(records, callOf(given))]])),
+  };
+}
+
+function checkStrict(strict: unknown): void {
+  if (strict !== undefined && typeof strict !== "boolean")
+    throw invalid(`strict must be true or false, not ${formatArgument(strict)}`);
+}
+
+function checkedSignal(what: string, options: Pick<CallOptions, "signal">): AbortSignal | undefined {
+  checkNames(what, options, ["signal"]);
+  checkOptions(options, 1);
+  return options.signal;
+}
+
+function checkedWork(options: WorkOptions): ConstructorParameters<typeof Worker>[1] {
+  checkNames("work", options, ["signal", "concurrency", "sessionTtlMs"]);
+  const { signal, concurrency = defaultConcurrency, sessionTtlMs } = options;
+  if (signal === undefined) throw invalid("work needs the option signal, which stops it");
+  checkOptions({ signal }, 1);
+  if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > maxConcurrency)
+    throw invalid(`concurrency must be a whole number from 1 to ${maxConcurrency}, not ${formatNumber(concurrency)}`);
+  return { signal, concurrency, sessionTtlMs };
+}
+
+type Selector = NonNullable<Parameters<Actors["list"]>[0]>;
+
+function checkSelector(machine: AnyStateMachine, selector: Selector): void {
+  checkNames("list", selector, ["state", "status", "strict", "index"]);
+  if (selector.index !== undefined) checkTerm(selector.index);
+  checkStrict(selector.strict);
+  const { state, status } = selector;
+  if (status !== undefined && !["active", "done", "error"].includes(status))
+    throw invalid(`status must be "active", "done" or "error", not ${formatArgument(status)}`);
+  const has = (node: AnyStateMachine["root"]): boolean =>
+    Object.values(node.states).some((child) => child.path.join(".") === state || has(child));
+  if (state !== undefined && !has(machine.root)) throw invalid(`the machine has no state ${formatArgument(state)}`);
+}
+
+async function* list(
+  runtime: Runtime,
+  { state, status, strict, index }: Selector,
+  onNewer: (error: unknown, address: Address) => void,
+): ReturnType<Actors["list"]> {
+  const isSelected = (value: unknown): boolean =>
+    state === undefined || statePaths(value as StateValue).includes(state);
+  let misfit: Error | undefined;
+  let others = 0;
+  const { records, code } = runtime;
+  const candidates =
+    index === undefined
+      ? records.list(records.keys.roots, onNewer)
+      : actorsWithTerm(records, index, { onNewer, hasIndex: code.index !== undefined });
+  for await (const { address, record } of candidates) {
+    others += 1;
+    if (unlessExpired(record, runtime.now) === undefined || (status !== undefined && record.status !== status))
+      continue;
+    // Only `migrate` can put an actor into another state than the stored one. But that one may have been renamed.
+    if (strict !== true && record.version >= runtime.code.version && !isSelected(record.value)) continue;
+    try {
+      const { snapshot } = runtime.open(address, record);
+      if (isSelected(snapshot.value)) yield { id: idOf(address), snapshot };
+    } catch (error) {
+      // Newer code can add a state without raising the version.
+      if (!hasCode(error, "ACTOR_MISMATCH") || record.version < runtime.code.version) throw error;
+      if (record.version === runtime.code.version) [misfit, others] = [error, others - 1];
+      onNewer(error, address);
+    }
+  }
+  // If no actor fits, the machine is the wrong one, and an empty list would hide that.
+  if (misfit !== undefined && others === 0 && index === undefined) throw misfit;
+}
+
+async function* history(runtime: Runtime, address: Address): ReturnType<Actors["history"]> {
+  const { records } = runtime;
+  const record = existing(records, address, await records.read(address, new Call(records.clock)));
+  const refs = new Refs(
+    address,
+    record,
+    (to, event) => runtime.post(to, record.life, event),
+    () => runtime.open(address, record).snapshot,
+  );
+  for (const { at, event, value, isDrop } of await familyHistory(records, address, record))
+    yield {
+      at: new Date(at),
+      event: unpack(event, refs.of, true) as { type: string },
+      value,
+      ...(isDrop && { isDrop }),
+    };
+}
+
+async function migrateAll(runtime: Runtime, signal: AbortSignal | undefined): ReturnType<Actors["migrateAll"]> {
+  const { records, code } = runtime;
+  const mayChange = (record: ActorRecord): boolean =>
+    record.status === "active" ||
+    (code.index !== undefined && record.src.length === 0 && unlessExpired(record, runtime.now) !== undefined);
+  const result: Awaited<ReturnType<Actors["migrateAll"]>> = { migrated: 0, failed: [] };
+  const fail = (error: unknown, address: Address): void => {
+    if (!isJobFailure(error) && !(error instanceof NewerActorError)) throw error;
+    result.failed.push({ id: idOf(address), error: error as Error });
+  };
+  const migrate = (address: Address): Promise<unknown> =>
+    records
+      .update(address, new Call(records.clock, signal && { signal }), (record: ActorRecord | undefined) => {
+        if (record === undefined || !mayChange(record)) return undefined;
+        const standing = (): string =>
+          JSON.stringify([record.version, record.seq, record.terms, record.jobs.map(({ due }) => due)]);
+        const before = standing();
+        const step = runtime.open(address, record);
+        if (record.status === "active") step.save();
+        else updateTerms(code, address, record, step.snapshot);
+        const committed = (): void => {
+          result.migrated += 1;
+          for (const timer of step.guessedTimers)
+            runtime.report(new QuorateError("CONFIG", `${describeActor(address)} has got ${timer}`), address);
+        };
+        return standing() === before ? undefined : { record, committed };
+      })
+      .catch((error: unknown) => fail(error, address));
+  for (const prefix of [records.keys.roots, records.keys.children]) {
+    const batch: Address[] = [];
+    for await (const { address, record } of records.list(prefix, fail))
+      if (mayChange(record) && batch.push(address) === migratedAtOnce) await Promise.all(batch.splice(0).map(migrate));
+    await Promise.all(batch.map(migrate));
+  }
+  return result;
+}

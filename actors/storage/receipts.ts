@@ -1,0 +1,79 @@
+/**
+ * Keeps the receipts of idempotency keys. A receipt names the `life` of its actor. It counts for a later actor with the
+ * same id only if a mark says that this life has ended as `done`, and has expired.
+ */
+import type { AnyEventObject } from "xstate";
+import type { Atomic } from "#services/types/public-types";
+import type { Call } from "./call.ts";
+import { drop } from "./drops.ts";
+import type { Address } from "./keys.ts";
+import { type ActorRecord, isTracked, unlessExpired } from "./actor-record.ts";
+import type { Change, Records } from "./records.ts";
+import { pack } from "./values.ts";
+
+const receiptTtlMs = 24 * 3600 * 1000;
+/** This stands for the life in a receipt of release 0.3, which names none. */
+const unnamedLife = "-";
+
+/** The receipt of an idempotency key. Read it after the actor: the actor's version then guards its absence too. */
+export class Receipt {
+  readonly #records: Records;
+  readonly #address: Address;
+  readonly #key: string;
+  #isInherited = false;
+
+  constructor(records: Records, address: Address, once: string) {
+    this.#records = records;
+    this.#address = address;
+    this.#key = records.keys.receipt(address, once);
+  }
+
+  async exists(record: ActorRecord | undefined, call: Call): Promise<boolean> {
+    const { store, keys, clock } = this.#records;
+    const entry = await store.get(this.#key, call.next());
+    this.#isInherited = false;
+    if (entry === undefined || record === undefined) return entry !== undefined;
+    // A receipt of release 0.3 cannot belong to an actor that 0.3 has never written.
+    if (entry.value === null ? !isTracked(record) : entry.value === record.life) return true;
+    const life = (entry.value as string | null) ?? unnamedLife;
+    const mark = await store.get(keys.doneLife(this.#address, life), call.next());
+    this.#isInherited = mark !== undefined && Number(mark.value) > clock.wall();
+    return this.#isInherited;
+  }
+
+  /** Returns the change for an event whose receipt exists. Only the user knows if it was meant for a new actor. */
+  suppress(stored: ActorRecord | undefined, event: AnyEventObject): Change | undefined {
+    const record = unlessExpired(stored, this.#records.clock.wall());
+    if (record === undefined || !this.#isInherited) return undefined;
+    const reason = "an earlier actor with this id has taken an event with the same once, and is done";
+    drop(record, { kind: "event", name: event.type, reason, value: pack(event), list: "ignored" });
+    return { record };
+  }
+
+  writer({ life }: ActorRecord): (commit: Atomic) => void {
+    return (commit) => void commit.put(this.#key, life, { ttlMs: receiptTtlMs });
+  }
+}
+
+/** Returns the writes that let the receipts of an expired actor outlast it, for the commit that removes its record. */
+export async function keepReceipts(
+  { store, keys, clock }: Records,
+  address: Address,
+  record: ActorRecord,
+  call: Call,
+): Promise<Change["also"]> {
+  const until = record.at + receiptTtlMs;
+  if (record.status !== "done" || record.src.length > 0 || until <= clock.wall()) return undefined;
+  const options = { ...call.next(), limit: 1, values: false };
+  if ((await store.list({ prefix: keys.receipts(address) }, options).toArray()).length === 0) return undefined;
+  return (commit) => {
+    for (const life of isTracked(record) ? [record.life] : [record.life, unnamedLife])
+      commit.put(keys.doneLife(address, life), until, { ttlMs: receiptTtlMs });
+  };
+}
+
+/** Lets an id start afresh, whichever actors have had it. */
+export async function forgetReceipts({ store, keys }: Records, address: Address, call: Call): Promise<void> {
+  for await (const { key } of store.list({ prefix: keys.doneLife(address, "") }, { ...call.next(), values: false }))
+    await store.atomic().delete(key).commit(call.next());
+}
