@@ -4,7 +4,7 @@
  */
 import "./wiring/text-globals.ts";
 import "./wiring/bundled-require.ts";
-import type { ClientOptions, QuorateClient, WithServers } from "#services/types/public-types";
+import type { ClientOptions, ConnectedClient, WithServers } from "#services/types/public-types";
 import { assembleClient } from "./wiring/assemble-client.ts";
 import { natsBus } from "./wiring/client-wiring.ts";
 import { findTestCluster } from "./wiring/test-clusters.ts";
@@ -29,6 +29,7 @@ export type {
   CallOptions,
   ClientOptions,
   ClusterStatus,
+  ConnectedClient,
   CommitOptions,
   ConnectionEvent,
   ConnectionOptions,
@@ -62,6 +63,7 @@ export type {
   ReadableLike,
   RestoreOptions,
   RestoreReport,
+  Ring,
   RingCallOptions,
   RingClient,
   RingOptions,
@@ -76,6 +78,8 @@ export type {
   Transactions,
   UserRights,
   VnodeAnswer,
+  VnodeCommandHandler,
+  VnodeResult,
   Watch,
   WatchEvent,
   WatchOptions,
@@ -92,7 +96,7 @@ export { RingError } from "#services/ring/client/ring-error";
  * await client.ensemble("orders").put("order/1", { item: "book" });
  * await client.close();
  */
-export async function connect(options: WithServers<ClientOptions>): Promise<QuorateClient> {
+export async function connect(options: WithServers<ClientOptions>): Promise<ConnectedClient> {
   checkClientOptions(options);
   return findTestCluster(options)?.(options) ?? assembleClient(options, natsBus(options));
 }

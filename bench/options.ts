@@ -68,7 +68,7 @@ sizes, with the parts that use them:
   --trials N            failover, stop: outages of each system, default --rounds
   --block N             failover, stop: outages in one turn, default ${flags.block.default}
   --starts N            start: its rounds, default --rounds
-  --data-keys N         start, lists, ring: stored keys, default ${flags["data-keys"].default}
+  --data-keys N         start, lists, ring, ring-keys: stored keys, default ${flags["data-keys"].default}
   --idle-ensembles L    ensembles: default ${flags["idle-ensembles"].default}
   --actors N            search: actors of the large kind, default ${flags.actors.default}
   --timers N            workers: timers that are due at once, default ${flags.timers.default}

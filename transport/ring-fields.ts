@@ -1,6 +1,7 @@
 /** Fields and shapes of the ring's messages. A bucket or key that is an atom travels as a list of its one text. */
 import {
   type OwnCommand,
+  type OwnVnodeCommand,
   ringEnds,
   ringOps,
   type RingReply,
@@ -72,7 +73,9 @@ const bodies = {
   ok: {},
   notFound: { stamp: stampOrNull },
   found: { value: bytes, stamp },
-  error: { reason: f.oneOf(vnodeErrors), stamp: stampOrNull },
+  error: { reason: f.oneOf(vnodeErrors), stamp: stampOrNull, detail: f.optional(f.explanation) },
+  superseded: { stamp },
+  result: { value: bytes },
 } satisfies { readonly [K in VnodeBody["kind"]]: f.MessageFields<VnodeBodyOf<K>> };
 const body = f.tagged<VnodeBody>("a vnode's reply", "kind", bodies);
 
@@ -88,6 +91,8 @@ export const ringShapes = {
     ...question,
     n: f.optional(replicas),
     version: f.optional(f.uint),
+    own: f.optional(f.tuple<OwnVnodeCommand>({ ...own, fallback: f.bool, timeoutMs: f.ms })),
+    mayLose: f.optional(f.bool),
   } satisfies f.MessageFields<VnodeCommand>,
   vnodeReply: { req: f.uint, partition, body, incomplete: f.optional(f.bool) } satisfies f.MessageFields<VnodeReply>,
   ringRequest: {
@@ -98,6 +103,7 @@ export const ringShapes = {
     primaries: f.uint,
     timeoutMs: f.ms,
     own: f.optional(f.tuple<OwnCommand>(own)),
+    mayLose: f.optional(f.bool),
   } satisfies f.MessageFields<RingRequest>,
   ringResponse: {
     id: f.uint,
@@ -125,6 +131,7 @@ const keyText: f.Field<string> = {
 const versions = f.list(f.tuple<KeyVersion>({ key: keyText, stamp, n: replicas }), maxTransferItems);
 const entries = f.list(f.tuple<RingEntry>({ key: keyText, stamp, n: replicas, value: f.value }), maxTransferItems);
 const segment = within("a segment of the ring", 0, ringSegments);
+const position = f.tuple({ partition: segment, key: keyText });
 const span = f.tuple({ from: segment, to: segment, minN: replicas, sum: f.bytes(hashBytes) });
 /** The limit of lists with one item for each node. */
 const maxNodes = 65_536;
@@ -150,7 +157,12 @@ export const transferShapes = {
       refused: {},
     }),
   } satisfies f.MessageFields<RingAnswer>,
-  ringScan: { id: f.uint, range: partition, after: keyText } satisfies f.MessageFields<RingScan>,
+  ringScan: {
+    id: f.uint,
+    range: partition,
+    after: keyText,
+    keys: f.optional(f.tuple({ bucket: term, after: position })),
+  } satisfies f.MessageFields<RingScan>,
   ringPage: {
     id: f.uint,
     end: f.oneOf(pageEnds),
@@ -159,6 +171,7 @@ export const transferShapes = {
     nodes: f.list(f.name, maxNodes),
     partitions: f.uint,
     entries,
+    keys: f.optional(f.tuple({ upTo: position, releasedMsAgo: f.ms })),
   } satisfies f.MessageFields<RingPage>,
 };
 
@@ -167,5 +180,8 @@ export const ringStatus = f.tuple<RingStatus>({
   keys: f.uint,
   tombstones: f.uint,
   toHandOff: f.uint,
-  transfers: f.list(f.tuple<RingTransfer>({ to: f.name, state: f.name, total: f.uint, checked: f.uint }), maxNodes),
+  transfers: f.list(
+    f.tuple<RingTransfer>({ to: f.name, state: f.name, total: f.uint, checked: f.uint, missed: f.optional(f.uint) }),
+    maxNodes,
+  ),
 });

@@ -3,7 +3,7 @@ import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import type { Bus } from "#machines/protocol/ports";
-import type { ClientOptions, QuorateClient, QuorateNode } from "#services/types/public-types";
+import type { ClientOptions, ConnectedClient, QuorateClient, QuorateNode } from "#services/types/public-types";
 import type { Settings } from "#machines/protocol/settings";
 import { untilReady } from "#services/node/join-cluster";
 import { checkName, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
@@ -17,6 +17,7 @@ import { type TestTime, testTime, type TimedWorker } from "../wiring/test-time.t
 import { ClusterClock } from "./clocks.ts";
 import { findLeader } from "./leader.ts";
 import { type Host, NodeProcess } from "./node-process.ts";
+import type { NodeFunctions } from "./options.ts";
 
 const clusterName = "test";
 /** The timeout for forming the cluster, which normally takes under a second. It is reached only with unusable settings, or on a stalled machine. */
@@ -48,7 +49,7 @@ export class InProcessCluster {
   #skippedMs = 0;
   #stopping: Promise<void> | undefined;
 
-  constructor(members: readonly NodeName[], settings: Settings) {
+  constructor(members: readonly NodeName[], settings: Settings, functions: NodeFunctions) {
     this.#clock = new ClusterClock(Math.min(settings.tickMs, settings.quorumTimeoutMs) / 2);
     const network = new MemoryNetwork({ cluster: clusterName, defer: this.#clock.defer, canReach: this.#canReach });
     this.#settings = settings;
@@ -58,6 +59,7 @@ export class InProcessCluster {
         name,
         members,
         settings,
+        functions,
         clock: this.#clock,
         network,
         disk: new MemoryDisk(),
@@ -94,7 +96,7 @@ export class InProcessCluster {
    * @param surplus the arguments of the public call, which takes none. Options are refused, because a test whose `user` was silently ignored would
    * check the wrong rights.
    */
-  async connect(surplus: readonly unknown[]): Promise<QuorateClient> {
+  async connect(surplus: readonly unknown[]): Promise<ConnectedClient> {
     if (surplus.some((argument) => typeof argument === "object"))
       throw invalid('cluster.connect() takes no options: call connect({ ...cluster.clientOptions, … }) of "quorate"');
     return this.#connect(this.clientOptions);
@@ -213,7 +215,7 @@ export class InProcessCluster {
     await this.#clock.whenIdle();
   }
 
-  async #connect(options: ClientOptions): Promise<QuorateClient> {
+  async #connect(options: ClientOptions): Promise<ConnectedClient> {
     this.#requireRunning();
     if (options.cluster !== clusterName)
       throw new QuorateError(

@@ -14,12 +14,14 @@ import type { MemoryNetwork } from "#transport/memory-bus";
 import { toPublicNode } from "../wiring/public-node.ts";
 import { makeId, systemRandom } from "../wiring/system-ports.ts";
 import { HaltableClock } from "./clocks.ts";
+import type { NodeFunctions } from "./options.ts";
 
 /** What a node keeps from one boot to the next. */
 export interface Host {
   readonly name: NodeName;
   readonly members: readonly NodeName[];
   readonly settings: Settings;
+  readonly functions: NodeFunctions;
   readonly clock: Clock;
   readonly network: MemoryNetwork;
   readonly disk: MemoryDisk;
@@ -61,6 +63,7 @@ export class NodeProcess {
     this.#running = createNode({
       ...{ name, cluster, boot, members, settings, ensembles: {}, log: logOf(name), stopsAtOnce: true },
       ...{ clock: this.#clock, random: systemRandom, bus: this.#bus, storage },
+      ...host.functions,
       timeSkips: { skippedMs: host.skippedMs, leaders: this.#leaders },
       vnodes: new MemoryVnodeStore({ disk: vnodeDisk, defer }),
     });

@@ -3,12 +3,16 @@ import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { maxMembers } from "#machines/protocol/consensus/quorum";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
-import { checkName, checkShape, formatOption, refuse } from "../wiring/validate.ts";
+import { checkModifiers, checkName, checkShape, checkVnodeCommands, formatOption, refuse } from "../wiring/validate.ts";
 import type { TestClusterOptions } from "./types.ts";
 
 const maxEnsembles = 1000;
 
+/** The application's functions, which every node gets. */
+export type NodeFunctions = { readonly [K in "modifiers" | "vnodeCommands"]: NonNullable<TestClusterOptions[K]> };
+
 export interface ClusterPlan {
+  readonly functions: NodeFunctions;
   readonly names: readonly NodeName[];
   readonly ensembles: readonly EnsembleName[];
   readonly settings: Settings;
@@ -16,15 +20,22 @@ export interface ClusterPlan {
 
 /** @throws QuorateError CONFIG that names the option and what it takes. */
 export function readOptions(options: TestClusterOptions): ClusterPlan {
-  checkShape("startTestCluster", options, ["nodes", "ensembles", "settings"]);
-  const { nodes = 3, ensembles = ["test"], settings = {} } = options;
+  checkShape("startTestCluster", options, ["nodes", "ensembles", "settings", "modifiers", "vnodeCommands"]);
+  const { nodes = 3, ensembles = ["test"], settings = {}, modifiers = {}, vnodeCommands = {} } = options;
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > maxMembers)
     refuse(`nodes takes a whole number from 1 to ${maxMembers}, not ${formatOption(nodes)}`);
   checkEnsembles(ensembles);
+  checkModifiers(modifiers);
+  checkVnodeCommands(vnodeCommands);
   if (typeof settings !== "object" || settings === null || Array.isArray(settings))
     refuse("settings takes an object, such as { requestTimeoutMs: 1000 }");
   const names = Array.from({ length: nodes }, (_, index) => `n${index + 1}`);
-  return { names, ensembles: [...ensembles], settings: makeSettings(settings) };
+  return {
+    names,
+    ensembles: [...ensembles],
+    settings: makeSettings(settings),
+    functions: { modifiers, vnodeCommands },
+  };
 }
 
 function checkEnsembles(ensembles: unknown): void {

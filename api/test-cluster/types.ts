@@ -1,6 +1,13 @@
 /** The public types of `quorate/testing`. */
 import type { Optional } from "#common/options";
-import type { ClientOptions, QuorateClient, QuorateNode } from "#services/types/public-types";
+import type {
+  ClientOptions,
+  ConnectedClient,
+  Modifier,
+  QuorateClient,
+  QuorateNode,
+  VnodeCommandHandler,
+} from "#services/types/public-types";
 import type { Settings } from "#machines/protocol/settings";
 
 export interface TestClusterOptions {
@@ -10,6 +17,10 @@ export interface TestClusterOptions {
   readonly ensembles?: readonly string[] | undefined;
   /** The settings of every node (docs/reference/SETTINGS.md). The defaults are those of production. */
   readonly settings?: Optional<Settings> | undefined;
+  /** The functions for `modifyWith`, as in `startNode`. */
+  readonly modifiers?: Readonly<Record<string, Modifier>> | undefined;
+  /** The handlers for `Ring.command`, as in `startNode`. All nodes share these functions, and so any state that they keep. */
+  readonly vnodeCommands?: Readonly<Record<string, VnodeCommandHandler>> | undefined;
 }
 
 /** A running test cluster. A call with an unknown node name fails with NOT_IN_CLUSTER. After `stop`, every call but `stop` fails with CLOSED. */
@@ -49,4 +60,10 @@ export interface TestCluster extends AsyncDisposable {
   advance(ms: number): Promise<void>;
   /** Closes all clients of this cluster, ends its nodes and discards their data. Safe to call twice. */
   stop(): Promise<void>;
+}
+
+/** What `startTestCluster` returns: a `TestCluster` whose clients have all the calls of those from `connect`. */
+export interface StartedTestCluster extends TestCluster {
+  /** The same as `connect(cluster.clientOptions)`. */
+  connect(): Promise<ConnectedClient>;
 }

@@ -42,9 +42,16 @@ type ReplyHandler = (reply: Omit<FromThread, "id">) => void;
 
 /** @throws QuorateError as `startNode` does. */
 export async function startInThread({ thread: _thread, ...options }: NodeOptions): Promise<QuorateNode> {
-  const { modifiers, log, connection, nats } = options;
+  const { modifiers, vnodeCommands, log, connection, nats } = options;
   const backend = typeof options.backend === "function" ? options.backend : undefined;
-  const withFunctions = { modifiers, log, connection, backend, nats: holdsFunction(nats) ? nats : undefined };
+  const withFunctions = {
+    modifiers,
+    vnodeCommands,
+    log,
+    connection,
+    backend,
+    nats: holdsFunction(nats) ? nats : undefined,
+  };
   for (const [option, value] of Object.entries(withFunctions))
     if (value !== undefined)
       throw new QuorateError(

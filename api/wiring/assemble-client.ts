@@ -4,7 +4,7 @@ import process from "node:process";
 import { QuorateError } from "#common/errors";
 import type { Bus, Clock, Log } from "#machines/protocol/ports";
 import { createClient } from "#services/client/client";
-import type { ClientOptions, Logger, QuorateClient } from "#services/types/public-types";
+import type { ClientOptions, Logger, ConnectedClient } from "#services/types/public-types";
 import { makeId, systemClock, systemRandom } from "./system-ports.ts";
 import { findOpenTelemetry } from "./open-telemetry.ts";
 
@@ -16,7 +16,7 @@ export async function assembleClient(
   options: ClientOptions,
   makeBus: MakeBus,
   clock: Clock = systemClock,
-): Promise<QuorateClient> {
+): Promise<ConnectedClient> {
   const id = makeId("c", systemRandom);
   const boot = makeId("b", systemRandom);
   const log = logOf(options.log);

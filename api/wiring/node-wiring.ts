@@ -66,15 +66,15 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
     });
     const [stopKeeping, unlock] = [disk?.keep([storage, vnodes]), releaseDirectory];
     if (stopKeeping !== undefined) releaseDirectory = () => stopKeeping().then(unlock);
-    const ensembles = options.ensembles ?? {};
     const node = createNode({
       name,
       cluster,
       boot,
       members: options.members ?? [],
       zone: options.zone,
-      ensembles,
+      ensembles: options.ensembles ?? {},
       modifiers: options.modifiers ?? {},
+      vnodeCommands: options.vnodeCommands ?? {},
       settings,
       clock: systemClock,
       random: systemRandom,

@@ -1,8 +1,7 @@
 /** Reports a client's requests as OpenTelemetry spans and metrics, if the application has `@opentelemetry/api` installed. */
 import type { Histogram, MeterProvider } from "@opentelemetry/api";
 import type { NodeName } from "#machines/protocol/identifiers";
-import type { Command } from "#services/rpc/command";
-import type { Observe } from "#services/rpc/sending/observers";
+import type { Observe, ObservedCall } from "#services/rpc/sending/observers";
 
 export type Api = typeof import("@opentelemetry/api");
 
@@ -44,13 +43,18 @@ export async function findOpenTelemetry(cluster: string): Promise<Observe | unde
   };
 }
 
-/** The cluster is the database of the conventions, and an ensemble is a collection in it. */
-function attributesOf(cluster: string, { op, ensemble }: Command): Record<string, string> {
+function collectionOf(call: ObservedCall): string {
+  if (!("bucket" in call)) return call.ensemble;
+  return `ring:${typeof call.bucket === "string" ? call.bucket : call.bucket.atom}`;
+}
+
+/** The cluster is the database of the conventions, and an ensemble or a bucket is a collection in it. */
+function attributesOf(cluster: string, call: ObservedCall): Record<string, string> {
   return {
     "db.system.name": "quorate",
     "db.namespace": cluster,
-    "db.collection.name": ensemble,
-    "db.operation.name": op,
+    "db.collection.name": collectionOf(call),
+    "db.operation.name": call.op,
   };
 }
 
@@ -87,7 +91,7 @@ function tracing(api: Api, cluster: string): Observe {
   return (command) => {
     if (!hasTracerProvider(api)) return undefined;
     const attributes = attributesOf(cluster, command);
-    const span = tracer.startSpan(`${command.op} ${command.ensemble}`, { kind: SpanKind.CLIENT, attributes });
+    const span = tracer.startSpan(`${command.op} ${collectionOf(command)}`, { kind: SpanKind.CLIENT, attributes });
     const inside = trace.setSpan(context.active(), span);
     let round = trace.getSpan(inside);
     const endRound = (): void => {
@@ -96,7 +100,8 @@ function tracing(api: Api, cluster: string): Observe {
     return {
       sent: (leader: NodeName) => {
         endRound();
-        round = tracer.startSpan("quorum round", { attributes: { "quorate.leader": leader } }, inside);
+        const role = "bucket" in command ? "quorate.coordinator" : "quorate.leader";
+        round = tracer.startSpan("quorum round", { attributes: { [role]: leader } }, inside);
       },
       ended: (error) => {
         endRound();

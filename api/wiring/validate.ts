@@ -18,6 +18,7 @@ const nodeKeys = [
   "zone",
   "ensembles",
   "modifiers",
+  "vnodeCommands",
   "settings",
   "backend",
   "logLevel",
@@ -45,6 +46,7 @@ export function checkNodeOptions(options: NodeOptions): void {
   if (options.join !== undefined && options.members !== undefined) refuse("members and join exclude each other");
   for (const [ensemble, config] of Object.entries(options.ensembles ?? {})) checkEnsemble(ensemble, config);
   checkModifiers(options.modifiers);
+  checkVnodeCommands(options.vnodeCommands);
   const { backend = "level" } = options;
   if (typeof backend !== "function" && !backends.includes(backend))
     refuse(`backend takes ${backends.join(", ")}, or a function that returns a database, not ${formatOption(backend)}`);
@@ -105,13 +107,23 @@ function checkMembers(option: string, members: unknown): void {
   if (new Set(members).size !== members.length) refuse(`${option} names a node twice`);
 }
 
-function checkModifiers(modifiers: unknown): void {
+export function checkModifiers(modifiers: unknown): void {
   if (modifiers === undefined) return;
   if (typeof modifiers !== "object" || modifiers === null) refuse("modifiers takes { NAME: function }");
   for (const [name, modifier] of Object.entries(modifiers)) {
     checkName("the name of a modifier", name);
     if (name === rootModifierName) refuse(`the modifier name ${name} is taken`);
     if (typeof modifier !== "function") refuse(`modifier ${name} takes a function`);
+  }
+}
+
+export function checkVnodeCommands(commands: unknown): void {
+  if (commands === undefined) return;
+  if (typeof commands !== "object" || commands === null || Symbol.iterator in commands)
+    refuse("vnodeCommands takes { NAME: function }");
+  for (const [name, handler] of Object.entries(commands)) {
+    checkName("the name of a vnode command", name);
+    if (typeof handler !== "function") refuse(`vnode command ${name} takes a function`);
   }
 }
 

@@ -16,7 +16,7 @@ import { memory } from "./memory.ts";
 import { network } from "./network.ts";
 import { failover, stop } from "./outage.ts";
 import { quiet } from "./quiet.ts";
-import { ring } from "./ring.ts";
+import { ring, ringKeys } from "./ring.ts";
 import { scale } from "./scale.ts";
 import { sizes } from "./sizes.ts";
 import { start } from "./start.ts";
@@ -46,6 +46,7 @@ export const defaultParts: readonly Part[] = [
   gateway,
   keyspace,
   ring,
+  ringKeys,
   inspector,
 ];
 

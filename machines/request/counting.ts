@@ -4,8 +4,8 @@
  * While data moves to new owners, a request has two preference lists, and needs its quorum in each. A vnode that is in both is asked once.
  */
 import type { NodeName } from "../protocol/identifiers.ts";
-import { newestFirst, type RingReply, stampOf } from "../protocol/ring/ring-messages.ts";
-import { fallbackFor, type Placement, preferenceList, type Ring } from "../protocol/ring/ring.ts";
+import { hasEffects, hasHandlerRun, newestFirst, type RingReply, stampOf } from "../protocol/ring/ring-messages.ts";
+import { fallbackFor, ownersList, type Placement, preferenceList, type Ring } from "../protocol/ring/ring.ts";
 import type { RequestContext, RequestEvent } from "./types.ts";
 
 type VnodeReplyEvent = Extract<RequestEvent, { type: "reply" }>;
@@ -59,7 +59,7 @@ function remainingIn(ring: Ring, list: readonly Placement[], tally: Tally, isHop
 
 /** W promises disks, so it counts nodes. What a read promises follows from its primaries alone, so R counts vnodes. */
 function isWrite({ op }: Tally): boolean {
-  return op === "put" || op === "delete";
+  return hasEffects(op);
 }
 
 function remainingInBoth(context: Tally, isHopeful: boolean): number {
@@ -74,7 +74,9 @@ export function remainingOf(context: Tally): number {
 
 /** Whether the replies that can still come would not be enough. */
 export function isOutOfReach(context: Tally): boolean {
-  return remainingInBoth(context, true) > 0;
+  if (remainingInBoth(context, true) === 0) return false;
+  // An own command that no handler has run yet awaits all replies, so that its caller learns whether none does.
+  return context.op !== "command" || context.replies.some(hasHandlerRun) || openPlacements(context).length === 0;
 }
 
 /** How many different nodes must reply, if that is in question because several vnodes of a list are on one node. Otherwise null. */
@@ -92,6 +94,7 @@ export function nodesNeeded(tally: Tally): number | null {
  */
 function listIn(ring: Ring, context: RequestContext): readonly Placement[] {
   const { first, n, down, primaries } = context;
+  if (down.length === 0) return ownersList(ring, first, n);
   const atOwner = (one: Placement): Placement => ({
     ...one,
     node: ring.owners[one.partition] ?? one.node,
@@ -131,8 +134,10 @@ export function awaitedPlacement(context: RequestContext, event: VnodeReplyEvent
 export function withReply(context: RequestContext, event: VnodeReplyEvent): readonly RingReply[] {
   const placement = awaitedPlacement(context, event);
   if (placement === undefined) return context.replies;
+  const { partition, node, fallback } = placement;
   const { body, incomplete } = event;
-  return [...context.replies, incomplete === true ? { ...placement, body, incomplete } : { ...placement, body }];
+  const reply = { partition, node, fallback, body };
+  return [...context.replies, incomplete === true ? { ...reply, incomplete } : reply];
 }
 
 /** The partitions of a node that is gone go to the next live node along the ring; without one they are refused. */

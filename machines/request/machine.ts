@@ -10,7 +10,8 @@
  *   stop, timeout   ended; the host answers whoever asked
  *
  * Unlike in riak_core, a node found to be gone is replaced by a fallback while waiting, and a request that can no
- * longer get its replies stops at once. One actor a request: nothing of another can reach it.
+ * longer get its replies stops at once. Requests share their steps (services/ring/request-steps.ts), so the chart may
+ * depend on the order of stamps, but not on their contents or on values.
  */
 import { assign, enqueueActions, setup } from "quorate-xstate";
 import { invariant } from "#common/errors";

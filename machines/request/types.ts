@@ -1,12 +1,12 @@
 /** What a quorum request knows, and what it is told. */
 import type { NodeName } from "../protocol/identifiers.ts";
-import type { RingOp, RingReply, VnodeBody } from "../protocol/ring/ring-messages.ts";
+import type { RingCallKind, RingReply, VnodeBody } from "../protocol/ring/ring-messages.ts";
 import type { Placement, Ring } from "../protocol/ring/ring.ts";
 
 export interface RequestInput {
   /** Echoed by the vnodes: replies to another request are not ours. */
   readonly req: number;
-  readonly op: RingOp;
+  readonly op: RingCallKind;
   readonly ring: Ring;
   /** The ring from which data still moves to `ring`, if there is one. */
   readonly former?: Ring | undefined;

@@ -31,7 +31,7 @@ import { makeRings } from "../ring/client/ring.ts";
 import type { RingRequests } from "../ring/client/ring-requests.ts";
 import { StoreFailures } from "../rpc/discovery/store-failures.ts";
 import { Discovery } from "../rpc/discovery/discovery.ts";
-import type { EnsembleClient, QuorateClient } from "../types/public-types.ts";
+import type { EnsembleClient, ConnectedClient } from "../types/public-types.ts";
 import { OpenWatches } from "../features/watches/client/open-watches.ts";
 import { warnOfSurplus, warnOnce } from "../rpc/warnings.ts";
 
@@ -59,10 +59,10 @@ export interface ClientPorts {
 }
 
 /** @throws QuorateError INVALID_ARGUMENT when a name or the timeout is not usable. */
-export function createClient(options: ClientPorts): QuorateClient {
+export function createClient(options: ClientPorts): ConnectedClient {
   checkPorts(options);
   const timeout = new DefaultTimeout(options.timeoutMs);
-  const { cluster, bus, clock, random, log } = options;
+  const { cluster, bus, clock, random, log, id: writer, boot } = options;
   const deadlines = new Deadlines(clock);
   let lastId = 0;
   const nextId = (): number => (lastId += 1);
@@ -83,10 +83,10 @@ export function createClient(options: ClientPorts): QuorateClient {
   const watches = new OpenWatches(clock);
   const claims = new OpenClaims();
   const maxValueBytes = Math.min(options.maxValueBytes ?? Infinity, largestValueBytes);
-  const features = { locks, watches, claims };
-  const ports = timeout.addTo({ ...features, log, warn, requests, clock, random, maxValueBytes });
+  const ports = timeout.addTo({ locks, watches, claims, log, warn, requests, clock, random, maxValueBytes });
   const keyspaces = new Keyspaces(timeout.addTo({ ...ports, locks, discovery, locator }));
-  const rings = makeRings(timeout.addTo({ ...ports, bus, deadlines, nextId, refusal, writer: options.id }));
+  const ringPorts = { ...ports, bus, deadlines, nextId, refusal, discovery, observers, writer, boot };
+  const rings = makeRings(timeout.addTo(ringPorts));
   const handlers = { requests, locator, discovery, admin, rings, locks, watches, failures };
 
   const inbox = bus.subscribe({ kind: "reply", id: bus.address }, (batch) => {
@@ -102,7 +102,7 @@ export function createClient(options: ClientPorts): QuorateClient {
     void close();
   };
   const undelivered = (channel: Channel, frame: number): void =>
-    [requests, admin, rings.requests].forEach((part) => part.undelivered(channel, frame));
+    [requests, admin, rings.requests, rings.backup].forEach((part) => part.undelivered(channel, frame));
   const refused = permissions.listener(admin, [requests, rings.requests]);
   const events = bus.listen({ undelivered, status, refused });
 
@@ -112,7 +112,7 @@ export function createClient(options: ClientPorts): QuorateClient {
     closing ??= (async () => {
       ending.abort();
       await Promise.all([locks.close(), claims.close()]);
-      [requests, admin, rings.requests].forEach((part) => part.close());
+      [requests, admin, rings.requests, rings.backup].forEach((part) => part.close());
       for (const part of [keyspaces, watch, connection, watches, discovery, locator, deadlines, inbox, events])
         part.close();
       await bus.close();
@@ -120,7 +120,7 @@ export function createClient(options: ClientPorts): QuorateClient {
     return closing;
   };
 
-  const client: QuorateClient = {
+  const client: ConnectedClient = {
     ensemble: (name, ...surplus: unknown[]) => openEnsemble(name, surplus, ports),
     keyspace: (name, ...surplus: unknown[]) => keyspaces.open(name, surplus),
     ring: rings.ring,

@@ -108,7 +108,9 @@ export function makeEnsemble<T>(name: EnsembleName, ports: EnsemblePorts): Ensem
       const stored = checkedStoredKey(key);
       if (!isName(modifier)) throw invalid(`the modifier ${formatArgument(modifier)} is no name`);
       const { argument = null, initial = null } = parts ?? {};
-      if (Object.keys(parts ?? {}).some((part) => part !== "argument" && part !== "initial"))
+      if (parts !== undefined && parts !== null && Object.prototype.toString.call(parts) !== "[object Object]")
+        warn("modifyWith ignores a third argument that is no plain object: pass it as { argument }");
+      else if (Object.keys(parts ?? {}).some((part) => part !== "argument" && part !== "initial"))
         warn("modifyWith ignores all in its third argument but { argument, initial }: options are the fourth");
       const value = encodeModification({
         name: modifier,

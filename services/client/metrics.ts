@@ -1,14 +1,15 @@
 /** The client's Prometheus metrics. docs/reference/API.md lists them. */
 import type { ErrorCode } from "#common/errors";
 import type { Clock } from "#machines/protocol/ports";
-import type { Command } from "../rpc/command.ts";
 import type { ConnectionWatch } from "./connection-watch.ts";
-import type { Observers, RequestObserver } from "../rpc/sending/observers.ts";
+import type { ObservedCall, Observers, RequestObserver } from "../rpc/sending/observers.ts";
 import { counter, gauge, header, Histogram } from "../runtime/prometheus.ts";
 import { operations } from "#machines/protocol/operations/operations";
 
 /** Error codes that are normal outcomes, and are not counted as errors. */
 const expectedCodes: ReadonlySet<ErrorCode> = new Set(["PRECONDITION_FAILED", "LOCK_LOST"]);
+
+const ringHistograms = { get: "read", put: "write", delete: "write", command: "write", ping: "none", keys: "none" };
 
 export class ClientMetrics {
   readonly #clock: Clock;
@@ -25,15 +26,16 @@ export class ClientMetrics {
     this.#connection = connection;
   }
 
-  #observe({ op }: Command): RequestObserver {
+  #observe(call: ObservedCall): RequestObserver {
+    const histogram = "bucket" in call ? ringHistograms[call.op] : operations[call.op].histogram;
     const sinceMs = this.#clock.now();
     return {
       sent: () => undefined,
       ended: (error) => {
         if (error !== null && !expectedCodes.has(error.code))
           this.#errors.set(error.code, (this.#errors.get(error.code) ?? 0) + 1);
-        else if (operations[op].histogram !== "none")
-          (operations[op].histogram === "write" ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
+        else if (histogram !== "none")
+          (histogram === "write" ? this.#writes : this.#reads).add(this.#clock.now() - sinceMs);
       },
     };
   }

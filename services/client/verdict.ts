@@ -48,6 +48,7 @@ export function verdictOf(
       problems: own.problems.filter(({ kind, ensemble }) => !(consequences.has(kind) && affected.has(ensemble))),
     },
     { problems: laggingReplicas(replies, own.problems) },
+    { problems: ringLags(status, own.problems) },
     { problems: ringProblems(status), warnings: clusterWarnings(status) },
     { warnings: warningsOfPlacement(layout, replies) },
   ]);
@@ -151,6 +152,19 @@ function findingsOfEarlierRelease({ node, peers, ring }: Located): Findings {
     problems.push({ kind: "ring-not-ready", message: `its part of the ring is still ${ring.state}` });
   const message = `${node} runs an earlier release, which reports only the states of its replicas`;
   return { problems, warnings: [{ kind: "earlier-release", message }] };
+}
+
+/** Reports each node that answers and knows of no problem, while handoffs bring it writes that it has missed. */
+function ringLags({ ring = {} }: ClusterStatus, known: readonly Finding[]): Finding[] {
+  const parts = Object.values(ring);
+  if (parts.some(({ state }) => state === "moving")) return [];
+  const transfers = parts.flatMap((part) => part.transfers);
+  return Object.keys(ring).flatMap((node) => {
+    const repaired = transfers.reduce((sum, { to, missed = 0 }) => sum + (to === node ? missed : 0), 0);
+    if (repaired === 0 || known.some((problem) => problem.node === node)) return [];
+    const message = `node ${node} has missed writes of the ring, and is catching up (repaired so far: ${repaired})`;
+    return { kind: "replica-lagging", node, message };
+  });
 }
 
 /** Entries that their owners have not confirmed may have fewer copies than their `n`. */

@@ -24,7 +24,8 @@ import type { ClientRequest } from "#machines/protocol/messages";
 import { decodeCommit } from "#machines/protocol/operations/commit";
 import { operations } from "#machines/protocol/operations/operations";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { RingRequest } from "#machines/protocol/ring/ring-messages";
+import type { RingTerm } from "#machines/protocol/ring/ring-key";
+import { callKindOf, hasEffects, type RingRequest } from "#machines/protocol/ring/ring-messages";
 import type { Settings } from "#machines/protocol/settings";
 import { userKeyOf } from "#machines/protocol/operations/stored-key";
 import { readWatchRequest } from "#machines/protocol/operations/watch";
@@ -143,13 +144,16 @@ export class AccessControl {
 
   forbidsInRing(user: string, request: RingRequest): string | null {
     const { rules } = this;
-    const right = request.op === "get" || request.op === "ping" ? "read" : "write";
-    return rules.length === 0 ? null : forbiddenBy(rules, user, right, ringKeyScope(request));
+    if (rules.length === 0) return null;
+    // A handler may keep state for any key, so its command needs the right to the whole bucket.
+    const scope = ringKeyScope(request.own === undefined ? request : { bucket: request.bucket, key: "" });
+    return forbiddenBy(rules, user, hasEffects(callKindOf(request)) ? "write" : "read", scope);
   }
 
-  forbidsRingScan(user: string): string | null {
+  forbidsRingScan(user: string, bucket?: RingTerm): string | null {
     const { rules } = this;
-    return rules.length === 0 ? null : forbiddenBy(rules, user, "read", ringScope);
+    const scope = bucket === undefined ? ringScope : ringKeyScope({ bucket, key: "" });
+    return rules.length === 0 ? null : forbiddenBy(rules, user, "read", scope);
   }
 
   /** Returns a function that gives the key prefixes which the user may write, under the rules at the time of each call. */

@@ -388,7 +388,7 @@ class Node implements RunningNode {
         diskFindings(this.name, this.#deps.space),
         memoryFindings(this.#deps, peers),
         this.#ring?.findings() ?? {},
-        hungDiskFindings(this.name, this.#outbox?.hungMs ?? 0),
+        hungDiskFindings(this.name, Math.max(this.#outbox?.hungMs ?? 0, this.#ring?.host.hungMs ?? 0)),
         this.#peers.recentElections.findings(this.#deps.clock.now()),
       ],
     };
@@ -775,7 +775,16 @@ class Node implements RunningNode {
       (node === name ? this.#versions : this.#identity.versions().get(node))?.features.includes(ringHandoffFeature) ===
       true;
     return new RingPart(
-      { ...parts, fullNodes: this.#fullNodes, moveEnd, supportsHandoff, isNewDirectory: () => this.#report.fresh },
+      {
+        ...parts,
+        fullNodes: this.#fullNodes,
+        moveEnd,
+        supportsHandoff,
+        isNewDirectory: () => this.#report.fresh,
+        metrics: this.#metrics,
+        handlers: this.#deps.vnodeCommands ?? {},
+        onHung: (ms) => log.write("warn", hungDiskMessage(name, ms)),
+      },
       fixed,
     );
   }

@@ -318,7 +318,7 @@ export class Router {
   /** A scan that arrives before the access rules are confirmed gets no reply, and its client repeats it. */
   #ringScan({ user, address }: Caller, scan: RingScan): void {
     const { access } = this.#ports;
-    if (access.isCurrent) this.#ports.ring()?.scan(address, scan, access.forbidsRingScan(user));
+    if (access.isCurrent) this.#ports.ring()?.scan(address, scan, access.forbidsRingScan(user, scan.keys?.bucket));
   }
 
   #request(caller: Caller, request: ClientRequest): void {

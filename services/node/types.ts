@@ -6,7 +6,7 @@ import type { Settings } from "#machines/protocol/settings";
 import type { TraceRecord } from "#machines/protocol/trace";
 import type { Versions } from "#machines/protocol/cluster/features";
 import type { VnodeStore } from "#machines/protocol/ring/vnode-store";
-import type { EnsembleConfig, Modifier, QuorateNode } from "../types/public-types.ts";
+import type { EnsembleConfig, Modifier, VnodeCommandHandler, QuorateNode } from "../types/public-types.ts";
 import type { PeerChange, PeerMembership } from "../cluster/manager/membership.ts";
 import type { MembersOutcome } from "../consensus/member-changes.ts";
 import type { TimeSkips } from "../features/expiry/time-skips.ts";
@@ -24,6 +24,7 @@ export interface NodeDeps {
   /** Ensembles with fixed members, which run in addition to those in the cluster state. */
   readonly ensembles: Readonly<Record<EnsembleName, EnsembleConfig>>;
   readonly modifiers?: Readonly<Record<string, Modifier>>;
+  readonly vnodeCommands?: Readonly<Record<string, VnodeCommandHandler>>;
   readonly settings: Settings;
   readonly clock: Clock;
   readonly random: Random;

@@ -1,10 +1,11 @@
 /**
- * Runs the ring's quorum requests, with one actor for each. A crash of an actor fails only its own request. Source:
- * riak_core "Quorum Requests", `tanodb_write_fsm_sup`.
+ * Runs the ring's quorum requests: it steps the chart of each, and carries out the effects. An exception fails only its
+ * own request. Source: riak_core "Quorum Requests", `tanodb_write_fsm_sup`.
  */
-import type { Actor } from "xstate";
 import type { NodeName } from "#machines/protocol/identifiers";
 import {
+  callKindOf,
+  refusal,
   type RingEnd,
   type RingReply,
   type RingRequest,
@@ -12,14 +13,21 @@ import {
   type VnodeCommand,
   type VnodeReply,
 } from "#machines/protocol/ring/ring-messages";
-import type { Clock, Log } from "#machines/protocol/ports";
+import type { Clock, Log, TimerHandle } from "#machines/protocol/ports";
 import type { RingTerm } from "#machines/protocol/ring/ring-key";
 import type { Json } from "#machines/protocol/trace";
 import { answersOf, askedPlacements, nodesNeeded, openPlacements, remainingOf } from "#machines/request/counting";
-import { type RequestMachine, requestMachine } from "#machines/request/machine";
-import type { RequestContext, RequestInput, RequestSend } from "#machines/request/types";
-import { makeChart } from "../runtime/actors.ts";
+import type { RequestContext, RequestEvent, RequestInput, RequestSend } from "#machines/request/types";
 import type { Tracer } from "../runtime/tracer.ts";
+import { RequestMirror } from "./request-mirror.ts";
+import {
+  ownTimeout,
+  type RankedReply,
+  rankOf,
+  type RequestEffect,
+  type RequestStep,
+  RequestSteps,
+} from "./request-steps.ts";
 
 export interface RequestResult {
   readonly end: RingEnd;
@@ -47,40 +55,36 @@ export interface RingRequestsOptions {
 export type RequestPlan = Omit<RequestInput, "req" | "op"> & { readonly version?: number };
 
 interface RunningRingRequest {
-  readonly actor: Actor<RequestMachine>;
+  readonly id: string;
+  readonly req: number;
+  /** The state of the chart, which has stand-ins for the bodies of `replies`. */
+  step: RequestStep;
+  readonly replies: RankedReply[];
+  readonly mirror: RequestMirror;
+  timer: TimerHandle | undefined;
   readonly request: RingRequest;
   readonly cause: string;
   readonly ended: (result: RequestResult) => void;
   readonly version: number | undefined;
+  readonly timeoutMs: number;
   readonly deadlineMs: number;
   /** A read stays open after its response, for read repair. */
   hasResponded: boolean;
-  unfollow: () => void;
+  readonly unfollow: () => void;
 }
 
 export class RequestSupervisor {
   readonly #options: RingRequestsOptions;
   readonly #open = new Map<number, RunningRingRequest>();
-  readonly #machine: RequestMachine;
+  readonly #steps = new RequestSteps();
   #req: number;
-  /** The number of requests in this boot, which is part of each actor's id. */
+  /** The number of requests in this boot, which is part of each request's id in the trace. */
   #count = 0;
   #unanswered = 0;
 
   constructor(options: RingRequestsOptions) {
     this.#options = options;
     this.#req = options.firstReq;
-    // The actions are provided once for all requests, because `provide` costs more than running a request.
-    this.#machine = requestMachine.provide({
-      actions: {
-        send: (_, params) => this.#send(params),
-        respond: (_, { context }) => this.#respond(this.#open.get(context.req), resultOf(context)),
-        repair: (_, { body, ...params }) => {
-          const value = body.kind === "found" ? body.value : null;
-          this.#send(params, { op: value === null ? "delete" : "put", value, stamp: stampOf(body) });
-        },
-      },
-    });
   }
 
   /** The number of requests whose client waits. */
@@ -90,53 +94,55 @@ export class RequestSupervisor {
 
   /** Starts a request. `ended` is called once, unless the supervisor is stopped first. */
   begin(request: RingRequest, input: RequestPlan, cause: string, ended: (result: RequestResult) => void): void {
-    const { clock, log, tracer, self } = this.#options;
+    const { clock, tracer, self } = this.#options;
     this.#req += 1;
     this.#count += 1;
     const req = this.#req;
     const id = `request:${self}#${this.#count}`;
-    const actor = makeChart(this.#machine, {
-      id,
-      clock,
-      input: { ...input, op: request.op, req },
-      ended: () => this.#ended(req),
-      crashed: (error) => {
-        log.write("warn", "a ring request failed", { id, error: String(error) });
-        this.#finish(req, { end: "failed", replies: [], missing: [], message: String(error) });
-      },
-    });
+    const op = callKindOf(request);
+    let step: RequestStep;
+    try {
+      step = this.#steps.first(input, op);
+    } catch (error) {
+      return ended(this.#failure(id, error));
+    }
+    const mirror = new RequestMirror(() => ({ ...input, op, req }));
     const open: RunningRingRequest = {
-      actor,
+      id,
+      req,
+      step,
+      mirror,
+      replies: [],
+      timer: undefined,
       request,
       cause,
       ended,
       version: input.version,
+      timeoutMs: input.timeoutMs,
       deadlineMs: clock.now() + input.timeoutMs,
       hasResponded: false,
-      unfollow: () => {},
+      unfollow: tracer.followShortLived(id, "request", mirror.ref, formatForInspector),
     };
     this.#unanswered += 1;
     this.#open.set(req, open);
-    open.unfollow = tracer.followShortLived(id, "request", actor, (snapshot) =>
-      formatForInspector((snapshot as { readonly context: RequestContext }).context),
-    );
     tracer.causedBy(cause);
     tracer.ringMessage("request", () => {
-      const { id: asked, op, key } = request;
+      const { id: asked, key } = request;
       return { from: callerOf(cause), to: self, req: asked, op, key: textOf(key) };
     });
-    actor.start();
-    actor.send({ type: "begin" });
-    tracer.causedBy("");
+    this.#step(open, { type: "begin" });
+    return tracer.causedBy("");
   }
 
-  receive(from: NodeName, { req, partition, body, incomplete }: VnodeReply): void {
+  receive(from: NodeName, { req, partition, body: sent, incomplete }: VnodeReply): void {
     const open = this.#open.get(req);
     if (open === undefined) return;
+    // A node of an earlier release takes an own command for a ping.
+    const body = open.request.own !== undefined && sent.kind === "ok" ? refusal("unknownCommand") : sent;
     const { tracer, self } = this.#options;
     tracer.causedBy(open.cause);
     tracer.ringMessage("reply", () => ({ from, to: self, req, body: `${body.kind} of partition ${partition}` }));
-    open.actor.send({ type: "reply", from, req, partition, body, incomplete });
+    this.#step(open, { type: "reply", from, req, partition, body, incomplete });
     this.#options.tracer.causedBy("");
   }
 
@@ -148,7 +154,7 @@ export class RequestSupervisor {
       const open = this.#open.get(req);
       if (open === undefined) continue;
       this.#options.tracer.causedBy(open.cause);
-      open.actor.send({ type: "nodeGone", node, partitions });
+      this.#step(open, { type: "nodeGone", node, partitions });
       this.#options.tracer.causedBy("");
     }
   }
@@ -157,13 +163,11 @@ export class RequestSupervisor {
    * Starts all requests again whose client waits, because vnodes that know the new ring do not answer their commands.
    */
   restart(plan: (request: RingRequest, timeoutMs: number) => RequestPlan): void {
-    for (const [req, open] of Array.from(this.#open)) {
+    for (const open of Array.from(this.#open.values())) {
       if (open.hasResponded) continue;
-      const asked = askedPlacements(open.actor.getSnapshot().context).map(({ partition }) => partition);
-      this.#open.delete(req);
+      const asked = askedPlacements(open.step.snapshot.context).map(({ partition }) => partition);
+      this.#close(open);
       this.#unanswered -= 1;
-      open.unfollow();
-      open.actor.stop();
       const timeoutMs = Math.max(1, open.deadlineMs - this.#options.clock.now());
       // Vnodes of the first attempt may have applied a write, so its failure must not look like a refusal by all.
       this.begin(open.request, plan(open.request, timeoutMs), open.cause, (result) =>
@@ -174,42 +178,89 @@ export class RequestSupervisor {
 
   /** Stops all requests without a response. Their clients run into their own timeouts. */
   stop(): void {
-    for (const { actor, unfollow } of this.#open.values()) {
-      unfollow();
-      actor.stop();
-    }
-    this.#open.clear();
+    for (const open of this.#open.values()) this.#close(open);
     this.#unanswered = 0;
   }
 
-  /** @param write replaces the request's own operation. */
-  #send({ req, to }: RequestSend, write?: Pick<VnodeCommand, "op" | "value" | "stamp">): void {
-    const open = this.#open.get(req);
-    if (open === undefined) return;
-    const { tracer, self, send } = this.#options;
-    const { version, request } = open;
-    const { bucket, key, n } = request;
-    const { op, value, stamp } = write ?? request;
-    for (const { node, partition } of to) {
-      tracer.ringMessage("vnodeCommand", () => ({ from: self, to: node, req, op, key: `partition ${partition}` }));
-      send(node, { type: "vnodeCommand", req, partition, op, bucket, key, value, stamp, n, version });
+  #step(open: RunningRingRequest, event: RequestEvent): void {
+    if (!this.#open.has(open.req)) return;
+    try {
+      const before = open.step.snapshot.context;
+      const rank = event.type === "reply" ? rankOf(event.body, open.replies) : 0;
+      open.step = this.#steps.after(open.step, event, rank);
+      const { snapshot, effects } = open.step;
+      if (event.type === "reply" && snapshot.context.replies.length > before.replies.length)
+        open.replies.push({ event, rank });
+      open.mirror.send(event);
+      for (const effect of effects) this.#carryOut(open, effect);
+      if (snapshot.status === "active") return;
+      this.#close(open);
+      if (!open.hasResponded) this.#respond(open, resultOf(open, snapshot.context));
+    } catch (error) {
+      this.#close(open);
+      this.#respond(open, this.#failure(open.id, error));
     }
   }
 
-  #ended(req: number): void {
-    const open = this.#open.get(req);
-    if (open !== undefined) this.#finish(req, resultOf(open.actor.getSnapshot().context));
+  #carryOut(open: RunningRingRequest, effect: RequestEffect): void {
+    switch (effect.type) {
+      case "send":
+        return this.#send(open, effect.params);
+      case "respond":
+        return this.#respond(open, resultOf(open, effect.params.context));
+      case "repair": {
+        const newest = open.step.snapshot.context.replies.find((one) => one.body === effect.params.body) as RingReply;
+        const { body } = ownReply(open, newest);
+        const value = body.kind === "found" ? body.value : null;
+        return this.#send(open, effect.params, { op: value === null ? "delete" : "put", value, stamp: stampOf(body) });
+      }
+      case "xstate.raise": {
+        const { event, delay } = effect.params;
+        const delayMs = delay === ownTimeout ? open.timeoutMs : delay;
+        return void (open.timer = this.#options.clock.setTimer(() => this.#step(open, event), delayMs));
+      }
+      case "xstate.cancel":
+        return this.#clearTimer(open);
+    }
   }
 
-  #finish(req: number, result: RequestResult): void {
-    const open = this.#open.get(req);
-    this.#open.delete(req);
-    open?.unfollow();
-    this.#respond(open, result);
+  /** @param write replaces the request's own operation. */
+  #send(open: RunningRingRequest, { to }: RequestSend, write?: Pick<VnodeCommand, "op" | "value" | "stamp">): void {
+    const { tracer, self, clock, send } = this.#options;
+    const { req, version, request } = open;
+    const { bucket, key, n, mayLose } = request;
+    const { op, value, stamp } = write ?? request;
+    for (const { node, partition, fallback } of to) {
+      const own = request.own && { ...request.own, fallback, timeoutMs: Math.max(0, open.deadlineMs - clock.now()) };
+      tracer.ringMessage("vnodeCommand", () => ({
+        from: self,
+        to: node,
+        req,
+        op: callKindOf({ op, own }),
+        key: `partition ${partition}`,
+      }));
+      send(node, { type: "vnodeCommand", req, partition, op, bucket, key, value, stamp, n, version, own, mayLose });
+    }
   }
 
-  #respond(open: RunningRingRequest | undefined, result: RequestResult): void {
-    if (open === undefined || open.hasResponded) return;
+  #failure(id: string, error: unknown): RequestResult {
+    this.#options.log.write("warn", "a ring request failed", { id, error: String(error) });
+    return { end: "failed", replies: [], missing: [], message: String(error) };
+  }
+
+  #close(open: RunningRingRequest): void {
+    this.#open.delete(open.req);
+    this.#clearTimer(open);
+    open.unfollow();
+  }
+
+  #clearTimer(open: RunningRingRequest): void {
+    if (open.timer !== undefined) this.#options.clock.clearTimer(open.timer);
+    open.timer = undefined;
+  }
+
+  #respond(open: RunningRingRequest, result: RequestResult): void {
+    if (open.hasResponded) return;
     open.hasResponded = true;
     this.#unanswered -= 1;
     const { tracer, self } = this.#options;
@@ -219,9 +270,17 @@ export class RequestSupervisor {
   }
 }
 
-function resultOf(context: RequestContext): RequestResult {
-  const { outcome, replies } = context;
-  if (outcome === "met") return { end: "met", replies: answersOf(context), missing: [], message: "" };
+/** Replaces the stand-in in a reply of the chart. A reply that the chart itself has made, for a lost node, has none. */
+function ownReply({ replies }: RunningRingRequest, shared: RingReply): RingReply {
+  const { partition, node, fallback, incomplete } = shared;
+  const own = replies.find(({ event }) => event.partition === partition && event.from === node);
+  return own === undefined ? shared : { partition, node, fallback, body: own.event.body, incomplete };
+}
+
+function resultOf(open: RunningRingRequest, context: RequestContext): RequestResult {
+  const { outcome } = context;
+  const replies = (outcome === "met" ? answersOf(context) : context.replies).map((one) => ownReply(open, one));
+  if (outcome === "met") return { end: "met", replies, missing: [], message: "" };
   const missing = [...new Set(openPlacements(context).map(({ partition }) => partition))];
   const refusals = replies.filter(({ body }) => body.kind === "error").length;
   // If refusals explain the failure, the number of nodes would only distract from them.
@@ -241,7 +300,8 @@ function textOf(term: RingTerm): string {
 }
 
 /** Describes a request for the inspector: its preference list and the replies so far. It never includes a value. */
-function formatForInspector(context: RequestContext): { readonly [key: string]: Json } {
+function formatForInspector(snapshot: unknown): { readonly [key: string]: Json } {
+  const { context } = snapshot as { readonly context: RequestContext };
   const { op, req, n, required, primaries, replies } = context;
   return {
     ...{ op, req, n, required, primaries, remaining: remainingOf(context) },

@@ -6,13 +6,17 @@
  */
 import type { Finding } from "#machines/protocol/cluster/health";
 import type { NodeName } from "#machines/protocol/identifiers";
-import type {
-  RingEnd,
-  RingReply,
-  RingRequest,
-  RingResponse,
-  VnodeCommand,
-  VnodeReply,
+import {
+  callKindOf,
+  commandsAwaitFinalize,
+  errorCodeOf,
+  type RingEnd,
+  type RingReply,
+  type RingRequest,
+  type RingResponse,
+  type VnodeBody,
+  type VnodeCommand,
+  type VnodeReply,
 } from "#machines/protocol/ring/ring-messages";
 import { valueTooLarge } from "#machines/protocol/consensus/object";
 import type { Bus, Clock, Log, Random } from "#machines/protocol/ports";
@@ -23,8 +27,11 @@ import { QuorateError } from "#common/errors";
 import type { Settings } from "#machines/protocol/settings";
 import type { VnodeStore } from "#machines/protocol/ring/vnode-store";
 import type { FullNodes } from "../storage/space/full-nodes.ts";
+import type { Metrics } from "../runtime/metrics.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import type { Tracer } from "../runtime/tracer.ts";
+import type { VnodeCommandHandler } from "../types/public-types.ts";
+import { OwnCommands } from "./own-commands.ts";
 import { hashOf } from "./key-hash.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import { type RequestPlan, type RequestResult, RequestSupervisor } from "./requests.ts";
@@ -47,6 +54,9 @@ export interface RingHostOptions {
   readonly random: Random;
   readonly log: Log;
   readonly tracer: Tracer;
+  readonly metrics: Metrics;
+  readonly handlers: Readonly<Record<string, VnodeCommandHandler>>;
+  readonly onHung: (durationMs: number) => void;
   settings(): Settings;
   /** Returns the ring as this node currently knows it. */
   view(): RingView;
@@ -76,6 +86,7 @@ export class RingHost {
   readonly #outbox: RingOutbox;
   readonly #failureDetector: FailureDetector;
   readonly #vnodes: Vnodes;
+  readonly #ownCommands: OwnCommands;
   readonly #supervisor: Supervisor;
   #requests: RequestSupervisor | null = null;
   #handoffs: Handoffs | null = null;
@@ -104,15 +115,19 @@ export class RingHost {
       ping: (node) => this.#outbox.send(node, pingCommand),
     });
     const vnodes = `vnodes:${name}`;
+    const partitions = (): number => options.view().ring.partitions;
     this.#vnodes = new Vnodes({
+      disk: { stored: (durationMs) => options.metrics.stored(durationMs), hung: options.onHung },
       store,
       clock,
       settings,
       space: options.fullNodes.space,
-      partitions: () => options.view().ring.partitions,
+      partitions,
       opened: (replica) => this.#startHandoffs(replica),
       failed: (error) => this.#supervisor.failed(vnodes, error),
     });
+    const { handlers } = options;
+    this.#ownCommands = new OwnCommands({ self: name, clock, vnodes: this.#vnodes, handlers, settings, partitions });
     this.#supervisor = new Supervisor({
       id: `supervisor:${name}/ring`,
       clock,
@@ -134,6 +149,11 @@ export class RingHost {
     return this.#requests?.size ?? 0;
   }
 
+  /** See `DiskWatch.hungMs`. */
+  get hungMs(): number {
+    return this.#vnodes.replica?.hungMs ?? 0;
+  }
+
   /** Whether the cluster is removing this node. */
   get isLeaving(): boolean {
     return this.#options.view().leaving.includes(this.#options.name);
@@ -151,6 +171,7 @@ export class RingHost {
 
   async stop(): Promise<void> {
     this.#failureDetector.stop();
+    this.#ownCommands.stop();
     await this.#supervisor.stop();
     this.#outbox.close();
   }
@@ -194,7 +215,10 @@ export class RingHost {
 
   scan(client: string, message: RingScan, forbidden: string | null): void {
     const { view } = this.#options;
-    void pageOf(message, this.#vnodes.replica, view, forbidden).then((page) => this.#outbox.reply(client, page));
+    const isIncomplete = this.#handoffs?.isIncomplete === true;
+    void pageOf(message, this.#vnodes.replica, view, forbidden, isIncomplete).then((page) =>
+      this.#outbox.reply(client, page),
+    );
   }
 
   /** Handles the bus's report that a frame to `node` had no subscriber. */
@@ -224,8 +248,10 @@ export class RingHost {
    * @param forbidden the reason why access control refuses the request, or null if it is allowed.
    */
   request(client: string, message: RingRequest, forbidden: string | null = null, polls = startPolls): void {
-    const { clock, view, settings } = this.#options;
-    const isStarting = this.#requests === null || view().owners.length === 0;
+    const { clock, view, settings, metrics } = this.#options;
+    // A command may follow `finalize` faster than the gossip that brings it to this node.
+    const isHeldBack = message.own !== undefined && view().holdsBackCommands;
+    const isStarting = this.#requests === null || view().owners.length === 0 || isHeldBack;
     const mayWait = polls > 0 && message.timeoutMs > 2 * startPollMs;
     if (isStarting && mayWait && this.#requestsBeforeStart < settings().maxRingRequests) {
       this.#requestsBeforeStart += 1;
@@ -236,11 +262,15 @@ export class RingHost {
     }
     const refusal =
       forbidden === null ? this.#rejectReason(message) : ({ end: "FORBIDDEN", message: forbidden } as const);
-    if (refusal !== null) return this.#respond(client, message, { ...nothing, ...refusal });
+    const sinceMs = metrics.beginRingRequest();
+    const ended = (result: RequestResult): void => {
+      const kind = callKindOf(message);
+      metrics.recordRingResponse(kind, result.end === "met" ? null : errorCodeOf(kind, result), sinceMs);
+      this.#respond(client, message, result);
+    };
+    if (refusal !== null) return ended({ ...nothing, ...refusal });
     this.#failureDetector.needed();
-    return this.#requests?.begin(message, this.#inputOf(message), `${client}:${message.id}`, (result) =>
-      this.#respond(client, message, result),
-    );
+    return this.#requests?.begin(message, this.#inputOf(message), `${client}:${message.id}`, ended);
   }
 
   // ------------------------------------------------------------------------------------------------------------- inside
@@ -277,15 +307,18 @@ export class RingHost {
   }
 
   #execute(sender: NodeName, command: VnodeCommand): void {
-    const { req, partition, op } = command;
+    const { req, partition, own } = command;
+    const op = callKindOf(command);
     if (op !== "ping") this.#load.count();
     // The state at the time of the read counts, and a command that waits for the store to open reads it later.
     const wasIncomplete = this.#handoffs?.isIncomplete === true;
-    this.#vnodes.execute(command, (body) => {
+    const respond = (body: VnodeBody): void => {
       const isIncomplete = op !== "ping" && (wasIncomplete || this.#handoffs?.isIncomplete === true);
       const reply: VnodeReply = { type: "vnodeReply", req, partition, body };
       this.#outbox.send(sender, isIncomplete ? { ...reply, incomplete: true } : reply);
-    });
+    };
+    if (own === undefined) this.#vnodes.execute(command, respond);
+    else this.#ownCommands.execute(command, own, respond);
   }
 
   #inputOf(request: RingRequest): RequestPlan {
@@ -301,8 +334,8 @@ export class RingHost {
   }
 
   #rejectReason(message: RingRequest): Pick<RequestResult, "end" | "message" | "noSpace"> | null {
-    const { op, n, required, primaries, value, stamp } = message;
-    const { ring, owners } = this.#options.view();
+    const { op, n, required, primaries, value, stamp, own } = message;
+    const { ring, owners, holdsBackCommands } = this.#options.view();
     const { partitions } = ring;
     const { maxRingRequests, maxValueBytes } = this.#options.settings();
     const refuse = (end: RingEnd, why: string) => ({ end, message: why });
@@ -310,6 +343,8 @@ export class RingHost {
     if (required > n) return refuse("N_VAL_VIOLATION", `${required} replies are asked for, but only ${n} vnodes (n)`);
     if (n < 1 || required < 1 || primaries > required)
       return refuse("INVALID_ARGUMENT", `n ${n}, replies ${required}, of primaries ${primaries}`);
+    if (own !== undefined && op !== "ping") return refuse("INVALID_ARGUMENT", `a command inside a ${op}`);
+    if (own !== undefined && holdsBackCommands) return refuse("INVALID_ARGUMENT", commandsAwaitFinalize);
     if (op === "put" && value === null) return refuse("INVALID_ARGUMENT", "a put without a value");
     if ((op === "put" || op === "delete") && stamp === null)
       return refuse("INVALID_ARGUMENT", "a write without a stamp");
@@ -344,10 +379,17 @@ export class RingHost {
     parts.forEach((some, index) => {
       const part = index + 1;
       const response: RingResponse = {
-        ...{ type: "ringResponse", id, end, part, parts: parts.length, partitions },
-        ...{ replies: some, missing, message },
-        ...(this.isLeaving && { leaving: true }),
-        ...(noSpace && { noSpace }),
+        type: "ringResponse",
+        id,
+        end,
+        part,
+        parts: parts.length,
+        partitions,
+        replies: some,
+        missing,
+        message,
+        leaving: this.isLeaving || undefined,
+        noSpace,
       };
       this.#outbox.reply(client, response);
     });
@@ -370,7 +412,9 @@ function inParts(replies: readonly RingReply[], maxBytes: number): (readonly Rin
   const parts: RingReply[][] = [[]];
   let bytes = 0;
   for (const reply of replies) {
-    const size = replyOverheadBytes + (reply.body.kind === "found" ? reply.body.value.length : 0);
+    const { body } = reply;
+    const detailBytes = body.kind === "error" ? Buffer.byteLength(body.detail ?? "") : 0;
+    const size = replyOverheadBytes + ("value" in body ? body.value.length : detailBytes);
     if (bytes + size > maxBytes && bytes > 0) {
       parts.push([]);
       bytes = 0;

@@ -1,8 +1,16 @@
-/** Serves the pages from which a backup assembles the ring's data. */
-import { byPartition, type RingEntry, type RingPage, type RingScan } from "#machines/protocol/ring/ring-transfer";
+/** Serves the pages from which a backup assembles the ring's data, and a client the keys of a bucket. */
+import {
+  byPartition,
+  maxTransferItems,
+  ringSegments,
+  type RingEntry,
+  type RingPage,
+  type RingScan,
+} from "#machines/protocol/ring/ring-transfer";
 import { maxPageBytes } from "#machines/protocol/ring/vnode-store";
+import { bucketText } from "./key-hash.ts";
 import { segmentOf } from "./replica/layout.ts";
-import { type Replica, replicasFor } from "./replica/replica.ts";
+import { type Cursor, type Replica, replicasFor } from "./replica/replica.ts";
 import type { RingView } from "./ring-view.ts";
 
 interface Scanned {
@@ -15,12 +23,21 @@ interface Scanned {
   readonly flaw: string;
 }
 
-/** @param forbidden the reason why access control refuses the request, or null if it is allowed. */
+/** A page of keys takes at most this many reads of the store. */
+const readsPerKeyPage = 8;
+const noBytes = new Uint8Array();
+const refilling = "it is being refilled";
+
+/**
+ * @param forbidden the reason why access control refuses the request, or null if it is allowed.
+ * @param isIncomplete whether the node may lack writes that it has acknowledged.
+ */
 export async function pageOf(
   scan: RingScan,
   replica: Replica | undefined,
   currentView: () => RingView,
   forbidden: string | null,
+  isIncomplete: boolean,
 ): Promise<RingPage> {
   const view = currentView();
   const { checksum, former, nodes, ring } = view;
@@ -35,6 +52,12 @@ export async function pageOf(
     return page("UNAVAILABLE", "it has not loaded the ring's data");
   if (scan.range >= ring.partitions) return page("last", "");
   try {
+    if (scan.keys !== undefined) {
+      if (isOld) return page("UNAVAILABLE", "it has not converted the ring's data");
+      const { entries, cursor } = await scanKeys(scan.keys, replica, view);
+      const keys = { upTo: { partition: cursor.segment, key: cursor.key }, releasedMsAgo: replica.releasedMsAgo };
+      return { ...page(cursor.segment < ringSegments ? "more" : "last", isIncomplete ? refilling : "", entries), keys };
+    }
     const { entries, isLast, flaw } = await (isOld ? scanPartition : scanRange)(scan, replica, view);
     if (isOld && replica.isHashed) return page("UNAVAILABLE", "it has begun to convert the ring's data");
     // A large value ends a page, and may fill a message by itself.
@@ -54,7 +77,35 @@ async function scanRange({ range, after }: RingScan, replica: Replica, view: Rin
   const { segmentsPerRange } = view;
   const segment = after === "" ? range * segmentsPerRange : segmentOf(after);
   const { entries, next } = await replica.page({ segment, key: after }, (range + 1) * segmentsPerRange);
-  return { entries, isLast: next === null, flaw: replica.isIncomplete ? "it is being refilled" : "" };
+  return { entries, isLast: next === null, flaw: replica.isIncomplete ? refilling : "" };
+}
+
+/**
+ * Reads a bucket's entries without their values. It stops soon after the end of a range, because the next range has
+ * other owners, and the client drops what lies beyond its shortest page.
+ */
+async function scanKeys(
+  { bucket, after }: NonNullable<RingScan["keys"]>,
+  replica: Replica,
+  view: RingView,
+): Promise<{ readonly entries: readonly RingEntry[]; readonly cursor: Cursor }> {
+  const prefix = bucketText(bucket);
+  const entries: RingEntry[] = [];
+  let cursor: Cursor = { segment: after.partition, key: after.key };
+  let bytes = 0;
+  for (let reads = 0; reads < readsPerKeyPage && bytes < maxPageBytes / 2; reads += 1) {
+    const { entries: all, next } = await replica.page(cursor, ringSegments, maxTransferItems / readsPerKeyPage);
+    for (const { key, stamp, n, value } of all) {
+      if (!key.startsWith(prefix)) continue;
+      entries.push({ key, stamp, n, value: value && noBytes });
+      bytes += key.length + stamp.writer.length;
+    }
+    if (next === null) return { entries, cursor: { segment: ringSegments, key: "" } };
+    // The keys of a bucket are adjacent in each segment, so the scan can skip those of other buckets.
+    cursor = next.key.startsWith(prefix) ? next : { segment: next.segment + Number(next.key > prefix), key: prefix };
+    if (view.rangeOf(cursor.segment) > view.rangeOf(after.partition)) break;
+  }
+  return { entries, cursor };
 }
 
 /** The client continues after the last entry of a page, so the scan goes on until it has an intact one. */

@@ -4,6 +4,7 @@ import { type Ballot, zeroBallot } from "#machines/protocol/consensus/ballot";
 import { type ClusterRing, type ClusterState, membersIn } from "#machines/protocol/cluster/cluster-state";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { ownersOf, type Ring } from "#machines/protocol/ring/ring";
+import { ringCommandsFeature } from "#machines/protocol/ring/ring-messages";
 import { ringHandoffFeature, ringSegments } from "#machines/protocol/ring/ring-transfer";
 
 /**
@@ -25,6 +26,8 @@ export class RingView {
   readonly vsn: Ballot;
   /** Whether the cluster has enabled handoff. False outside a cluster. */
   readonly isFinalized: boolean;
+  /** Whether the cluster has yet to enable own commands. False outside a cluster. */
+  readonly holdsBackCommands: boolean;
   readonly segmentsPerRange: number;
   readonly #orders = new Map<number, readonly (readonly NodeName[])[]>();
 
@@ -40,6 +43,7 @@ export class RingView {
     this.leaving = members.filter(({ leaving }) => leaving).map(({ name }) => name);
     this.vsn = state?.members.vsn ?? zeroBallot;
     this.isFinalized = state?.features.includes(ringHandoffFeature) ?? false;
+    this.holdsBackCommands = state?.features.includes(ringCommandsFeature) === false;
     this.segmentsPerRange = ringSegments / ring.partitions;
   }
 

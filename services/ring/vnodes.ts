@@ -5,7 +5,7 @@
  * A reply that depends on a pending write waits for its fsync, and reads of other keys do not. Of two writes of a key,
  * the one with the higher timestamp wins, so a delayed or repeated command changes nothing.
  */
-import type { VnodeBody, VnodeCommand } from "#machines/protocol/ring/ring-messages";
+import { refusal, type VnodeBody, type VnodeCommand } from "#machines/protocol/ring/ring-messages";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { compareStamps, maxStampAheadMs } from "#machines/protocol/ring/ring-stamp";
@@ -14,8 +14,10 @@ import { type DiskSpace, diskBytesOf } from "../storage/space/disk-space.ts";
 import { keyText } from "./key-hash.ts";
 import { defaultReplicas } from "./replica/layout.ts";
 import { Replica } from "./replica/replica.ts";
+import type { DiskReports } from "./replica/write-batches.ts";
 
 export interface VnodesOptions {
+  readonly disk?: DiskReports;
   readonly store: VnodeStore;
   /** If it is undefined, the disk has room for every value. */
   readonly space?: DiskSpace | undefined;
@@ -28,14 +30,9 @@ export interface VnodesOptions {
   failed(error: unknown): void;
 }
 
-type VnodeResponder = (body: VnodeBody) => void;
+export type VnodeResponder = (body: VnodeBody) => void;
 
 const ok: VnodeBody = { kind: "ok" };
-const refusal = (reason: Extract<VnodeBody, { kind: "error" }>["reason"]): VnodeBody => ({
-  kind: "error",
-  reason,
-  stamp: null,
-});
 
 /** At most this many commands wait while the store is opening. Further ones are refused. */
 const maxWaiting = 1000;
@@ -80,6 +77,8 @@ export class Vnodes {
     if (command.op === "ping") return respond(ok);
     const fault = command.op === "get" ? null : this.#faultOf(command);
     if (fault !== null) return respond(fault);
+    const { isBacklogged } = replica;
+    if (isBacklogged && command.op !== "get") return respond(refusal("storage"));
     let result: VnodeResult;
     try {
       result = apply(replica, command, this.#options.space);
@@ -88,7 +87,9 @@ export class Vnodes {
       return respond(refusal("storage"));
     }
     if (!result.isPending) return respond(result.body);
-    return replica.whenDurable((isDurable) => respond(isDurable ? result.body : refusal("storage")));
+    if (isBacklogged) return respond(refusal("storage"));
+    const heldBytes = result.isWritten === true ? 0 : (command.value?.length ?? 0);
+    return replica.whenDurable((isDurable) => respond(isDurable ? result.body : refusal("storage")), heldBytes);
   }
 
   #runEarly(): void {
@@ -108,23 +109,30 @@ export class Vnodes {
 interface VnodeResult {
   readonly body: VnodeBody;
   readonly isPending: boolean;
+  readonly isWritten?: true;
 }
 
 function apply(replica: Replica, command: VnodeCommand, space: DiskSpace | undefined): VnodeResult {
   const { op, partition, value, stamp, n = defaultReplicas } = command;
   const key = keyText(command);
-  const { found, isPending } = replica.read(partition, key);
+  const read = replica.read(partition, key);
+  const { found, isPending } = read;
   if (op === "get" || stamp === null) return { body: bodyOf(found), isPending };
   if (found.kind === "found") {
     const order = compareStamps(stamp, found.entry.stamp);
+    const addsReplicas = n > (found.entry.n ?? n);
+    if (order < 0 && command.mayLose === true) {
+      if (addsReplicas) replica.write(partition, key, { ...found.entry, n }, read);
+      return { body: { kind: "superseded", stamp: found.entry.stamp }, isPending: isPending || addsReplicas };
+    }
     if (order < 0) return { body: { kind: "error", reason: "stale", stamp: found.entry.stamp }, isPending: false };
     // An equal timestamp means a repeated command. It is acknowledged again, once the first one is durable.
-    if (order === 0 && n <= (found.entry.n ?? n)) return { body: ok, isPending };
+    if (order === 0 && !addsReplicas) return { body: ok, isPending };
   }
   if (op === "put" && space?.admit(diskBytesOf(key, value), "usual") === false)
     return { body: refusal("storage"), isPending: false };
-  replica.write(partition, key, { value: op === "put" ? value : null, stamp, n });
-  return { body: ok, isPending: true };
+  replica.write(partition, key, { value: op === "put" ? value : null, stamp, n }, read);
+  return { body: ok, isPending: true, isWritten: true };
 }
 
 function bodyOf(read: VnodeRead): VnodeBody {

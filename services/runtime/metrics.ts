@@ -4,6 +4,8 @@
  * Request latencies are measured only after the first scrape or inspector, so they cost nothing on a node without one.
  * Slow disk writes are also logged.
  */
+import type { ErrorCode } from "#common/errors";
+import { hasEffects, type RingCallKind } from "#machines/protocol/ring/ring-messages";
 import type { NodeVitals } from "#machines/protocol/trace";
 import type { ResponseCode } from "#machines/protocol/messages";
 import type { Clock, Log } from "#machines/protocol/ports";
@@ -13,7 +15,7 @@ import { type ClientOp, operations } from "#machines/protocol/operations/operati
 import { formatLags } from "./lag-metrics.ts";
 import { RequestLoad } from "./request-load.ts";
 
-type CountedCode = ResponseCode | "NO_SPACE";
+type CountedCode = ResponseCode | ErrorCode;
 
 /** Response codes that do not count as errors of the cluster. */
 const nonErrorCodes: ReadonlySet<CountedCode> = new Set(["ok", "absent", "redirect", "PRECONDITION_FAILED"]);
@@ -52,6 +54,9 @@ export class Metrics {
   readonly #clock: Clock;
   readonly #reads = new Histogram();
   readonly #writes = new Histogram();
+  readonly #ringReads = new Histogram();
+  readonly #ringWrites = new Histogram();
+  readonly #ringCommands = new Histogram();
   readonly #disk = new Histogram();
   readonly #errors = new Map(initialErrorCodes.map((code) => [code, 0]));
   readonly #load = new RequestLoad();
@@ -93,6 +98,20 @@ export class Metrics {
     const durationMs = this.#clock.now() - sinceMs;
     this.#load.add(histogram !== "none" || op === "commit" ? durationMs : null);
     if (histogram !== "none") (histogram === "write" ? this.#writes : this.#reads).add(durationMs);
+  }
+
+  /** Like `begin`, for a request of the ring that this node coordinates. */
+  beginRingRequest(): number {
+    return this.#isMeasuring ? this.#clock.now() : 0;
+  }
+
+  recordRingResponse(kind: RingCallKind, error: ErrorCode | null, sinceMs: number): void {
+    if (error !== null) this.#errors.set(error, (this.#errors.get(error) ?? 0) + 1);
+    if (error !== null || sinceMs === 0) return;
+    const durationMs = this.#clock.now() - sinceMs;
+    this.#load.add(durationMs);
+    if (kind === "command") this.#ringCommands.add(durationMs);
+    else (hasEffects(kind) ? this.#ringWrites : this.#ringReads).add(durationMs);
   }
 
   /** Returns the recent load. The first call turns on the measurement of request latencies. */
@@ -182,6 +201,9 @@ export class Metrics {
       ...[...this.#errors].map(([code, count]) => `quorate_errors_total{code="${code}"} ${count}\n`),
       this.#reads.format("quorate_read_seconds", "Time in which this node has answered reads of single keys."),
       this.#writes.format("quorate_write_seconds", "Time in which this node has answered writes, with their quorum."),
+      this.#ringReads.format("quorate_ring_read_seconds", "Time in which this node has coordinated reads of the ring."),
+      this.#ringWrites.format("quorate_ring_write_seconds", "Time in which it has coordinated writes of the ring."),
+      this.#ringCommands.format("quorate_ring_command_seconds", "Time in which it has coordinated own commands."),
       this.#disk.format("quorate_disk_write_seconds", "Time of a write to disk, with its fsync."),
     ].join("");
   }

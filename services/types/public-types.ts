@@ -209,6 +209,8 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
   readonly ensembles?: Readonly<Record<EnsembleName, EnsembleConfig>> | undefined;
   /** The functions that clients can apply by name with `modifyWith`. Pass the same functions to all nodes. */
   readonly modifiers?: Readonly<Record<string, Modifier>> | undefined;
+  /** The commands that clients can send to vnodes by name with `Ring.command`. Pass the same functions to all nodes. */
+  readonly vnodeCommands?: Readonly<Record<string, VnodeCommandHandler>> | undefined;
   readonly settings?: Optional<Settings> | undefined;
   /**
    * `level` (default) stores the values in a log under `dataDir`, and their index in LevelDB. `memory` loses them when
@@ -221,7 +223,7 @@ export interface NodeOptions extends Omit<ConnectionOptions, "user"> {
   readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent" | undefined;
   /**
    * Runs the node in a worker thread, which your code cannot block. It cannot be combined with `modifiers`, `log`,
-   * `connection`, or a function in `backend` or `nats`.
+   * `vnodeCommands`, `connection`, or a function in `backend` or `nats`.
    */
   readonly thread?: boolean | undefined;
 }
@@ -1145,6 +1147,66 @@ export interface RingClient<T = unknown> {
    * @throws RingError UNAVAILABLE, TIMEOUT.
    */
   ping(key: RingTerm, options?: RingCallOptions): Promise<VnodeAnswer<T>[]>;
+}
+
+/**
+ * Runs once on each vnode that is asked, and again if the request is repeated. Its result, or what its promise resolves
+ * with, is that vnode's reply. It may keep state of its own, but cannot write the ring's entries.
+ */
+export type VnodeCommandHandler = (request: {
+  readonly bucket: RingTerm;
+  readonly key: RingTerm;
+  readonly argument: unknown;
+  /** What this vnode has stored under the key, or undefined. */
+  readonly value: unknown;
+  /** The partition's id, in decimal. */
+  readonly partition: string;
+  readonly node: string;
+  /** Whether this node stands in for the partition's owner. */
+  readonly fallback: boolean;
+  /** The same on all vnodes of one call, and in each repetition of it. */
+  readonly requestId: string;
+  /** Aborts if the handler still runs at the call's deadline, or when the node stops. */
+  readonly signal: AbortSignal;
+}) => unknown;
+
+/** The reply of one vnode to `Ring.command`. */
+export type VnodeResult<R = unknown> = VnodePlace & { readonly status: "ok"; readonly result: R };
+
+/** What `client.ring(bucket)` returns: the calls of `RingClient`, the application's own commands, and a list of keys. */
+export interface Ring<T = unknown> extends RingClient<T> {
+  /**
+   * Sends a command of `startNode({ vnodeCommands })` to the key's `n` vnodes, and resolves with the first `w` replies.
+   * A handler that throws is an error of its vnode. The call needs the right to write the whole bucket.
+   * @throws RingError UNAVAILABLE (no handler has run), UNKNOWN_OUTCOME (some may have run); INVALID_ARGUMENT for a name
+   *   that none of the key's nodes knows, and until `finalize`.
+   * @example
+   * const replies = await client.ring("limits").command<number>("alice", "hit");
+   */
+  command<R = unknown>(
+    key: RingTerm,
+    name: string,
+    argument?: unknown,
+    options?: RingCallOptions,
+  ): Promise<VnodeResult<R>[]>;
+  /**
+   * Yields, once and in no order, each key of the bucket that two nodes had acknowledged when it began. Keys that are
+   * written or deleted meanwhile may or may not appear. `timeoutMs` limits each page, and not the whole list.
+   * @throws QuorateError UNAVAILABLE if more than one node is down or refilling.
+   * @example
+   * for await (const key of client.ring("users").keys()) console.log(key);
+   */
+  keys(options?: CallOptions): AsyncIterable<RingTerm>;
+}
+
+/** What `connect` returns: a `QuorateClient` whose rings also have `command` and `keys`. */
+export interface ConnectedClient extends QuorateClient {
+  /**
+   * Returns the calls for one bucket of the eventually consistent ring (docs/guides/RING.md). `options` are the
+   * defaults of these calls.
+   * @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION.
+   */
+  ring<T = unknown>(bucket: RingTerm, options?: RingOptions): Ring<T>;
 }
 
 /**

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { findOpenTelemetry } from "#api/wiring/open-telemetry";
 import type { QuorateClient } from "#services/types/public-types";
 import { TestCluster } from "../services/node/cluster.ts";
+import { startRing } from "../services/ring/ring-cluster.ts";
 
 const exporter = new InMemorySpanExporter();
 let cluster: TestCluster;
@@ -44,6 +45,17 @@ test("a put is a span with its quorum round; a refused one says why", async () =
   exporter.reset();
   await done(client.ensemble("demo").create("k", 1));
   expect(exporter.getFinishedSpans().at(-1)?.attributes["error.type"]).toBe("PRECONDITION_FAILED");
+});
+
+test("a call of the ring is a span that names its bucket and its coordinator", async () => {
+  const withRing = await startRing(["n1"]);
+  const ring = withRing.client("app", { observe: (await findOpenTelemetry("test"))! }).ring("users");
+  exporter.reset();
+  await withRing.result(ring.put("k", 1));
+  expect(exporter.getFinishedSpans()).toMatchObject([
+    { name: "quorum round", attributes: { "quorate.coordinator": "n1" } },
+    { name: "put ring:users", attributes: { "db.collection.name": "ring:users" } },
+  ]);
 });
 
 test("a meter provider that comes later gets the time of each request", async () => {

@@ -4,6 +4,7 @@
  */
 import { describe, expect, it, vi } from "vitest";
 import { optionsOf } from "#api/simulation-seed";
+import { Replica } from "#services/ring/replica/replica";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import type { Setup } from "#simulation/plan";
 import { planRun } from "#simulation/workload-plan";
@@ -28,18 +29,21 @@ async function firstCaught(first: number, changes: Partial<Setup>, minutes = 0.0
 
 describe("reads of a ring", () => {
   it("see the last acknowledged write, one node at a time in trouble", async () => {
-    let [acknowledged, reads, fallbackReplies, faults] = [0, 0, 0, 0];
+    let [acknowledged, reads, fallbackReplies, faults, commands, lists] = [0, 0, 0, 0, 0, 0];
     for (let seed = 1; seed <= sized(8, 15); seed += 1) {
       const result = await runAlone("ring", { seed, minutes: 0.1, nodes: seed % 2 === 0 ? 5 : 3 });
       expect(result.violations.map(({ judge, what }) => `seed ${seed}: ${judge}: ${what}`)).toEqual([]);
       acknowledged += result.counts["acknowledged"] ?? 0;
       reads += result.counts["reads"] ?? 0;
       fallbackReplies += result.counts["fallbackReplies"] ?? 0;
+      commands += result.counts["commands"] ?? 0;
+      lists += result.counts["lists"] ?? 0;
       faults += result.schedule.faults.length;
     }
     expect(acknowledged).toBeGreaterThan(100);
     expect(reads).toBeGreaterThan(200);
     expect(fallbackReplies).toBeGreaterThan(2);
+    expect(Math.min(commands, lists)).toBeGreaterThan(10);
     expect(faults).toBeGreaterThan(5);
   }, 600_000);
 
@@ -64,6 +68,21 @@ const network = { ...rough, ordered: false, falseOffline: 0.05 };
 const strict = { n: 3, r: 2, w: 2 };
 
 describe("the judge", () => {
+  it("catches a list that lacks a key", async () => {
+    const { page } = Replica.prototype;
+    const planted = vi.spyOn(Replica.prototype, "page").mockImplementation(async function (this: Replica, ...args) {
+      const { entries, next } = await page.apply(this, args);
+      return { entries: entries.slice(1), next };
+    });
+    const plan = planRun({ seed: 1, minutes: 0.1, nodes: 3, workloads: ["ring"], store: "pinned" });
+    const { violations } = await runAlone("ring", {
+      seed: 1,
+      schedule: { ...plan, setup: { ...plan.setup, quorums: strict } },
+    });
+    planted.mockRestore();
+    expect(violations[0]?.what).toMatch(/^a list from .* lacks k/);
+  });
+
   it.each([
     ["r + w = n", 4, { quorums: { n: 3, r: 1, w: 2 }, network }],
     ["fallbacks that count as primaries", 7, { quorums: { ...strict, pr: 0, pw: 0 }, network }],

@@ -466,6 +466,8 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     ...question,
     n: replicas,
     version: count,
+    own: record({ name, requestId: name, fallback: fc.boolean(), timeoutMs: milliseconds }),
+    mayLose: fc.boolean(),
   }),
   vnodeReply: record({
     type: constant("vnodeReply"),
@@ -500,7 +502,13 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
       record({ kind: constant("refused" as const) }),
     ),
   }),
-  ringScan: record({ type: constant("ringScan"), id: count, range: partition, after: keyText }),
+  ringScan: record({
+    type: constant("ringScan"),
+    id: count,
+    range: partition,
+    after: keyText,
+    keys: record({ bucket: name, after: record({ partition, key: keyText }) }),
+  }),
   ringPage: record({
     type: constant("ringPage"),
     id: count,
@@ -510,6 +518,7 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     nodes: fc.array(name, { maxLength: 3 }),
     partitions: count,
     entries: ringEntries,
+    keys: record({ upTo: record({ partition, key: keyText }), releasedMsAgo: milliseconds }),
   }),
   ringRequest: record({
     type: constant("ringRequest"),
@@ -518,6 +527,8 @@ export const messages: { readonly [T in MessageType]: fc.Arbitrary<Extract<Messa
     n: count,
     required: count,
     primaries: count,
+    own: record({ name, requestId: name }),
+    mayLose: fc.boolean(),
     timeoutMs: milliseconds,
   }),
   ringResponse: record({

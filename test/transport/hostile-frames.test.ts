@@ -126,7 +126,10 @@ describe.each(messageTypes)("%s", (type) => {
       hello: 1,
       gossip: 1,
       change: 1,
-      vnodeCommand: 2,
+      vnodeCommand: 4,
+      ringRequest: 2,
+      ringScan: 1,
+      ringPage: 1,
       vnodeReply: 1,
     };
     const least = tuple.length - (added[type] ?? 0);

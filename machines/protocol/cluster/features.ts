@@ -33,6 +33,7 @@ export const writeChainsFeature = "write-chains";
  * - `parts`: messages larger than a frame.
  * - `placement`: the cluster state has wanted replicas, zones and moves, and the cluster moves replicas (decision 0036).
  * - `reap-floor`: tombstones are reaped within their own epoch (decision 0029).
+ * - `ring-commands`: vnodes run the application's own commands.
  * - `ring-handoff`: the ring's data is stored by hash, and follows its partitions (decision 0033).
  * - `transactions`: commits of several keys, which every new leader must complete (decision 0028).
  * - `value-log`: release b3d3653 may store large values in separate files. Later versions only announce it.
@@ -54,6 +55,7 @@ export const ownVersions: Versions = {
     "parts",
     "placement",
     "reap-floor",
+    "ring-commands",
     "ring-handoff",
     "transactions",
     "value-log",

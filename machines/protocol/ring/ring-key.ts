@@ -22,11 +22,13 @@ const versionTag = 131;
 const smallTupleTag = 104;
 const binaryTag = 109;
 const atomTag = 100;
+const pairHead = String.fromCharCode(versionTag, smallTupleTag, 2);
 /** Erlang's limit on the length of an atom. */
 const maxAtomLength = 255;
 
 // eslint-disable-next-line no-control-regex -- all of Latin-1, as the encoding carries it
 const latin1 = /^[\u0000-\u00ff]*$/;
+const printableAscii = /^[ -~]*$/;
 
 const utf8 = new TextEncoder();
 const utf8Decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -46,25 +48,28 @@ export function isAtomText(text: unknown): text is string {
 }
 
 /** Encodes `{Bucket, Key}`. Different keys have different encodings. */
-export function encodeRingKey({ bucket, key }: RingKey): Uint8Array {
-  const parts = [Uint8Array.of(versionTag, smallTupleTag, 2), ...encodeTerm(bucket), ...encodeTerm(key)];
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
+export function encodeRingKey(key: RingKey): Uint8Array {
+  return Uint8Array.from(keyText(key), (letter) => letter.charCodeAt(0));
 }
 
-function encodeTerm(term: RingTerm): readonly [Uint8Array, Uint8Array] {
-  if (typeof term === "string") {
-    const bytes = utf8.encode(term);
-    const { length } = bytes;
-    return [Uint8Array.of(binaryTag, length >>> 24, (length >>> 16) & 255, (length >>> 8) & 255, length & 255), bytes];
-  }
-  const bytes = Uint8Array.from(term.atom, (letter) => letter.charCodeAt(0));
-  return [Uint8Array.of(atomTag, bytes.length >>> 8, bytes.length & 255), bytes];
+/** Returns a string that identifies the key: its encoding, with one character for each byte. */
+export function keyText({ bucket, key }: RingKey): string {
+  return bucketText(bucket) + termText(key);
+}
+
+/** The `keyText` of all keys of the bucket begins with this, and that of no other key. */
+export function bucketText(bucket: RingTerm): string {
+  return pairHead + termText(bucket);
+}
+
+function termText(term: RingTerm): string {
+  if (typeof term !== "string")
+    return String.fromCharCode(atomTag, term.atom.length >>> 8, term.atom.length & 255) + term.atom;
+  const text = printableAscii.test(term) ? term : String.fromCharCode(...utf8.encode(term));
+  const { length } = text;
+  return (
+    String.fromCharCode(binaryTag, length >>> 24, (length >>> 16) & 255, (length >>> 8) & 255, length & 255) + text
+  );
 }
 
 /** The inverse of `encodeRingKey`. */

@@ -1,10 +1,15 @@
 /** The messages of the ring, between clients and nodes and among nodes. */
+import type { ErrorCode } from "#common/errors";
 import type { NodeName } from "../identifiers.ts";
 import { compareStamps, type Stamp } from "./ring-stamp.ts";
 import type { RingTerm } from "./ring-key.ts";
 
 export const ringOps = ["get", "put", "delete", "ping"] as const;
 export type RingOp = (typeof ringOps)[number];
+
+/** The feature that enables the application's own commands. */
+export const ringCommandsFeature = "ring-commands";
+export const commandsAwaitFinalize = "commands need all nodes to be upgraded, and then quorate cluster finalize";
 
 /**
  * Turns a ping into a command of the application, whose argument is the request's `value`. A node of an earlier release
@@ -15,8 +20,27 @@ export interface OwnCommand {
   readonly requestId: string;
 }
 
+export interface OwnVnodeCommand extends OwnCommand {
+  readonly fallback: boolean;
+  /** The time that is left of the call. */
+  readonly timeoutMs: number;
+}
+
+/** What a request does for its caller. */
+export type RingCallKind = RingOp | "command";
+
+export function callKindOf({ op, own }: Pick<RingRequest, "op" | "own">): RingCallKind {
+  return own === undefined ? op : "command";
+}
+
+/** Whether a call may have effects. It then needs the quorum and the rights of a write. */
+export function hasEffects(kind: RingCallKind): boolean {
+  return kind !== "get" && kind !== "ping";
+}
+
 /**
- * The fields common to client requests and vnode commands. `stamp` is set only for writes, and `value` only for puts.
+ * The fields common to client requests and vnode commands. `stamp` is set only for writes, and `value` only for puts
+ * and own commands.
  */
 interface RingRequestFields {
   readonly op: RingOp;
@@ -24,6 +48,8 @@ interface RingRequestFields {
   readonly key: RingTerm;
   readonly value: Uint8Array | null;
   readonly stamp: Stamp | null;
+  /** A vnode that has a later write replies `superseded` instead of the error `stale`. Earlier releases ignore this. */
+  readonly mayLose?: boolean | undefined;
 }
 
 /**
@@ -41,6 +67,7 @@ export interface VnodeCommand extends RingRequestFields {
    * version will do.
    */
   readonly version?: number | undefined;
+  readonly own?: OwnVnodeCommand | undefined;
 }
 
 export const vnodeErrors = [
@@ -52,16 +79,22 @@ export const vnodeErrors = [
   "partition",
   "tooLarge",
   "malformed",
+  "unknownCommand",
+  "busy",
+  "handler",
 ] as const;
 /**
  * - `stale`: a write with a higher stamp is stored.
  * - `clock`: the stamp is too far ahead of the vnode's clock.
  * - `damaged`: the stored record fails its check.
- * - `storage`: the vnode's store has failed.
+ * - `storage`: the vnode's store has failed, is full, or is too far behind.
  * - `offline`: the node is down, and there is no fallback.
  * - `partition`: the node has no such partition.
  * - `tooLarge`: the value exceeds that node's limit.
  * - `malformed`: a write has no stamp, or a put has no value.
+ * - `unknownCommand`: the node has no handler of that name.
+ * - `busy`: too many calls of that handler are running.
+ * - `handler`: the handler has thrown, or its result cannot be sent.
  */
 export type VnodeError = (typeof vnodeErrors)[number];
 
@@ -71,12 +104,30 @@ export type VnodeBody =
   /** If the key was deleted, `stamp` is the timestamp of the deletion. */
   | { readonly kind: "notFound"; readonly stamp: Stamp | null }
   | { readonly kind: "found"; readonly value: Uint8Array; readonly stamp: Stamp }
-  /** If `reason` is `stale`, `stamp` is the stored timestamp. */
-  | { readonly kind: "error"; readonly reason: VnodeError; readonly stamp: Stamp | null };
+  /** If `reason` is `stale`, `stamp` is the stored timestamp. If it is `handler`, `detail` is its message. */
+  | {
+      readonly kind: "error";
+      readonly reason: VnodeError;
+      readonly stamp: Stamp | null;
+      readonly detail?: string | undefined;
+    }
+  /** The later write with this timestamp is durable. The reply counts towards the quorum. */
+  | { readonly kind: "superseded"; readonly stamp: Stamp }
+  /** What the handler of an own command has returned. No bytes stand for `undefined`. */
+  | { readonly kind: "result"; readonly value: Uint8Array };
 
-/** The stamp of the write that a reply to a read reports, or null if it reports none. */
+export function refusal(reason: VnodeError): VnodeBody {
+  return { kind: "error", reason, stamp: null };
+}
+
+/** Whether a reply to an own command shows that its handler was called. */
+export function hasHandlerRun({ body }: RingReply): boolean {
+  return body.kind === "result" || (body.kind === "error" && body.reason === "handler");
+}
+
+/** The stamp of the write that a valid reply reports, or null if it reports none. */
 export function stampOf(body: VnodeBody): Stamp | null {
-  return body.kind === "found" || body.kind === "notFound" ? body.stamp : null;
+  return body.kind === "found" || body.kind === "notFound" || body.kind === "superseded" ? body.stamp : null;
 }
 
 /** A vnode's reply. `req` is the id of the command. */
@@ -159,4 +210,23 @@ export function newestFirst({ body: one }: RingReply, { body: other }: RingReply
   const [a, b] = [stampOf(one), stampOf(other)];
   if (a !== null && b !== null) return compareStamps(b, a);
   return Number(a === null) - Number(b === null) || Number(one.kind === "error") - Number(other.kind === "error");
+}
+
+/** The vnode errors after which that vnode has definitely not applied the write. */
+const definiteRefusals: readonly VnodeError[] = ["stale", "clock", "offline", "partition", "tooLarge", "malformed"];
+
+/** The code with which a request fails that has not met its quorum. */
+export function errorCodeOf(
+  kind: RingCallKind,
+  { end, replies, missing, noSpace }: Pick<RingResponse, "end" | "replies" | "missing" | "noSpace">,
+): ErrorCode {
+  if (noSpace === true) return "NO_SPACE";
+  if (end === "N_VAL_VIOLATION" || end === "INVALID_ARGUMENT" || end === "UNAVAILABLE" || end === "FORBIDDEN")
+    return end;
+  if (!hasEffects(kind)) return end === "timeout" ? "TIMEOUT" : "UNAVAILABLE";
+  if (end === "failed" || missing.length > 0 || replies.some(hasHandlerRun)) return "UNKNOWN_OUTCOME";
+  const areAll = (reasons: readonly VnodeError[]): boolean =>
+    replies.every(({ body }) => body.kind === "superseded" || (body.kind === "error" && reasons.includes(body.reason)));
+  if (kind !== "command") return areAll(definiteRefusals) ? "UNAVAILABLE" : "UNKNOWN_OUTCOME";
+  return areAll(["unknownCommand", "offline"]) && !areAll(["offline"]) ? "INVALID_ARGUMENT" : "UNAVAILABLE";
 }

@@ -11,6 +11,8 @@ export interface RingTransfer {
   readonly total: number;
   /** How many of those the other node is known to have on disk. */
   readonly checked: number;
+  /** How many writes older than 5 s the other node has lacked so far. Absent if there were none. */
+  readonly missed?: number | undefined;
 }
 
 export interface RingStatus {

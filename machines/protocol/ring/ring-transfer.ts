@@ -2,7 +2,9 @@
  * The messages with which nodes move and compare the ring's data, and with which a backup reads it (decision 0033).
  * Every question is idempotent, and its answer is sent only when the state that it reports is durable.
  */
+import type { RingTerm } from "./ring-key.ts";
 import type { Stamp } from "./ring-stamp.ts";
+import type { VnodePosition } from "./vnode-store.ts";
 
 /** The feature that enables these messages and the layout by hash. */
 export const ringHandoffFeature = "ring-handoff";
@@ -91,6 +93,11 @@ export interface RingScan {
   readonly range: number;
   /** The last key of the previous page, or empty. */
   readonly after: string;
+  /**
+   * Asks only for one bucket's entries after this segment and key, with empty values. Earlier releases ignore this, and
+   * go by `range` and `after`.
+   */
+  readonly keys?: { readonly bucket: RingTerm; readonly after: VnodePosition } | undefined;
 }
 
 /**
@@ -111,4 +118,13 @@ export interface RingPage {
   readonly nodes: readonly string[];
   readonly partitions: number;
   readonly entries: readonly RingEntry[];
+  readonly keys?: KeyPageEnd | undefined;
+}
+
+/** The part of a page that answers a scan's `keys`. */
+export interface KeyPageEnd {
+  /** The segment and key up to which the page is complete. It never names a key of another bucket. */
+  readonly upTo: VnodePosition;
+  /** The time since the node may last have deleted a value that it had handed off. */
+  readonly releasedMsAgo: number;
 }

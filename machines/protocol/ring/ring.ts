@@ -32,6 +32,8 @@ export const defaultPartitions = 64;
 /** The number of leading hash bits that are read. Two bytes are enough for the largest ring. */
 const prefixBits = 16;
 const ringTop = 2n ** 160n;
+/** The ids by their share of the hash space, of which all rings together have `maxPartitions`. */
+const partitionIds = new Map<number, string>();
 
 export function isPartitionCount(count: number): boolean {
   return Number.isInteger(Math.log2(count)) && count >= minPartitions && count <= maxPartitions;
@@ -45,7 +47,10 @@ export function emptyRing(partitions: number): Ring {
 
 /** The partition's id as riak_core shows it: its start in the SHA-1 space, in decimal. */
 export function partitionId(partitions: number, index: number): string {
-  return String((BigInt(index) * ringTop) / BigInt(partitions));
+  const share = index / partitions;
+  let id = partitionIds.get(share);
+  if (id === undefined) partitionIds.set(share, (id = String((BigInt(index) * ringTop) / BigInt(partitions))));
+  return id;
 }
 
 /**
@@ -107,6 +112,17 @@ export function preferenceList(
     if (fallbackNode !== undefined) used.add(fallbackNode);
     return { partition, node: fallbackNode ?? node, fallback: fallbackNode !== undefined };
   });
+}
+
+const ownersLists = new WeakMap<Ring, Map<number, readonly Placement[]>>();
+
+/** The preference list while no node is down. Each ring remembers the last one of each partition. */
+export function ownersList(ring: Ring, first: number, n: number): readonly Placement[] {
+  let lists = ownersLists.get(ring);
+  if (lists === undefined) ownersLists.set(ring, (lists = new Map()));
+  let list = lists.get(first);
+  if (list?.length !== n) lists.set(first, (list = preferenceList(ring, first, n)));
+  return list;
 }
 
 /** The next live node after `partition`, preferably one that is not in `used`. Undefined if all nodes are down. */

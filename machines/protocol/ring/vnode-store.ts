@@ -69,5 +69,7 @@ export interface VnodeStore {
   scan(after: VnodePosition, end: number, limit: number): Promise<VnodePage>;
   /** See `Storage.reclaim`. */
   reclaim?(): Promise<void>;
+  /** Frees disk space, if the store takes much more of it than its entries need. */
+  trim?(liveBytes: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -1,29 +1,49 @@
-/** Builds the object that `client.ring(bucket)` returns. Each call but `read` returns one reply for each vnode. */
-import { type ErrorCode, QuorateError } from "#common/errors";
+/** Builds the object that `client.ring(bucket)` returns. Most calls return one reply for each vnode. */
+import { QuorateError } from "#common/errors";
+import { isName } from "#machines/protocol/identifiers";
+import type { Located } from "#machines/protocol/messages";
 import {
+  callKindOf,
+  commandsAwaitFinalize,
+  errorCodeOf,
+  hasEffects,
   newestFirst,
-  type RingOp,
-  type RingReply,
-  stampOf,
-  type VnodeError,
 } from "#machines/protocol/ring/ring-messages";
-import { maxPartitions, partitionId } from "#machines/protocol/ring/ring";
-import type { Clock } from "#machines/protocol/ports";
-import { StampClock } from "#machines/protocol/ring/ring-stamp";
+import { maxPartitions } from "#machines/protocol/ring/ring";
+import { compareStamps, type Stamp, StampClock } from "#machines/protocol/ring/ring-stamp";
 import { isAtom, type RingTerm } from "#machines/protocol/ring/ring-key";
-import type { QuorateClient, RingCallOptions, RingClient, RingOptions, VnodeAnswer } from "../../types/public-types.ts";
+import type {
+  CallOptions,
+  ConnectedClient,
+  Ring,
+  RingCallOptions,
+  RingOptions,
+  VnodeAnswer,
+} from "../../types/public-types.ts";
 import { RingBackupCalls } from "./ring-backup.ts";
 import { RingError } from "./ring-error.ts";
+import { KeyList, type KeyListPorts } from "./ring-keys.ts";
 import { checkKey, checkOptions, invalid, formatArgument, formatNumber } from "../../rpc/arguments.ts";
-import { givenNames, ignoredByKeyReads, ignoredByKeyWrites } from "../../rpc/shared-options.ts";
-import { type RingCommand, type RingRequestPorts, RingRequests, type RingResult } from "./ring-requests.ts";
+import type { Discovery } from "../../rpc/discovery/discovery.ts";
+import type { Observers, RequestObserver } from "../../rpc/sending/observers.ts";
+import { givenNames, ignoredByKeyReads, ignoredByKeyWrites, ignoredByRangeReads } from "../../rpc/shared-options.ts";
+import { type RingRequestPorts, RingRequests, type RingResult } from "./ring-requests.ts";
+import {
+  answersOf,
+  formatTerm,
+  hasRefusal,
+  type QuorumCounts,
+  resultsOf,
+  type RingCall,
+  toRingError,
+} from "./ring-results.ts";
 import { decodeValue, encodeValue } from "../../rpc/values/values.ts";
 
-export interface RingPorts {
+export interface RingPorts extends KeyListPorts {
   readonly requests: RingRequests;
   readonly stamps: StampClock;
-  readonly clock: Clock;
-  defaultTimeoutMs(): number;
+  readonly observers: Observers;
+  nextRequestId(): string;
   readonly maxValueBytes: number;
 }
 
@@ -31,30 +51,48 @@ export interface RingPorts {
 const defaultReplicas = 3;
 /**
  * The maximum number of attempts of a write that vnodes reject for its timestamp. Each has a better one, so only
- * constant contention uses them up.
+ * constant contention on nodes of an earlier release uses them up.
  */
 const maxAttempts = 8;
 
-interface QuorumCounts {
-  readonly n: number;
-  readonly required: number;
-  readonly primaries: number;
-}
-
 /** Creates the client's ring support: `ring` is the public method, and `requests` handles the incoming responses. */
 export function makeRings(
-  ports: Omit<RingPorts, "requests" | "stamps" | "defaultTimeoutMs"> &
-    RingRequestPorts & { readonly writer: string; readonly timeoutMs: number },
+  ports: Pick<RingPorts, "observers" | "maxValueBytes"> &
+    RingRequestPorts & {
+      readonly discovery: Discovery;
+      readonly writer: string;
+      readonly boot: string;
+      readonly timeoutMs: number;
+    },
 ) {
+  const { clock, discovery, observers, maxValueBytes, writer, boot } = ports;
   const requests = new RingRequests(ports);
-  const stamps = new StampClock(ports.writer, () => ports.clock.wall());
-  const ring: QuorateClient["ring"] = (bucket, options = {}) =>
-    makeRingClient(bucket, options, { ...ports, requests, stamps, defaultTimeoutMs: () => ports.timeoutMs });
-  return { requests, ring, backup: new RingBackupCalls(ring, ports, requests) };
+  const ring: ConnectedClient["ring"] = (bucket, options = {}) => makeRingClient(bucket, options, shared);
+  const scans = new RingBackupCalls(ring, ports, requests);
+  let commands = 0;
+  const shared: RingPorts = {
+    clock,
+    observers,
+    maxValueBytes,
+    requests,
+    scans,
+    stamps: new StampClock(writer, () => clock.wall()),
+    defaultTimeoutMs: () => ports.timeoutMs,
+    nextRequestId: () => `${writer}.${boot}.${(commands += 1)}`,
+    findNodes: async (call) => {
+      const replies = await discovery.survey("looking for the ring's nodes", "root", call, undefined, knowsRing);
+      return [...replies.keys()];
+    },
+  };
+  return { requests, ring, backup: scans };
+}
+
+function knowsRing({ ring }: Located): boolean {
+  return ring !== undefined && ring.state !== "disabled" && ring.state !== "loading";
 }
 
 /** @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION. */
-function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPorts): RingClient<T> {
+function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPorts): Ring<T> {
   checkTerm("the bucket", bucket);
   checkRingOptions(options);
   readCounts(options);
@@ -63,12 +101,12 @@ function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPo
   const read = async (op: "get" | "ping", key: RingTerm, call: RingCallOptions | undefined) =>
     answersOf<T>(
       { op, key },
-      await request(ports, { op, bucket, key, value: null }, readCounts({ ...options, ...countsIn(call) }), call),
+      await request(ports, { op, bucket, key, value: null }, readCounts(countsIn(options, call)), call),
     );
   const write = async (op: "put" | "delete", key: RingTerm, value: Uint8Array | null, call?: RingCallOptions) =>
     answersOf<T>(
       { op, key },
-      await request(ports, { op, bucket, key, value }, writeCounts({ ...options, ...countsIn(call) }), call),
+      await request(ports, { op, bucket, key, value }, writeCounts(countsIn(options, call)), call),
     );
 
   return {
@@ -85,7 +123,7 @@ function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPo
       const { replies } = await request(
         ports,
         { op: "get", bucket, key, value: null },
-        readCounts({ ...options, ...countsIn(call) }),
+        readCounts(countsIn(options, call)),
         call,
         optionNames,
       );
@@ -104,7 +142,18 @@ function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPo
       checkTerm("the key", key);
       return read("ping", key, call);
     },
-  } as RingClient<T>;
+    command: async (key, name, argument, call) => {
+      checkTerm("the key", key);
+      if (!isName(name))
+        throw invalid(`the command ${formatArgument(name)} is no name of 1 to 64 letters, digits, - or _`);
+      const value = argument === undefined ? null : encodeValue(argument, ports.maxValueBytes);
+      const counts = writeCounts(countsIn(options, call));
+      const own = { name, requestId: ports.nextRequestId() };
+      const result = await request(ports, { op: "ping", bucket, key, value, own }, counts, call, optionNames);
+      return resultsOf(key, result, counts.required);
+    },
+    keys: (call) => ({ [Symbol.asyncIterator]: () => listKeys(ports, bucket, call) }),
+  } as Ring<T>;
 }
 
 function checkTerm(what: string, term: unknown): asserts term is RingTerm {
@@ -115,6 +164,7 @@ function checkTerm(what: string, term: unknown): asserts term is RingTerm {
 }
 
 const optionNames = ["n", "r", "w", "pr", "pw"];
+const callOptionNames = [...optionNames, "resolve"];
 
 function checkRingOptions(options: unknown): void {
   if (typeof options !== "object" || options === null) throw invalid("a ring takes an object of options");
@@ -123,10 +173,10 @@ function checkRingOptions(options: unknown): void {
       throw invalid(`a ring has no option ${formatArgument(name)}; it takes ${optionNames.join(", ")}`);
 }
 
-/** Extracts the quorum sizes that a call's options set. */
-function countsIn(call: RingCallOptions | undefined): RingOptions {
-  const { n, r, w, pr, pw } = call ?? {};
-  return Object.fromEntries(Object.entries({ n, r, w, pr, pw }).filter(([, count]) => count !== undefined));
+/** The quorum sizes of a call override those of its ring. */
+function countsIn(ring: RingOptions, call: RingCallOptions | undefined): RingOptions {
+  const { n = ring.n, r = ring.r, w = ring.w, pr = ring.pr, pw = ring.pw } = call ?? {};
+  return { n, r, w, pr, pw };
 }
 
 function readCounts({ n, r, pr }: RingOptions): QuorumCounts {
@@ -171,149 +221,104 @@ function checkCount(name: string, count: unknown, min: number): void {
 
 // ------------------------------------------------------------------------------------------------------------- requests
 
-type RingCall = Pick<RingCommand, "op" | "bucket" | "key" | "value">;
+async function* listKeys(ports: RingPorts, bucket: RingTerm, call: CallOptions | undefined): AsyncGenerator<RingTerm> {
+  checkOptions(call, 1, [], ignoredByRangeReads);
+  const observer = ports.observers.begin({ op: "keys", bucket });
+  let failure: QuorateError | null = null;
+  try {
+    yield* new KeyList(ports, bucket, call ?? {}).keys();
+  } catch (error) {
+    failure = error as QuorateError;
+    throw error;
+  } finally {
+    observer?.ended(failure);
+  }
+}
 
-async function request(
+function request(
   ports: RingPorts,
   target: RingCall,
   counts: QuorumCounts,
   call: RingCallOptions | undefined,
-  names: readonly string[] = [...optionNames, "resolve"],
+  names: readonly string[] = callOptionNames,
+): Promise<NonNullable<RingResult>> {
+  const kind = callKindOf(target);
+  checkOptions(call, 1, names, hasEffects(kind) ? ignoredByKeyWrites : ignoredByKeyReads);
+  const observer = ports.observers.begin({ op: kind, bucket: target.bucket });
+  const result = untilQuorum(ports, target, counts, call, observer);
+  if (observer !== undefined)
+    result.then(
+      () => observer.ended(null),
+      (error: unknown) => observer.ended(error as QuorateError),
+    );
+  return result;
+}
+
+/**
+ * Sends a request, and repeats a write whose stamp was too low. The first quorum of a write reports a stamp at least as
+ * high as that of every write that was acknowledged before. An attempt above that stamp can lose only to a concurrent
+ * write, so it counts as done even then.
+ */
+async function untilQuorum(
+  ports: RingPorts,
+  target: RingCall,
+  counts: QuorumCounts,
+  call: RingCallOptions | undefined,
+  observer: RequestObserver | undefined,
 ): Promise<NonNullable<RingResult>> {
   const { requests, stamps, clock } = ports;
-  const isWrite = target.op === "put" || target.op === "delete";
-  checkOptions(call, 1, names, isWrite ? ignoredByKeyWrites : ignoredByKeyReads);
+  const { op, bucket, key, value, own } = target;
+  const { n, required, primaries } = counts;
+  const kind = callKindOf(target);
+  const isWrite = op === "put" || op === "delete";
   const beganMs = clock.now();
   const timeoutMs = (): number => call?.timeoutMs ?? ports.defaultTimeoutMs();
   const deadlineMs = (): number => beganMs + timeoutMs();
+  const onSent = observer && ((node: string): void => observer.sent(node));
   let mayBeApplied = false;
+  let toExceed: Stamp | undefined;
   for (let attempt = 1; ; attempt += 1) {
     const stamp = isWrite ? stamps.next(target) : null;
-    const result = await requests.request({ ...target, ...counts, stamp }, deadlineMs, call?.signal);
+    const command = { op, bucket, key, value, n, required, primaries, stamp, own, mayLose: isWrite };
+    const result = ofOwnCommand(target, await requests.request(command, deadlineMs, call?.signal, onSent));
     for (const { body } of result?.replies ?? [])
       if ("stamp" in body && body.stamp !== null) stamps.saw(target, body.stamp);
     if (result?.end === "met") {
-      if (stamp !== null) stamps.saw(target, stamp);
-      return result;
+      if (stamp === null) return result;
+      stamps.saw(target, stamp);
+      const winner = winnerIn(result);
+      toExceed ??= winner;
+      if (winner === undefined || compareStamps(stamp, toExceed ?? winner) > 0) return result;
+      mayBeApplied = true;
+      continue;
     }
     // Every node refuses a bad argument, so the silent one has not applied such a write either.
-    const isValidWrite = isWrite && result?.end !== "INVALID_ARGUMENT" && result?.end !== "N_VAL_VIOLATION";
+    const isValidWrite = hasEffects(kind) && result?.end !== "INVALID_ARGUMENT" && result?.end !== "N_VAL_VIOLATION";
     mayBeApplied ||= isValidWrite && result?.hasUnansweredAttempt === true;
     const isTakenBack = stamp !== null && hasRefusal(result, "clock") && stamps.refused(target, stamp);
     const hasBetterStamp = isTakenBack || hasRefusal(result, "stale");
-    if (!hasBetterStamp || result?.end !== "outOfReach" || attempt === maxAttempts || clock.now() >= deadlineMs()) {
+    if (!hasBetterStamp || result?.end !== "outOfReach" || attempt >= maxAttempts || clock.now() >= deadlineMs()) {
       const error = toRingError(target, counts, result, timeoutMs());
-      if (!mayBeApplied || error.code === "UNKNOWN_OUTCOME") throw error;
+      const isUnknownName = kind === "command" && error.code === "INVALID_ARGUMENT";
+      if (!mayBeApplied || isUnknownName || error.code === "UNKNOWN_OUTCOME") throw error;
       const message = `${error.message}; some vnodes may have applied an earlier attempt`;
       throw new RingError("UNKNOWN_OUTCOME", message, error.replies, error.missing);
     }
-    mayBeApplied ||= codeOf(target.op, result) === "UNKNOWN_OUTCOME";
+    mayBeApplied ||= errorCodeOf(kind, result) === "UNKNOWN_OUTCOME";
   }
 }
 
-function hasRefusal(result: RingResult, reason: VnodeError): boolean {
-  return result?.replies.some(({ body }) => body.kind === "error" && body.reason === reason) === true;
+/** Returns the highest stamp to which a write has lost. */
+function winnerIn({ replies }: NonNullable<RingResult>): Stamp | undefined {
+  let winner: Stamp | undefined;
+  for (const { body } of replies)
+    if (body.kind === "superseded" && (winner === undefined || compareStamps(body.stamp, winner) > 0))
+      winner = body.stamp;
+  return winner;
 }
 
-function answersOf<T>(
-  { op, key }: Pick<RingCall, "op" | "key">,
-  { partitions, replies }: NonNullable<RingResult>,
-): VnodeAnswer<T>[] {
-  return (op === "get" ? replies.toSorted(newestFirst) : replies).map((reply) => answerOf<T>(key, partitions, reply));
-}
-
-function answerOf<T>(
-  key: RingTerm,
-  partitions: number,
-  { partition, node, fallback, body }: RingReply,
-): VnodeAnswer<T> {
-  const place = { partition: partitionId(partitions, partition), node, fallback };
-  const stamp = stampOf(body);
-  switch (body.kind) {
-    case "ok":
-      return { status: "ok", ...place };
-    case "notFound":
-      return { status: "notFound", ...place, key, ...(stamp && { stamp }) };
-    case "error":
-      return { status: "error", ...place, reason: body.reason };
-    case "found":
-      try {
-        return {
-          status: "found",
-          ...place,
-          key,
-          value: decodeValue(body.value, formatTerm(key)) as T,
-          stamp: body.stamp,
-        };
-      } catch {
-        return { status: "error", ...place, reason: "damaged" };
-      }
-  }
-}
-
-// --------------------------------------------------------------------------------------------------------------- errors
-
-const clockAdvice =
-  "its timestamp is more than an hour ahead of a node's clock: check the clocks of this client, of the nodes, and of the key's last writer";
-
-function toRingError<T>(target: RingCall, counts: QuorumCounts, result: RingResult, timeoutMs: number): RingError<T> {
-  const what = `${target.op} of ${formatTerm(target.key)} in bucket ${formatTerm(target.bucket)}`;
-  const isWrite = target.op === "put" || target.op === "delete";
-  if (result === null) {
-    const advice = isWrite ? "It may have been applied" : "Nothing was changed";
-    return new RingError(
-      isWrite ? "UNKNOWN_OUTCOME" : "TIMEOUT",
-      `${what}: no node answered within ${timeoutMs} ms. ${advice}`,
-    );
-  }
-  const { end, partitions, message } = result;
-  const replies = answersOf<T>(target, result);
-  const missing = result.missing.map((index) => partitionId(partitions, index));
-  const code = codeOf(target.op, result);
-  if (result.noSpace === true) return new RingError("NO_SPACE", `${what}: ${message}`);
-  if (end === "N_VAL_VIOLATION" || end === "INVALID_ARGUMENT" || end === "UNAVAILABLE" || end === "FORBIDDEN")
-    return new RingError(end, `${what}: ${message}`, replies, missing);
-  if (end === "failed") return new RingError(code, `${what}: the request failed: ${message}`, replies, missing);
-  const valid = replies.filter(({ status }) => status !== "error").length;
-  const primaries = replies.filter(({ status, fallback }) => status !== "error" && !fallback).length;
-  const lacksPrimaries = primaries < counts.primaries || message === "";
-  const errors = replies.flatMap((one) =>
-    one.status === "error" ? [`partition ${one.partition} on ${one.node}: ${one.reason}`] : [],
-  );
-  const parts = [
-    `${what}: ${valid} of ${counts.required} replies${end === "timeout" ? ` within ${timeoutMs} ms` : ""}`,
-    ...(valid >= counts.required && lacksPrimaries ? [`${counts.primaries} had to be of primaries`] : []),
-    ...(message === "" ? [] : [message]),
-    ...new Set(
-      result.replies.flatMap((one) =>
-        one.incomplete === true ? `${one.node} is being refilled, and does not count` : [],
-      ),
-    ),
-    ...(missing.length > 0 ? [`no reply from partition ${missing.join(", ")}`] : []),
-    ...errors,
-    ...(hasRefusal(result, "clock") ? [clockAdvice] : []),
-    ...(code === "UNKNOWN_OUTCOME" ? ["some vnodes may have applied it"] : []),
-  ];
-  return new RingError(code, parts.join("; "), replies, missing);
-}
-
-/** The vnode errors after which that vnode has definitely not applied the write. */
-const definiteRefusals: ReadonlySet<string> = new Set([
-  "stale",
-  "clock",
-  "offline",
-  "partition",
-  "tooLarge",
-  "malformed",
-]);
-
-function codeOf(op: RingOp, { end, replies, missing }: NonNullable<RingResult>): ErrorCode {
-  if (op === "get" || op === "ping") return end === "timeout" ? "TIMEOUT" : "UNAVAILABLE";
-  const isRefused =
-    missing.length === 0 && replies.every(({ body }) => body.kind === "error" && definiteRefusals.has(body.reason));
-  return isRefused && end !== "failed" ? "UNAVAILABLE" : "UNKNOWN_OUTCOME";
-}
-
-function formatTerm(term: RingTerm): string {
-  return typeof term === "string" ? formatArgument(term) : term.atom;
+/** A coordinator of an earlier release takes an own command for a ping, so its success is a refusal. */
+function ofOwnCommand({ own }: RingCall, result: RingResult): RingResult {
+  if (own === undefined || result?.replies.some(({ body }) => body.kind === "ok") !== true) return result;
+  return { ...result, end: "INVALID_ARGUMENT", message: commandsAwaitFinalize, replies: [], missing: [] };
 }

@@ -29,6 +29,8 @@ export class Handoff {
   #unfollow: () => void = () => undefined;
   /** The current attempt. The results of an earlier one are dropped. */
   #pass: Pass | undefined;
+  /** What the attempts since the last complete one have found: see `Pass.missed`. */
+  #missed = 0;
 
   constructor(host: HandoffHost, to: NodeName) {
     this.#host = host;
@@ -39,7 +41,8 @@ export class Handoff {
   get transfer(): RingTransfer | null {
     const snapshot = this.#actor?.getSnapshot();
     if (snapshot === undefined || snapshot.value === "idle") return null;
-    return { to: this.#to, state: snapshot.value, total: snapshot.context.total, checked: snapshot.context.checked };
+    const { total, checked } = snapshot.context;
+    return { to: this.#to, state: snapshot.value, total, checked, ...(this.#missed > 0 && { missed: this.#missed }) };
   }
 
   /** Starts a handoff if entries have changed since the last one. */
@@ -85,6 +88,7 @@ export class Handoff {
         this.#run(async ({ upTo }) => {
           invariant(upTo >= this.acknowledgedUpTo, "a pass covers all that earlier passes have covered");
           this.acknowledgedUpTo = upTo;
+          this.#missed = 0;
           await this.#host.release();
           return { type: "released" };
         }),
@@ -103,7 +107,9 @@ export class Handoff {
   }
 
   async #sendBatch(pass: Pass): Promise<HandoffEvent> {
+    const { missed } = pass;
     const step = await pass.step();
+    if (pass === this.#pass) this.#missed += pass.missed - missed;
     if (step === null) return { type: "exhausted" };
     const { checked, sent, cost } = step;
     this.#host.countSent(sent);

@@ -114,11 +114,12 @@ export class Handoffs {
     // A removed node may hold writes whose tombstones were reaped.
     const isReady = replica.isLoaded && ring === view().checksum && view().nodes.includes(sender);
     if (body.kind === "status") return this.#answerStatus(sender, body.token, isReady, answer);
-    if (!isReady) return answer(refused);
+    if (!isReady || replica.isBacklogged) return answer(refused);
     try {
       const indexes = applyQuestion(this.#host, body, this.#options.space);
       if (indexes === null) return answer(refused);
-      return replica.whenDurable((isDurable) => answer(isDurable ? { kind: "done", indexes } : refused));
+      const heldBytes = Float64Array.BYTES_PER_ELEMENT * indexes.length;
+      return replica.whenDurable((isDurable) => answer(isDurable ? { kind: "done", indexes } : refused), heldBytes);
     } catch (error) {
       replica.fail(error);
       return answer(refused);
@@ -178,6 +179,7 @@ export class Handoffs {
     this.#spawn(reapForever(this.#host));
     for (;;) {
       await this.#host.sleeps.sleep(settings().ringSyncMs);
+      replica.maintain();
       this.#sync();
     }
   }

@@ -4,6 +4,7 @@
  * has on disk what this node had for it at the start.
  */
 import { invariant } from "#common/errors";
+import { maxLagMs } from "#machines/protocol/consensus/lag";
 import type { NodeName } from "#machines/protocol/identifiers";
 import { maxPartitions } from "#machines/protocol/ring/ring";
 import type { KeyVersion, RingEntry, Span } from "#machines/protocol/ring/ring-transfer";
@@ -64,6 +65,8 @@ function partsOf({ from, to, minN }: Span): Span[] {
 export class Pass {
   /** The tree's count of changes when the pass began. */
   readonly upTo: number;
+  /** The number of sent entries that the other node lacked, although they were too old to be still in flight. */
+  missed = 0;
   readonly #ports: HandoffPorts;
   readonly #to: NodeName;
   readonly #view: RingView;
@@ -190,10 +193,12 @@ export class Pass {
   async #store(
     keys: readonly string[],
   ): Promise<{ readonly count: number; readonly bytes: number; readonly added: number }> {
-    const { calls, replica } = this.#ports;
+    const { calls, clock, replica } = this.#ports;
+    const overdueBeforeMs = clock.wall() - maxLagMs;
+    let entries: RingEntry[] = [];
     let [count, bytes] = [keys.length, 0];
     const added = await calls.ask(this.#to, this.#view, () => {
-      const entries: RingEntry[] = [];
+      entries = [];
       bytes = 0;
       for (const [at, key] of keys.slice(0, count).entries()) {
         const entry = replica.entry(key);
@@ -208,6 +213,7 @@ export class Pass {
       }
       return { kind: "store", entries };
     });
+    this.missed += added.filter((at) => (entries[at]?.stamp.ms ?? Infinity) < overdueBeforeMs).length;
     return { count, bytes, added: added.length };
   }
 }

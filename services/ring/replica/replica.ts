@@ -22,13 +22,23 @@ import {
 import type { RingView } from "../ring-view.ts";
 import { adds, defaultReplicas, filledMark, hashedMark, merged, segmentAt, segmentOf, slotOf } from "./layout.ts";
 import { SumTree } from "./sum-tree.ts";
-import { WriteBatches } from "./write-batches.ts";
+import { type DiskReports, WriteBatches } from "./write-batches.ts";
 
 export interface ReplicaOptions {
   readonly store: VnodeStore;
   readonly clock: Clock;
+  readonly disk?: DiskReports;
   /** Called once, when the store has failed or has a damaged record. The replica is closed then. */
   failed(error: unknown): void;
+}
+
+export interface ReplicaRead {
+  readonly found: VnodeRead;
+  /** Whether `found` still waits for the disk. */
+  readonly isPending: boolean;
+  /** The key's place and entry in the layout by hash, which spare a write the second hash and the second read. */
+  readonly slot: number;
+  readonly hashed: VnodeEntry | undefined;
 }
 
 /** Where a scan continues: after this key of this segment. The empty key lies before all others. */
@@ -50,6 +60,7 @@ export class Replica {
   #isHashed = false;
   #isLoaded = false;
   #isFilled: boolean;
+  #releasedAtMs: number;
   /** Whether records in the layout by partition may exist. */
   #hasOldRecords = true;
   /**
@@ -61,12 +72,33 @@ export class Replica {
   /** The store must be open. */
   constructor(options: ReplicaOptions) {
     this.#options = options;
-    this.#batches = new WriteBatches(options.store, options.clock, (error) => this.fail(error));
+    this.#batches = new WriteBatches(options.store, options.clock, (error) => this.fail(error), options.disk);
+    this.#releasedAtMs = options.clock.now();
     this.#isFilled = this.#has(filledMark) && !this.#has(lossMark);
   }
 
   get isOpen(): boolean {
     return this.#isOpen;
+  }
+
+  get hungMs(): number {
+    return this.#batches.hungMs;
+  }
+
+  /** Whether so much waits for the disk that nothing more may. */
+  get isBacklogged(): boolean {
+    return this.#batches.isBacklogged;
+  }
+
+  /** The time since `removeIf` has removed a value, or since the store has opened. */
+  get releasedMsAgo(): number {
+    return this.#options.clock.now() - this.#releasedAtMs;
+  }
+
+  /** Logs a hung disk, and frees the space of deleted values. Call it periodically, once the replica is loaded. */
+  maintain(): void {
+    this.#batches.checkDisk();
+    this.#options.store.trim?.(this.tree.bytes).catch((error: unknown) => this.fail(error));
   }
 
   get isHashed(): boolean {
@@ -135,24 +167,27 @@ export class Replica {
 
   // ------------------------------------------------------------------------------------------------------------ entries
 
-  /** What a vnode has of a key, and whether that still waits for the disk. */
-  read(partition: number, key: string): { readonly found: VnodeRead; readonly isPending: boolean } {
+  /** What a vnode has of a key. */
+  read(partition: number, key: string): ReplicaRead {
     const slot = slotOf(segmentOf(key));
     const found = this.#readHashed(slot, key);
     const isPending = this.#batches.isPending(slot, key);
-    if (!this.#hasOldRecords) return { found, isPending };
+    const hashed = found.kind === "found" ? found.entry : undefined;
+    if (!this.#hasOldRecords) return { found, isPending, slot, hashed };
     const old = this.#batches.read(partition, key);
     const both: VnodeRead =
       old.kind === "found" && found.kind === "found" ? { kind: "found", entry: merged(old.entry, found.entry) } : old;
     return {
       found: found.kind === "found" && old.kind !== "found" ? found : both,
       isPending: isPending || this.#batches.isPending(partition, key),
+      slot,
+      hashed,
     };
   }
 
-  /** Stores a client's write, which is not older than what `read` returns. */
-  write(partition: number, key: string, entry: VnodeEntry): void {
-    if (this.#isHashed) this.merge(key, entry);
+  /** Stores a client's write, which is not older than what `read` has just returned. */
+  write(partition: number, key: string, entry: VnodeEntry, read = this.read(partition, key)): void {
+    if (this.#isHashed) this.#mergeAt(read.slot, key, read.hashed, entry);
     else this.#batches.write(partition, key, { value: entry.value, stamp: entry.stamp });
   }
 
@@ -164,7 +199,10 @@ export class Replica {
   /** @returns whether `offered` has added anything. */
   merge(key: string, offered: VnodeEntry): boolean {
     const slot = slotOf(segmentOf(key));
-    const stored = this.#entryAt(slot, key);
+    return this.#mergeAt(slot, key, this.#entryAt(slot, key), offered);
+  }
+
+  #mergeAt(slot: number, key: string, stored: VnodeEntry | undefined, offered: VnodeEntry): boolean {
     if (!adds(offered, stored)) return false;
     this.#replace(slot, key, stored, merged(offered, stored));
     return true;
@@ -173,7 +211,9 @@ export class Replica {
   removeIf(key: string, isObsolete: (stored: VnodeEntry, segment: number) => boolean): void {
     const slot = slotOf(segmentOf(key));
     const stored = this.#entryAt(slot, key);
-    if (stored !== undefined && isObsolete(stored, segmentAt(slot))) this.#replace(slot, key, stored, null);
+    if (stored === undefined || !isObsolete(stored, segmentAt(slot))) return;
+    if (stored.value !== null) this.#releasedAtMs = this.#options.clock.now();
+    this.#replace(slot, key, stored, null);
   }
 
   /** Returns the next durable entries below the segment `to`. `next` is null after the last of them. */
@@ -196,8 +236,8 @@ export class Replica {
     return this.#scan(after, after.partition + 1, pageRecords);
   }
 
-  whenDurable(callback: (isDurable: boolean) => void): void {
-    this.#batches.whenDurable(callback);
+  whenDurable(callback: (isDurable: boolean) => void, heldBytes = 0): void {
+    this.#batches.whenDurable(callback, heldBytes);
   }
 
   /** @throws QuorateError CLOSED if the writes so far do not become durable. */

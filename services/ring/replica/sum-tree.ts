@@ -28,11 +28,15 @@ export interface Block extends Summary {
   readonly segments: Map<number, Summary>;
 }
 
+/** What vnode-codec.ts and LevelDB add to each entry. */
+const recordOverheadBytes = 36;
 const entryHash = new Uint8Array(hashBytes);
 
 export class SumTree {
   /** Counts the entries that were ever added, and the blocks that were touched. */
   changes = 0;
+  /** The size of the records of all entries. */
+  bytes = 0;
   /** The blocks that have entries, by first segment. */
   readonly #blocks = new Map<number, Block[]>();
   /** All blocks as one list, until a block is added or removed. Each status request reads it. */
@@ -53,6 +57,7 @@ export class SumTree {
       if (sign > 0) summary.sum.add(entryHash, 0);
       else summary.sum.subtract(entryHash, 0);
     }
+    this.bytes += sign * (recordOverheadBytes + key.length + stamp.writer.length + (value?.length ?? 0));
     if (value === null) block.tombstones += sign;
     if (sign > 0) block.changedAt = this.changes += 1;
     if (leaf.entries === 0) block.segments.delete(segment);

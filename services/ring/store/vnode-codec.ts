@@ -12,7 +12,7 @@ const headBytes = 22;
 const [hasValue, hasReplicas] = [1, 2];
 
 export function vnodeKey(partition: number, key: string): Buffer {
-  const bytes = Buffer.alloc(2 + key.length);
+  const bytes = Buffer.allocUnsafe(2 + key.length);
   bytes.writeUInt16BE(partition, 0);
   bytes.write(key, 2, "latin1");
   return bytes;
@@ -25,7 +25,7 @@ export function parseVnodeKey(bytes: Buffer): { readonly partition: number; read
 export function encodeEntry(at: Buffer, { value, stamp, n }: VnodeEntry): Buffer {
   const writer = Buffer.from(stamp.writer, "latin1");
   const valueAt = headBytes + writer.length + (n === undefined ? 0 : 2);
-  const bytes = Buffer.alloc(valueAt + (value?.length ?? 0));
+  const bytes = Buffer.allocUnsafe(valueAt + (value?.length ?? 0));
   bytes.writeUInt8((value === null ? 0 : hasValue) | (n === undefined ? 0 : hasReplicas), 4);
   bytes.writeDoubleBE(stamp.ms, 5);
   bytes.writeDoubleBE(stamp.count, 13);

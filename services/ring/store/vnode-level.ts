@@ -40,6 +40,15 @@ export interface LevelVnodeOptions {
   readonly onLost: (what: string) => void;
 }
 
+/** A method of classic-level that `Db` does not declare. */
+interface Measurable {
+  approximateSize(start: Buffer, end: Buffer): Promise<number>;
+}
+
+/** `trim` compacts the store when its tables take twice the size of its entries, and this much more. */
+const trimSlackBytes = 2 ** 20;
+const unknownDiskLimits = { sliceBytes: 16 * 2 ** 20, maxLiveBytes: Infinity };
+
 export class LevelVnodeStore implements VnodeStore {
   readonly #options: LevelVnodeOptions;
   readonly #pending = new PendingWrites();
@@ -54,6 +63,9 @@ export class LevelVnodeStore implements VnodeStore {
   /** False if nothing was persisted since `reclaim` freed all that it could. */
   #mayHaveGarbage = true;
   #reclaiming: Promise<unknown> = Promise.resolve();
+  #trimming: Promise<unknown> | undefined;
+  /** The turn in which `trim` has last compacted. Without further writes, it would free nothing more. */
+  #trimmedTurn = -1;
 
   constructor(options: LevelVnodeOptions) {
     this.#options = options;
@@ -127,9 +139,29 @@ export class LevelVnodeStore implements VnodeStore {
     if (db === undefined || space === undefined || !this.#mayHaveGarbage) return;
     this.#mayHaveGarbage = false;
     const limits = compactionLimitsFor(space, () => this.#db === db);
-    const done = compactInSlices(db as object as AnyLevel, limits);
+    const done = Promise.resolve(this.#trimming).then(() => compactInSlices(db as object as AnyLevel, limits));
     this.#reclaiming = done.catch(() => undefined);
     if (!(await done)) this.#mayHaveGarbage = true;
+  }
+
+  /** LevelDB compacts only as new data arrives, and tombstones are too small to make it drop the values that they replace. */
+  async trim(liveBytes: number): Promise<void> {
+    const db = this.#db;
+    if (db === undefined || this.#trimming !== undefined || this.#trimmedTurn === this.#turn) return;
+    const done = this.#trim(db, liveBytes).finally(() => (this.#trimming = undefined));
+    this.#trimming = done.catch(() => undefined);
+    await done;
+  }
+
+  async #trim(db: Db, liveBytes: number): Promise<void> {
+    const { space } = this.#options;
+    // On a disk that is nearly full, `reclaim` takes over, because the stores must then compact in turns.
+    const isWanted = (): boolean => this.#db === db && space?.isTight !== true;
+    const tableBytes = await (db as Db & Measurable).approximateSize(vnodeKey(0, ""), turnKey);
+    if (tableBytes < 2 * liveBytes + trimSlackBytes || !isWanted()) return;
+    this.#trimmedTurn = this.#turn;
+    const limits = space?.size === undefined ? unknownDiskLimits : compactionLimitsFor(space, isWanted);
+    await compactInSlices(db as object as AnyLevel, { ...limits, isWanted });
   }
 
   async scan(after: VnodePosition, end: number, limit: number): Promise<VnodePage> {
@@ -160,6 +192,7 @@ export class LevelVnodeStore implements VnodeStore {
     await runAll([
       () => this.#tail,
       () => this.#reclaiming,
+      async () => this.#trimming,
       () => db.close(),
       async () => highWater?.close(),
       async () => release?.(),

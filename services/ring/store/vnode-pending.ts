@@ -26,6 +26,7 @@ export class PendingWrites {
   }
 
   read(partition: number, key: string): VnodeRead | undefined {
+    if (this.#last.size === 0) return undefined;
     const write = this.#last.get(PendingWrites.name(partition, key));
     if (write === undefined) return undefined;
     return write.entry === null ? { kind: "absent" } : { kind: "found", entry: write.entry };

@@ -1,18 +1,23 @@
 /** Notifies metrics and traces of a client's calls. Without observers, a call has no extra cost. Exceptions from an observer are ignored. */
 import type { QuorateError } from "#common/errors";
 import type { NodeName } from "#machines/protocol/identifiers";
+import type { RingTerm } from "#machines/protocol/ring/ring-key";
+import type { RingCallKind } from "#machines/protocol/ring/ring-messages";
 import type { Command } from "../command.ts";
+
+/** A call to an ensemble, or to a bucket of the ring. */
+export type ObservedCall = Command | { readonly op: RingCallKind | "keys"; readonly bucket: RingTerm };
 
 /** Receives the events of one call. */
 export interface RequestObserver {
-  /** A request was sent to `leader`. Each retry calls this method again. */
+  /** A request was sent to `leader`, or to the ring's coordinator. Each retry calls this method again. */
   sent(leader: NodeName): void;
   /** The call has ended. `error` is null if it succeeded. */
   ended(error: QuorateError | null): void;
 }
 
 /** Called at the start of each call. Returns undefined if the call is not to be observed. */
-export type Observe = (command: Command) => RequestObserver | undefined;
+export type Observe = (command: ObservedCall) => RequestObserver | undefined;
 
 export class Observers {
   #all: readonly Observe[];
@@ -25,7 +30,7 @@ export class Observers {
     this.#all = [...this.#all, observe];
   }
 
-  begin(command: Command): RequestObserver | undefined {
+  begin(command: ObservedCall): RequestObserver | undefined {
     if (this.#all.length === 0) return undefined;
     const observers: RequestObserver[] = [];
     for (const observe of this.#all)

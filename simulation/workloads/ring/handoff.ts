@@ -11,6 +11,7 @@ import { drawWeather, spread } from "../draws.ts";
 import { count, type Stage } from "../stage.ts";
 import { Waits } from "../waits.ts";
 import type { Workload, WorkloadKind } from "../workload.ts";
+import { CommandsAndKeys } from "./commands-and-keys.ts";
 import { judgeDisks } from "./convergence.ts";
 import { KeyHistory } from "./key-history.ts";
 
@@ -49,6 +50,7 @@ class Handoff implements Workload {
   /** Each procedure has its own stream, so that the others stay the same when a schedule is shrunk. */
   #random: SeededRandom;
   readonly #history: KeyHistory;
+  readonly #others: CommandsAndKeys;
   readonly #operator: SimulatedClient;
   readonly #waits: Waits;
   readonly #counts: Record<string, number> = {};
@@ -70,6 +72,13 @@ class Handoff implements Workload {
       isLarge ? manyKeys : random.pick([12, 24]),
       stage.random("ring/workload"),
     );
+    const history = this.#history;
+    this.#others = new CommandsAndKeys(this.#cluster, stage.random("ring/commands"), {
+      keys: history.keys,
+      nowMs: () => history.nowMs,
+      writesOf: (key) => history.writesOf(key),
+      countsOf: (key) => ({ n: history.replicasOf(key), w: (history.replicasOf(key) + 1) / 2 }),
+    });
     this.#operator = this.#cluster.client("ring-operator");
     this.#waits = new Waits(this.#cluster, "ring-convergence", () =>
       this.#members.map((name) => `${name}: ${JSON.stringify(this.#ringOf(name))}`).join("; "),
@@ -77,7 +86,7 @@ class Handoff implements Workload {
   }
 
   get counts(): Readonly<Record<string, number>> {
-    return { ...this.#counts, ...this.#history.counts };
+    return { ...this.#counts, ...this.#history.counts, ...this.#others.counts };
   }
 
   async setUp(): Promise<void> {
@@ -85,6 +94,7 @@ class Handoff implements Workload {
     history.writeAll();
     await this.#waits.until("the first writes end", () => history.isIdle);
     history.start(random.pick([25, 60]));
+    this.#others.start(() => history.isRunning);
     if (this.#isUpgraded) await this.#upgrade();
     await this.#waits.until("the ring starts", () => this.#everyRing(({ state }) => state === "settled"));
   }
@@ -100,6 +110,11 @@ class Handoff implements Workload {
     await this.#happen(kind);
     await this.#waits.pass(random.pick([0, 50, 500]));
     return true;
+  }
+
+  judge(): number {
+    this.#others.judge();
+    return 0;
   }
 
   async finish(): Promise<void> {

@@ -48,6 +48,14 @@ export class KeyHistory {
     return Number(key.slice(1)) % 8 === 7 ? 5 : 3;
   }
 
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  writesOf(key: string): readonly RingWrite[] {
+    return this.#writes.get(key) ?? [];
+  }
+
   writeAll(): void {
     for (const key of this.keys) this.#write(key, false);
   }

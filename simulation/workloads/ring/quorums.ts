@@ -12,6 +12,7 @@ import { drawWeather, nodeNamesOf } from "../draws.ts";
 import type { Stage } from "../stage.ts";
 import { Waits } from "../waits.ts";
 import type { DrawnFault, Workload, WorkloadKind } from "../workload.ts";
+import { CommandsAndKeys } from "./commands-and-keys.ts";
 import { absent, explainRingFault, judgeReads, type RingRead, type RingWrite, watchStamps } from "./judge.ts";
 
 type RingCounts = NonNullable<Setup["quorums"]>;
@@ -70,6 +71,7 @@ class RingWorkload implements Workload {
    */
   readonly #takeTurns: boolean;
   readonly #endMs: number;
+  readonly #others: CommandsAndKeys;
   #value = 0;
 
   constructor(stage: Stage) {
@@ -84,12 +86,25 @@ class RingWorkload implements Workload {
       const client = cluster.client(`r${index + 1}`, callMs);
       return { client, bucket: client.api.ring<string>("bucket", counts) };
     });
+    this.#others = new CommandsAndKeys(cluster, stage.random("ring/commands"), {
+      keys: this.#keys,
+      nowMs: () => cluster.nowMs,
+      writesOf: (key) => this.writes.filter((write) => write.key === key),
+      countsOf: () => counts,
+    });
   }
 
   get counts(): Readonly<Record<string, number>> {
     const { writes, reads, failedReads, fallbackReplies } = this;
     const acknowledged = writes.filter(({ isAcknowledged }) => isAcknowledged).length;
-    return { acknowledged, unknown: writes.length - acknowledged, reads: reads.length, failedReads, fallbackReplies };
+    return {
+      acknowledged,
+      unknown: writes.length - acknowledged,
+      reads: reads.length,
+      failedReads,
+      fallbackReplies,
+      ...this.#others.counts,
+    };
   }
 
   setUp(): Promise<void> {
@@ -106,12 +121,14 @@ class RingWorkload implements Workload {
   judge(): number {
     for (const fault of judgeReads(this.writes, this.reads))
       this.#cluster.violate({ judge: "ring", what: explainRingFault(fault), atMs: fault.read.returnedAt });
+    this.#others.judge();
     return 0;
   }
 
   begin(): void {
     const untilMs = this.#endMs;
     watchStamps(this.#cluster, (key) => this.writes.findLast((write) => write.key === key));
+    this.#others.start(() => this.#cluster.nowMs < untilMs);
     for (const [index, key] of this.#keys.entries()) {
       this.#writeAgain(key, index % clients, untilMs);
       for (let reader = 0; reader < 2; reader += 1) this.#readAgain(key, untilMs);

@@ -1,11 +1,14 @@
 /** The upgrade from 153b2fae and its rollback, as docs/operations/upgrading/0.5.0.md prints them. */
-import { it } from "vitest";
+import { expect, it } from "vitest";
+import { connect } from "#api/client";
+import { collect } from "#test/services/transfer/sources";
 import { firstStart } from "../support/first-start.ts";
 import { withHotKey } from "../support/hot-key.ts";
-import { commandsOf, from050, operations } from "../support/pages.ts";
+import { commandsOf, from030, from050, operations } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectSingleCopies, writeSingleCopies } from "../support/rollbacks.ts";
-import { expectFinalized, expectNodesOf, installRelease } from "../support/upgrades.ts";
+import type { Site } from "../support/site.ts";
+import { expectFinalized, expectNodesOf, installRelease, upgradeNodes } from "../support/upgrades.ts";
 
 const procedure = proceduresOn(
   useSite(async (site) => {
@@ -14,24 +17,52 @@ const procedure = proceduresOn(
   }),
 );
 
+/** Lists keys with a current client, and returns the error of a command that no node has. */
+async function useRing(site: Site): Promise<string> {
+  const client = await connect({ cluster: "shop", servers: site.natsUrl, timeoutMs: 120_000 });
+  try {
+    const ring = client.ring("listed");
+    const keys = Array.from({ length: 50 }, (_, n) => `k${n}`);
+    await Promise.all(keys.map((key) => ring.put(key, 1)));
+    expect(new Set(await collect(ring.keys()))).toEqual(new Set(keys));
+    return await ring.command("k", "missing").then(() => "ok", String);
+  } finally {
+    await client.close();
+  }
+}
+
 it(
-  "Upgrade from 153b2fae: nothing is lost",
-  procedure(operations, "Upgrade", (site, blocks) =>
+  "Roll back to 0.5.0 before finalize: nothing is lost",
+  procedure(from050, "Roll back to 0.5.0", (site, blocks) =>
     withHotKey(site, "first", async () => {
+      expect(await useRing(site)).toContain("finalize");
+      await upgradeNodes(site);
+      expect(await useRing(site)).toContain("finalize");
+      await writeSingleCopies(site, "first");
       await site.run(...blocks);
-      await expectFinalized(site);
+      expectNodesOf(site, site.oldBuild);
+      await expectSingleCopies(site, "first");
     }),
   ),
 );
 
 it(
-  "Roll back to 0.5.0 after finalize, in place: nothing is lost",
-  procedure(from050, "Roll back to 0.5.0", (site, blocks) =>
+  "Upgrade from 153b2fae: nothing is lost",
+  procedure(operations, "Upgrade", (site, blocks) =>
     withHotKey(site, "second", async () => {
-      await writeSingleCopies(site, "second");
       await site.run(...blocks);
-      expectNodesOf(site, site.oldBuild);
-      await expectSingleCopies(site, "second");
+      await expectFinalized(site);
+      expect(await useRing(site)).toContain("vnodeCommands");
     }),
   ),
+);
+
+it(
+  "Roll back to 0.5.0 after finalize, through a backup: nothing is lost",
+  procedure(from030, "Roll back through a backup", async (site, blocks) => {
+    await writeSingleCopies(site, "second");
+    await site.run(...blocks);
+    expectNodesOf(site, site.oldBuild);
+    await expectSingleCopies(site, "second");
+  }),
 );

@@ -36,7 +36,7 @@ export const differences = [
     file: "test/cli/health.e2e.test.ts",
     test: "answers /live, /ready and /metrics",
     kind: "wording",
-    reason: "The old page lacks the new metric quorate_cluster_nodes.",
+    reason: "The old page lacks the new metrics, such as quorate_cluster_nodes.",
   },
   {
     file: "test/cli/package.e2e.test.ts",

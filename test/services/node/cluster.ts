@@ -11,7 +11,7 @@ import { createClient } from "#services/client/client";
 import type { PeerMembership } from "#services/cluster/manager/membership";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
-import type { Modifier, QuorateClient } from "#services/types/public-types";
+import type { Modifier, VnodeCommandHandler, ConnectedClient } from "#services/types/public-types";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import type { MemorySpace } from "#services/storage/space/memory-space";
 import type { DiskSpace } from "#services/storage/space/disk-space";
@@ -100,6 +100,7 @@ export interface ClusterOptions {
   readonly knowsNode?: (node: NodeName) => boolean;
   readonly maxFrameBytes?: number;
   readonly modifiers?: Readonly<Record<string, Modifier>>;
+  readonly vnodeCommands?: Readonly<Record<string, VnodeCommandHandler>>;
   readonly membership?: PeerMembership;
   readonly seed?: number;
   /** Called at each start of a node. Without it, nodes have no part in the ring. */
@@ -228,6 +229,7 @@ export class TestCluster {
       // Tests await `stop` without advancing the virtual clock. test/scenarios/leases.test.ts covers the wait.
       stopsAtOnce: true,
       ...(this.#options.modifiers === undefined ? {} : { modifiers: this.#options.modifiers }),
+      vnodeCommands: this.#options.vnodeCommands ?? {},
       ...(this.#options.membership === undefined ? {} : { membership: this.#options.membership }),
       clock,
       random: this.#random,
@@ -325,7 +327,7 @@ export class TestCluster {
     return call;
   }
 
-  client(id = "app", parts: Partial<Parameters<typeof createClient>[0]> = {}): QuorateClient {
+  client(id = "app", parts: Partial<Parameters<typeof createClient>[0]> = {}): ConnectedClient {
     this.#boots += 1;
     const boot = `boot${this.#boots}`;
     const ports = { bus: this.network.bus(id, boot), clock: this.clock, random: seededRandom(this.#boots * 7919) };

@@ -1,4 +1,4 @@
-/** One actor a request: its trace, its crash, and thousands of them. Source: riak_core, `tanodb_write_fsm_sup`. */
+/** A quorum request: its trace, its crash, and thousands of them. Source: riak_core, `tanodb_write_fsm_sup`. */
 import { describe, expect, it } from "vitest";
 import type { Clock } from "#machines/protocol/ports";
 import { claim } from "#machines/protocol/ring/ring-claim";

@@ -56,6 +56,27 @@ describe("vnodes", () => {
     expect(textOf(bodies.at(-1) as VnodeBody)).toBe("v");
   });
 
+  it("report a write as superseded only when the later one is durable", async () => {
+    const { clock, vnodes, bodies, run } = await make();
+    run("put", at(2), "later");
+    const earlier: VnodeCommand = {
+      type: "vnodeCommand",
+      req: 2,
+      partition: 12,
+      op: "delete",
+      bucket: "b",
+      key: "k",
+      value: null,
+      stamp: at(1),
+      mayLose: true,
+    };
+    vnodes.execute(earlier, (body) => void bodies.push(body));
+    await clock.advance(4);
+    expect(bodies).toEqual([]);
+    await clock.advance(1);
+    expect(bodies).toEqual([{ kind: "ok" }, { kind: "superseded", stamp: at(2) }]);
+  });
+
   it("write the turns that come meanwhile as one batch", async () => {
     const { clock, bodies, run, last } = await make();
     for (let n = 1; n <= 50; n += 1) {

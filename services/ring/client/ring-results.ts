@@ -1,0 +1,146 @@
+/** Turns the responses of the ring into the answers and errors that callers get. */
+import { partitionId } from "#machines/protocol/ring/ring";
+import type { RingTerm } from "#machines/protocol/ring/ring-key";
+import {
+  callKindOf,
+  errorCodeOf,
+  hasEffects,
+  newestFirst,
+  type RingReply,
+  stampOf,
+  type VnodeError,
+} from "#machines/protocol/ring/ring-messages";
+import { formatArgument } from "../../rpc/arguments.ts";
+import { decodeValue } from "../../rpc/values/values.ts";
+import type { VnodeAnswer, VnodeResult } from "../../types/public-types.ts";
+import { RingError } from "./ring-error.ts";
+import type { RingCommand, RingResult } from "./ring-requests.ts";
+
+export type RingCall = Pick<RingCommand, "op" | "bucket" | "key" | "value" | "own">;
+
+export interface QuorumCounts {
+  readonly n: number;
+  readonly required: number;
+  readonly primaries: number;
+}
+
+export function hasRefusal(result: RingResult, reason: VnodeError): boolean {
+  return result?.replies.some(({ body }) => body.kind === "error" && body.reason === reason) === true;
+}
+
+export function answersOf<T>(
+  { op, key }: Pick<RingCall, "op" | "key">,
+  { partitions, replies }: NonNullable<RingResult>,
+): VnodeAnswer<T>[] {
+  return (op === "get" ? replies.toSorted(newestFirst) : replies).map((reply) => answerOf<T>(key, partitions, reply));
+}
+
+/** Returns the replies that have made the quorum of an own command, in their order of arrival. */
+export function resultsOf(key: RingTerm, { partitions, replies }: NonNullable<RingResult>, w: number): VnodeResult[] {
+  const results = replies.filter(({ body }) => body.kind === "result");
+  // More than `w` replies arrive only if some do not count: those of a refilling node, a fallback, or a repeated node.
+  const rankOf = ({ incomplete, fallback }: RingReply): number => (incomplete === true ? 2 : Number(fallback));
+  const ranked = results.toSorted((one, other) => rankOf(one) - rankOf(other));
+  const distinct = ranked.filter((one) => ranked.find(({ node }) => node === one.node) === one);
+  const quorum = [...new Set([...distinct, ...ranked])].slice(0, w);
+  return results.filter((one) => quorum.includes(one)).map((one) => answerOf(key, partitions, one) as VnodeResult);
+}
+
+function answerOf<T>(
+  key: RingTerm,
+  partitions: number,
+  { partition, node, fallback, body }: RingReply,
+): VnodeAnswer<T> {
+  const place = { partition: partitionId(partitions, partition), node, fallback };
+  const stamp = stampOf(body);
+  switch (body.kind) {
+    case "ok":
+    case "superseded":
+      return { status: "ok", ...place };
+    case "result": {
+      const result = body.value.length === 0 ? undefined : decodeValue(body.value, formatTerm(key));
+      const answer: VnodeResult = { status: "ok", ...place, result };
+      return answer;
+    }
+    case "notFound":
+      return { status: "notFound", ...place, key, ...(stamp && { stamp }) };
+    case "error":
+      return {
+        status: "error",
+        ...place,
+        reason: body.detail === undefined ? body.reason : `${body.reason}: ${body.detail}`,
+      };
+    case "found":
+      try {
+        return {
+          status: "found",
+          ...place,
+          key,
+          value: decodeValue(body.value, formatTerm(key)) as T,
+          stamp: body.stamp,
+        };
+      } catch {
+        return { status: "error", ...place, reason: "damaged" };
+      }
+  }
+}
+
+// --------------------------------------------------------------------------------------------------------------- errors
+
+const clockAdvice =
+  "its timestamp is more than an hour ahead of a node's clock: check the clocks of this client, of the nodes, and of the key's last writer";
+
+export function toRingError<T>(
+  target: RingCall,
+  counts: QuorumCounts,
+  result: RingResult,
+  timeoutMs: number,
+): RingError<T> {
+  const name = target.own === undefined ? target.op : `command ${target.own.name}`;
+  const what = `${name} of ${formatTerm(target.key)} in bucket ${formatTerm(target.bucket)}`;
+  const isWrite = hasEffects(callKindOf(target));
+  if (result === null) {
+    const advice = isWrite ? "It may have been applied" : "Nothing was changed";
+    return new RingError(
+      isWrite ? "UNKNOWN_OUTCOME" : "TIMEOUT",
+      `${what}: no node answered within ${timeoutMs} ms. ${advice}`,
+    );
+  }
+  const { end, partitions, message } = result;
+  const replies = answersOf<T>(target, result);
+  const missing = result.missing.map((index) => partitionId(partitions, index));
+  const code = errorCodeOf(callKindOf(target), result);
+  if (result.noSpace === true) return new RingError("NO_SPACE", `${what}: ${message}`);
+  if (end === "N_VAL_VIOLATION" || end === "INVALID_ARGUMENT" || end === "UNAVAILABLE" || end === "FORBIDDEN")
+    return new RingError(end, `${what}: ${message}`, replies, missing);
+  if (end === "failed") return new RingError(code, `${what}: the request failed: ${message}`, replies, missing);
+  if (code === "INVALID_ARGUMENT") {
+    const why = "none of the key's nodes has this command: register it with startNode({ vnodeCommands })";
+    return new RingError(code, `${what}: ${why}`, replies);
+  }
+  const valid = replies.filter(({ status }) => status !== "error").length;
+  const primaries = replies.filter(({ status, fallback }) => status !== "error" && !fallback).length;
+  const lacksPrimaries = primaries < counts.primaries || message === "";
+  const errors = replies.flatMap((one) =>
+    one.status === "error" ? [`partition ${one.partition} on ${one.node}: ${one.reason}`] : [],
+  );
+  const parts = [
+    `${what}: ${valid} of ${counts.required} replies${end === "timeout" ? ` within ${timeoutMs} ms` : ""}`,
+    ...(valid >= counts.required && lacksPrimaries ? [`${counts.primaries} had to be of primaries`] : []),
+    ...(message === "" ? [] : [message]),
+    ...new Set(
+      result.replies.flatMap((one) =>
+        one.incomplete === true ? `${one.node} is being refilled, and does not count` : [],
+      ),
+    ),
+    ...(missing.length > 0 ? [`no reply from partition ${missing.join(", ")}`] : []),
+    ...errors,
+    ...(hasRefusal(result, "clock") ? [clockAdvice] : []),
+    ...(code === "UNKNOWN_OUTCOME" ? ["some vnodes may have applied it"] : []),
+  ];
+  return new RingError(code, parts.join("; "), replies, missing);
+}
+
+export function formatTerm(term: RingTerm): string {
+  return typeof term === "string" ? formatArgument(term) : term.atom;
+}
