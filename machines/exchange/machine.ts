@@ -196,6 +196,10 @@ const refusal = {
 
 export const exchangeMachine = exchangeSetup.createMachine({
   id: "exchange",
+  meta: {
+    purpose:
+      "In an exchange, a replica compares hashes of its keys with another replica, and fetches only what differs.",
+  },
   context: ({ input }) => steps.initialContext(input),
   initial: "asking",
   on: {

@@ -236,6 +236,9 @@ const askTarget = {
 
 export const managerMachine = managerSetup.createMachine({
   id: "manager",
+  meta: {
+    purpose: "Each node has one manager, which joins the cluster and starts the peers that the node should run.",
+  },
   context: ({ input }) => ({ ...input, members: [], record: null, change: null, answers: [] }),
   initial: "loading",
   on: {

@@ -229,7 +229,7 @@ const views = peerSetup.createStateConfig({
     },
     /** Everything needs a quorum of both views. PROTOCOL R12: the new one stands alone when a quorum of it has copied the leader. */
     joint: {
-      meta: { purpose: "Each decision needs a majority of the old members and one of the new members." },
+      meta: { purpose: "Each decision needs a majority of both the old and the new members." },
       entry: ["watchMembers"],
       always: {
         guard: "isNewViewReady",

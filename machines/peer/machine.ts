@@ -29,6 +29,7 @@ import type { AnswerParams } from "./types.ts";
 
 export const peerMachine = peerSetup.createMachine({
   id: "peer",
+  meta: { purpose: "A peer is one node's replica of an ensemble. The peers elect a leader, which orders all writes." },
   context: ({ input }) => change.initialContext(input),
   initial: "setup",
   // What any state does unless it says otherwise.

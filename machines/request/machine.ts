@@ -77,6 +77,9 @@ export const requestMachine = setup({
   },
 }).createMachine({
   id: "request",
+  meta: {
+    purpose: "A request of the ring needs no leader: it asks all replicas of a key, and waits for a quorum of replies.",
+  },
   context: ({ input }) => start(input),
   initial: "init",
   states: {
