@@ -3,7 +3,7 @@
  * message lists it in `data.sent` (services/runtime/tracer), and the record that it caused names its sender and request
  * id in `cause`.
  */
-import { groupOf, messageMachine, ownerOf } from "../history/active-state.ts";
+import { groupOf, groupOfRecord, messageMachine, nameOf, ownerOf } from "../history/active-state.ts";
 import type { StreamEntry, LogEntry } from "../history/stream.ts";
 
 export interface SentMessage {
@@ -28,11 +28,15 @@ export interface Cause {
   readonly how: "message" | "step";
 }
 
+/** These replies can complete a quorum. Of older history, only the resulting move is kept, and not the reply's own step. */
+const votes: ReadonlySet<string> = new Set(["probed", "promise", "ok"]);
+
 /** Looks things up in a stretch of entries. Made once a stretch: it reads all of it. */
 export class Causes {
   readonly #senders = new Map<string, LogEntry[]>();
   readonly #byActor = new Map<string, LogEntry[]>();
   readonly #caused = new Map<string, LogEntry[]>();
+  readonly #handovers = new Map<string, LogEntry[]>();
   readonly #messages = new Messages();
 
   constructor(entries: readonly StreamEntry[]) {
@@ -44,7 +48,13 @@ export class Causes {
         continue;
       }
       push(this.#byActor, `${record.actor} ${record.boot}`, entry);
-      for (const sent of sentBy(entry)) push(this.#senders, sentName(entry, sent), entry);
+      for (const sent of sentBy(entry)) {
+        // An exchange sends its first question as it starts, but the trace lists that with its first step: the reply.
+        const sender = record.machine === "exchange" && sent.kind === "exchange" ? this.#starterOf(entry) : entry;
+        if (sender !== undefined) push(this.#senders, sentName(entry, sent), sender);
+        if (votes.has(sent.kind)) push(this.#senders, sentName(entry, { ...sent, kind: "quorumMet" }), entry);
+      }
+      if (record.effects.includes("handOver")) push(this.#handovers, record.actor, entry);
       if (record.cause !== "") push(this.#caused, receivedName(entry), entry);
     }
   }
@@ -58,14 +68,18 @@ export class Causes {
   causeOf(entry: LogEntry): Cause | null {
     const { record } = entry;
     if (record.machine === messageMachine) {
-      const cause = this.#messages.causeOf(entry);
+      const cause = record.event === "fetch" ? (this.#senderOf(entry) ?? null) : this.#messages.causeOf(entry);
       return cause === null ? null : { entry: cause, how: "message" };
     }
     const previous = this.before(entry);
     // Steps that the machine takes by itself within one turn carry the turn's cause too: theirs is the step before.
-    const isFirstOfTurn = previous === null || receivedName(previous) !== receivedName(entry);
-    if (record.cause !== "" && isFirstOfTurn) {
-      const sender = this.#senderOf(entry);
+    const isFirstOfTurn =
+      previous === null ||
+      (record.event === "quorumMet"
+        ? previous.record.cause !== record.cause
+        : receivedName(previous) !== receivedName(entry));
+    if (isReceipt(entry) && isFirstOfTurn) {
+      const sender = record.event === "handover" ? this.#handoverOf(entry) : this.#senderOf(entry);
       if (sender !== undefined) return { entry: sender, how: "message" };
     }
     return previous === null ? null : { entry: previous, how: "step" };
@@ -76,6 +90,20 @@ export class Causes {
     return sentBy(entry)
       .flatMap((sent) => this.#caused.get(sentName(entry, sent)) ?? [])
       .filter((one) => this.#senderOf(one) === entry);
+  }
+
+  #starterOf({ record }: LogEntry): LogEntry | undefined {
+    return this.#byActor
+      .get(`peer:${nameOf(record.actor)} ${record.boot}`)
+      ?.findLast((one) => one.record.effects.includes("startExchange"));
+  }
+
+  #handoverOf(entry: LogEntry): LogEntry | undefined {
+    const all = this.#handovers.get(`peer:${groupOf(entry.record.actor)}/${fieldsOf(entry).from}`) ?? [];
+    return nearest(
+      all.filter((one) => mayHaveCaused(one, entry)),
+      entry,
+    );
   }
 
   /** A message without an answer is sent again with the same id. The repetitions after its receipt did not cause it. */
@@ -99,7 +127,14 @@ export function sentName({ record: { actor } }: LogEntry, { to, req, kind }: Sen
 
 /** Returns the `sentName` of the message that a step has received. */
 export function receivedName({ record }: LogEntry): string {
-  return `${groupOf(record.actor)} ${record.cause}>${ownerOf(record.actor)} ${receivedKind(record)}`;
+  const { to } = record.data;
+  const receiver = record.machine === messageMachine && typeof to === "string" ? to : ownerOf(record.actor);
+  return `${groupOfRecord(record)} ${record.cause}>${receiver} ${receivedKind(record)}`;
+}
+
+/** Whether a message has caused the step. A handover has no id, and so no `cause`. */
+export function isReceipt({ record }: LogEntry): boolean {
+  return record.cause !== "" || record.event === "handover";
 }
 
 export function receivedKind({ event, data }: LogEntry["record"]): string {

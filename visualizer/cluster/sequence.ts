@@ -3,7 +3,7 @@
  * sent it to the lane that it reached. Rows are ordered by cause: what was sent stands above what was received, whatever
  * reached the inspector first; no clock is asked.
  */
-import { Causes, isMessageRecord, receivedKind, receivedName, sentBy, sentName } from "./causes.ts";
+import { Causes, isMessageRecord, isReceipt, receivedKind, receivedName, sentBy, sentName } from "./causes.ts";
 import { groupOfRecord, isMove, messageMachine, placeOf } from "../history/active-state.ts";
 import type { StreamEntry, LogEntry } from "../history/stream.ts";
 
@@ -117,7 +117,7 @@ export function causalOrder(entries: readonly StreamEntry[]): StreamEntry[] {
     waiting.add(key);
     while (!done.has(entry)) {
       const head = queues.get(key)![next.get(key)!]!;
-      const cause = head.record.cause === "" ? null : causes.causeOf(head);
+      const cause = isReceipt(head) ? causes.causeOf(head) : null;
       if (cause?.how === "message") emit(cause.entry);
       next.set(key, next.get(key)! + 1);
       done.add(head);
@@ -217,7 +217,8 @@ function rowsOf(entry: StreamEntry, seen: Receipts): SequenceRow[] {
     const lane = laneOf(to);
     const name = `${messageName(entry, req)}>${lane}`;
     if (lane === record.node || seen.taken.has(sentName(entry, sent))) continue;
-    rows.push({
+    // The first question of an exchange is listed with the step of its reply.
+    rows.splice(kind === "exchange" ? 0 : rows.length, 0, {
       ...plain,
       from: record.node,
       to: lane,
