@@ -128,7 +128,9 @@ export class StatelyClient {
   }
 
   #step(actor: RemoteActor, event: string, data: TraceRecord["data"], snapshot: StatelyMessage): void {
-    if (actor.hasEnded) return;
+    // React's StrictMode stops each actor once, and starts the same one again.
+    const isRestart = actor.hasEnded && snapshot["status"] === "active";
+    if (actor.hasEnded && !isRestart) return;
     const [delivered] = actor.mailbox.splice(0, actor.mailbox.findIndex(({ type }) => type === event) + 1).slice(-1);
     const { at: before, context: oldContext, definition } = actor;
     const status = ["done", "error", "stopped"].find((one) => one === snapshot["status"]);
@@ -140,7 +142,8 @@ export class StatelyClient {
     const isChanged = JSON.stringify(oldContext) !== JSON.stringify(actor.context);
     const transitions = inferTransitions(definition, before, actor.at, isLifecycle ? (status ?? "") : event, isChanged);
     const isInternal = event.startsWith("xstate.") && candidatesByLeaf(definition, before, event).flat().length === 0;
-    if (status === undefined && (isInternal || isLifecycle)) return this.#record(actor, before, { kind: "snapshot" });
+    if (status === undefined && !isRestart && (isInternal || isLifecycle))
+      return this.#record(actor, before, { kind: "snapshot" });
     const annotations: StepAnnotations = {
       "@from": delivered?.from ?? "",
       ...(status !== undefined && { "@status": status }),

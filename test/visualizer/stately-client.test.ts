@@ -1,0 +1,28 @@
+/** Stately's client under React's StrictMode. Source: docs/guides/INSPECTOR.md, "Beside Stately's inspector". */
+import { expect, it } from "vitest";
+import { StatelyClient } from "#visualizer/application/stately-client";
+
+it("follows an actor that is stopped and started again", () => {
+  const steps: unknown[] = [];
+  const client = new StatelyClient((frame) => {
+    for (const { kind, after, data } of frame.type === "records" ? frame.records : [])
+      if (kind === "step") steps.push([...after, data["@status"]]);
+  }, expect.unreachable);
+  const definition = JSON.stringify({
+    id: "lamp",
+    initial: "dark",
+    states: { dark: { on: { press: "lit" } }, lit: {} },
+  });
+  client.receive({ type: "@xstate.actor", sessionId: "x", definition, snapshot: { value: "dark" } }, 0);
+  for (const [type, status, value] of [
+    ["xstate.stop", "stopped", "dark"],
+    ["xstate.init", "active", "dark"],
+    ["press", "active", "lit"],
+  ])
+    client.receive({ type: "@xstate.snapshot", sessionId: "x", event: { type }, snapshot: { status, value } }, 0);
+  expect(steps).toEqual([
+    ["dark", "stopped"],
+    ["dark", undefined],
+    ["lit", undefined],
+  ]);
+});
