@@ -27,7 +27,10 @@ export interface UpNode {
 /** The description of the cluster that owns the data. It is fixed at the first start. */
 export interface ClusterFile {
   readonly cluster: string;
+  /** The first members. */
   readonly nodes: readonly string[];
+  /** The nodes that the page has added since. */
+  readonly added?: readonly string[];
 }
 
 const upName = "up.json";
@@ -58,7 +61,11 @@ export function readClusterFile(directory: string): ClusterFile | undefined {
   if (data === undefined) return undefined;
   if (!isName(data?.cluster) || !Array.isArray(data.nodes) || data.nodes.length === 0 || !data.nodes.every(isName))
     throw new QuorateError("CONFIG", `${path} does not name a cluster and its nodes; start over with --fresh`);
-  return { cluster: data.cluster, nodes: data.nodes };
+  const { cluster, nodes, added } = data;
+  if (added === undefined) return { cluster, nodes };
+  if (!Array.isArray(added) || !added.every(isName) || new Set([...nodes, ...added]).size < nodes.length + added.length)
+    throw new QuorateError("CONFIG", `"added" in ${path} is no list of further nodes; start over with --fresh`);
+  return { cluster, nodes, added };
 }
 
 export function writeClusterFile(directory: string, content: ClusterFile): void {

@@ -11,9 +11,10 @@ import type { NodeFaults } from "../node/fault-bus.ts";
 import { parseValue, valueJson } from "#services/rpc/values/value-text";
 import { listedEntries } from "./listed-entries.ts";
 
-type CommandsByName = Readonly<Record<string, CommandPort>>;
+export type CommandsByName = Readonly<Record<string, CommandPort>>;
 
-function text(args: CommandArgs, name: string): string {
+/** @throws QuorateError INVALID_ARGUMENT unless the argument is a text. */
+export function text(args: CommandArgs, name: string): string {
   const value = args[name];
   if (typeof value !== "string" || value === "") throw new QuorateError("INVALID_ARGUMENT", `${name} is missing`);
   return value;

@@ -55,6 +55,22 @@ export function faultBus(bus: Bus, faults: () => NodeFaults, clock: Clock, rando
   };
 }
 
+/** `quorate up` sets this variable for a node that it starts while the cluster runs. */
+export const traceStartVariable = "_QUORATE_TRACE_START";
+/** An open page asks all nodes for their traces each second, so its own request takes over within this time. */
+const startTraceMs = 3000;
+
+/** Makes a node trace its start. It would otherwise have joined and copied its data before a page first asks it. */
+function tracingStart(bus: Bus): Bus["subscribe"] {
+  const subscribe = bus.subscribe.bind(bus);
+  return (channel, onBatch) => {
+    const messages = [{ type: "watch", id: "start", ms: startTraceMs } as const];
+    if (channel.kind === "watch")
+      onBatch({ cluster: "", sender: "up", boot: "", user: "", replyTo: "", frame: 0, messages });
+    return subscribe(channel, onBatch);
+  };
+}
+
 /** Starts a node whose parent process can set its network faults. */
 export function startNodeWithFaults(options: NodeOptions): Promise<QuorateNode> {
   let faults = noFaults;
@@ -62,6 +78,9 @@ export function startNodeWithFaults(options: NodeOptions): Promise<QuorateNode> 
     if (message.type === "faults" && message.faults !== undefined) faults = message.faults;
   });
   const plain = natsBus(options);
-  const makeBus: MakeBus = async (...args) => faultBus(await plain(...args), () => faults, systemClock, systemRandom);
+  const makeBus: MakeBus = async (...args) => {
+    const bus = faultBus(await plain(...args), () => faults, systemClock, systemRandom);
+    return process.env[traceStartVariable] === undefined ? bus : Object.assign(bus, { subscribe: tracingStart(bus) });
+  };
   return assembleNode(options, makeBus);
 }

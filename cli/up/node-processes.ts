@@ -1,15 +1,21 @@
 /** Supervises the node processes of `quorate up`, and restarts one that exits by itself. */
+import { existsSync, renameSync, rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { type ErrorCode, QuorateError } from "#common/errors";
+import { messageOf } from "#common/realms";
 import { commandFor, type NodePlan, type NodeProcess, startNodeProcess } from "./children.ts";
-import { type NodeFaults, noFaults } from "../node/fault-bus.ts";
+import { type NodeFaults, noFaults, traceStartVariable } from "../node/fault-bus.ts";
 import type { LocalControls } from "../inspect/inspector-commands.ts";
 import type { UpNode } from "../input/up-file.ts";
 import type { UpNetwork } from "./network.ts";
 import type { UpReporter } from "./reporter.ts";
 
 export interface NodeProcessesOptions {
-  readonly plans: readonly NodePlan[];
+  readonly firstMembers: readonly string[];
+  /** The nodes that the page has added in earlier runs. */
+  readonly added: readonly string[];
+  readonly planOf: (name: string) => NodePlan;
+  readonly saveAdded: (names: readonly string[]) => void;
   readonly network: UpNetwork;
   readonly reporter: UpReporter;
   /** Called when a node has another pid. */
@@ -35,10 +41,33 @@ export class NodeProcesses {
   /** The delay before the next restart of each node. */
   readonly #pauses = new Map<string, number>();
   readonly #stopping = new AbortController();
+  readonly #paused = new Set<NodeProcess>();
+  readonly #ended = new WeakSet<NodeProcess>();
   #faults = noFaults;
+  #added: readonly string[];
 
   constructor(options: NodeProcessesOptions) {
     this.#options = options;
+    this.#added = options.added;
+  }
+
+  get added(): readonly string[] {
+    return this.#added;
+  }
+
+  /** Whether a node is down or paused, or the network has faults. The cluster's health shows that only after a timeout. */
+  get hasFaults(): boolean {
+    const { cut, delayMs, dropPercent } = this.#faults;
+    const isOut = (node: NodeProcess): boolean => this.#isDown(node) || this.#paused.has(node);
+    return cut.length + delayMs + dropPercent + this.#starting.size > 0 || [...this.#running.values()].some(isOut);
+  }
+
+  /** A name that no node has had. The log of a removed node stays, and so keeps its name taken. */
+  get freeName(): string {
+    for (let number = 1; ; number += 1) {
+      const name = `n${number}`;
+      if (!this.#running.has(name) && !existsSync(this.#options.planOf(name).logFile)) return name;
+    }
   }
 
   get list(): UpNode[] {
@@ -51,10 +80,51 @@ export class NodeProcesses {
    * @throws the error of the first node that fails. The other nodes keep running.
    */
   async start(): Promise<Promise<void>[]> {
-    const results = await Promise.allSettled(this.#options.plans.map((plan) => startNodeProcess(plan)));
-    for (const result of results) if (result.status === "fulfilled") this.#add(result.value);
+    const { firstMembers, planOf } = this.#options;
+    const unlessRemoved =
+      (name: string) =>
+      async (error: unknown): Promise<undefined> => {
+        if (!this.#wasRemoved(name, error)) throw error;
+        await this.forget(name);
+      };
+    const results = await Promise.allSettled(
+      [...firstMembers, ...this.#added].map((name) => startNodeProcess(planOf(name)).catch(unlessRemoved(name))),
+    );
+    for (const result of results)
+      if (result.status === "fulfilled" && result.value !== undefined) this.#add(result.value);
     for (const result of results) if (result.status === "rejected") throw result.reason;
-    return [...this.#running.values()].map((node) => node.ready);
+    return [...this.#running.values()].map((node) => node.ready.catch(unlessRemoved(node.name)));
+  }
+
+  /** Starts a further node. Its name is saved first, so that the cluster never has a member that `up` does not start. */
+  async add(name: string): Promise<void> {
+    this.#setAdded([...this.#added, name]);
+    await this.#replace(name);
+  }
+
+  /** Stops an added node that the cluster has removed, and deletes its data. */
+  async forget(name: string): Promise<void> {
+    await this.#starting.get(name)?.catch(() => undefined);
+    const node = this.#running.get(name);
+    this.#running.delete(name);
+    this.#setAdded(this.#added.filter((other) => other !== name));
+    await node?.stop();
+    erase(this.#options.planOf(name).dataDir);
+    if (!this.#stopping.signal.aborted) this.#options.changed(this.list);
+  }
+
+  /** Starts a node again with an empty directory. The caller has checked that `hasFaults` is false. */
+  wipe(name: string): Promise<void> {
+    const { dataDir } = this.#find(name);
+    return this.#replace(name, () => erase(dataDir));
+  }
+
+  /** Ends the faults of the network, and brings back each node that is paused or down. */
+  async heal(): Promise<void> {
+    this.controls.faults(noFaults);
+    const nodes = [...this.#running.values()];
+    for (const node of nodes) if (this.#paused.has(node)) this.controls.resume(node.name);
+    await Promise.all(nodes.filter((node) => this.#isDown(node)).map(({ name }) => this.#replace(name)));
   }
 
   /** Turns on the restart of nodes that exit. */
@@ -71,8 +141,14 @@ export class NodeProcesses {
   /** @throws QuorateError INVALID_ARGUMENT for a node that is not one of these. */
   get controls(): LocalControls {
     return {
-      pause: (name) => this.#find(name).signal("SIGSTOP"),
-      resume: (name) => this.#find(name).signal("SIGCONT"),
+      pause: (name) => {
+        this.#find(name).signal("SIGSTOP");
+        this.#paused.add(this.#find(name));
+      },
+      resume: (name) => {
+        this.#find(name).signal("SIGCONT");
+        this.#paused.delete(this.#find(name));
+      },
       kill: (name) => {
         const node = this.#find(name);
         this.#killed.add(node);
@@ -90,6 +166,19 @@ export class NodeProcesses {
     };
   }
 
+  #isDown(node: NodeProcess): boolean {
+    return this.#killed.has(node) || this.#ended.has(node);
+  }
+
+  #wasRemoved(name: string, error: unknown): boolean {
+    return this.#added.includes(name) && error instanceof QuorateError && error.code === "NOT_A_MEMBER";
+  }
+
+  #setAdded(names: readonly string[]): void {
+    this.#options.saveAdded(names);
+    this.#added = names;
+  }
+
   #find(name: string): NodeProcess {
     const node = this.#running.get(name);
     if (node === undefined) throw new QuorateError("INVALID_ARGUMENT", `there is no node ${name} here`);
@@ -100,7 +189,10 @@ export class NodeProcesses {
     const { network } = this.#options;
     this.#running.set(node.name, node);
     network.nodeStarted(node.pid);
-    void node.ended.then(() => network.nodeEnded(node.pid));
+    void node.ended.then(() => {
+      this.#ended.add(node);
+      network.nodeEnded(node.pid);
+    });
   }
 
   #sendFaults(node: NodeProcess): void {
@@ -108,20 +200,21 @@ export class NodeProcesses {
   }
 
   /** Starts the node in a new process. Concurrent calls share one start. */
-  #replace(name: string): Promise<void> {
+  #replace(name: string, whileStopped?: () => void): Promise<void> {
     const under = this.#starting.get(name);
     if (under !== undefined) return under;
-    const starting = this.#startAgain(name).finally(() => this.#starting.delete(name));
+    const starting = this.#startAgain(name, whileStopped).finally(() => this.#starting.delete(name));
     this.#starting.set(name, starting);
     return starting;
   }
 
-  async #startAgain(name: string): Promise<void> {
-    const { plans, reporter, changed } = this.#options;
-    const plan = plans.find((each) => each.name === name);
+  async #startAgain(name: string, whileStopped?: () => void): Promise<void> {
+    const { planOf, reporter, changed } = this.#options;
     await this.#running.get(name)?.stop();
-    if (plan === undefined || this.#stopping.signal.aborted) return;
-    const node = await startNodeProcess(plan);
+    if (this.#stopping.signal.aborted) return;
+    whileStopped?.();
+    const plan = planOf(name);
+    const node = await startNodeProcess({ ...plan, environment: { ...plan.environment, [traceStartVariable]: "1" } });
     this.#add(node);
     this.#sendFaults(node);
     this.#watch(node);
@@ -147,13 +240,17 @@ export class NodeProcesses {
   }
 
   async #revive(node: NodeProcess, how: string): Promise<void> {
-    const { reporter, plans } = this.#options;
+    const { reporter, planOf } = this.#options;
     const { name } = node;
-    const plan = plans.find((each) => each.name === name);
+    const plan = planOf(name);
     const isOurs = (): boolean =>
       !this.#stopping.signal.aborted && this.#running.get(name) === node && !this.#starting.has(name);
-    if (plan === undefined || !isOurs()) return;
+    if (!isOurs()) return;
     let error = node.failure();
+    if (this.#wasRemoved(name, error))
+      return this.forget(name).catch((reason: unknown) =>
+        reporter.progress(`${name} was removed, but its data remains: ${messageOf(reason)}`),
+      );
     const isLast = (): boolean => this.#killed.has(node) || (error !== undefined && lastErrors.has(error.code));
     if (!isLast()) reporter.nodeEnded(node, how, commandFor(plan), true);
     while (!isLast()) {
@@ -167,6 +264,14 @@ export class NodeProcesses {
     }
     if (isOurs()) reporter.nodeEnded(node, error?.message ?? how, commandFor(plan), false);
   }
+}
+
+/** The directory is renamed first, so that a crash cannot leave a node with half of its files. */
+function erase(directory: string): void {
+  const doomed = `${directory}.deleted`;
+  rmSync(doomed, { recursive: true, force: true });
+  if (existsSync(directory)) renameSync(directory, doomed);
+  rmSync(doomed, { recursive: true, force: true });
 }
 
 /** Returns the nodes that `name` cannot reach, if the nodes in `cut` are one side of a partition. */

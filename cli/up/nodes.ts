@@ -1,13 +1,13 @@
 /** The nodes of `quorate up`: a process each over NATS, or all in this process without it. */
 import { join } from "node:path";
+import { QuorateError } from "#common/errors";
 import type { Settings } from "#machines/protocol/settings";
 import { enterCluster, untilReady } from "#services/node/join-cluster";
 import type { NodeOptions, QuorateNode } from "#services/types/public-types";
 import type { NodePlan } from "./children.ts";
-import type { LocalControls } from "../inspect/inspector-commands.ts";
 import { NodeProcesses } from "./node-processes.ts";
 import { systemClock } from "#api/wiring/system-ports";
-import type { ClusterFile, UpNode } from "../input/up-file.ts";
+import { type ClusterFile, type UpNode, writeClusterFile } from "../input/up-file.ts";
 import type { UpNetwork } from "./network.ts";
 import type { UpReporter } from "./reporter.ts";
 import { assembleNode } from "#api/wiring/node-wiring";
@@ -19,7 +19,7 @@ export interface UpNodes {
   readonly logDirectory: string;
   unready(): string[];
   /** Null when all nodes share this process. */
-  readonly controls: LocalControls | null;
+  readonly processes: NodeProcesses | null;
   /** Turns on the restart of nodes that exit. */
   watch(): void;
 }
@@ -46,49 +46,72 @@ export function startNodes(options: StartNodesOptions): Promise<UpNodes> {
 
 async function startProcesses(options: StartNodesOptions, url: string): Promise<UpNodes> {
   const { network, reporter, plan, changed } = options;
-  const plans = plan.nodes.map((name) => planNode(options, name, url));
-  const processes = new NodeProcesses({ plans, network, reporter, changed });
+  const processes = new NodeProcesses({
+    firstMembers: plan.nodes,
+    added: plan.added ?? [],
+    planOf: (name) => planNode(options, name, url),
+    saveAdded: (added) => writeClusterFile(options.directory, { ...plan, added }),
+    network,
+    reporter,
+    changed,
+  });
   options.undo.push(() => processes.stop());
   const readies = await processes.start();
   return {
     ...follow(processes.list, readies, reporter),
     logDirectory: join(options.directory, "logs"),
     watch: () => processes.watch(),
-    controls: processes.controls,
+    processes,
   };
 }
 
 async function startInside(options: StartNodesOptions): Promise<UpNodes> {
   const { network, plan, settings, logLevel } = options;
+  const isFirst = (name: string): boolean => plan.nodes.includes(name);
+  // An added node may have been removed since.
+  const unlessRemoved =
+    (name: string) =>
+    (error: unknown): undefined => {
+      if (isFirst(name) || !(error instanceof QuorateError) || error.code !== "NOT_A_MEMBER") throw error;
+    };
   const results = await Promise.allSettled(
-    plan.nodes.map((name) =>
+    [...plan.nodes, ...(plan.added ?? [])].map((name) =>
       assembleNode(
         {
           name,
           cluster: plan.cluster,
           dataDir: dataDirectory(options, name),
-          members: plan.nodes,
+          members: isFirst(name) ? plan.nodes : [],
           settings,
           // Embedded nodes share the terminal with the results, so they log only warnings and errors by default.
           logLevel: logLevel === "info" ? "warn" : logLevel,
         },
         network.makeBus,
-      ),
+      ).catch(unlessRemoved(name)),
     ),
   );
-  const started = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  const started = results.flatMap((result) => (result.status === "fulfilled" ? (result.value ?? []) : []));
   options.undo.push(async () => void (await Promise.all(started.map((node) => node.stop()))));
   for (const result of results) if (result.status === "rejected") throw result.reason;
   const list = started.map(({ name }) => ({ name, pid: process.pid, dataDir: dataDirectory(options, name) }));
   const ready = async (node: QuorateNode): Promise<void> => {
-    await enterCluster(node, { kind: "members" }, options.stop, systemClock);
+    await enterCluster(
+      node,
+      isFirst(node.name) ? { kind: "members" } : { kind: "join", nodes: plan.nodes },
+      options.stop,
+      systemClock,
+    );
     await untilReady(node, options.stop, systemClock);
   };
   return {
-    ...follow(list, started.map(ready), options.reporter),
+    ...follow(
+      list,
+      started.map((node) => ready(node).catch(unlessRemoved(node.name))),
+      options.reporter,
+    ),
     logDirectory: "(this terminal)",
     watch: () => undefined,
-    controls: null,
+    processes: null,
   };
 }
 
@@ -118,7 +141,7 @@ function planNode(options: StartNodesOptions, name: string, url: string): NodePl
   const { plan, settings, logLevel, directory } = options;
   const dataDir = dataDirectory(options, name);
   const args = ["--name", name, "--cluster", plan.cluster, "--data", dataDir];
-  args.push("--members", plan.nodes.join(","));
+  args.push(plan.nodes.includes(name) ? "--members" : "--join", plan.nodes.join(","));
   for (const [setting, value] of Object.entries(settings)) args.push("--set", `${setting}=${JSON.stringify(value)}`);
   if (logLevel !== "info") args.push("--log-level", logLevel);
   const logFile = join(directory, "logs", `${name}.log`);

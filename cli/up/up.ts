@@ -6,7 +6,8 @@ import { QuorateError } from "#common/errors";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import type { QuorateClient } from "#services/types/public-types";
 import { openInspector } from "../inspect/inspect.ts";
-import { localCommands } from "../inspect/inspector-commands.ts";
+import type { CommandPort } from "#visualizer/server/commands";
+import { pageCommands } from "./page-commands.ts";
 import { startLoggingGateway } from "../node/gateway.ts";
 import type { Terminal } from "../terminal/output.ts";
 import type { UpOptions } from "./options.ts";
@@ -93,7 +94,8 @@ async function bringUp(options: UpOptions, around: UpContext): Promise<void> {
     const gateway = await startLoggingGateway(target, options.logLevel, around.terminal.env);
     undo.push(() => gateway.stop());
   }
-  if (options.inspector) inspector = await showInspector(options, plan.cluster, network, nodes, undo);
+  if (options.inspector)
+    inspector = await showInspector(options, plan.cluster, network, pageCommands(client, nodes.processes), undo);
   // up.json is removed before the first node stops, so that no command finds a cluster that is shutting down.
   undo.push(() => removeUpFile(directory));
   writeUpFile(directory, upFile(plan, network, nodes.list, inspector));
@@ -141,7 +143,7 @@ async function showInspector(
   options: UpOptions,
   cluster: string,
   network: UpNetwork,
-  nodes: UpNodes,
+  commands: Readonly<Record<string, CommandPort>>,
   undo: Undo,
 ): Promise<string> {
   const closing: (() => Promise<void>)[] = [];
@@ -154,7 +156,7 @@ async function showInspector(
     port: options.port,
     controls: options.controls !== false,
     showValues: options.showValues === true,
-    ...(nodes.controls === null ? {} : { commands: localCommands(nodes.controls) }),
+    commands,
     undo: closing,
   });
   return url;

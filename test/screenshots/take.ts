@@ -22,6 +22,7 @@ import { player } from "../visualizer/player.ts";
 const target = resolve(import.meta.dirname, "../../docs/pictures");
 const main = resolve(import.meta.dirname, "../../dist/cli/main.js");
 const size = { width: 1440, height: 900 };
+const laptop = { width: 1280, height: 720 };
 /** The README shows two of these side by side. */
 const mainPane = { x: 0, y: 0, width: 1000, height: 420 };
 /** Patient, so that a busy machine changes no leader by itself. */
@@ -60,10 +61,6 @@ async function show(page: Page, view: string): Promise<void> {
   await page.locator(`main.view-${view}`).waitFor();
 }
 
-async function leaderOf(page: Page): Promise<string> {
-  return (await page.locator("[data-leader]").first().getAttribute("data-leader")) ?? "";
-}
-
 async function record(page: Page, data: string): Promise<void> {
   await page.locator('[data-token][data-at="leading"]').waitFor({ timeout: 60_000 });
   await promisify(execFile)(process.execPath, [main, "kv", "put", "demo", "alice", "10", "--data", data]);
@@ -74,42 +71,59 @@ async function record(page: Page, data: string): Promise<void> {
   await page.getByRole("button", { name: "Live", exact: true }).click();
   await page.locator("input.filter").fill("");
 
-  const killed = await leaderOf(page);
-  await show(page, "controls");
-  await page.locator(`[data-control="kill ${killed}"]`).click();
-  await page.locator(`[data-node="${killed}"].gone`).waitFor({ timeout: 60_000 });
-  while (["", killed].includes(await leaderOf(page))) await delay(100);
+  await page.setViewportSize(laptop);
+  await show(page, "cluster");
+  await press(page, "Kill the leader");
+  await page.locator('[data-health="weak"]').waitFor();
+  await page.locator("[data-replay]").waitFor();
+  await animateReplay(page, data);
+  await press(page, "Back to live");
+  await page.setViewportSize(size);
   await show(page, "why");
   await page.locator('[data-story-line="way"]').first().click();
   // An election that needed a second round has more steps than the usual height holds.
   const story = await page.locator("[data-story]").first().boundingBox();
   const height = Math.max(mainPane.height, story === null ? 0 : Math.ceil(story.y + story.height));
   await take(page, "why", { clip: { ...mainPane, height } });
-  await animateElection(page, data);
-  await changeMembers(page, killed, data);
+  await showEpisodes(page);
 }
 
-/** An election is too quick for the eye: each step of its story is a frame. The last frame comes first, for viewers that show one only. */
-async function animateElection(page: Page, folder: string): Promise<void> {
-  let count = 0;
-  const frame = async (tenths: number): Promise<void> => {
-    await show(page, "cluster");
-    await settle(page);
-    const name = join(folder, `frame${String((count += 1)).padStart(2, "0")}`);
+const press = (page: Page, name: string | RegExp): Promise<void> =>
+  page.getByRole("button", { name, exact: true }).click();
+
+/** Each scene of the open replay is a frame. */
+async function animateReplay(page: Page, folder: string): Promise<void> {
+  await settle(page);
+  await page.mouse.move(0, 0);
+  for (let count = 1, isLast = false; !isLast; count += 1) {
+    isLast = (await page.locator('[data-ended="true"]').count()) > 0;
+    const name = join(folder, `frame${String(count).padStart(2, "0")}`);
     await page.screenshot({ path: `${name}.png` });
-    writeFileSync(`${name}.txt`, `delay=${tenths}/10`);
-  };
-  const lines = page.locator("[data-story]").first().locator("[data-story-line]");
-  const steps = await lines.count();
-  await page.getByRole("button", { name: "Live", exact: true }).click();
-  await frame(35);
-  for (let step = 0; step < steps - 1; step += 1) {
-    await show(page, "why");
-    await lines.nth(step).click();
-    await frame(step < 2 ? 18 : 9);
+    writeFileSync(`${name}.txt`, `delay=${count === 1 || isLast ? 30 : 15}/10`);
+    await page.keyboard.press("ArrowRight");
   }
-  await page.getByRole("button", { name: "Live", exact: true }).click();
   await promisify(execFile)("apngasm", [join(target, "page-cluster.png"), join(folder, "frame01.png"), "-z0"]);
+}
+
+/** Takes the scene of a replay that has this text. */
+async function takeScene(page: Page, kind: string, text: string): Promise<void> {
+  await page.locator(`[data-replay="${kind}"]`).waitFor();
+  do await press(page, "Next step");
+  while (!(await page.locator(".told").innerText()).includes(text));
+  await take(page, kind);
+  await press(page, "Back to live");
+}
+
+async function showEpisodes(page: Page): Promise<void> {
+  await page.setViewportSize(laptop);
+  await press(page, "Live");
+  await show(page, "cluster");
+  for (const name of ["Write some keys", "Heal everything", "Back to live"]) await press(page, name);
+  await page.locator('[data-health="good"]').waitFor();
+  for (const name of ["Wipe a follower", /^Wipe n/]) await press(page, name);
+  await takeScene(page, "exchange", "storing → judging");
+  await press(page, "Add a node");
+  await takeScene(page, "join", "asking → requesting");
 }
 
 async function showActors(page: Page, servers: string): Promise<void> {
@@ -117,7 +131,6 @@ async function showActors(page: Page, servers: string): Promise<void> {
   const working = new AbortController();
   try {
     await startOrders(client, working.signal);
-    await page.getByRole("button", { name: "Live", exact: true }).click();
     await page.setViewportSize({ ...size, height: 820 });
     await show(page, "actors");
     await page.locator("[data-failing]").click();
@@ -139,24 +152,6 @@ async function showApplication(page: Page): Promise<void> {
   for (const event of ["play", "loaded", "mute"]) await page.locator(`[data-event="${event}"]`).click();
   await take(page, "application");
   await stop();
-}
-
-/** The moment at which both views of the ensemble decide. */
-async function changeMembers(page: Page, leaving: string, data: string): Promise<void> {
-  await show(page, "controls");
-  await page.locator(`[data-control="restart ${leaving}"]`).click();
-  await page.locator(`[data-peer="${leaving}"][data-peer-state="following"]`).waitFor();
-  const change = ["cluster", "members", "demo", "--remove", leaving, "--data", data];
-  await promisify(execFile)(process.execPath, [main, ...change]);
-  await show(page, "log");
-  await page.getByLabel("steps inside states too").check();
-  await page.locator("input.filter").fill("to:joint");
-  await page.locator("[data-log]").last().click();
-  await page.locator("input.filter").fill("");
-  await page.getByLabel("steps inside states too").uncheck();
-  await show(page, "cluster");
-  await page.locator("[data-joint]").waitFor();
-  await take(page, "members");
 }
 
 /** One of the tests that `quorate coverage` generates is played. */
@@ -204,7 +199,8 @@ it("takes the screenshots", async () => {
   try {
     await untilReady(up);
     const file = JSON.parse(readFileSync(join(directory, "up.json"), "utf8")) as { inspector: { url: string } };
-    const page = await browser.newPage({ viewport: size });
+    // With reduced motion, a replay waits to be stepped through.
+    const page = await browser.newPage({ viewport: size, reducedMotion: "reduce" });
     page.setDefaultTimeout(60_000);
     // The first screen searches for failing actors, and its requests would appear in the sequence diagram.
     await page.goto(`${file.inspector.url}#/c/demo?view=chart`);

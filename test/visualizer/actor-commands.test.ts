@@ -1,4 +1,4 @@
-/** What the inspector answers to the tab "Actors". Source: docs/guides/INSPECTOR.md, "Actors". */
+/** What the inspector answers to the tab "Actors". Source: docs/reference/INSPECTOR_PAGE.md, "Actors". */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { fromPromise, setup } from "xstate";
 import { failingAddresses } from "#actors/calls/overview";

@@ -95,6 +95,9 @@ it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one
   await page.locator('[data-job="action"] .problem', { hasText: markup }).waitFor();
   expect(await page.locator("[data-context]").textContent()).toContain(markup);
   await page.locator('.on[data-state="paid.packing"]').waitFor();
+  await page.getByRole("button", { name: "Replay" }).click();
+  await page.locator('[data-replay]:has([data-ended="true"]) .on[data-state="paid.packing"]').waitFor();
+  await page.getByRole("button", { name: "Back to live" }).click();
   await page.locator('[data-step="2"] button').click();
   await page.locator('.on[data-state="charging"]').waitFor();
   await page.getByLabel("Event", { exact: true }).fill(markup);

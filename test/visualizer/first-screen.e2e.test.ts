@@ -1,6 +1,6 @@
 /**
  * The first screen says whether users get their work done, and real calls agree with it. The tests share one cluster of
- * processes. Source: docs/guides/INSPECTOR.md, "The first screen". QUORATE_SCREENSHOTS names a folder for pictures.
+ * processes. Source: docs/reference/INSPECTOR_PAGE.md, "The first screen". QUORATE_SCREENSHOTS names a folder for pictures.
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The headline follows the majority of each ensemble. Source: docs/guides/INSPECTOR.md, "The first screen". */
+/** The headline follows the majority of each ensemble. Source: docs/reference/INSPECTOR_PAGE.md, "The first screen". */
 import { expect, it } from "vitest";
 import { impactOf } from "#cli/inspect/impact";
 

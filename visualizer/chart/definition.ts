@@ -92,6 +92,13 @@ export function chartDefinition(machine: AnyStateMachine): ChartDefinition {
   };
 }
 
+/** Returns each `meta.purpose` by the path of its state. Unlike a description, a purpose is not drawn. */
+export function purposesOf(machine: AnyStateMachine): Record<string, string> {
+  const within = (node: AnyStateNode): AnyStateNode[] => [node, ...childrenOf(node).flatMap(within)];
+  const all = within(machine.root).map((node) => [pathOf(node), metaText(node.meta, "purpose")] as const);
+  return Object.fromEntries(all.filter(([, purpose]) => purpose !== ""));
+}
+
 /** Equal for equal definitions: names a cached layout. 53 bits, for telling own machines apart, not for security. */
 export function definitionHash(definition: ChartDefinition): string {
   let high = 0xdeadbeef;

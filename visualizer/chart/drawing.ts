@@ -41,8 +41,15 @@ export interface ChartView {
   readonly hasEventNames?: boolean;
   /** If present, the top-level states are packed into rows without arrows, and the rows have this ratio of width to height. */
   readonly listAspect?: number;
+  /** The width of the frame on the page over its height. A file has none, so that its picture is always the same. */
+  readonly aspect?: number;
   /** Whether top-level states have room for the tokens of several actors. */
   readonly hasTokens: boolean;
+}
+
+/** Rounds the aspect of a frame to one of a few, so that similar frames share a layout. */
+export function nearestAspect(aspect: number): number {
+  return [0.7, 1, 1.5, 2.2].reduce((best, one) => (Math.abs(one - aspect) < Math.abs(best - aspect) ? one : best));
 }
 
 /** A state. Its lines are placed relative to it. */

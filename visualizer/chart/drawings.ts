@@ -7,19 +7,20 @@ import { fileURLToPath } from "node:url";
 import { catalogue } from "#machines/catalogue";
 import { type ChartDefinition, chartDefinition, definitionHash } from "./definition.ts";
 import type { ChartView, Drawing } from "./drawing.ts";
+import { membersViewOf } from "./levels.ts";
 import { overviewOf, wholeView } from "./parts.ts";
 
 /** To be raised with every change of measures or options: drawings that were kept are made anew then. */
-const layoutVersion = 10;
+const layoutVersion = 12;
 
 const hashes = new WeakMap<ChartDefinition, string>();
 
 export function drawingKey(
   definition: ChartDefinition,
-  { collapsed, hasLabels, hasTokens, hasEventNames = false }: ChartView,
+  { collapsed, hasLabels, hasTokens, hasEventNames = false, aspect }: ChartView,
 ): string {
   if (!hashes.has(definition)) hashes.set(definition, definitionHash(definition));
-  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}`;
+  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}${aspect === undefined ? "" : `@${aspect}`}`;
 }
 
 /** The file is in `dist`, also when this module runs from its source. */
@@ -52,8 +53,8 @@ export async function drawingOf(
 export async function writeDrawings(): Promise<void> {
   const made: Record<string, Drawing> = {};
   for (const definition of Object.values(catalogue).map(chartDefinition)) {
-    for (const view of [{ ...wholeView, hasTokens: true }, overviewOf(definition, true)])
-      made[drawingKey(definition, view)] = await drawingOf(definition, view);
+    for (const view of [{ ...wholeView, hasTokens: true }, overviewOf(definition, true), membersViewOf(definition)])
+      made[drawingKey(definition, view)] ??= await drawingOf(definition, view);
   }
   await writeFile(drawingsFile(), JSON.stringify(made));
 }

@@ -55,6 +55,35 @@ const compactVariants: readonly LayoutOptions[] = [
   ...["1", "1.6"].map((ratio) => ({ ...tightOptions, [wrapping]: "MULTI_EDGE", "elk.aspectRatio": ratio })),
 ];
 
+const sideways: LayoutOptions = {
+  ...tightOptions,
+  "elk.direction": "RIGHT",
+  "elk.layered.spacing.nodeNodeBetweenLayers": "20",
+};
+
+/** A laptop has width to spare, so a cluster's overview is tight only between its layers. */
+const flatVariants: readonly LayoutOptions[] = variants.map((variant) => ({
+  ...variant,
+  "elk.layered.spacing.nodeNodeBetweenLayers": "16",
+  "elk.layered.spacing.edgeNodeBetweenLayers": "11",
+  "elk.layered.spacing.edgeEdgeBetweenLayers": "6",
+}));
+
+interface LayoutGoal {
+  readonly isFlat: boolean;
+  readonly isCompact: boolean;
+  readonly aspect: number | undefined;
+}
+
+/** For a frame of known shape, the other direction comes second, so that even a hurried search compares both. */
+function variantsFor({ edges }: ChartPart, { isFlat, isCompact, aspect }: LayoutGoal): readonly LayoutOptions[] {
+  // The first placement takes very long for many arrows.
+  if (edges.length > 100) return variants.slice(1, 2);
+  if (isFlat) return flatVariants;
+  const usual = isCompact ? compactVariants : variants;
+  return aspect === undefined ? usual : usual.toSpliced(1, 0, sideways);
+}
+
 /** Parts that were laid out before: when one state is collapsed, the others stay as they are. */
 const known = new Map<string, PartContent>();
 const maxKnown = 500;
@@ -72,19 +101,21 @@ export async function layoutChart(
   limit: SearchLimit = () => false,
 ): Promise<Drawing> {
   const isCompact = !view.hasLabels && view.hasEventNames === true;
-  return { machine: definition.id, ...(await layoutPart(partsOf(definition, view), limit, isCompact)) };
+  const isFlat = view.hasTokens && !view.hasLabels && !isCompact;
+  const goal = { isCompact, isFlat, aspect: view.aspect };
+  return { machine: definition.id, ...(await layoutPart(partsOf(definition, view), limit, goal)) };
 }
 
-async function layoutPart(part: ChartPart, limit: SearchLimit, isCompact: boolean): Promise<PartContent> {
+async function layoutPart(part: ChartPart, limit: SearchLimit, goal: LayoutGoal): Promise<PartContent> {
   const alone = new Map<ChartPart, PartContent>();
   const within = ({ children }: ChartPart): ChartPart[] =>
     children.flatMap((child) => (child.isCrossed ? within(child) : child));
-  for (const child of within(part)) alone.set(child, await layoutPart(child, limit, isCompact));
+  for (const child of within(part)) alone.set(child, await layoutPart(child, limit, goal));
   if (suitsGrid(part)) return inGrid(part, [...alone.values()]);
-  const key = JSON.stringify([part, limit === "first-sound", isCompact], (name, value: unknown) =>
+  const key = JSON.stringify([part, limit === "first-sound", goal], (name, value: unknown) =>
     name === "parent" ? undefined : value,
   );
-  const block = known.get(key) ?? (await bestInLayers(part, alone, limit, isCompact));
+  const block = known.get(key) ?? (await bestInLayers(part, alone, limit, goal));
   if (known.size >= maxKnown) known.clear();
   known.set(key, block);
   return block;
@@ -94,18 +125,18 @@ async function bestInLayers(
   part: ChartPart,
   alone: ReadonlyMap<ChartPart, PartContent>,
   limit: SearchLimit,
-  isCompact: boolean,
+  goal: LayoutGoal,
 ): Promise<PartContent> {
   let best: { block: PartContent; score: number } | undefined;
-  // The first placement takes very long for many arrows.
-  for (const variant of part.edges.length > 100 ? variants.slice(1, 2) : isCompact ? compactVariants : variants) {
+  const tried = variantsFor(part, goal);
+  for (const [at, variant] of tried.entries()) {
     // elkjs throws for some graphs with some options.
     const block = await inLayers(part, alone, variant).catch(() => null);
     if (block === null) continue;
-    const score = scoreOf(block, isCompact);
+    const score = scoreOf(block, goal);
     if (best === undefined || score < best.score) best = { block, score };
     // A small chart takes little time, and whether it fits the window should not depend on the load of the processor.
-    const isSoonDone = isCompact && part.edges.length <= maxQuickEdges;
+    const isSoonDone = (goal.isCompact || tried[at + 1] === sideways) && part.edges.length <= maxQuickEdges;
     if (score < crossing || (limit === "first-sound" ? score < fault : !isSoonDone && limit())) break;
   }
   return best?.block ?? allInGrids(part);
@@ -116,10 +147,10 @@ const crossing = 10;
 const fault = 100_000;
 
 /** Lower is better: faults outweigh all, then how small the picture must be drawn, crossings, bends and long ways. */
-function scoreOf(block: PartContent, isCompact: boolean): number {
+function scoreOf(block: PartContent, { isCompact, aspect }: LayoutGoal): number {
   const segments = block.edges.flatMap(({ points }) => segmentsOf(points));
   const ways = segments.reduce((sum, [from, to]) => sum + 100 + distance(from, to), 0);
-  const shrinking = Math.max(0, 1 - scaleOf(block));
+  const shrinking = Math.max(0, 1 - scaleOf(block, aspect));
   return (
     findFaults(block).length * fault +
     shrinking * (isCompact ? 3000 : 1000) +
@@ -163,6 +194,8 @@ function elkNode(
   if (block !== undefined) {
     // A state with many arrows is wider, so that they can run straight.
     const arrows = part.parent?.edges.filter(({ source, target }) => source === part.id || target === part.id) ?? [];
+    if (options["elk.direction"] === "RIGHT")
+      return { id, width: block.width, height: Math.max(block.height, Math.min(14, arrows.length) * 12) };
     return { id, width: Math.max(block.width, Math.min(14, arrows.length) * 34), height: block.height };
   }
   const [top, left] = [Math.max(headOf(part).height + 6, 14), inset + (indents.get(part.id) ?? 0)];

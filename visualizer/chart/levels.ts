@@ -1,12 +1,12 @@
 /** The levels of detail at which a chart can be drawn, so that the page can open it at one that fits. */
 import type { ChartDefinition } from "./definition.ts";
 import type { ChartView, Size } from "./drawing.ts";
-import { type ChartPart, overviewOf, partsOf, wholeView } from "./parts.ts";
+import { type ChartPart, isWithin, overviewOf, partsOf, wholeView } from "./parts.ts";
 
 /** The tightest layouts leave about half of their area to arrows and margins. */
 const minAreaFactor = 2;
 /** Above this size, each further layout takes seconds. */
-const maxLiveTransitions = 60;
+const maxLiveTransitions = 25;
 
 /**
  * Lists views from the most detailed to the overview. Labels are given up before states are: each depth of nesting comes first with its
@@ -29,6 +29,15 @@ export function levelsOf(definition: ChartDefinition, hasTokens: boolean): Chart
     );
   }
   return levels;
+}
+
+/** The overview of a peer, opened down to the states of a change of members. */
+export function membersViewOf({ states }: ChartDefinition): ChartView {
+  const isOpen = (path: string): boolean => isWithin("leading.views", path);
+  const collapsed = states.flatMap(({ path, parent, children }, at) =>
+    children.length > 0 && isOpen(parent) && !isOpen(path) ? [at] : [],
+  );
+  return { collapsed, hasLabels: false, hasTokens: true };
 }
 
 /** Returns false if the boxes and labels of a view alone need more area than there is. That spares its layout. */

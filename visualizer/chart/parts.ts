@@ -172,6 +172,6 @@ export function assemble(
 }
 
 /** How large a drawing can be shown in a common window: layouts are compared by it. */
-export function scaleOf({ width, height }: Size): number {
-  return Math.min(900 / width, 600 / height);
+export function scaleOf({ width, height }: Size, aspect = 1.5): number {
+  return Math.min(900 / width, 900 / aspect / height);
 }

@@ -123,6 +123,8 @@ export interface HelloFrame {
 export interface MachineChart {
   readonly name: string;
   readonly definition: ChartDefinition;
+  /** What each state is for, by its path. The root has the empty path. Only the charts of a cluster have these. */
+  readonly purposes?: Readonly<Record<string, string>>;
 }
 
 export interface Definitions {
@@ -174,7 +176,7 @@ export interface SnapshotFrame {
   readonly base: WorldData;
   /** The newest entries, without holes. */
   readonly entries: readonly StreamEntry[];
-  /** Moves before those: for the log. */
+  /** The milestones before those, for the log and the episodes. */
   readonly moves: readonly LogEntry[];
   readonly marks: readonly TimelineMark[];
 }

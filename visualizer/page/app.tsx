@@ -24,6 +24,10 @@ import { Timeline } from "./history/timeline.tsx";
 import { WhyPane } from "./cluster/why-pane.tsx";
 import { isWorkbench, workbench } from "./workbench/workbench.ts";
 import { WorkbenchPanes } from "./workbench/workbench-panes.tsx";
+import { EpisodeList } from "./replay/episode-list.tsx";
+import { replayed } from "./replay/replay.ts";
+import { TryPane } from "./replay/try-pane.tsx";
+import { CopyLink } from "./widgets/copy-link.tsx";
 
 /** The chart renders first. Once the connection has opened or failed, the other panes follow, a few in each frame. */
 const stage = signal(0);
@@ -50,6 +54,10 @@ function Side({ children }: { readonly children: ComponentChildren }) {
   return <div class="side">{stage.value >= 2 && children}</div>;
 }
 
+/** These views show the history, so their buttons stand beside the timeline. */
+const historyViews: readonly PageView[] = ["log", "sequence", "why"];
+const tabs = views.filter((view) => !historyViews.includes(view));
+
 export function App() {
   if (tests.value !== null) return <TestsApp />;
   if (isWorkbench.value) return <WorkbenchApp />;
@@ -58,9 +66,10 @@ export function App() {
     <>
       <header class="top">
         <Title />
-        <Views names={isCluster ? views : ["chart", "sequence"]} />
+        <Views label="Views" look="views" names={isCluster ? tabs : ["chart", "sequence"]} />
         <span class="grow" />
         {isCluster && <Nodes />}
+        <CopyLink />
         <a class="link" href="/recording.ndjson" download>
           Save recording
         </a>
@@ -74,16 +83,16 @@ export function App() {
         <main class={`panes view-${route.value.view}`}>{viewOf(route.value.view)}</main>
       )}
       <Later at={lastStage} space="timeline">
-        <Timeline />
+        <Timeline>{isCluster && <Views label="History" look="joined" names={historyViews} />}</Timeline>
       </Later>
     </>
   );
 }
 
-function Views({ names }: { readonly names: readonly PageView[] }) {
-  const current = names.includes(route.value.view) ? route.value.view : names[0];
+function Views({ names, label, look }: Readonly<{ names: readonly PageView[]; label: string; look: string }>) {
+  const current = !isProgram.value || names.includes(route.value.view) ? route.value.view : names[0];
   return (
-    <nav class="views" aria-label="Views">
+    <nav class={look} aria-label={label}>
       {names.map((view) => (
         <button
           key={view}
@@ -132,6 +141,7 @@ function TestsApp() {
       <header class="top">
         <Title />
         <span class="grow" />
+        <CopyLink />
         <Connection />
       </header>
       <Notice />
@@ -151,6 +161,7 @@ function WorkbenchApp() {
       <header class="top">
         <Title />
         <span class="grow" />
+        <CopyLink />
         <Connection />
       </header>
       <Notice />
@@ -191,6 +202,8 @@ function viewOf(view: PageView): ComponentChildren {
           </Later>
           <ChartPane />
           <Side>
+            {hello.value.commands.includes("sample.keys") && <TryPane />}
+            <EpisodeList />
             <GridPane />
             <LogPane />
           </Side>
@@ -216,7 +229,16 @@ function viewOf(view: PageView): ComponentChildren {
     case "sequence":
       return <WithDetail main={<SequencePane />} />;
     case "log":
-      return <WithDetail main={<LogPane />} />;
+      return (
+        <WithDetail
+          main={
+            <div class="side log-and-chart">
+              <LogPane />
+              {!isLive.value && <ChartPane />}
+            </div>
+          }
+        />
+      );
     case "why":
       return <WithDetail main={<WhyPane />} />;
     case "keys":
@@ -262,7 +284,7 @@ function WithDetail({ main }: { readonly main: ComponentChildren }) {
 }
 
 /** Of a larger cluster, the header names only the nodes that are not live. */
-const maxNamedNodes = 5;
+const maxNamedNodes = 3;
 
 function Nodes() {
   if (phase.value === "connecting" || isCutOff.value) return null;
@@ -297,7 +319,13 @@ function Connection() {
   return (
     <p class={`connection ${isStale ? "stale" : phase.value}`} role="status" data-connection={phase.value}>
       <span class="lamp" aria-hidden="true" />
-      {isStale ? "NATS lost" : text === "live" && !isLive.value ? "paused" : text}
+      {isStale
+        ? "NATS lost"
+        : phase.value === "open" && replayed.value !== null
+          ? "replay"
+          : text === "live" && !isLive.value
+            ? "paused"
+            : text}
     </p>
   );
 }

@@ -1,7 +1,7 @@
 /** The charts that pages get, and their drawings. A drawing is made when a page first asks for it. */
 import type { AnyStateMachine } from "xstate";
 import type { Clock } from "#machines/protocol/ports";
-import { type ChartDefinition, chartDefinition, definitionHash } from "../chart/definition.ts";
+import { type ChartDefinition, chartDefinition, definitionHash, purposesOf } from "../chart/definition.ts";
 import type { ChartView, Drawing } from "../chart/drawing.ts";
 import { LayoutThread } from "../chart/layout-thread.ts";
 import { overviewOf, wholeView } from "../chart/parts.ts";
@@ -41,7 +41,11 @@ export class Charts {
     this.machines = new Map(Object.entries(options.machines));
     this.#definitions = options.recorded ?? {
       type: "definitions",
-      machines: [...this.machines].map(([name, machine]) => ({ name, definition: chartDefinition(machine) })),
+      machines: [...this.machines].map(([name, machine]) => ({
+        name,
+        definition: chartDefinition(machine),
+        purposes: purposesOf(machine),
+      })),
     };
   }
 
@@ -90,7 +94,9 @@ export class Charts {
     if (chart === undefined) return null;
     const view = isOfCluster && tests === undefined ? overviewOf(chart.definition, true) : wholeView;
     const key = drawingKey(chart.definition, view);
-    const drawing = (await this.#built)[key] ?? (await Promise.race([this.#drawings.get(key), Promise.resolve(null)]));
+    // The shape of the frame is not known yet, so the layout for the last one is taken.
+    const made = [...this.#drawings].findLast(([other]) => other.split("@")[0] === key)?.[1];
+    const drawing = (await this.#built)[key] ?? (await Promise.race([made, Promise.resolve(null)]));
     return drawing ? { machine: chart.name, view, drawing } : null;
   }
 

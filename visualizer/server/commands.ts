@@ -6,7 +6,7 @@ import type { Json } from "#machines/protocol/trace";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import type { CommandFrame, PageFrame } from "../history/stream.ts";
-import type { ChartView } from "../chart/drawing.ts";
+import { type ChartView, nearestAspect } from "../chart/drawing.ts";
 
 export type CommandArgs = Readonly<Record<string, Json>>;
 
@@ -15,8 +15,11 @@ export interface CommandPort {
   readonly changes: boolean;
   /** Names of the arguments; others are refused. */
   readonly args: readonly string[];
-  /** @throws QuorateError, which the page shows. */
-  run(args: CommandArgs): Promise<Json>;
+  /**
+   * @param noted writes to the timeline. A command that may refuse calls it after its checks, instead of having a `note`.
+   * @throws QuorateError, which the page shows.
+   */
+  run(args: CommandArgs, noted?: (text: string) => void): Promise<Json>;
   /** For the timeline, once it is done; empty for nothing. */
   note?(args: CommandArgs): string;
   /** The node that is gone once it is done: the page need not wait for its silence. */
@@ -66,7 +69,7 @@ export async function runCommand(
   const note = port.note?.(args) ?? "";
   if (note !== "") noted(note);
   try {
-    const result = await port.run(args);
+    const result = await port.run(args, noted);
     return values ? result : withoutValues(result);
   } catch (error) {
     if (note !== "") noted(`failed: ${note}`);
@@ -117,13 +120,14 @@ export function readPageFrame(text: string): PageFrame | null {
 
 /** Returns null if a page has sent something else. */
 export function readChartView(view: unknown): ChartView | null {
-  const { collapsed, hasLabels, hasTokens, hasEventNames } = (view ?? {}) as Record<string, unknown>;
+  const { collapsed, hasLabels, hasTokens, hasEventNames, aspect } = (view ?? {}) as Record<string, unknown>;
   if (!Array.isArray(collapsed) || !collapsed.every(Number.isSafeInteger)) return null;
   return {
     collapsed: collapsed as number[],
     hasLabels: hasLabels === true,
     hasTokens: hasTokens === true,
     ...(hasEventNames === true && { hasEventNames }),
+    ...(typeof aspect === "number" && { aspect: nearestAspect(aspect) }),
   };
 }
 

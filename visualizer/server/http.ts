@@ -26,7 +26,7 @@ export interface Site {
 }
 
 const askForLink =
-  "The inspector's key is missing or from an earlier start.\nOpen the address that `quorate up` (or `quorate inspect`) printed: it carries the key.\n";
+  'The inspector\'s key is missing or from an earlier start.\nOpen the address that `quorate up` (or `quorate inspect`) printed: it carries the key.\nOn a page that is open, "Copy link" gives such an address too.\n';
 
 export function answerHttp(site: Site, request: IncomingMessage, response: ServerResponse): void {
   const { access, files } = site;
@@ -47,6 +47,8 @@ export function answerHttp(site: Site, request: IncomingMessage, response: Serve
   } else if (!hasSession(access, request)) return plain(response, 401, askForLink);
 
   if (url.pathname === "/session") return plain(response, 200, "ok\n");
+  // The key is served apart from the stream, so that it never gets into a recording.
+  if (url.pathname === "/key") return plain(response, 200, access.token);
   if (url.pathname === "/recording.ndjson") return save(site, request, response);
   if (files.size === 0) return plain(response, 503, "The page has not been built: run `npm run build`.\n");
   const file = files.get(url.pathname === "/" ? "/index.html" : url.pathname);

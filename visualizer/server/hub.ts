@@ -3,7 +3,7 @@ import type { Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Json } from "#machines/protocol/trace";
 import { type LiveState } from "./live-state.ts";
 import type { PageLink } from "./page-link.ts";
-import { isMove } from "../history/active-state.ts";
+import { isMilestone } from "../history/milestones.ts";
 import type {
   AskWindow,
   Definitions,
@@ -19,7 +19,7 @@ import { PageFrameError, type Commands, runCommand } from "./commands.ts";
 
 /** About two frames of a screen. */
 const flushAfterMs = 25;
-/** More records in one flush are thinned: moves are kept, steps that stay become a number. */
+/** More records in one flush are thinned: milestones are kept, steps that stay become a number. */
 const maxEntriesPerFlush = 400;
 /** Without holes, for a page that opens. */
 const tailEntries = 500;
@@ -177,13 +177,13 @@ export class Hub {
   }
 }
 
-/** Keeps what is no plain step, moves and each actor's last record; says how many others there were. */
+/** Keeps what is no plain step, milestones and each actor's last record; says how many others there were. */
 export function thin(entries: readonly StreamEntry[]): readonly StreamEntry[] {
   if (entries.length <= maxEntriesPerFlush) return entries;
   const last = new Map<string, StreamEntry>();
   for (const entry of entries) if (entry.what === "record") last.set(entry.record.actor, entry);
   const kept = entries.filter(
-    (entry) => entry.what !== "record" || isMove(entry.record) || last.get(entry.record.actor) === entry,
+    (entry) => entry.what !== "record" || last.get(entry.record.actor) === entry || isMilestone(entry),
   );
   const { serial, time } = entries.at(-1)!;
   return [...kept, ...gapsOf(entries, kept).map((gap): StreamEntry => ({ serial, time, what: "gap", gap }))];

@@ -3,7 +3,7 @@ import type { Batch } from "#machines/protocol/ports";
 import type { TraceBatch } from "#machines/protocol/messages";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { TraceCounts } from "../history/counts.ts";
-import { isMove } from "../history/active-state.ts";
+import { isMilestone, newestMilestones } from "../history/milestones.ts";
 import { Retention } from "../history/retention.ts";
 import type { StreamEntry, Gap, LogEntry, TimelineMark, NodeNow, NoteEntry } from "../history/stream.ts";
 import { markOf } from "../history/world.ts";
@@ -53,9 +53,12 @@ export class LiveState {
     return this.#marks.slice(-maxMarks);
   }
 
-  /** The newest moves before a serial. */
+  /** The newest milestones before a serial. */
   movesBefore(serial: number): LogEntry[] {
-    return this.#moves.filter((entry) => entry.serial < serial).slice(-maxMoves);
+    return newestMilestones(
+      this.#moves.filter((entry) => entry.serial < serial),
+      maxMoves,
+    );
   }
 
   /** Takes a node's batch in. Batches that claim another sender's name are ignored. */
@@ -134,9 +137,9 @@ export class LiveState {
 
   #keep(entry: StreamEntry): void {
     this.retention.push(entry);
-    if (entry.what === "record" && isMove(entry.record)) {
+    if (isMilestone(entry)) {
       this.#moves.push(entry);
-      if (this.#moves.length > 2 * maxMoves) this.#moves = this.#moves.slice(-maxMoves);
+      if (this.#moves.length > 2 * maxMoves) this.#moves = newestMilestones(this.#moves, maxMoves);
     }
     const mark = markOf(entry);
     if (mark === null) return;

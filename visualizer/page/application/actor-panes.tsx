@@ -14,6 +14,7 @@ import { hello, isLive } from "../state/model.ts";
 import { go, route } from "../state/route.ts";
 import { actors, chart, chosenActor } from "../state/selection.ts";
 import { eventText } from "../widgets/text.ts";
+import { scene } from "../replay/replay.ts";
 
 const maxFailures = 3;
 
@@ -193,7 +194,7 @@ export function SendPane() {
 }
 
 export function ContextPane() {
-  const fields = Object.entries(chosenActor.value?.context ?? {});
+  const fields = Object.entries((scene.value?.actors[0] ?? chosenActor.value)?.context ?? {});
   if (fields.length === 0) return null;
   return (
     <section class="pane context" aria-label="Context" tabIndex={0}>

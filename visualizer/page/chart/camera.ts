@@ -4,19 +4,23 @@
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import type { Point, Rectangle } from "../../chart/drawing.ts";
 import { isWithin } from "../../chart/parts.ts";
-import { drawn, requestedState } from "./chart-view.ts";
+import { drawn, isFirstPage, requestedState } from "./chart-view.ts";
 import { steady } from "../widgets/memo.ts";
 import { selected } from "../state/model.ts";
 import { reads } from "../state/reads.ts";
 import { route } from "../state/route.ts";
 import { group, lastMove, lastTaken, leaders, shown } from "../state/selection.ts";
+import { frame } from "./frame.ts";
 
 /** At this scale the chart's smallest text has 11 pixels. */
 export const readable = 0.92;
+/** Down to this scale, enlarged names still fit their boxes. */
+const readableNames = 0.68;
+/** Down to this scale, the first screen shows all of its chart. */
+const minWholeScale = 0.55;
 const largest = { fitted: 1.3, zoomed: 3 };
 const margin = 24;
 
-export const frame = signal({ width: 0, height: 0 });
 /** The position of the drawing's upper left corner in the frame, in pixels. */
 export const offset = signal({ x: 0, y: 0, isGliding: false });
 export const isFollowing = signal(true);
@@ -31,7 +35,20 @@ export const fitScale = computed(() => {
   return Math.max(0.005, Math.min(frame.value.width / width, frame.value.height / height, largest.fitted));
 });
 
+/** Whether the drawing has only names and markers. Their text is larger than that of labels. */
+const isBare = computed(() => {
+  const view = drawn.value?.view;
+  return view?.hasTokens === true && !view.hasLabels && view.hasEventNames !== true;
+});
+
+const isFlat = computed(() => drawing.value?.boxes.every(({ depth }) => depth === 0) === true);
+
+/** The smallest scale at which all text of the current drawing can be read. */
+export const readableNow = computed(() => (isBare.value ? readableNames : readable));
+
 export const scale = computed(() => {
+  if (zoom.value === null && isFirstPage.value && isBare.value && fitScale.value >= minWholeScale && isFlat.value)
+    return fitScale.value;
   if (zoom.value === null) return Math.max(fitScale.value, readable);
   return Math.max(zoom.value, zoom.value === 0 ? fitScale.value : Math.min(fitScale.value, readable));
 });

@@ -4,7 +4,7 @@ import { overviewOf, wholeView } from "../../chart/parts.ts";
 import type { MachineChart } from "../../history/stream.ts";
 import { follow, followed, isFollowing, zoomBy } from "./camera.ts";
 import { CellTable } from "./cell-table.tsx";
-import { Chart } from "./chart.tsx";
+import { Chart, hoveredState } from "./chart.tsx";
 import { ChartTable } from "./chart-table.tsx";
 import { chooseView, type Drawn, drawn, revealState, view } from "./chart-view.ts";
 import { saveChart } from "./export.ts";
@@ -12,7 +12,7 @@ import { fit } from "./fit.ts";
 import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
 import { charts } from "../state/model.ts";
 import { go, route } from "../state/route.ts";
-import { chart, clientMachines, group, groups, hasTokens, isDurable, lastMove } from "../state/selection.ts";
+import { chart, clientMachines, group, groups, hasTokens, isDurable, lastMove, purposeOf } from "../state/selection.ts";
 import { PointedSource } from "../workbench/source-links.tsx";
 import { eventText, guardText, wayText } from "../widgets/text.ts";
 import { tests } from "../application/tests.ts";
@@ -21,6 +21,8 @@ import { Badge, Checkbox, Choice } from "../widgets/widgets.tsx";
 import { isWorkbench, workbench } from "../workbench/workbench.ts";
 import { request } from "../workbench/workbench-requests.ts";
 import { childMachines, hasParent, openMachine } from "./child-machines.ts";
+import { Narration, PlayerBar } from "../replay/player.tsx";
+import { closeReplay, replayed } from "../replay/replay.ts";
 
 const isTableShown = signal(false);
 const problem = signal("");
@@ -42,6 +44,24 @@ function statusText({ view: shown, layout }: Drawn): string {
 export function ChartPane() {
   const [current, picture] = [chart.value, drawn.value];
   if (current === null) return <section class="pane chart-pane" aria-label="Statechart" />;
+  const viewport = (
+    <Viewport key="chart">{picture !== null && <Chart key={picture.place} drawing={picture.drawing} />}</Viewport>
+  );
+  const episode = replayed.value;
+  if (episode !== null)
+    return (
+      <section
+        class="pane chart-pane replaying"
+        aria-label="Statechart"
+        data-layout={picture?.layout}
+        data-replay={episode.kind}
+        onKeyDown={({ key }) => key === "Escape" && closeReplay()}
+      >
+        <PlayerBar episode={episode} />
+        {viewport}
+        <Narration episode={episode} />
+      </section>
+    );
   const trouble = problem.value || (isHeatShown.value ? heatProblem.value : "");
   return (
     <section class="pane chart-pane" aria-label="Statechart" data-layout={picture?.layout}>
@@ -49,7 +69,7 @@ export function ChartPane() {
         <Subject chart={current} />
         <Tools chart={current} />
       </div>
-      <Viewport>{picture !== null && <Chart key={picture.place} drawing={picture.drawing} />}</Viewport>
+      {viewport}
       {isTableShown.value && <ChartTable chart={current} />}
       {isHeatShown.value && <CellTable chart={current} />}
       <div class="toolbar">
@@ -224,6 +244,8 @@ function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
 
 function LastTransition() {
   const entry = lastMove.value;
+  const purpose = hasTokens.value && purposeOf(hoveredState.value ?? "");
+  if (purpose && (hoveredState.value !== null || entry === null)) return <p class="grow hint purpose">{purpose}</p>;
   if (entry?.record.kind !== "step")
     return (
       <p class="grow cut hint">{`Drag to move. Ctrl and wheel zoom.${isWorkbench.value ? " Click a state for its source." : ""}`}</p>

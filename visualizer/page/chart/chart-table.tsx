@@ -25,6 +25,7 @@ export function ChartTable({ chart }: { readonly chart: MachineChart }) {
               "guard",
               "to",
               "actions",
+              ...(hasTokens.value ? ["why"] : []),
               ...(counts === null ? [] : ["seen"]),
               ...(isWorkbench.value ? ["source"] : []),
             ]}
@@ -64,7 +65,9 @@ function StateRows({ path, definition, taken, counts }: StateRowsProps) {
     return (
       <tr>
         <th scope="row">{heading}</th>
-        <td colSpan={4 + Number(counts !== null) + Number(isWorkbench.value)}>no transitions of its own</td>
+        <td colSpan={4 + Number(hasTokens.value) + Number(counts !== null) + Number(isWorkbench.value)}>
+          no transitions of its own
+        </td>
       </tr>
     );
   }
@@ -81,6 +84,7 @@ function StateRows({ path, definition, taken, counts }: StateRowsProps) {
           <td>{transition.guard}</td>
           <td>{targetText(transition)}</td>
           <td>{transition.actions.join(", ")}</td>
+          {hasTokens.value && <td>{transition.description}</td>}
           {counts !== null && <td>{counts[transition.id] ?? 0}</td>}
           {isWorkbench.value && (
             <td>

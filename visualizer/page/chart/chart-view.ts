@@ -15,6 +15,9 @@ import { route } from "../state/route.ts";
 import { chart, hasTokens, isDurable } from "../state/selection.ts";
 import { isWorkbench } from "../workbench/workbench.ts";
 import { durableChart } from "../durable/durable-state.ts";
+import { frame } from "./frame.ts";
+import { membersViewOf } from "../../chart/levels.ts";
+import { replayed } from "../replay/replay.ts";
 
 export interface Drawn {
   /** Identifies the machine, and whether it is on the first page. Each such place has its own view. */
@@ -35,8 +38,10 @@ export interface Drawn {
 const layoutTimeoutMs = { empty: 500, drawn: 3000, edited: 500 };
 
 const machine = computed(() => chart.value?.name);
-export const isFirstPage = computed(() => hasTokens.value && route.value.view === "cluster");
-export const place = computed(() => `${isFirstPage.value} ${isDurable.value} ${machine.value}`);
+/** The chart below the log has as little room as that of the first page, and shares its view. */
+export const isFirstPage = computed(() => hasTokens.value && ["cluster", "log"].includes(route.value.view));
+const showsMembers = computed(() => replayed.value?.kind === "members");
+export const place = computed(() => `${isFirstPage.value} ${isDurable.value} ${showsMembers.value} ${machine.value}`);
 /** Changes when an edit or a deployment brings another chart under the same name. */
 export const revision = computed(() =>
   (isWorkbench.value || isDurable.value) && chart.value !== null ? definitionHash(chart.value.definition) : "",
@@ -48,6 +53,8 @@ export const chosenView = computed(() => choices.value[place.value]);
 export const view = steady<ChartView>(() => {
   const definition = chart.value?.definition;
   const usual = isFirstPage.value && definition !== undefined ? overviewOf(definition, true) : wholeView;
+  if (chosenView.value === undefined && showsMembers.value && definition !== undefined)
+    return membersViewOf(definition);
   if (chosenView.value === undefined) return { ...usual, hasTokens: hasTokens.value };
   const { paths, view: chosen } = chosenView.value;
   const collapsed = definition?.states.flatMap(({ path }, at) => (paths.includes(path) ? [at] : [])) ?? [];
@@ -96,7 +103,10 @@ const quickLayout = computed(() => {
   return name === undefined || definition === undefined ? null : gridLayout(definition, wanted);
 });
 
-async function layoutOf(name: string, wanted: ChartView): Promise<Drawing | null> {
+async function layoutOf(name: string, shown: ChartView): Promise<Drawing | null> {
+  const { width, height } = frame.peek();
+  // The charts of a cluster were laid out beforehand.
+  const wanted = shown.hasTokens ? shown : { ...shown, aspect: width / height || innerWidth / innerHeight };
   if (!isDurable.peek()) return askLayout(name, wanted);
   const { result } = await command("actors.layout", { ...durableChart.peek()?.source, view: { ...wanted } });
   return result as unknown as Drawing | null;

@@ -1,5 +1,5 @@
 /** Renders a drawing, and marks the active states and the last transition. */
-import { computed } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { arrowHead, initialMark } from "../../chart/arrow.ts";
@@ -9,32 +9,38 @@ import { overlap, roundedPath } from "../../chart/geometry.ts";
 import { isWithin } from "../../chart/parts.ts";
 import { shorten, titleLength } from "../../chart/text.ts";
 import { annotationOf } from "../../application/step-outcome.ts";
-import { readable, scale, sight } from "./camera.ts";
+import { readableNow, scale, sight } from "./camera.ts";
 import { requestedState, toggleState } from "./chart-view.ts";
 import { heatLevel, heatOf } from "./heat.ts";
 import { memo, steady, useDerived } from "../widgets/memo.ts";
 import { Paced } from "../state/pace.ts";
 import { colourOf } from "../widgets/palette.ts";
-import { hasTokens, lastMove, lastTaken, places, shown } from "../state/selection.ts";
+import { hasTokens, lastMove, lastTaken, places, purposeOf, shown } from "../state/selection.ts";
 import { placesOfState, placesOfTransitions, pointAtState, withPlaces } from "../workbench/source-links.tsx";
 import { enabled, takeOnClick } from "../workbench/workbench-requests.ts";
 import { durableActor, listedState, tallies, toggleListed } from "../durable/durable-state.ts";
 import { StatePills } from "./state-pills.tsx";
+import { position, reducedMotion, replayed, scene, scenes } from "../replay/replay.ts";
 
 /** If a drawing has more shapes than this, only the visible ones are in the document. */
 const maxShapes = 400;
 
 /** Whether texts would be too small to read. They are then omitted, and the names of states are enlarged. */
-const isFar = computed(() => scale.value < readable);
+const isFar = computed(() => scale.value < readableNow.value);
 const hasFailed = computed(
   () => durableActor.value?.hasCrashed ?? annotationOf(lastMove.value?.record, "@status") === "error",
 );
-/** The last step of each node, including steps within a top-level state. */
+/** The last step of each node, including steps within a top-level state. In a replay, it is all steps so far. */
 const recent = steady(() =>
-  shown.value.flatMap(({ lastStep }) =>
-    String(lastStep?.record.before) === String(lastStep?.record.after) ? [] : (lastStep?.record.transitions ?? []),
-  ),
+  replayed.value !== null
+    ? scenes.value.slice(0, position.value).flatMap(({ step }) => step?.record.transitions ?? [])
+    : shown.value.flatMap(({ lastStep }) =>
+        String(lastStep?.record.before) === String(lastStep?.record.after) ? [] : (lastStep?.record.transitions ?? []),
+      ),
 );
+
+/** The path of the state under the pointer. */
+export const hoveredState = signal<string | null>(null);
 
 /** Each shape watches what marks it, so a step renders only the shapes that it changes. */
 export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
@@ -49,6 +55,7 @@ export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
       width={drawing.width * scale.value}
       height={drawing.height * scale.value}
       viewBox={`0 0 ${drawing.width} ${drawing.height}`}
+      style={{ "--least": `${isFar.value ? 0 : 11.1 / scale.value}px` }}
       role="group"
       aria-label={`Statechart ${drawing.machine}`}
     >
@@ -57,6 +64,7 @@ export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
       {visible(arrows)}
       <Pulses drawing={drawing} />
       {isFar.value ? <FarNames boxes={drawing.boxes.filter(isInSight)} /> : visible(labels)}
+      <InnerState boxes={drawing.boxes} />
       <StatePills boxes={drawing.boxes.filter(isInSight)} />
     </svg>
   );
@@ -112,6 +120,22 @@ function Pulses({ drawing }: { readonly drawing: Drawing }) {
   return drawing.edges
     .filter((edge) => hasAny(edge, taken))
     .map(({ id, points }) => <path key={`${id} ${serial}`} class="pulse" pathLength={1} d={roundedPath(points)} />);
+}
+
+/** In a replay, this names the active state within a collapsed one, where the marker itself does not move. */
+function InnerState({ boxes }: { readonly boxes: readonly Box[] }) {
+  const [path = "", ...others] = scene.value?.step?.record.after ?? [];
+  const box = boxes.find((one) => one.children === "collapsed" && isWithin(path, one.path));
+  if (box === undefined || others.length > 0 || isFar.value) return null;
+  const name = path.slice(box.path.length + 1);
+  return (
+    <g class="inner-state" transform={`translate(${box.x + box.labelX} ${box.y + box.height - 8})`}>
+      <rect width={`${name.length + 2}ch`} height="18" rx="9" />
+      <text x="1ch" y="13">
+        {name}
+      </text>
+    </g>
+  );
 }
 
 function hasAny({ transitions }: Edge, ids: readonly string[]): boolean {
@@ -226,6 +250,9 @@ function State({ box }: { readonly box: Box }) {
       transform={at(box)}
       role="group"
       aria-label={here === "" ? path : `${path}: ${hasTokens.value ? here : "active"}`}
+      aria-description={purposeOf(path) || undefined}
+      onPointerEnter={() => (hoveredState.value = path)}
+      onPointerLeave={() => (hoveredState.value = null)}
       onClick={() => (tallies.peek().length > 0 && box.children === "none" ? toggleListed(path) : pointAtState(path))}
     >
       <title>{withPlaces(box.title, placesOfState(path))}</title>
@@ -267,15 +294,47 @@ function Toggle({ box: { path, children, head } }: { readonly box: Box }) {
   );
 }
 
+const lastSeats = new Map<string, { readonly x: number; readonly y: number; readonly episode: unknown }>();
+
+/** Returns a `ref` that, within one replay, moves a node's marker from its last place to this one. */
+function glide(name: string, x: number, y: number): (marker: Element | null) => void {
+  return (marker) => {
+    const [episode, last] = [replayed.peek(), lastSeats.get(name)];
+    if (marker === null || episode === null) return;
+    lastSeats.set(name, { x, y, episode });
+    if (last?.episode !== episode || (last.x === x && last.y === y) || reducedMotion.matches) return;
+    marker.animate(
+      { transform: [`translate(${last.x - x}px, ${last.y - y}px)`, "none"] },
+      { duration: 300, easing: "ease-in-out" },
+    );
+  };
+}
+
 /** Tokens have room of their own in top-level states, so they cover nothing. Inner states get a dot for each node. */
 function Tokens({ box, names }: { readonly box: Box; readonly names: readonly string[] }) {
   if (box.depth > 0 && box.children === "shown") return null;
+  // A node has one dot in each parallel region, and a dot moves only among siblings.
+  const region = box.isRegion ? box.path : box.path.replace(/[^.]*$/, "");
   if (box.depth > 0 || isFar.value)
     return names
       .slice(0, 5)
-      .map((name, index) => <circle key={index} class={`mark c${colourOf(name)}`} cx={16 + 12 * index} r="5.5" />);
+      .map((name, index) => (
+        <circle
+          key={`${name} ${index}`}
+          ref={glide(`${name} ${region}`, box.x + 16 + 12 * index, box.y)}
+          class={`mark c${colourOf(name)}`}
+          cx={16 + 12 * index}
+          r="5.5"
+        />
+      ));
   return seatsOf(box, names).map(({ name, text, x }) => (
-    <g key={x} class={`token c${colourOf(name)}`} data-token={name} data-at={box.path}>
+    <g
+      key={`${name} ${x}`}
+      ref={glide(name, box.x + x, box.y)}
+      class={`token c${colourOf(name)}`}
+      data-token={name}
+      data-at={box.path}
+    >
       <title>{name || names.join(", ")}</title>
       <rect x={x} {...token} rx="10" />
       <text x={x + token.width / 2} y={titleY - 1} text-anchor="middle">

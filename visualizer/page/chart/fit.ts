@@ -6,11 +6,12 @@ import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import type { ChartDefinition } from "../../chart/definition.ts";
 import { levelsOf, mayFit } from "../../chart/levels.ts";
 import { overviewOf } from "../../chart/parts.ts";
-import { fitScale, follow, frame, isUntouched, readable, showWhole } from "./camera.ts";
+import { fitScale, follow, isUntouched, readable, showWhole } from "./camera.ts";
 import { chooseView, chosenView, drawn, isFirstPage, place, revision, view } from "./chart-view.ts";
 import { reads } from "../state/reads.ts";
 import { chart, hasTokens } from "../state/selection.ts";
 import { tests } from "../application/tests.ts";
+import { frame } from "./frame.ts";
 
 /** Below this scale the names of states would be cut, so the overview gives way to a list of states without arrows. */
 const minOverviewScale = 0.65;
@@ -39,7 +40,10 @@ function minScaleOf(definition: ChartDefinition, level: number, isRequested: boo
   const levels = levelsOf(definition, hasTokens.peek());
   if (level >= levels.length - 1) return level === levels.length - 1 ? minOverviewScale : 0;
   const keepsNames =
-    !isRequested && definition.states.length <= maxSmallStates && levels[level]?.hasEventNames === true;
+    !isRequested &&
+    !hasTokens.peek() &&
+    definition.states.length <= maxSmallStates &&
+    levels[level]?.hasEventNames === true;
   return keepsNames && frame.peek().width >= minNamedWidth ? minNamedScale : readable;
 }
 

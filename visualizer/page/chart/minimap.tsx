@@ -2,9 +2,10 @@
 import { useRef } from "preact/hooks";
 import type { Drawing } from "../../chart/drawing.ts";
 import { isWithin } from "../../chart/parts.ts";
-import { frame, isFollowing, offset, panBy, scale } from "./camera.ts";
+import { isFollowing, offset, panBy, scale } from "./camera.ts";
 import { memo } from "../widgets/memo.ts";
 import { places } from "../state/selection.ts";
+import { frame } from "./frame.ts";
 
 const maxSize = { width: 160, height: 120 };
 /** The distance from the edges of the frame, as in chart.css. */

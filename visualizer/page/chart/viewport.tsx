@@ -3,10 +3,11 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Point } from "../../chart/drawing.ts";
 import { distance } from "../../chart/geometry.ts";
-import { follow, frame, offset, panBy, zoomBy } from "./camera.ts";
+import { follow, offset, panBy, zoomBy } from "./camera.ts";
 import { drawn } from "./chart-view.ts";
 import { fit } from "./fit.ts";
 import { Minimap } from "./minimap.tsx";
+import { frame } from "./frame.ts";
 
 export const zoomStep = 1.25;
 const panStep = 80;

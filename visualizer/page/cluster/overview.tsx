@@ -12,10 +12,11 @@ import { go } from "../state/route.ts";
 import { ensembles, findTransition, group, leaders } from "../state/selection.ts";
 import { cell, clockText } from "../widgets/text.ts";
 import { Badge } from "../widgets/widgets.tsx";
+import { sameCauseMs } from "../../episodes/find-episodes.ts";
+import { listedEpisodes } from "../replay/episode-list.tsx";
+import { play } from "../replay/replay.ts";
 
 const maxNamed = 3;
-/** Elections within this interval usually share one cause, such as a killed node. */
-const sameCauseMs = 5000;
 
 const ensembleStatus = steady(() =>
   ensembles.value
@@ -131,6 +132,34 @@ const lastChange = steady<ShownChange | null>(() => {
 
 function LastChange() {
   const [change, lost] = [lastChange.value, lostNode.value];
+  // A request changes nothing in the cluster, and a busy ring would hide every other episode.
+  const episode = listedEpisodes.value.find(
+    ({ kind, end }) => kind !== "request" && end.serial <= (cursor.value ?? Infinity),
+  );
+  const hasLeft = episode?.kind === "leave" && episode.end.record.node === lost?.node;
+  if (
+    episode !== undefined &&
+    episode.kind !== "election" &&
+    episode.end.record.at > (change?.time ?? 0) &&
+    (hasLeft || episode.end.time > (lost?.time ?? 0))
+  )
+    return (
+      <section class="pane card" aria-label="Last change">
+        <h2>
+          Last change <span class="count">{clockText(episode.end.time)}</span>
+        </h2>
+        <p class="verdict" role="status">
+          {episode.title}
+        </p>
+        <p>
+          {`${episode.sentence} `}
+          <button type="button" class="link" onClick={() => play(episode)}>
+            Replay
+          </button>
+        </p>
+      </section>
+    );
+  const leaderless = ensembleStatus.value.find(({ leader }) => leader === "")?.ensemble;
   // A node that went down while no page was open is marked as gone only when the next page opens, after the election that it caused.
   if (
     lost !== null &&
@@ -146,7 +175,7 @@ function LastChange() {
           Last change <span class="count">{clockText(lost.time)}</span>
         </h2>
         <p class="verdict" role="status">{`${lost.node} is gone`}</p>
-        <p>It was stopped, killed or cut off. No leader has been elected since.</p>
+        <p>{`It was stopped, killed or cut off. ${leaderless === undefined ? "Every ensemble has a leader." : `Nobody leads ${leaderless} now.`}`}</p>
       </section>
     );
   if (change === null)

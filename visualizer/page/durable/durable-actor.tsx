@@ -8,6 +8,8 @@ import { Problem, type Reply } from "../widgets/reply.tsx";
 import { go } from "../state/route.ts";
 import { clockText, durationText, hiddenText } from "../widgets/text.ts";
 import { reveal } from "../widgets/widgets.tsx";
+import { storedEpisode } from "../../episodes/stored-episode.ts";
+import { play } from "../replay/replay.ts";
 
 interface Props {
   readonly target: ActorName;
@@ -83,6 +85,7 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
           <h3>Context of {titleOf(member)}</h3>
           <pre data-context>{textOf(member.context)}</pre>
           <h3>History, newest first</h3>
+          <ReplayButton member={member} steps={steps} />
           <ol>
             {steps.toReversed().map((one, at) => (
               <Step
@@ -97,6 +100,16 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
         </>
       )}
     </section>
+  );
+}
+
+function ReplayButton({ member, steps }: Readonly<{ member: MemberView; steps: readonly StepView[] }>) {
+  const episode = storedEpisode(titleOf(member), steps);
+  if (episode === undefined || String(durableChart.value?.source.src) !== String(member.src)) return null;
+  return (
+    <button type="button" class="link" onClick={() => play(episode)}>
+      Replay
+    </button>
   );
 }
 

@@ -5,16 +5,19 @@ import { filterFields, parseFilter } from "../../history/filter.ts";
 import { groupOf, groupOfRecord, isMove, nameOf } from "../../history/active-state.ts";
 import { annotationOf, childErrorOf, isIgnored } from "../../application/step-outcome.ts";
 import type { StreamEntry, LogEntry } from "../../history/stream.ts";
-import { cursor, hello, isLive, look, missed, moves, news, slowStretch } from "../state/model.ts";
-import { chart, group, isProgram } from "../state/selection.ts";
+import { charts, cursor, hello, isLive, look, missed, moves, news, slowStretch } from "../state/model.ts";
+import { chart, chosenActor, group, isProgram } from "../state/selection.ts";
 import { memo } from "../widgets/memo.ts";
 import { go, route } from "../state/route.ts";
 import { entryText, eventText, guardText, timeText, wayText } from "../widgets/text.ts";
 import { Author, Checkbox } from "../widgets/widgets.tsx";
 import { Windowed } from "../widgets/windowed.tsx";
+import { countText } from "../../episodes/episode.ts";
+import { play } from "../replay/replay.ts";
 
 const rowHeight = 28;
 const maxSkewMs = 2000;
+const maxReplayed = 100;
 
 const isEveryStepShown = signal(false);
 
@@ -72,6 +75,7 @@ export function LogPane() {
     <section class="pane log" aria-label="Log of transitions">
       <h2>
         Transitions <span class="count">{entries.length}</span>
+        <ReplayButton />
         {!isProgram.value && <Checkbox label="steps inside states too" state={isEveryStepShown} />}
       </h2>
       <FilterBox />
@@ -86,7 +90,7 @@ export function LogPane() {
         label="Transitions, newest first"
         empty={
           route.value.filter === ""
-            ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "The steps of an election appear here."}`
+            ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "The steps of this chart appear here."}`
             : "No line matches. Shorten the filter."
         }
         reveal={at === null ? -1 : newestFirst.findIndex(({ serial }) => serial === at)}
@@ -95,6 +99,29 @@ export function LogPane() {
         )}
       />
     </section>
+  );
+}
+
+/** Replays the listed steps of the chart beside the log: from the selected line on, or else the newest ones. */
+function ReplayButton() {
+  const { view } = route.value;
+  if (view !== "chart" && !(isProgram.value && view !== "sequence")) return null;
+  const own = lines.value.filter(
+    (entry): entry is LogEntry =>
+      entry.what === "record" &&
+      entry.record.kind === "step" &&
+      (!isProgram.value || entry.record.actor === chosenActor.value?.actor),
+  );
+  const from = own.findIndex(({ serial }) => serial === cursor.value);
+  const steps = from === -1 ? own.slice(-maxReplayed) : own.slice(from, from + maxReplayed);
+  const end = steps.at(-1);
+  if (end === undefined) return null;
+  const title = `${countText(steps.length, "step")} of ${isProgram.value ? nameOf(end.record.actor) : end.record.machine}`;
+  const sentence = `${title}, up to ${timeText(end.record.at)}.`;
+  return (
+    <button type="button" class="link" onClick={() => play({ kind: "log", end, steps, title, sentence })}>
+      {from === -1 ? "Replay" : "Replay from here"}
+    </button>
   );
 }
 
@@ -137,6 +164,8 @@ function Row({
   const { record } = entry;
   const choose = (): void => {
     if (isProgram.value) go({ node: nameOf(record.actor) }, true);
+    else if (route.value.view === "log" && charts.value.some(({ name }) => name === record.machine))
+      go({ machine: record.machine, ...(groupOf(record.actor) !== "" && { group: groupOf(record.actor) }) }, true);
     look(entry);
   };
   return (
@@ -166,7 +195,7 @@ const Step = memo(({ entry }: { readonly entry: LogEntry }) => {
       <Author record={record} />
       <span class="way" title={`${wayText(entry)}\n${record.before.join(", ")} → ${record.after.join(", ")}`}>
         {route.value.view === "log" && <span class="hint">{`${groupOf(record.actor)} `}</span>}
-        {route.value.view === "log" && record.machine !== chart.value?.name ? `${record.machine}: ` : ""}
+        {route.value.view === "log" && record.machine !== "peer" ? `${record.machine}: ` : ""}
         {wayText(entry)}
       </span>
       <span

@@ -157,9 +157,13 @@ export interface CommandOutcome {
 }
 
 /** Sends a command. It never rejects, because a failure is returned as an outcome. */
-export async function command(name: string, args: Readonly<Record<string, Json>>): Promise<CommandOutcome> {
+export async function command(
+  name: string,
+  args: Readonly<Record<string, Json>>,
+  withinMs = answerWithinMs,
+): Promise<CommandOutcome> {
   try {
-    const answer = await ask({ type: "command", name, args });
+    const answer = await ask({ type: "command", name, args }, withinMs);
     if (answer.type === "done") return answer;
     return { ok: false, result: null, code: "FAILED", message: "The inspector answered something else." };
   } catch (error) {

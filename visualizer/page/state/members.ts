@@ -36,9 +36,18 @@ const entries = steady(() => {
 /** The nodes of each ensemble. The list is empty if they are not known. */
 export const members = computed(() => new Map(entries.value));
 
+/** The nodes that have been heard. Silent ones are left out if the others account for all members: they were removed. */
+function heardMembers(): string[] {
+  const heard = [...nodes.value.keys()];
+  const placed = new Set([...members.value.values()].flat());
+  const present = heard.filter((node) => placed.has(node) || nodes.value.get(node)?.state === "live");
+  const counts = present.flatMap((node) => world.value.actors.get(`manager:${node}`)?.context["nodes"] ?? []);
+  return counts.length > 0 && counts.every((count) => count === present.length) ? present : heard;
+}
+
 /** This includes the members that went down before the inspector started. */
 export const nodeNames = steady(() =>
-  [...new Set([...nodes.value.keys(), ...[...members.value.values()].flat()])].sort((a, b) =>
+  [...new Set([...heardMembers(), ...[...members.value.values()].flat()])].sort((a, b) =>
     a.localeCompare(b, "en", { numeric: true }),
   ),
 );

@@ -3,7 +3,7 @@ import { reads } from "./reads.ts";
 import { batch, computed, signal } from "@preact/signals";
 import { isMessageRecord } from "../../cluster/causes.ts";
 import { StreamHistory } from "../../history/history.ts";
-import { isMove } from "../../history/active-state.ts";
+import { isMilestone, newestMilestones } from "../../history/milestones.ts";
 import type {
   ActorNow,
   StreamEntry,
@@ -154,7 +154,7 @@ export const world = computed<ShownState>(() => {
 const nodeList = steady(() => [...world.value.nodes]);
 export const nodes = computed(() => new Map(nodeList.value));
 
-/** All moves that the page has, oldest first. */
+/** All moves and other milestones that the page has, oldest first. */
 export const moves = computed<readonly LogEntry[]>(() => {
   reads(news.value);
   return [...movesList];
@@ -347,7 +347,7 @@ function takeSnapshot(frame: SnapshotFrame): void {
   tail = new StreamHistory(frame.base, frame.entries);
   live = tail.worldAt(frame.serial);
   liveVersion.value += 1;
-  movesList = [...frame.moves, ...frame.entries.filter(isMoveEntry)];
+  movesList = [...frame.moves, ...frame.entries.filter(isMilestone)];
   marksList = [...frame.marks];
   newsCount += 1;
   for (const entry of frame.entries)
@@ -369,20 +369,16 @@ function takeEntry(entry: StreamEntry): void {
   tail.push(entry);
   live.take(entry);
   if (!isMessageRecord(entry)) liveVersion.value += 1;
-  if (entry.what !== "record" || isMove(entry.record)) newsCount += 1;
-  if (isMoveEntry(entry)) {
+  if (entry.what !== "record" || isMilestone(entry)) newsCount += 1;
+  if (isMilestone(entry)) {
     if (entry.record.machine === "peer") movedAt = performance.now();
     movesList.push(entry);
-    if (movesList.length > 2 * maxMoves) movesList = movesList.slice(-maxMoves);
+    if (movesList.length > 2 * maxMoves) movesList = newestMilestones(movesList, maxMoves);
   }
   const mark = markOf(entry);
   if (mark === null || (mark.kind === "gap" && marksList.at(-1)?.kind === "gap")) return;
   marksList.push(mark);
   if (marksList.length > 2 * maxMarks) marksList = marksList.slice(-maxMarks);
-}
-
-function isMoveEntry(entry: StreamEntry): entry is LogEntry {
-  return entry.what === "record" && isMove(entry.record);
 }
 
 /** Clears the live state after the connection is lost. The received entries are kept. */

@@ -4,7 +4,7 @@ import type { EnsembleSize } from "#machines/protocol/consensus/size";
 import type { LocksReport } from "#machines/protocol/trace";
 import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../../history/active-state.ts";
 import { placementCommand, type PlacementView } from "../../cluster/placement-view.ts";
-import type { ActorNow, LogEntry } from "../../history/stream.ts";
+import type { ActorNow, LogEntry, MachineChart } from "../../history/stream.ts";
 import { command } from "./connection.ts";
 import { steady } from "../widgets/memo.ts";
 import { charts, hello, nodes, world, phase } from "./model.ts";
@@ -15,6 +15,7 @@ import { isWorkbench, simulated } from "../workbench/workbench.ts";
 import { durableActor, durableChart } from "../durable/durable-state.ts";
 import { listed, members, surveyedEnsembles } from "./members.ts";
 import { reads } from "./reads.ts";
+import { replayed, scene } from "../replay/replay.ts";
 
 export const cluster = computed(() => hello.value.cluster);
 
@@ -38,8 +39,9 @@ export const chosenActor = computed(() => {
 /** These charts run in clients, so the page has only the leader's view of them. */
 export const clientMachines = ["lock", "candidate", "session"];
 
-export const chart = computed(() => {
+export const chart = computed<MachineChart | null>(() => {
   const named = (wanted: string | null | undefined) => charts.value.find(({ name }) => name === wanted);
+  if (replayed.value !== null && !isDurable.value) return named(replayed.value.end.record.machine) ?? null;
   if (isWorkbench.value) return charts.value[0] ?? null;
   if (isProgram.value) return named(chosenActor.value?.machine) ?? null;
   if (isDurable.value) return durableChart.value;
@@ -97,13 +99,19 @@ effect(() => {
 /** Whether the address names an owner that holds no keys, such as the node of a `liveness` chart. */
 export const hasOtherOwner = computed(() => {
   const wanted = route.value.group ?? "";
-  return route.value.view === "chart" && !ensembles.value.some((name) => [name, storeNameOf(name)].includes(wanted));
+  return (
+    ["chart", "log"].includes(route.value.view) &&
+    !ensembles.value.some((name) => [name, storeNameOf(name)].includes(wanted))
+  );
 });
 
 /** The owners of the chosen machine's actors: ensembles, peers or nodes. Actors without an owner have an empty name. */
 export const groups = steady(() => {
   const machine = chart.value?.name ?? "";
-  return isOfClients.value || machine === "peer" ? ensembles.value : withChosen(machine, groupsOf(machine)).sort();
+  // An exchange is over before anybody looks, so its owners are the ensembles whether one runs or not.
+  return isOfClients.value || machine === "peer" || machine === "exchange" || route.value.view === "cluster"
+    ? ensembles.value
+    : withChosen(machine, groupsOf(machine)).sort();
 });
 
 /** Returns the name that the address has, or else the first shard of the keyspace that it has, or else the first name. */
@@ -174,6 +182,7 @@ function clientActors(machine: string): ActorNow[] {
 
 /** The actors on the shown chart. */
 export const shown = computed<readonly ActorNow[]>(() => {
+  if (scene.value !== undefined) return scene.value.actors;
   if (played.value !== null) return [played.value];
   if (isProgram.value) return chosenActor.value === undefined ? [] : [chosenActor.value];
   if (isDurable.value) return durableActor.value === null ? [] : [durableActor.value];
@@ -207,4 +216,11 @@ const transitions = computed(
 
 export function findTransition(machine: string, id: string) {
   return transitions.value.get(`${machine} ${id}`);
+}
+
+/** Says what a state of the shown chart is for. The text is empty if the chart does not tell. */
+export function purposeOf(path: string): string {
+  const purpose = chart.value?.purposes?.[path];
+  if (typeof purpose === "string") return purpose;
+  return chart.value?.definition.states.find((state) => state.path === path)?.description ?? "";
 }

@@ -6,7 +6,7 @@ import type { StreamEntry, LogEntry } from "../../history/stream.ts";
 import { annotationOf, childErrorOf, isIgnored, refusingGuards } from "../../application/step-outcome.ts";
 import { gapText } from "../../history/world.ts";
 import { charts } from "../state/model.ts";
-import { chart, findTransition, isProgram } from "../state/selection.ts";
+import { chart, findTransition, isDurable, isProgram } from "../state/selection.ts";
 import { eventName } from "../../chart/wording.ts";
 
 /** Stands for an error or a value that the inspector has not sent. */
@@ -53,7 +53,7 @@ export function jsonText(value: Json | undefined): string {
 export function wayText({ record }: LogEntry): string {
   if (record.kind === "stopped") return `${placeOf(record.before)} → stopped`;
   if (isProgram.value) return outcomeText(record);
-  if (boxesOf(record.after).length > 1) return changeText(record);
+  if (isDurable.value || boxesOf(record.after).length > 1) return changeText(record);
   const place = placeOf(record.after);
   if (isMove(record)) return `${placeOf(record.before)} → ${place}`;
   // For a step within one top-level state, this names the inner states that changed.
@@ -71,6 +71,7 @@ function outcomeText(record: LogEntry["record"]): string {
   const status = annotationOf(record, "@status");
   if (status === "error") return `failed: ${annotationOf(record, "@error")}`;
   if (status === "stopped") return "stopped";
+  if (record.event === "xstate.init" && isIgnored(record)) return "started again";
   const childError = childErrorOf(record);
   if (childError !== undefined) return `${childError} (${changeText(record)})`;
   if (!isIgnored(record)) return changeText(record);

@@ -1,0 +1,104 @@
+/** Turns an episode into what its replay shows: one scene before it, and one for each step. */
+import { nodeOf } from "#machines/protocol/identifiers";
+import { grouped } from "../chart/boxes.ts";
+import { receivedKind, sentBy, type SentMessage } from "../cluster/causes.ts";
+import { causalOrder } from "../cluster/sequence.ts";
+import type { ActorNow, LogEntry } from "../history/stream.ts";
+import { type Episode, textsIn } from "./episode.ts";
+
+export interface Scene {
+  /** Null in the opening scene. */
+  readonly step: LogEntry | null;
+  readonly actors: readonly ActorNow[];
+  /** How many repeated steps of an exchange were left out before this one. */
+  readonly skipped: number;
+  /** The batches of hashes that an exchange has compared so far. */
+  readonly compared: number;
+  /** The keys that an exchange has stored so far. */
+  readonly fetched: number;
+}
+
+export function scenesOf({ kind, steps: records, formerLeader }: Episode): Scene[] {
+  // The nodes' clocks decide only where no message does.
+  const ordered =
+    kind === "election" ? (causalOrder(records.toSorted((a, b) => a.record.at - b.record.at)) as LogEntry[]) : records;
+  const actors = new Map<string, ActorNow>();
+  for (const [actor, [{ record }]] of grouped(ordered, (entry) => entry.record.actor))
+    actors.set(actor, {
+      actor,
+      machine: record.machine,
+      node: record.node,
+      at: record.before,
+      context: {},
+      lastMove: null,
+      lastStep: null,
+    });
+  // A log does not tell when an actor has died, so its replay shows only the actor that moves.
+  const opening = [...actors.values()].slice(0, kind === "log" ? 1 : undefined);
+  // A killed leader takes no step, so it has a marker only in the opening scene.
+  if (formerLeader !== undefined && opening[0] !== undefined && !opening.some(({ node }) => node === formerLeader))
+    opening.push({ ...opening[0], actor: formerLeader, node: formerLeader, at: ["leading"] });
+  const counts = { skipped: 0, compared: 0, fetched: 0 };
+  const scenes: Scene[] = [{ step: null, actors: opening, ...counts }];
+  const taken = new Set<string>();
+  for (const [at, step] of ordered.entries()) {
+    const { actor, machine, node, before, after, context, transitions, event } = step.record;
+    if (step.record.kind !== "step") continue;
+    if (kind === "exchange") {
+      if (before[0] === "comparing.reading" && event === "pagesRead") counts.compared += 1;
+      // An exchange traces its context as it was before the event, so the count appears with the next event.
+      const next = ordered.find(({ record }, later) => later > at && record.event !== event) ?? step;
+      counts.fetched = Number(next.record.context["pulled"] ?? 0);
+      if (taken.has(String(transitions))) {
+        counts.skipped += 1;
+        continue;
+      }
+      taken.add(String(transitions));
+    }
+    const moved = { actor, machine, node, at: after, context, lastMove: null, lastStep: null };
+    if (kind === "log") actors.clear();
+    actors.set(actor, moved);
+    const shown = [...actors.values()].map((one) => (one === moved ? { ...one, lastMove: step, lastStep: step } : one));
+    scenes.push({ step, actors: shown, ...counts });
+    counts.skipped = 0;
+  }
+  return scenes;
+}
+
+export interface StepMessage {
+  readonly from: readonly string[];
+  readonly to: readonly string[];
+  readonly kind: string;
+}
+
+/** Returns the messages that a node's step has received and sent. */
+export function messagesOf(step: LogEntry): StepMessage[] {
+  const { node, data, transitions } = step.record;
+  const nodesOf = (peers: readonly string[]): string[] => [...new Set(peers.map(nodeOf))];
+  // An eventless transition repeats the event of the step before it.
+  const senders = transitions[0]?.includes("||") === true ? [] : textsIn(data["replies"] ?? [data["from"]]);
+  const received = {
+    from: nodesOf(senders),
+    to: [node],
+    kind: "replies" in data ? "reply" : receivedKind(step.record),
+  };
+  const sent = [...grouped([...sentBy(step), ...impliedBy(step)], ({ kind }) => kind)].map(([kind, all]) => ({
+    from: [node],
+    to: nodesOf(all.map(({ to }) => to)),
+    kind,
+  }));
+  return senders.length > 0 ? [received, ...sent] : sent;
+}
+
+/** Requests and managers do not list what they send, but their records name the recipients. */
+function impliedBy({ record: { machine, effects, after, data, context } }: LogEntry): Omit<SentMessage, "req">[] {
+  const { preferenceList, op } = context;
+  if (machine === "request" && after[0] === "execute" && Array.isArray(preferenceList) && typeof op === "string")
+    return textsIn(preferenceList.map((one) => (Object(one) as { readonly node?: unknown }).node)).map((to) => ({
+      to,
+      kind: op,
+    }));
+  if (machine !== "manager") return [];
+  if (effects.includes("askRoot")) return [{ to: "root", kind: "join" }];
+  return effects.includes("askCluster") ? textsIn([data["target"]]).map((to) => ({ to, kind: "which cluster?" })) : [];
+}

@@ -1,0 +1,146 @@
+/** The bars above and below a replayed chart: the player's controls, and the explanation of the current step. */
+import { useEffect, useRef } from "preact/hooks";
+import { annotationOf } from "../../application/step-outcome.ts";
+import { reasonFor } from "../../cluster/transition-reasons.ts";
+import { countText, type Episode } from "../../episodes/episode.ts";
+import { messagesOf, type Scene } from "../../episodes/scenes.ts";
+import { isMove, placeOf } from "../../history/active-state.ts";
+import type { LogEntry } from "../../history/stream.ts";
+import { hello, isLive } from "../state/model.ts";
+import { chart, findTransition, hasTokens, purposeOf } from "../state/selection.ts";
+import { eventText, guardText, wayText } from "../widgets/text.ts";
+import { Author, Badge, Choice } from "../widgets/widgets.tsx";
+import { closeReplay, goToScene, isAtEnd, isPlaying, position, scene, scenes, speed, togglePause } from "./replay.ts";
+
+export function PlayerBar({ episode }: { readonly episode: Episode }) {
+  const toggle = useRef<HTMLButtonElement>(null);
+  useEffect(() => {
+    if (document.activeElement?.matches("input, select") !== true) toggle.current?.focus();
+  }, [episode.end]);
+  return (
+    <div class="toolbar player-bar" role="group" aria-label="Player" onKeyDown={takeKey}>
+      <span class="replay-tag">Replay</span>
+      <h2 class="grow cut" title={episode.sentence}>
+        {episode.title}
+      </h2>
+      <div class="joined">
+        <button type="button" aria-label="Previous step" onClick={() => goToScene(position.value - 1)}>
+          ◂
+        </button>
+        <button type="button" class="toggle-pause" ref={toggle} onClick={togglePause}>
+          {isPlaying.value ? "Pause" : isAtEnd.value ? "Again" : "Play"}
+        </button>
+        <button type="button" aria-label="Next step" onClick={() => goToScene(position.value + 1)}>
+          ▸
+        </button>
+      </div>
+      <Choice
+        label="Speed"
+        names={["0.25×", "0.5×", "1×", "2×", "4×"]}
+        chosen={`${speed.value}×`}
+        choose={(name) => (speed.value = parseFloat(name))}
+      />
+      <button type="button" class="call" onClick={closeReplay}>
+        {hello.value.mode === "live" && isLive.value ? "Back to live" : "End the replay"}
+      </button>
+      {purposeOf("") !== "" && <p class="machine-purpose">{purposeOf("")}</p>}
+    </div>
+  );
+}
+
+function takeKey({ key, target }: KeyboardEvent): void {
+  if (target instanceof HTMLSelectElement) return;
+  if (key === "ArrowLeft") goToScene(position.value - 1);
+  if (key === "ArrowRight") goToScene(position.value + 1);
+}
+
+export function Narration({ episode }: { readonly episode: Episode }) {
+  const now = scene.value;
+  if (now === undefined) return null;
+  const { step, skipped } = now;
+  const last = scenes.value.length - 1;
+  return (
+    <div class="narration" data-scene={position.value} data-step={step?.serial} data-ended={isAtEnd.value}>
+      <div class="told" role="status">
+        {step === null ? (
+          <>
+            <p class="hint">{`What happened, slowed down on the chart “${chart.value?.definition.id}”`}</p>
+            <p class="reason">{episode.sentence}</p>
+          </>
+        ) : (
+          <StepText step={step} />
+        )}
+      </div>
+      <div class="progress">
+        <label class="hint">
+          {`Step ${position.value} of ${last}${skipped > 0 ? `, after ${countText(skipped, "repeat")}` : ""}`}
+          <input
+            type="range"
+            max={last}
+            value={position.value}
+            onInput={(event) => goToScene(Number(event.currentTarget.value))}
+          />
+        </label>
+        {episode.kind === "exchange" && <ExchangeCounts {...now} />}
+      </div>
+    </div>
+  );
+}
+
+function ExchangeCounts({ compared, fetched }: Scene) {
+  return (
+    <p class="hint" data-fetched={fetched}>
+      Compared <strong>{countText(compared, "batch", "batches")}</strong> of hashes
+      <br />
+      Fetched <strong>{countText(fetched, "key")}</strong>
+    </p>
+  );
+}
+
+function StepText({ step }: { readonly step: LogEntry }) {
+  const { before, after } = step.record;
+  const entered =
+    hasTokens.value && isMove(step.record)
+      ? placeOf(after)
+      : (after.findLast((path) => !before.includes(path)) ?? placeOf(after));
+  const purpose = purposeOf(entered);
+  const badges = (names: readonly string[]) => names.map((name) => <Badge key={name} name={name} />);
+  return (
+    <>
+      <p class="buttons">
+        <Author record={step.record} />
+        <strong>{wayText(step)}</strong>
+        {hasTokens.value &&
+          messagesOf(step).map(({ from, to, kind }) => (
+            <span key={kind} class="message" data-message={kind}>
+              {badges(from)} <code>{`${kind} →`}</code> {badges(to)}
+            </span>
+          ))}
+      </p>
+      <p class="reason">{reasonOf(step)}</p>
+      {purpose !== "" && (
+        <p class="empty">
+          <code>{entered.split(".").at(-1)}</code>: {purpose}
+        </p>
+      )}
+    </>
+  );
+}
+
+/** The charts of applications and of older recordings may have no descriptions. */
+function reasonOf(step: LogEntry): string {
+  const { record } = step;
+  const taken = record.transitions.flatMap((id) => findTransition(record.machine, id) ?? []);
+  const described = taken.map(({ description }) => description).filter(Boolean);
+  if (described.length > 0) return described.join(" ");
+  const [first] = taken;
+  const known = record.machine === "peer" && first && reasonFor(placeOf(record.before), first.label, first.guard);
+  if (known) return `It moved, as ${known}.`;
+  const sender = annotationOf(record, "@from");
+  const cause =
+    first?.eventType === ""
+      ? "This transition needs no event"
+      : `The event was “${eventText(step)}”${sender ? ` from ${sender}` : ""}`;
+  if (first?.guard === "else") return `${cause}, and no other guard held.`;
+  return first?.guard ? `${cause}, and the guard${guardText(step)} held.` : `${cause}.`;
+}

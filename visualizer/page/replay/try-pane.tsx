@@ -1,0 +1,253 @@
+/** The buttons of `quorate up` that make each chart move. The episode that a button causes is then replayed. */
+import { effect, signal, untracked } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useEffect } from "preact/hooks";
+import type { Json } from "#machines/protocol/trace";
+import { type Episode, textsIn } from "../../episodes/episode.ts";
+import { groupOf } from "../../history/active-state.ts";
+import { Outage } from "../cluster/outage.tsx";
+import { command } from "../state/connection.ts";
+import { members } from "../state/members.ts";
+import { hello, isLive, lastSerial, nodes } from "../state/model.ts";
+import { chosenEnsemble, leaders, sizeOf } from "../state/selection.ts";
+import { storeNameOf } from "../state/shards.ts";
+import { steady } from "../widgets/memo.ts";
+import { episodes } from "./episode-list.tsx";
+import { play, reducedMotion, replayed } from "./replay.ts";
+
+interface Experiment {
+  readonly name: string;
+  readonly args?: Readonly<Record<string, Json>>;
+  /** Says what was done. It gets the command's result. */
+  readonly done: (result: string) => string;
+  /** The kinds of episode that it can cause. */
+  readonly causes: readonly Episode["kind"][];
+}
+
+/** A removal waits until the node's replicas have moved. */
+const commandTimeoutMs = 300_000;
+/** A later episode is not taken for the result of a button. */
+const maxWaitMs = 60_000;
+
+const feedback = signal({ ok: true, text: "" });
+const running = signal("");
+const awaited = signal<((episode: Episode) => boolean) | null>(null);
+const added = signal<readonly string[]>([]);
+/** The node whose wipe awaits confirmation. */
+const doomed = signal("");
+
+/** The follower is one that leads no other ensemble, if there is one. */
+const targets = steady(() => {
+  const ensemble = chosenEnsemble.value;
+  const leader = (isLive.value && leaders.value.get(ensemble)?.node) || "";
+  const leading = new Set([...leaders.value.values()].map(({ node }) => node));
+  const others = leader === "" ? [] : (members.value.get(ensemble) ?? []).filter((node) => node !== leader);
+  return { ensemble, leader, follower: others.findLast((node) => !leading.has(node)) ?? others[0] ?? "" };
+});
+
+async function run({ name, args = {}, done, causes }: Experiment): Promise<void> {
+  const [since, ensemble] = [lastSerial.value, chosenEnsemble.value];
+  replayed.value = awaited.value = null;
+  doomed.value = "";
+  running.value = name;
+  feedback.value = { ok: true, text: "Working …" };
+  const { ok, result, message } = await command(name, args, commandTimeoutMs);
+  running.value = "";
+  feedback.value = { ok, text: ok ? done(String(result as string | number)) : `Not done: ${message}.` };
+  if (!ok) return;
+  const until = performance.now() + maxWaitMs;
+  awaited.value = ({ kind, end: { serial, record } }) =>
+    causes.includes(kind) &&
+    serial > since &&
+    performance.now() < until &&
+    ["", ensemble].includes(groupOf(record.actor)) &&
+    (typeof result !== "string" || record.node === result);
+}
+
+function playAwaited(): void {
+  const episode = awaited.value && episodes.value.findLast(awaited.value);
+  if (!episode) return;
+  awaited.value = null;
+  untracked(() => replayed.value === null && play(episode, reducedMotion.matches));
+}
+
+export function TryPane() {
+  const hasProcesses = hello.value.commands.includes("node.add");
+  useEffect(() => effect(playAwaited), []);
+  useEffect(() => {
+    if (hasProcesses) void command("node.added", {}).then(({ result }) => (added.value = textsIn(result)));
+  }, [nodes.value, running.value]);
+  const { ensemble } = targets.value;
+  const store = storeNameOf(ensemble);
+  const write = (
+    <Try
+      name="sample.keys"
+      args={{ ensemble: store }}
+      causes={[]}
+      done={(count) => `Wrote ${count} keys to ${store}.${hasProcesses ? " Wipe a follower to see them copied." : ""}`}
+    >
+      Write some keys
+    </Try>
+  );
+  return (
+    <section class="pane try" aria-label="Make it move">
+      <div class="buttons">
+        <h2 class="grow">Make it move</h2>
+        {hasProcesses && (
+          <Try
+            name="cluster.heal"
+            causes={["return", "election"]}
+            done={() => "All nodes run, and the network is whole."}
+          >
+            Heal everything
+          </Try>
+        )}
+      </div>
+      <dl>
+        {hasProcesses ? <ProcessRows write={write} /> : <EmbeddedRows write={write} />}
+        <Row label="Request">
+          <Try name="sample.ring" causes={["request"]} done={() => "Wrote a key to the ring."}>
+            Write to the ring
+          </Try>
+        </Row>
+      </dl>
+      {doomed.value !== "" && <WipeQuestion node={doomed.value} ensemble={ensemble} />}
+      <p role="status" class={feedback.value.ok ? "hint" : "problem"} data-tried={feedback.value.ok}>
+        {feedback.value.text}
+      </p>
+      {awaited.value !== null && targets.value.leader === "" && <Outage ensemble={ensemble} />}
+    </section>
+  );
+}
+
+function ProcessRows({ write }: { readonly write: ComponentChildren }) {
+  const { leader, follower } = targets.value;
+  const newest = added.value.at(-1);
+  const mayWipe = follower !== "" && running.value === "";
+  return (
+    <>
+      <Row label="Peer">
+        <Try
+          name="node.kill"
+          args={{ node: leader }}
+          isOff={leader === ""}
+          causes={["election"]}
+          done={() => `${leader} was killed, and stays down until you heal it.`}
+        >
+          Kill the leader
+        </Try>
+        <Try
+          name="net.faults"
+          args={{ cut: [leader], delayMs: 0, dropPercent: 0 }}
+          isOff={leader === ""}
+          causes={["election"]}
+          done={() => `${leader} runs, but is cut off until you heal it.`}
+        >
+          Cut it off
+        </Try>
+      </Row>
+      <Row label="Exchange">
+        {write}
+        <button
+          type="button"
+          aria-haspopup="dialog"
+          aria-disabled={!mayWipe}
+          onClick={() => mayWipe && (doomed.value = follower)}
+        >
+          Wipe a follower
+        </button>
+      </Row>
+      <Row label="Manager">
+        <Try name="node.add" causes={["join"]} done={(node) => `${node} was started.`}>
+          Add a node
+        </Try>
+        {newest !== undefined && (
+          <Try name="node.remove" args={{ node: newest }} causes={["leave"]} done={(node) => `${node} was removed.`}>
+            {`Remove ${newest}`}
+          </Try>
+        )}
+      </Row>
+    </>
+  );
+}
+
+/** Nodes that share one process cannot be killed. */
+function EmbeddedRows({ write }: { readonly write: ComponentChildren }) {
+  const { ensemble, leader } = targets.value;
+  return (
+    <Row label="Peer">
+      <Try
+        name="peer.stepDown"
+        args={{ ensemble, node: leader }}
+        isOff={leader === ""}
+        causes={["election"]}
+        done={() => `${leader} has stepped down.`}
+      >
+        Change the leader
+      </Try>
+      {write}
+    </Row>
+  );
+}
+
+function Row({ label, children }: { readonly label: string; readonly children: ComponentChildren }) {
+  return (
+    <>
+      <dt>{label}</dt>
+      <dd class="buttons">{children}</dd>
+    </>
+  );
+}
+
+/** The button is never `disabled`, because it would lose the focus. Healing also works while another command hangs. */
+function Try({
+  children,
+  isOff = false,
+  ...experiment
+}: Experiment & { readonly children: string; readonly isOff?: boolean }) {
+  const isBlocked = isOff || (running.value !== "" && experiment.name !== "cluster.heal");
+  return (
+    <button
+      type="button"
+      data-try={experiment.name}
+      aria-disabled={isBlocked}
+      onClick={() => isBlocked || void run(experiment)}
+    >
+      {children}
+    </button>
+  );
+}
+
+function WipeQuestion({ node, ensemble }: { readonly node: string; readonly ensemble: string }) {
+  const answer = ({ returnValue }: HTMLDialogElement): void => {
+    doomed.value = "";
+    if (returnValue === "wipe")
+      void run({
+        name: "node.wipe",
+        args: { node },
+        causes: ["exchange"],
+        done: () => `${node} was started with an empty disk.`,
+      });
+  };
+  const close = ({ currentTarget }: { currentTarget: HTMLButtonElement }): void =>
+    currentTarget.closest("dialog")?.close(currentTarget.value);
+  return (
+    <dialog class="pane" aria-labelledby="wipe-title" ref={showModal} onClose={(event) => answer(event.currentTarget)}>
+      <h2 id="wipe-title" class="verdict">{`Delete all data of ${node}?`}</h2>
+      <p>{`${node} starts again with an empty disk, and copies its replicas from the other nodes. This is refused unless they are healthy and up to date. A key of the ring that has no other copy is lost.`}</p>
+      {sizeOf(ensemble)?.keys === 0 && (
+        <p class="joint">{`${ensemble} is empty. Write some keys first, to see them copied.`}</p>
+      )}
+      <p class="buttons">
+        <button type="button" onClick={close}>
+          Cancel
+        </button>
+        <button type="button" class="problem" value="wipe" onClick={close}>{`Wipe ${node}`}</button>
+      </p>
+    </dialog>
+  );
+}
+
+function showModal(dialog: HTMLDialogElement | null): void {
+  dialog?.showModal();
+}
