@@ -111,6 +111,9 @@ it("keeps the minimap off the leader", async () => {
   await page.setViewportSize({ width: 1240, height: 760 });
   onTestFinished(() => page.setViewportSize({ width: 1440, height: 900 }));
   await page.goto(inspector.url);
+  // The whole chart fits, so there is a minimap only after a zoom.
+  await page.locator('[data-token][data-at="leading"]').waitFor();
+  await page.getByRole("button", { name: "Zoom in" }).click();
   const [map, leader] = [page.locator(".minimap.left"), page.locator('[data-token][data-at="leading"]')];
   await eventually("the minimap does not cover the leader", async () => {
     const [a, b] = [(await map.boundingBox())!, (await leader.boundingBox())!];
