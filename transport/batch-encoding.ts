@@ -203,7 +203,9 @@ export function runOf(message: Message): Run | null {
     case "request":
       return requests as Run<never> as Run;
     case "response":
-      return (message.noSpace ?? message.overloaded) === undefined ? (responses as Run<never> as Run) : null;
+      return (message.noSpace ?? message.overloaded ?? message.heldMs) === undefined
+        ? (responses as Run<never> as Run)
+        : null;
     default:
       return null;
   }

@@ -52,6 +52,7 @@ import {
   type Reap,
   type ReapCheck,
   type Reply,
+  type RoundTrip,
   type ReplyBody,
   type StaleStart,
   type Start,
@@ -134,6 +135,7 @@ const peerStatus = f.tuple<PeerStatus>({
       maxNames,
     ),
   ),
+  hasLostData: f.optional(f.bool),
 });
 
 const leaderChange = f.tuple<LeaderChange>({
@@ -305,6 +307,7 @@ const shapes = {
     nodeTime: f.uint,
     noSpace: f.optional(f.bool),
     overloaded: f.optional(f.bool),
+    heldMs: f.optional(f.uint),
   } satisfies f.MessageFields<ClientResponse>,
   locate: { id: f.uint, ensemble: f.nameOrNull } satisfies f.MessageFields<Locate>,
   located: {
@@ -342,6 +345,7 @@ const shapes = {
         repair: f.optional(repairReport),
       }),
     ),
+    roundTrips: f.optional(f.list(f.tuple<RoundTrip>({ node: f.name, ms: f.uint }), maxListed)),
   } satisfies f.MessageFields<Located>,
   admin: {
     id: f.uint,

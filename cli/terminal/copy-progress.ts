@@ -47,8 +47,8 @@ export function copyWithProgress(
 
 /** Says why a command that waits for these ensembles makes no progress. */
 export function warnOfLostMajority(progress: Progress, awaited: readonly (readonly [string, EnsembleStatus])[]): void {
-  const [name] = awaited.find((entry) => hasLostMajority(...entry)) ?? [];
-  if (name !== undefined) progress.warnOnce(`ensemble ${name} ${lostMajority}`);
+  const lost = awaited.find((entry) => hasLostMajority(...entry));
+  if (lost !== undefined) progress.warnOnce(`ensemble ${lost[0]} ${lostMajority(lost[1])}`);
 }
 
 /** Returns the share of the leader's bytes that the smallest incomplete copy has, or undefined if that is not known. */

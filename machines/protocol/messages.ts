@@ -316,6 +316,8 @@ export interface ClientResponse {
   readonly noSpace?: boolean | undefined;
   /** Makes the code UNAVAILABLE final: the request has waited too long to finish in time, and so would a retry. */
   readonly overloaded?: boolean | undefined;
+  /** The time that the request has spent on the node, such as for its key or the disks. The rest was spent in links. */
+  readonly heldMs?: number | undefined;
 }
 
 /**
@@ -348,6 +350,8 @@ export interface PeerStatus {
   readonly isChanging?: boolean | undefined;
   /** A leader lists the followers that have not confirmed all its writes. Absent if the node is too old to report them. */
   readonly lags?: readonly FollowerLag[] | undefined;
+  /** The peer is untrusted, so a new leader cannot count on its data (PROTOCOL R21). Only operators' surveys have this. */
+  readonly hasLostData?: boolean | undefined;
 }
 
 export interface Located {
@@ -373,6 +377,13 @@ export interface Located {
   readonly findings?: Findings | undefined;
   /** Absent unless the request was for all ensembles, and until the cluster uses placement. */
   readonly placement?: PlacementReport | undefined;
+  /** The nodes that answer this node's heartbeats. Absent if the node is too old to send them. */
+  readonly roundTrips?: readonly RoundTrip[] | undefined;
+}
+
+export interface RoundTrip {
+  readonly node: NodeName;
+  readonly ms: number;
 }
 
 /**

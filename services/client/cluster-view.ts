@@ -147,13 +147,14 @@ function ensembleStatus(name: EnsembleName, replies: SurveyReplies): EnsembleSta
     const found = serving?.lags?.find(({ peer }) => peer === member);
     return found === undefined ? {} : { lag: { writes: found.writes, bytes: found.bytes, ms: found.ms } };
   };
-  const peers = statuses.map(({ peer, state, epoch, trusted, size }) => ({
+  const peers = statuses.map(({ peer, state, epoch, trusted, size, hasLostData }) => ({
     id: peerLabel(name, peer),
     node: nodeOf(peer),
     state,
     epoch,
     trusted,
     ...(size && { size }),
+    ...(hasLostData === true && { hasLostData }),
     ...lagOf(peer),
   }));
   for (const peer of membersOf(newest?.views ?? [])) {

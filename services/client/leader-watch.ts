@@ -27,6 +27,7 @@ interface LeaderListener {
 }
 
 interface WatchedEnsemble {
+  maxSurveyMs?: number;
   readonly ensemble: EnsembleName;
   readonly listeners: Set<LeaderListener>;
   state: LeaderEvent | undefined;
@@ -103,7 +104,14 @@ export class LeaderWatch {
 
   async #poll(watched: WatchedEnsemble): Promise<void> {
     const { clock, deadlines, discovery } = this.#ports;
-    const replies = await discovery.surveyOnce(watched.ensemble, surveyMs);
+    const replies = await discovery.surveyOnce(
+      watched.ensemble,
+      surveyMs,
+      watched.state?.leader ? watched.maxSurveyMs : undefined,
+    );
+    // The loss of a leader is noticed within a few of its round trips. Without a leader, any round trip is awaited.
+    const tookMs = replies.get(nodeOf(servingPeer(replies, watched.ensemble)?.peer ?? ""))?.tookMs;
+    if (tookMs !== undefined) watched.maxSurveyMs = 3 * (surveyMs + tookMs);
     if (this.#watched.get(watched.ensemble) !== watched) return;
     this.#onReplies(watched, replies);
     if (this.#watched.get(watched.ensemble) !== watched) return;

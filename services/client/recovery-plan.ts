@@ -25,7 +25,7 @@ function answeringIn(ensemble: EnsembleName, { peers }: EnsembleStatus, view: re
 }
 
 /**
- * An ensemble of which a majority answers has not lost it, also without a leader: it may be in an election, or check
+ * An ensemble of which a majority answers with its data has not lost it, also without a leader: it may be in an election, or check
  * its data after a start.
  */
 export function hasLostMajority(ensemble: EnsembleName, status: EnsembleStatus): boolean {
@@ -33,7 +33,8 @@ export function hasLostMajority(ensemble: EnsembleName, status: EnsembleStatus):
 }
 
 function lacksMajority(ensemble: EnsembleName, status: EnsembleStatus): boolean {
-  const isShort = (view: readonly string[]): boolean => 2 * answeringIn(ensemble, status, view).length <= view.length;
+  const isShort = (view: readonly string[]): boolean =>
+    2 * answeringIn(ensemble, status, view).filter((peer) => peer.hasLostData !== true).length <= view.length;
   return status.views.some(isShort);
 }
 
@@ -60,8 +61,12 @@ export async function statusForRecovery(client: QuorateClient, options?: CallOpt
 }
 
 /** The words that follow the name of an ensemble which has lost its majority. */
-export const lostMajority =
-  "has no leader, because too few of its members answer: start them, or see quorate cluster recover if they are lost for good";
+export function lostMajority({ peers }: EnsembleStatus): string {
+  const lost = peers.flatMap(({ node, hasLostData }) => (hasLostData === true ? node : []));
+  return lost.length > 0
+    ? `has no leader, because data was lost on ${lost.join(", ")}: start any other members, or see quorate cluster recover`
+    : "has no leader, because too few of its members answer: start them, or see quorate cluster recover if they are lost for good";
+}
 
 /**
  * Adds the ensembles of which no copy answers to a plan. The root ensemble needs no copy, because every node has the
@@ -108,7 +113,12 @@ export function planRecoveries({ ensembles }: ClusterStatus, only?: NodeName): R
     if (!hasLostMajority(ensemble, status)) continue;
     const [best] = answeringIn(ensemble, status, status.views.flat())
       .filter(({ node }) => node === (only ?? node))
-      .toSorted((a, b) => Number(b.trusted) - Number(a.trusted) || b.epoch - a.epoch);
+      .toSorted(
+        (a, b) =>
+          Number(b.trusted) - Number(a.trusted) ||
+          Number(a.hasLostData ?? 0) - Number(b.hasLostData ?? 0) ||
+          b.epoch - a.epoch,
+      );
     if (best === undefined) withoutCopy.push(ensemble);
     else recoveries.push({ ensemble, node: best.node });
   }

@@ -17,6 +17,8 @@ import { hasLostMajority, lostMajority } from "./recovery-plan.ts";
 /** A member's findings of these kinds follow from a problem of its whole ensemble, if there is one. */
 const consequences = new Set(["member-not-ready", "members-changing"]);
 
+const slowLeaderMs = 100;
+
 const isOfElections = ({ kind }: Finding): boolean => kind === "frequent-elections";
 
 /**
@@ -50,7 +52,7 @@ export function verdictOf(
     { problems: laggingReplicas(replies, own.problems) },
     { problems: ringLags(status, own.problems) },
     { problems: ringProblems(status), warnings: clusterWarnings(status) },
-    { warnings: warningsOfPlacement(layout, replies) },
+    { warnings: [...warningsOfPlacement(layout, replies), ...slowLeaders(replies)] },
   ]);
   return { healthy: problems.length === 0, problems, warnings };
 }
@@ -70,7 +72,7 @@ function ensembleProblems(ensemble: string, status: EnsembleStatus, down: readon
   const offline = peers.filter(({ node, state }) => state === "offline" && !down.includes(node));
   return [
     ...(leader === null
-      ? [about("no-leader", hasLostMajority(ensemble, status) ? lostMajority : "has no leader")]
+      ? [about("no-leader", hasLostMajority(ensemble, status) ? lostMajority(status) : "has no leader")]
       : []),
     ...(views.length > 1 ? [about("members-changing", "is changing its members")] : []),
     ...offline.map(({ node }) => ({ ...about("member-down", `has a member on ${node} that does not answer`), node })),
@@ -128,6 +130,29 @@ function laggingReplicas(replies: SurveyReplies, known: readonly Finding[]): Fin
     ensemble,
     message: `node ${node} is ${Math.floor(ms / 1000)} s behind in ensemble ${ensemble} (unconfirmed writes: ${writes}): check its disk and its link`,
   }));
+}
+
+/**
+ * Warns once of each node that needs far longer for a round than two followers would. Those are at most as far from each
+ * other as both together are from this client.
+ */
+function slowLeaders(replies: SurveyReplies): Finding[] {
+  return [...replies.values()].flatMap(({ node, peers, roundTrips = [] }) => {
+    for (const {
+      ensemble,
+      serving,
+      views: [view = []],
+    } of peers) {
+      const followers = serving ? roundTrips.filter((one) => view.some((peer) => nodeOf(peer) === one.node)) : [];
+      const needed = Math.floor(view.length / 2);
+      const roundMs = followers.map(({ ms }) => ms).sort((a, b) => a - b)[needed - 1] ?? 0;
+      const tookMs = followers.map((one) => replies.get(one.node)?.tookMs ?? Infinity).sort((a, b) => a - b);
+      if (roundMs < slowLeaderMs + 4 * (tookMs[needed] ?? Infinity)) continue;
+      const message = `node ${node} leads ${ensemble} with round trips of ${roundMs} ms, and its followers would be much faster: check its link, or call quorate cluster step-down ${ensemble}`;
+      return { kind: "slow-leader", node, ensemble, message };
+    }
+    return [];
+  });
 }
 
 function nodeFindings(reply: Located): Findings {

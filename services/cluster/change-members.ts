@@ -127,7 +127,7 @@ function progressOf(replies: SurveyReplies, leader: PeerStatus, changes: readonl
  */
 async function survey({ ports, ensemble, signal }: ChangeCall, doubt: unknown = null): Promise<SurveyReplies> {
   try {
-    return await ports.discovery.survey("updateMembers", ensemble, { ...(signal && { signal }), timeoutMs: pollMs });
+    return await ports.discovery.survey("updateMembers", ensemble, { ...(signal && { signal }) });
   } catch (error) {
     const code = error instanceof QuorateError ? error.code : null;
     if (code === "UNAVAILABLE") return new Map();

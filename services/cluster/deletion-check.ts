@@ -23,7 +23,7 @@ export async function unconfirmedMembers(
     // A survey waits for a silent node, so it gets only a part of the time. The others may need to be asked again.
     const windowMs = Math.max(1, Math.min(confirmMs / 3, endMs - clock.now()));
     const silent = new Set(open);
-    await discovery.surveyOnce(asked, windowMs, windowMs, [...open], ({ node, peers }) => {
+    await discovery.surveyOnce(asked, windowMs, Math.max(1, endMs - clock.now()), [...open], ({ node, peers }) => {
       if (!peers.some(({ ensemble }) => names.includes(ensemble))) open.delete(node);
       return silent.delete(node) && silent.size === 0;
     });

@@ -22,7 +22,7 @@ export interface FollowerPorts {
   readonly clock: Clock;
   exchangeTimeoutMs(): number;
   gate(): Gate;
-  /** Queues a reply, which is sent when all earlier writes are durable (PROTOCOL R7, R15). */
+  /** Queues a reply, which is sent when the writes that it depends on are durable (PROTOCOL R7, R15). */
   reply(to: string, req: number, body: ReplyBody): void;
   /** Reports that the store has failed to read the tree. */
   damaged(reason: string): void;
@@ -69,8 +69,10 @@ export function replicate(ports: FollowerPorts, message: Put): void {
     object.ballot.epoch === ports.gate().epoch,
     "R3: a follower stores only ballots of the epoch that it has promised",
   );
-  if (order > 0 && ports.room?.admitsPut(object, present) === false)
+  if (order > 0 && ports.room?.admitsPut(object, present) === false) {
+    ports.missed?.(epoch, req);
     return ports.reply(from, req, { kind: "nack", reason: "storage" });
+  }
   if (order > 0) ports.objects.write(object, present);
   return ports.reply(from, req, { kind: "stored", seq: object.ballot.seq });
 }

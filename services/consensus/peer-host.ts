@@ -129,6 +129,7 @@ export class PeerHost {
   /** The event that the chart is handling, or null if a timer has caused the step. */
   cause: PeerEvent | null = null;
   readonly #options: PeerHostOptions;
+  readonly #recordLabel: string;
   /** The node's clock, wrapped so that an exception in a callback crashes only this peer. */
   readonly #clock: Clock;
   readonly #objects: PeerObjects;
@@ -171,6 +172,7 @@ export class PeerHost {
     this.id = ensemble;
     this.self = self;
     this.label = peerLabel(this.ensemble, self);
+    this.#recordLabel = peerLabel(ensemble, self);
     this.#nextKvReq = options.firstReq + kvReqs;
     this.#objects = new PeerObjects(ensemble, storage, outbox);
     const { settings, maxReplyBytes, uses, lacks } = options;
@@ -205,6 +207,7 @@ export class PeerHost {
       ...{ ensemble, self, clock },
       context: () => this.context,
       send: (event) => this.#guard(() => this.#send(event)),
+      whenSaved: (callback) => (outbox.isSaved(this.#recordLabel) ? callback() : this.#whenDurable(callback)),
     });
     this.#room = this.#makeRoom();
     this.#exchange = this.#makeExchange();
@@ -285,7 +288,8 @@ export class PeerHost {
   statusWithSize(): PeerStatus {
     const size = this.#options.storage.size?.(this.id);
     const lags = this.#followers?.lags();
-    return { ...this.status(), ...(size && { size }), ...(lags && { lags }) };
+    const hasLostData = this.#gate.readable && !this.#gate.trusted;
+    return { ...this.status(), ...(size && { size }), ...(lags && { lags }), ...(hasLostData && { hasLostData }) };
   }
 
   /**
@@ -475,7 +479,8 @@ export class PeerHost {
           this.#renewLease(req, grantMs),
         handOver: ({ context }, { epoch, successor }: { readonly epoch: number; readonly successor: string }) => {
           const cast = castAll({ type: "handover", epoch, successor } as const, this.self, context.fact.views);
-          for (const to of cast.to) options.outbox.send({ ensemble: this.id, from: this.self, to, ...cast.message });
+          const send = options.outbox.disk.isOverdue ? "sendEarly" : "send";
+          for (const to of cast.to) options.outbox[send]({ ensemble: this.id, from: this.self, to, ...cast.message });
         },
         drain: () => this.#kv?.drain(() => this.#send({ type: "drained" })),
         answerChange: (_, answer: ChangeAnswer) => this.#changes.answer(answer),
@@ -504,9 +509,7 @@ export class PeerHost {
     const { replicating, leader } = this.#gate;
     if (replicating) return delayMs >= settings().followerTimeoutMs ? link.extensionMs(nodeOf(leader)) : 0;
     if (this.#kv === null || !this.#actor.getSnapshot().matches({ leading: { commit: "committing" } })) return 0;
-    if (delayMs < settings().quorumTimeoutMs) return 0;
-    // A burst of requests may have extended the timeout since the round began.
-    return link.extensionMs() + Math.max(0, this.timeouts.quorumTimeoutMs - delayMs);
+    return delayMs >= settings().quorumTimeoutMs ? link.extensionMs() : 0;
   }
 
   #send(event: PeerEvent): void {
@@ -572,7 +575,7 @@ export class PeerHost {
    */
   #begin(): void {
     const { storage, members, distrusted, settings, isRecovered, firstEpoch = 0 } = this.#options;
-    const found = storage.record(peerLabel(this.id, this.self));
+    const found = storage.record(this.#recordLabel);
     // A new peer has acknowledged no write, so it cannot have lost one and starts as trusted. But objects without a peer record mean that the record
     // was lost, and the peer starts as untrusted.
     const isEmpty = storage.isEmpty(this.id);
@@ -588,24 +591,28 @@ export class PeerHost {
       this.#send({ type: "treeCorrupted", reason: distrusted ?? "checked at the start" });
   }
 
-  /** Adds the peer's record to the write batch, if it differs from the last saved one. */
-  #saveRecord(context: PeerContext): void {
+  /** Adds the peer's record to the write batch, if it differs from the last saved one, or `always`. */
+  #saveRecord(context: PeerContext, always = false): void {
     const { promised, fact, trusted, restartWaitMs } = context;
     const [saved, copiedEpoch] = [this.#saved, this.#copiedEpoch];
     invariant(promised.epoch >= (saved?.promised.epoch ?? 0), "R3, R15: the promised epoch never falls");
-    const isSaved = saved !== null && saved.promised === promised && saved.fact === fact && saved.trusted === trusted;
+    const isSaved = !always && saved?.promised === promised && saved.fact === fact && saved.trusted === trusted;
     // A decrease of `restartWaitMs` alone is not saved, because waiting for the longer stored time after a restart is safe.
     if (isSaved && restartWaitMs <= saved.restartWaitMs && copiedEpoch === (saved.copiedEpoch ?? 0)) return;
     this.#saved = { promised, fact, trusted, restartWaitMs, ...(copiedEpoch > 0 && { copiedEpoch }) };
-    this.#options.outbox.saveRecord(peerLabel(this.id, this.self), this.#saved);
+    this.#options.outbox.saveRecord(this.#recordLabel, this.#saved);
   }
 
   #ask({ req, to, ask }: AskParams): void {
     if (this.#sentAt.push({ req, at: readInstant(this.#options.clock), ask }) > sentRounds) this.#sentAt.shift();
     const { id: ensemble, self: from } = this;
-    const { outbox } = this.#options;
     // Keep the spread last. With fields after it, V8 creates a hidden class for each object, which takes 50 times as long.
-    for (const peer of to) outbox.send({ ensemble, from, to: peer, req, ...ask });
+    for (const peer of to) this.#post({ ensemble, from, to: peer, req, ...ask }, ask.type === "commit");
+  }
+
+  #post(message: PeerMessage, isControl: boolean): void {
+    if (isControl) this.#options.outbox.sendControl(this.#recordLabel, message);
+    else this.#options.outbox.send(message);
   }
 
   #reply(to: PeerId, req: number, epoch: number, answer: ReplyBody): void {
@@ -619,7 +626,9 @@ export class PeerHost {
         reapFloor: this.#objects.reapFloor.seqIn(epoch),
         nextReq: this.#followers?.offer(to),
       };
-    this.#options.outbox.send({ type: "reply", ensemble: this.id, from: this.self, to, req, epoch, body });
+    // The reply to a progress check has a `copiedReq`, and must not overtake the acknowledgements of puts (PROTOCOL R28).
+    const isControl = body.kind === "granted" || (body.kind === "ok" && body.copiedReq === undefined);
+    this.#post({ type: "reply", ensemble: this.id, from: this.self, to, req, epoch, body }, isControl);
   }
 
   #receiveReply(message: Reply): void {
@@ -712,7 +721,6 @@ export class PeerHost {
     return new PeerRoom({
       ...{ self: this.self, clock: this.#clock, fullNodes },
       silentNodes: () => liveness.silentNodes(),
-      gate: () => this.#gate,
       members: () => newestView(this.context.fact),
       successor: () => this.successor(),
       drain: (reason) => void (this.#kv?.isDraining === false && this.stepDown(reason)),
@@ -788,10 +796,9 @@ export class PeerHost {
    * if any member that it has read has one. So it does not matter when each node learns that the feature is enabled.
    */
   #completeExchange({ job, epoch, sync }: ExchangeParams, base: number): void {
-    if (sync ? base > 0 || this.#options.uses("copied-epochs") : base === epoch) {
-      this.#copiedEpoch = epoch;
-      this.#saveRecord(this.context);
-    }
+    if (sync ? base > 0 || this.#options.uses("copied-epochs") : base === epoch) this.#copiedEpoch = epoch;
+    // The copy may rest on puts that are not durable yet. Saving the record holds its report back until they are (R12).
+    this.#saveRecord(this.context, !sync);
     this.#copy.finished();
     this.#send({ type: "exchangeComplete", job });
   }

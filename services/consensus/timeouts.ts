@@ -16,8 +16,6 @@ const turnShare = 0.5;
 const firstBackoffMs = 250;
 /** A follower resets its backoff once it has been in sync with a leader for this multiple of the backoff. */
 const stableBackoffs = 4;
-/** The extra time for which a leader under client load waits for its quorum. This delays no failover, because followers have their own timeouts. */
-const busyLeaderMs = 3000;
 const maxExtensionMs = 30_000;
 /** A reply that takes longer is more likely due to a hang than to distance. */
 const maxUsualReplyMs = 2500;
@@ -51,8 +49,6 @@ export interface PeerTimeoutPorts {
   /** The expected duration of a durable write on this node, and its median. */
   writeMs(): number;
   usualWriteMs(): number;
-  /** Whether this peer leads, and its members' replies may be queued behind clients' requests. */
-  isBusyLeader(): boolean;
 }
 
 export type Timeouts = Pick<PeerTimeouts, "current" | "candidacyDelayMs" | "observe" | "replied">;
@@ -77,9 +73,9 @@ export class PeerTimeouts {
 
   /** The configured settings, with the timeouts that apply now. */
   current(): Settings {
-    const extensionMs = this.#extensionMs();
-    const passingMs = extensionMs === 0 ? 0 : this.#passingBackoffMs() + this.#hangExtensionMs();
-    const settings = extendTimeouts(this.#ports.settings(), extensionMs, extensionMs - passingMs);
+    this.#expireBackoff();
+    const extensionMs = this.#backoffMs + diskExtensionMs(this.#ports.writeMs());
+    const settings = extendTimeouts(this.#ports.settings(), extensionMs, extensionMs === 0 ? 0 : this.#lastingMs());
     // A member answers a question of an exchange after two waits for its disk, and a question of an election after one.
     const slowMemberMs = Math.min(maxExtensionMs, 2 * (this.#slowestReplyMs - coveredDiskMs));
     return slowMemberMs <= 0 ? settings : { ...settings, exchangeTimeoutMs: settings.exchangeTimeoutMs + slowMemberMs };
@@ -124,18 +120,6 @@ export class PeerTimeouts {
       this.#backoffMs = Math.min(maxExtensionMs, Math.max(this.#backoffMs, Math.ceil(roundTripMs)));
   }
 
-  #extensionMs(): number {
-    this.#expireBackoff();
-    const { writeMs, isBusyLeader } = this.#ports;
-    return this.#backoffMs + diskExtensionMs(writeMs()) + (isBusyLeader() ? busyLeaderMs : 0);
-  }
-
-  /** Returns the part of the disk's extension that only a few slow writes have caused. */
-  #hangExtensionMs(): number {
-    const diskMs = diskExtensionMs(this.#ports.writeMs());
-    return diskMs === 0 ? 0 : diskMs - diskExtensionMs(this.#ports.usualWriteMs());
-  }
-
   /** Drops the backoff under a stable leader, because a follower's timeouts decide how fast a lost leader is replaced. */
   #expireBackoff(): void {
     if (this.#backoffMs === 0 || this.#inSyncSinceMs === null) return;
@@ -163,11 +147,12 @@ export class PeerTimeouts {
   }
 
   /**
-   * Returns the part of the backoff that would end if the running election succeeded now. A new leader sets the timer of an inherited change before
-   * its first commit, and that timer outlasts the election.
+   * Returns the extension without a few slow writes, and as it would be if the running election succeeded now. A new leader
+   * sets the timer of an inherited change before its first commit, and that timer outlasts the election.
    */
-  #passingBackoffMs(): number {
-    if (this.#electingSinceMs === null) return 0;
-    return Math.max(0, this.#backoffMs - this.#backoffAfter(this.#ports.clock.now() - this.#electingSinceMs));
+  #lastingMs(): number {
+    const sinceMs = this.#electingSinceMs;
+    const afterMs = sinceMs === null ? Infinity : this.#backoffAfter(this.#ports.clock.now() - sinceMs);
+    return Math.min(this.#backoffMs, afterMs) + diskExtensionMs(this.#ports.usualWriteMs());
   }
 }

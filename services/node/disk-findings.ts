@@ -27,7 +27,7 @@ export function hungDiskMessage(node: NodeName, hungMs: number): string {
   return `the disk of ${node} hangs: a write has not completed for ${Math.floor(hungMs / 1000)} s. ${remedy}`;
 }
 
-/** @param hungMs see `Outbox.hungMs`. */
+/** @param hungMs see `DiskWatch.hungMs`. */
 export function hungDiskFindings(node: NodeName, hungMs: number): Partial<Findings> {
   return hungMs === 0 ? {} : { problems: [{ kind: "disk-hung", message: hungDiskMessage(node, hungMs) }] };
 }

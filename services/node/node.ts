@@ -154,7 +154,6 @@ class Node implements RunningNode {
       restartWaits: this.#restartWaits,
       modifiers: modifierTable(deps.modifiers ?? {}),
       maxFrameBytes: () => bus.maxFrameBytes,
-      isBusy: () => this.#quota.isBusy,
       ...this.#featureChecks(),
       timeSkips: deps.timeSkips,
       report: () => this.#report,
@@ -205,6 +204,10 @@ class Node implements RunningNode {
   #makeHeartbeats(): NodeHeartbeats {
     const { name, boot, clock } = this.#deps;
     return new NodeHeartbeats({
+      // No successor is named, so that the other nodes' election queues pace the elections.
+      diskOverdue: () => {
+        for (const peer of this.#peers.hosts()) if (peer.successor() !== "") peer.stepDown("its disk hangs", 0, "");
+      },
       name,
       boot,
       clock,
@@ -388,7 +391,7 @@ class Node implements RunningNode {
         diskFindings(this.name, this.#deps.space),
         memoryFindings(this.#deps, peers),
         this.#ring?.findings() ?? {},
-        hungDiskFindings(this.name, Math.max(this.#outbox?.hungMs ?? 0, this.#ring?.host.hungMs ?? 0)),
+        hungDiskFindings(this.name, Math.max(this.#outbox?.disk.hungMs ?? 0, this.#ring?.host.hungMs ?? 0)),
         this.#peers.recentElections.findings(this.#deps.clock.now()),
       ],
     };
@@ -410,7 +413,7 @@ class Node implements RunningNode {
 
   /** Returns the settings, with timeouts that are extended for this node's disk. */
   #timeouts(): Settings {
-    return extendTimeouts(this.#settings, diskExtensionMs(this.#outbox?.writeMs ?? 0));
+    return extendTimeouts(this.#settings, diskExtensionMs(this.#outbox?.disk.writeMs ?? 0));
   }
 
   enable(options?: CallOptions): Promise<void> {

@@ -52,8 +52,6 @@ export interface PeerSetOptions {
   lacks(ensemble: EnsembleName, feature: string): boolean;
   readonly timeSkips?: TimeSkips | undefined;
   settings(): Settings;
-  /** Whether the node is under heavy load from clients. See `Quota.isBusy`. */
-  isBusy(): boolean;
   /** Returns the outbox, or null while the store is closed. */
   outbox(): Outbox | null;
   report(): OpenReport;
@@ -280,9 +278,8 @@ export class PeerSet {
       fullNodes: ensemble === rootEnsemble ? undefined : this.#options.fullNodes,
       timeouts: new PeerTimeouts({
         ...{ clock, settings },
-        writeMs: () => outbox.writeMs,
-        usualWriteMs: () => outbox.usualWriteMs,
-        isBusyLeader: () => host.gate.state === "leading" && this.#options.isBusy(),
+        writeMs: () => outbox.disk.writeMs,
+        usualWriteMs: () => outbox.disk.usualWriteMs,
       }),
       createFeatures: this.#createFeatures,
       log,

@@ -47,7 +47,7 @@ import type { LinkDelays } from "../runtime/link/link-delays.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import type { PeerSet } from "./peer-set.ts";
-import { maxLookups, maxOpenBytes, type Quota } from "../runtime/quota.ts";
+import { maxLookups, maxOpenBytes, maxRequestBytes, type Quota } from "../runtime/quota.ts";
 import { maxOpenWrites, nodeTimeOf, type RequestMemories } from "./request-dedup.ts";
 import type { ShardKeys } from "./shard-keys.ts";
 import { settingsFor } from "./value-limit.ts";
@@ -100,6 +100,8 @@ export interface RouterPorts {
 /** A client that has found no leader is notified if one is elected within this time. At most `maxLeaderWaiters` clients wait. */
 const leaderWaitMs = 1000;
 const maxLeaderWaiters = 4096;
+/** A response leaves out a shorter `heldMs`, which keeps it in the compact encoding of batches. */
+const minHeldMs = 100;
 
 /** The sender of a request. `user` is authenticated by the bus. `name` is unverified, and is used only in traces. */
 interface Caller {
@@ -107,6 +109,7 @@ interface Caller {
   readonly user: string;
   /** The client's reply address. It also identifies the client for deduplication, because it is secret and changes with each start. */
   readonly address: string;
+  readonly arrivedAtMs: number;
 }
 
 interface LeaderWaiter {
@@ -269,10 +272,9 @@ export class Router {
 
   #fromClient(batch: Batch): void {
     if (batch.replyTo === "") return;
-    const caller = callerOf(batch);
-    const startMs = this.#ports.clock.now();
+    const caller = callerOf(batch, this.#ports.clock);
     this.#handleClientBatch(caller, batch);
-    this.#ports.quota.worked(caller.user, this.#ports.clock.now() - startMs);
+    this.#ports.quota.worked(caller.user, this.#ports.clock.now() - caller.arrivedAtMs);
   }
 
   #handleClientBatch(caller: Caller, batch: Batch): void {
@@ -383,11 +385,12 @@ export class Router {
       checkFeatureGate(request, bus.maxFrameBytes, (feature) => this.#ports.manager()?.uses(feature) ?? true) ??
       this.#ports.shardKeys.refusal(peer, request);
     if (fault !== null) return respond(refused("INVALID_ARGUMENT", fault));
-    const end = this.#ports.quota.begin(peer, caller.user, request.value);
+    // A user's own load must not end its sessions.
+    const end = request.op === "renew" ? undefined : this.#ports.quota.begin(peer, caller.user, request.value);
     if (end === null) return respond(unavailable(quotaMessage(caller.user)));
     tracer.requested(caller.name, request);
     const sendGrant = (news: Omit<LockGranted, "ensemble">): void =>
-      void this.#ports.outbox()?.reply(caller.address, { ensemble: request.ensemble, ...news });
+      void this.#ports.outbox()?.replyEarly(caller.address, { ensemble: request.ensemble, ...news });
     // The read right is checked again for each change, because a watch outlives its request.
     const isAllowed = request.op === "watch" ? access.allows(caller.user, request) : undefined;
     // A change that exceeds the user's quota is dropped. The watcher detects the gap, and fetches what it has missed.
@@ -401,7 +404,11 @@ export class Router {
     return tracer.causedBy("");
   }
 
-  #respond(caller: Caller, response: ClientResponse): void {
+  #respond(caller: Caller, given: ClientResponse): void {
+    const heldMs = Math.floor(this.#ports.clock.now() - caller.arrivedAtMs);
+    // Behind a full link, a request waits for that link on the node too.
+    const isHeld = (heldMs >= minHeldMs || given.overloaded === true) && !this.#ports.link.isFull;
+    const response = isHeld ? { ...given, heldMs } : given;
     this.#ports.tracer.responded(caller.name, response);
     const failure = this.#ports.storeFailure();
     if (failure === null) return this.#ports.outbox()?.replyEarly(caller.address, response);
@@ -442,7 +449,6 @@ export class Router {
     const membership = this.#ports.manager()?.membership(message.ensemble) ?? null;
     // The findings of a node that waits for its cluster tell the client that the ensemble may exist all the same.
     const isJoining = membership === null && this.#ports.manager()?.phase !== "disabled";
-    // The reply does not wait for the disk, because a client waits only 200 ms, which may be less than an fsync takes.
     this.#ports.outbox()?.replyEarly(address, {
       type: "located",
       id: message.id,
@@ -452,6 +458,7 @@ export class Router {
       membership,
       versions: this.#ports.versions,
       requestTimeoutMs: Math.min(Math.ceil(this.#ports.settings().requestTimeoutMs), maxTimeoutMs),
+      roundTrips: this.#ports.liveness.roundTrips(),
       leaderChanges: message.ensemble === null ? peers.leaderChanges : [],
       ring: message.ensemble === null ? this.#ports.ring()?.status() : undefined,
       findings: message.ensemble === null || (isJoining && found.length === 0) ? this.#ports.findings() : undefined,
@@ -474,7 +481,7 @@ export class Router {
       else if (message.type === "members") this.#ports.admin.changeMembers(batch.replyTo, message);
       // Only managers may send requests to the root ensemble here. An operator changes the cluster state through admin commands.
       else if (message.type === "request" && message.ensemble === rootEnsemble && batch.user === nodesUser)
-        this.#request(callerOf(batch), message);
+        this.#request(callerOf(batch, this.#ports.clock), message);
     }
   }
 }
@@ -488,11 +495,16 @@ function endingWith(end: (() => void) | undefined, respond: (result: Result) => 
 }
 
 function quotaMessage(user: string): string {
-  const limits = `${maxOpenWrites} unfinished writes, ${maxOpenBytes / 2 ** 20} MiB of large values, and a fair share of a node's time`;
+  const limits = `${maxOpenWrites} unfinished writes, ${maxOpenBytes / 2 ** 20} MiB of large values, and a fair share of a node's time and of the leader's ${maxRequestBytes / 2 ** 20} MiB of open requests`;
   return `too much is under way for the user ${user}, who may have ${limits}; ask again later`;
 }
 
-const callerOf = ({ sender, user, replyTo }: Batch): Caller => ({ name: sender, user, address: replyTo });
+const callerOf = ({ sender, user, replyTo }: Batch, clock: Clock): Caller => ({
+  name: sender,
+  user,
+  address: replyTo,
+  arrivedAtMs: clock.now(),
+});
 
 function refused(code: Result["code"], message: string): Result {
   return { code, value: null, version: "", message };

@@ -16,11 +16,13 @@ export interface Command {
   readonly value: Uint8Array | null;
   readonly version: string;
   readonly readRepair: boolean;
+  /** The command keeps a session alive, so it passes all calls that wait in the client. */
+  readonly isUrgent?: boolean;
 }
 
 export function commandOf(ensemble: EnsembleName, op: ClientOp, key: string, rest: Partial<Command> = {}): Command {
-  const { value = null, version = "", readRepair = false } = rest;
-  return { ensemble, op, key, value, version, readRepair };
+  const { value = null, version = "", readRepair = false, isUrgent = false } = rest;
+  return { ensemble, op, key, value, version, readRepair, isUrgent };
 }
 
 /** Describes the command for an error message: `create "alice" in ensemble demo`. */

@@ -21,8 +21,8 @@ import { checkOptions, invalid } from "./arguments.ts";
 import { elapsedBetween, type Instant, readInstant } from "../runtime/instant.ts";
 import type { CallOptions } from "../types/public-types.ts";
 import type { Deadlines } from "./timeouts/deadlines.ts";
-import { type KnownLeader, type Locator, maxPauseMs, minPauseMs } from "./discovery/locator.ts";
-import { ByteWindow } from "./sending/byte-window.ts";
+import { type KnownLeader, type Locator, maxBusyPauseMs, maxPauseMs, minPauseMs } from "./discovery/locator.ts";
+import { type Charge, nextReadBytes, SendQueue, smallBytes } from "./sending/send-queue.ts";
 import type { Command } from "./command.ts";
 import type { Observers } from "./sending/observers.ts";
 import {
@@ -46,6 +46,7 @@ export const maxInFlight = 1024;
 const maxNodeTimeAgeMs = 10_000;
 /** The minimum time without a response after which the client searches for a newer leader. */
 const minSilenceMs = 300;
+const maxUrgentSilenceMs = 1000;
 /** How long a write still waits for the old leader's response after a newer leader was found. */
 const supersededGraceMs = 100;
 /** A refused write is sent again only if two round trips and this time remain. Later its outcome could be unknown. */
@@ -83,8 +84,7 @@ interface RequestBatch {
   readonly requests: ClientRequest[];
   readonly operations: ClientOperation[];
   readonly leaders: KnownLeader[];
-  /** The bytes that each request counts against the client's limit of in-flight bytes for the node (sending/byte-window.ts). */
-  readonly charges: number[];
+  readonly charges: Charge[];
   readonly sentAt: Instant;
   bytes: number;
 }
@@ -102,7 +102,11 @@ export class Requests {
   #ready: ClientOperation[] = [];
   #readyFrom = 0;
   readonly #operations = new InFlight<ClientOperation, true>();
-  readonly #window = new ByteWindow();
+  readonly #urgent = new Set<ClientOperation>();
+  readonly #queues = new Map<NodeName, SendQueue<ClientOperation>>();
+  /** The last operation of each key that waits for a window. Later ones join its lane, so that they keep their order. */
+  readonly #heldKeys = new Map<string, { readonly operation: ClientOperation; readonly lane: string }>();
+  #heldCount = 0;
   /** Reads and writes have separate estimates, because fast reads would hide slow writes. */
   readonly #readTime = new ServiceTime();
   readonly #writeTime = new ServiceTime();
@@ -167,8 +171,12 @@ export class Requests {
         }
         return observer?.ended(null);
       };
-      const operation = this.#createOperation(command, this.#ports.clock.now() + timeoutMs, onResponse, onError);
+      const deadlineMs = this.#ports.clock.now() + timeoutMs;
+      const operation = new ClientOperation(this.#listener, command, deadlineMs, onResponse, onError);
+      operation.deadline = this.#ports.deadlines.set(deadlineMs, () => this.#expire(operation));
+      this.#operations.set(operation, true);
       operation.observer = observer;
+      operation.timeoutMs = timeoutMs;
       operation.hasDefaultTimeout = options?.timeoutMs === undefined;
       if (signal !== undefined) operation.removeAbortListener = onAbort(signal, () => this.#abort(operation));
       this.#submit(operation);
@@ -186,18 +194,6 @@ export class Requests {
     }
   }
 
-  #createOperation(
-    command: Command,
-    deadlineMs: number,
-    onResponse: ClientOperation["onResponse"],
-    onError: ClientOperation["onError"],
-  ): ClientOperation {
-    const operation = new ClientOperation(this.#listener, command, deadlineMs, onResponse, onError);
-    operation.deadline = this.#ports.deadlines.set(deadlineMs, () => this.#expire(operation));
-    this.#operations.set(operation, true);
-    return operation;
-  }
-
   #abort(operation: ClientOperation): void {
     const sent = operation.open.length > 0 ? "sent" : "not-sent";
     this.#fail(operation, callErrors.cancelled(operation.command, sent));
@@ -206,16 +202,17 @@ export class Requests {
   // ---------------------------------------------------------------------------------------------------------- sending
 
   #submit(operation: ClientOperation): void {
-    if (this.#connected && this.#ports.locator.leaderOf(operation.command.ensemble) !== undefined)
-      this.#enqueue(operation);
-    else this.#ports.locator.waitForLeader(operation.command.ensemble, operation);
+    const { ensemble, isUrgent } = operation.command;
+    if (isUrgent || (this.#connected && this.#ports.locator.leaderOf(ensemble) !== undefined)) this.#enqueue(operation);
+    else this.#ports.locator.waitForLeader(ensemble, operation);
   }
 
   #enqueue(operation: ClientOperation): void {
     if (operation.queued) return;
     operation.queued = true;
     operation.readyAtMs ??= this.#ports.clock.now();
-    this.#ready.push(operation);
+    if (operation.command.isUrgent === true) this.#urgent.add(operation);
+    else this.#ready.push(operation);
     this.#schedule();
   }
 
@@ -237,18 +234,18 @@ export class Requests {
     const opened = this.#open.size;
     const firstId = this.#nextId;
     const now = readInstant(this.#ports.clock);
-    if (this.#window.hasWaiting && this.#open.size < maxInFlight) {
-      for (const operation of this.#window.takeAdmitted()) {
-        this.#send(batches, operation, now, true);
-        if (this.#open.size >= maxInFlight) break;
-      }
+    for (const operation of this.#urgent) {
+      if (this.#open.size >= 2 * maxInFlight) break;
+      this.#urgent.delete(operation);
+      this.#send(batches, operation, now);
     }
+    if (this.#heldCount > 0) this.#sendAdmitted(batches, now);
     while (this.#readyFrom < this.#ready.length && this.#open.size < maxInFlight) {
       const operation = this.#ready[this.#readyFrom] as ClientOperation;
       this.#readyFrom += 1;
-      this.#send(batches, operation, now, false);
+      this.#send(batches, operation, now);
     }
-    if (this.#readyFrom < this.#ready.length || this.#window.hasWaiting) this.#backloggedAtMs = now.now;
+    if (this.#readyFrom < this.#ready.length || this.#heldCount > 0) this.#backloggedAtMs = now.now;
     this.#isSequential = opened === 0 && this.#nextId === firstId + 1;
     if (this.#readyFrom === this.#ready.length) {
       this.#ready.length = 0;
@@ -260,23 +257,54 @@ export class Requests {
     for (const [node, batch] of batches) this.#publish(node, batch);
   }
 
+  #sendAdmitted(batches: Map<NodeName, RequestBatch>, now: Instant): void {
+    if (this.#open.size >= maxInFlight) return;
+    for (const [node, queue] of this.#queues)
+      for (const operation of queue.takeAdmitted()) {
+        const { key } = operation.command;
+        if (this.#heldKeys.get(key)?.operation === operation) this.#heldKeys.delete(key);
+        this.#heldCount -= 1;
+        this.#send(batches, operation, now, node);
+        if (this.#open.size >= maxInFlight) return;
+      }
+  }
+
   /**
    * Adds the operation to its leader's batch. The operation waits instead if no leader is known, or if too many bytes are in flight to that node.
-   * @param isAdmitted the operation has already waited for the limit of in-flight bytes, and is not checked against it again.
+   * @param admittedTo the node for whose window the operation has already waited.
    */
-  #send(batches: Map<NodeName, RequestBatch>, operation: ClientOperation, now: Instant, isAdmitted: boolean): void {
+  #send(batches: Map<NodeName, RequestBatch>, operation: ClientOperation, now: Instant, admittedTo?: NodeName): void {
     operation.queued = false;
     // A write that is not sent again fails at its deadline, with its last refusal.
     if (operation.done || operation.deadlineMs - now.now < operation.minRetryMs) return;
     const { ensemble, op } = operation.command;
     const { feature } = operations[op];
-    const leader = this.#leaderOf(ensemble, now);
+    // A renewal does not wait for the search that a slow call has begun, which crosses the same full link.
+    const mayGuess = operation.command.isUrgent === true && operation.refusals + operation.open.length === 0;
+    const leader = this.#leaderOf(ensemble, now) ?? (mayGuess ? this.#ports.locator.lastLeaderOf(ensemble) : undefined);
     if (leader === undefined || !this.#connected) this.#ports.locator.waitForLeader(ensemble, operation);
     else if (feature !== null && !leader.features.includes(feature))
       this.#refuseOlderLeader(operation, leader, feature);
     else if (this.#mustShed(operation, now.now)) this.#fail(operation, callErrors.shed(operation.command));
-    else if (!isAdmitted && this.#window.holdBack(leader.node, operation)) operation.queued = true;
+    else if (admittedTo !== leader.node && this.#holdBack(leader.node, operation)) operation.queued = true;
     else this.#addToBatch(batches, operation, leader, now);
+  }
+
+  #queueOf(node: NodeName): SendQueue<ClientOperation> {
+    let queue = this.#queues.get(node);
+    if (queue === undefined) this.#queues.set(node, (queue = new SendQueue()));
+    return queue;
+  }
+
+  #holdBack(node: NodeName, operation: ClientOperation): boolean {
+    const queue = this.#queueOf(node);
+    const { key, isUrgent } = operation.command;
+    if (isUrgent === true) return false;
+    const lane = this.#heldKeys.get(key)?.lane ?? laneOf(operation, expectedBytes(queue, operation));
+    if (!queue.holdBack(queue.lane(lane), operation)) return false;
+    this.#heldKeys.set(key, { operation, lane });
+    this.#heldCount += 1;
+    return true;
   }
 
   /** Whether the operation has waited behind this client's other requests until it cannot finish in time. */
@@ -343,7 +371,9 @@ export class Requests {
     batch.bytes += bytes;
     batch.operations.push(operation);
     batch.leaders.push(leader);
-    batch.charges.push(this.#window.charge(leader.node, operation));
+    const queue = this.#queueOf(leader.node);
+    const valueBytes = expectedBytes(queue, operation);
+    batch.charges.push(queue.charge(queue.lane(laneOf(operation, valueBytes)), requestOverheadBytes + valueBytes));
     batch.requests.push({
       type: "request",
       id,
@@ -390,7 +420,7 @@ export class Requests {
         operation,
         leader: batch.leaders[index] as KnownLeader,
         frames,
-        bytes: batch.charges[index] as number,
+        charge: batch.charges[index] as Charge,
         ended: false,
       };
       frames.attempts.push(attempt);
@@ -406,13 +436,13 @@ export class Requests {
     for (const [index, request] of batch.requests.entries()) {
       const operation = batch.operations[index] as ClientOperation;
       this.#open.delete(request.id);
-      this.#window.release(node, batch.charges[index] as number);
+      this.#queueOf(node).release(batch.charges[index] as Charge);
       if (operation.isWrite && batch.requests.length > 1)
         this.#fail(operation, callErrors.unknown(operation.command, "sending it failed", error));
       else if (error instanceof QuorateError) this.#fail(operation, error);
       else this.#fail(operation, new QuorateError("UNAVAILABLE", `sending failed: ${String(error)}`, { cause: error }));
     }
-    if (this.#window.hasWaiting) this.#schedule();
+    if (this.#heldCount > 0) this.#schedule();
   }
 
   #currentFloor(): number {
@@ -426,7 +456,9 @@ export class Requests {
   #armSilenceTimer(operation: ClientOperation, nowMs = this.#ports.clock.now()): void {
     const { deadlines } = this.#ports;
     const leftMs = operation.deadlineMs - nowMs;
-    const silenceMs = operation.isWrite ? minSilenceMs : Math.max(minSilenceMs, leftMs / 3);
+    const readMs = operation.command.isUrgent === true ? Math.min(maxUrgentSilenceMs, leftMs / 3) : leftMs / 3;
+    // The searches of many clients would fill a link that only makes their writes slow.
+    const silenceMs = operation.isWrite ? minSilenceMs + this.#writeTime.expectedMs : Math.max(minSilenceMs, readMs);
     deadlines.cancel(operation.retryTimer);
     operation.retryTimer = undefined;
     // A search at or after the deadline would be useless.
@@ -437,12 +469,20 @@ export class Requests {
     const { locator } = this.#ports;
     const { ensemble } = operation.command;
     operation.retryTimer = undefined;
+    // A leader that serves other calls needs no search, for which all further calls would wait.
+    const servedAtMs = operation.open[0]?.leader.servedAtMs ?? -Infinity;
+    if (operation.isWrite && this.#ports.clock.now() - servedAtMs < minSilenceMs)
+      return this.#armSilenceTimer(operation);
     for (const attempt of operation.open) locator.invalidateLeader(ensemble, attempt.leader);
-    locator.waitForLeader(ensemble, operation);
+    return locator.waitForLeader(ensemble, operation, maxBusyPauseMs);
   }
 
   #onLeaderFound(operation: ClientOperation, leader: KnownLeader): void {
     if (operation.done) return;
+    // The search has come through the link after these requests, so they are lost, or wait at their node.
+    for (const { frames, charge } of operation.open)
+      this.#queueOf(frames.node)[operation.isWrite ? "passed" : "release"](charge);
+    if (this.#heldCount > 0) this.#schedule();
     if (!operation.isWrite || operation.open.length === 0) {
       this.#enqueue(operation);
       return;
@@ -460,8 +500,8 @@ export class Requests {
   }
 
   #onNoSuchEnsemble(operation: ClientOperation, error: QuorateError): void {
-    // Fail only if no request of the operation is in flight, because such a request may still get a response.
-    if (operation.open.length === 0) this.#fail(operation, error);
+    // A request in flight may still get a response. A session cannot wait for that, because its timeout may be hours.
+    if (operation.open.length === 0 || operation.command.isUrgent === true) this.#fail(operation, error);
     else this.#armSilenceTimer(operation);
   }
 
@@ -474,7 +514,7 @@ export class Requests {
     const reason = isBacklog ? callErrors.backlog : searched;
     for (const attempt of operation.open) {
       this.#recordTime(attempt);
-      this.#window.timedOut(attempt.leader.node, attempt.bytes, this.#open.size);
+      this.#queueOf(attempt.leader.node).timedOut(attempt.charge);
     }
     this.#fail(operation, callErrors.expired(operation, reason));
   }
@@ -486,11 +526,16 @@ export class Requests {
     const attempt = this.#open.get(response.id);
     if (attempt === undefined || attempt === unsent || attempt.leader.node !== batch.sender) return;
     const { operation, leader } = attempt;
-    if (response.overloaded === true) this.#window.tooLate(leader.node, attempt.bytes);
+    const queue = this.#queueOf(leader.node);
+    const nowMs = this.#ports.clock.now();
+    // A refusal without `heldMs` is due to a full link, and not to one key.
+    if (response.overloaded === true && response.heldMs === undefined)
+      queue.window.unanswered(attempt.charge.flightBytes);
+    else queue.replied(attempt.charge, nowMs - attempt.frames.sentAt.now, operation.timeoutMs, response.heldMs);
     this.#endAttempt(attempt);
     if (batch.boot === leader.boot && response.nodeTime > leader.time.seconds)
       this.#ports.locator.updateTime(leader, response.nodeTime);
-    if (response.value !== null) this.#window.received(leader.node, response.value.length);
+    if (response.value !== null) queue.readBytes = nextReadBytes(queue.readBytes, response.value.length);
     const code = batch.boot === leader.boot ? response.code : this.#codeOfOtherBoot(attempt, response);
     switch (code) {
       case "redirect":
@@ -511,8 +556,7 @@ export class Requests {
         return;
       default:
         this.#recordTime(attempt);
-        if (attempt.bytes > 0)
-          this.#window.succeeded(leader.node, attempt.bytes, this.#ports.clock.now() - attempt.frames.sentAt.now);
+        leader.servedAtMs = nowMs;
         this.#finish(operation, response, leader);
     }
   }
@@ -626,13 +670,13 @@ export class Requests {
   #endAttempt(attempt: RequestAttempt): void {
     const { frames } = attempt;
     this.#open.delete(attempt.id);
-    if (this.#readyFrom < this.#ready.length || this.#window.hasWaiting) this.#schedule();
+    if (this.#readyFrom < this.#ready.length || this.#heldCount + this.#urgent.size > 0) this.#schedule();
     const { open } = attempt.operation;
     const at = open.indexOf(attempt);
     if (at !== -1) open.splice(at, 1);
     if (attempt.ended) return;
     attempt.ended = true;
-    this.#window.release(frames.node, attempt.bytes);
+    this.#queueOf(frames.node).release(attempt.charge);
     frames.openCount -= 1;
     if (frames.openCount > 0) return;
     for (let frame = frames.first; frame < frames.first + frames.count; frame += 1) this.#frames.delete(frame);
@@ -640,15 +684,12 @@ export class Requests {
 
   connection(connected: boolean): void {
     this.#connected = connected;
-    if (this.#window.hasWaiting) this.#schedule();
+    if (this.#heldCount > 0) this.#schedule();
     if (connected) return;
     // The bytes in a broken connection are gone. If they still counted, a repeated read would wait for its own lost
     // response, and their timeouts would lower the limit.
     for (const { open } of this.#operations.keys())
-      for (const attempt of open) {
-        this.#window.release(attempt.frames.node, attempt.bytes);
-        attempt.bytes = 0;
-      }
+      for (const { frames, charge } of open) this.#queueOf(frames.node).release(charge);
   }
 
   /**
@@ -679,6 +720,17 @@ export class Requests {
 export function checkCallOptions({ op }: Command, options: CallOptions | undefined, defaultTimeoutMs: number): number {
   const ignored = isWriteOp(op) ? ignoredByKeyWrites : ignoredByKeyReads;
   return checkOptions(options, defaultTimeoutMs, operations[op].options, ignored);
+}
+
+function expectedBytes({ readBytes }: SendQueue<ClientOperation>, { command }: ClientOperation): number {
+  return operations[command.op].throttledBy === "response" ? readBytes : (command.value?.length ?? 0);
+}
+
+/** Locks and watches have a lane of their own, because they would expire behind the data. */
+function laneOf({ command }: ClientOperation, bytes: number): string {
+  const { waitsForBudget, throttledBy } = operations[command.op];
+  if (bytes > smallBytes) return "large";
+  return waitsForBudget || throttledBy === "response" ? "small" : "control";
 }
 
 /** The placeholder for a request that has an id but is not published yet. */

@@ -1,28 +1,28 @@
 /**
- * Limits the bytes that the leaders of one node replicate at a time. Heartbeats queue behind replicated data, both in the NATS connection and in the
- * disk's write batches, so the limit bounds the delay of heartbeats. Writes beyond the limit wait in order, which applies backpressure to their
- * clients (services/rpc/sending/byte-window.ts).
+ * Limits the bytes that the leaders of one node replicate at a time, behind which their heartbeats queue. Further writes
+ * wait in order. The congestion window applies only over a full link, because slow disks delay a round too.
  */
 import type { Clock } from "#machines/protocol/ports";
+import { CongestionWindow, type Flight, maxWindowBytes } from "./congestion-window.ts";
 import { type Admission, Waiters } from "./waiters.ts";
 
-const maxReplicatingBytes = 4 * 1024 * 1024;
 /** Each object counts against the limit with this many bytes in addition to its value, to account for its processing cost. */
 export const objectOverheadBytes = 4096;
 
-/** Over a full link, the limit is what was replicated in about this time, so that an admitted write ends soon. */
-const fullLinkMs = 500;
-const minFullLinkBytes = 256 * 1024;
+/** The window is sized as for calls of this timeout. It is below those of the clients, so that responses do not queue. */
+const roundMs = 500;
+/** The clients' requests delay the acknowledgements too, which a smaller window would not cure. */
+const minBytes = 128 * 1024;
 
 export class ByteBudget {
   readonly #clock: Clock;
   readonly #lowerLimit: () => number;
   readonly #waiting = new Waiters();
   readonly #link: { readonly isFull: boolean };
-  /** The bytes that were released lately. The sum decays exponentially over `fullLinkMs`. */
-  #recentBytes = 0;
-  #recentAtMs = 0;
+  readonly #window = new CongestionWindow();
   #usedBytes = 0;
+  /** A second write is always admitted, which uses this link while the first crosses those of the followers. */
+  #lastBytes = 0;
   #isScheduled = false;
 
   /** @param lowerLimit returns a limit that applies at the moment in addition to the usual one. */
@@ -41,22 +41,19 @@ export class ByteBudget {
     return this.#isUsedUp || this.#waiting.size > 0;
   }
 
-  /** Whether a new write would queue behind others in a full link. */
-  get isCongested(): boolean {
-    return this.#usedBytes > 0 && this.#link.isFull;
+  /** @returns the bytes that are being replicated now. */
+  charge(bytes: number): number {
+    this.#lastBytes = bytes;
+    return (this.#usedBytes += bytes);
   }
 
-  charge(bytes: number): void {
-    this.#usedBytes += bytes;
+  /** Records a round that has reached its quorum. */
+  replied(flight: Flight, durationMs: number): void {
+    this.#window.replied(flight, durationMs, roundMs);
   }
 
   release(bytes: number): void {
     this.#usedBytes -= bytes;
-    if (this.#link.isFull) {
-      const nowMs = this.#clock.now();
-      this.#recentBytes = this.#recentBytes * Math.exp((this.#recentAtMs - nowMs) / fullLinkMs) + bytes;
-      this.#recentAtMs = nowMs;
-    }
     if (this.#waiting.size === 0 || this.#isScheduled) return;
     this.#isScheduled = true;
     this.#clock.defer(() => this.#admit());
@@ -77,8 +74,8 @@ export class ByteBudget {
   }
 
   get #isUsedUp(): boolean {
-    if (this.#usedBytes >= Math.max(minFullLinkBytes, this.#recentBytes) && this.#link.isFull) return true;
-    return this.#usedBytes >= Math.min(maxReplicatingBytes, this.#lowerLimit());
+    if (this.#usedBytes > Math.max(this.#window.bytes, minBytes, this.#lastBytes) && this.#link.isFull) return true;
+    return this.#usedBytes >= Math.min(maxWindowBytes, this.#lowerLimit());
   }
 
   #admit(): void {

@@ -11,6 +11,8 @@
  * - A leader's replication of an object, so that followers write in parallel with the leader. A leader that loses the
  *   object in a crash never reuses its ballot (PROTOCOL R5).
  * - Responses to clients. A response reports data that a quorum has on disk (R1), or reports that nothing was done.
+ *
+ * Heartbeats and epoch checks depend on their peer's record alone. `sendControl` and `sendBeat` let them pass other writes.
  */
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { nodeOf } from "#machines/protocol/identifiers";
@@ -18,7 +20,6 @@ import type { PeerRecord } from "#machines/protocol/consensus/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Bus, Channel, Clock, Storage, TimerHandle, WriteBatch } from "#machines/protocol/ports";
-import { DiskLatency } from "./disk-latency.ts";
 import { DiskWatch } from "./disk-watch.ts";
 import { messageBytes } from "./link/message-bytes.ts";
 import { type OnSent, publishAll, push } from "./publish.ts";
@@ -135,9 +136,10 @@ export interface OutboxOptions {
 }
 
 export class Outbox {
+  readonly disk: DiskWatch;
   readonly #options: OutboxOptions;
-  readonly #latency = new DiskLatency();
-  readonly #disk: DiskWatch;
+  /** The peer records of the batch that is being written. */
+  #writingRecords: OutboxTurn["records"] | null = null;
   #turn: OutboxTurn = emptyTurn();
   #early = new Map<NodeName, PeerMessage[]>();
   #earlyReplies = new Map<string, Message[]>();
@@ -155,7 +157,7 @@ export class Outbox {
 
   constructor(options: OutboxOptions) {
     this.#options = options;
-    this.#disk = new DiskWatch(options.clock);
+    this.disk = new DiskWatch(options.clock);
   }
 
   /**
@@ -202,6 +204,23 @@ export class Outbox {
     this.#schedule();
   }
 
+  /** Whether the peer's record has no write that is not durable yet. */
+  isSaved(label: string): boolean {
+    return !this.#turn.records.has(label) && this.#writingRecords?.has(label) !== true;
+  }
+
+  /** Sends a message that reveals only the record `label`. A node with an overdue disk falls silent (PROTOCOL R31). */
+  sendControl(label: string, message: PeerMessage): void {
+    if (this.isSaved(label) && !this.disk.isOverdue) this.sendEarly(message);
+    else this.send(message);
+  }
+
+  /** Sends a node heartbeat or its reply, which covers only peers whose records are durable (PROTOCOL R22). */
+  sendBeat(node: NodeName, message: Message): void {
+    if (this.disk.isOverdue) this.publish({ kind: "peer", node }, message);
+    else if (!this.#closed) this.#publish({ kind: "peer", node }, [message]);
+  }
+
   reply(client: string, message: Message): void {
     if (this.#admits(message)) push(this.#turn.replies, client, message);
     this.#schedule();
@@ -245,8 +264,8 @@ export class Outbox {
   }
 
   publish(channel: Channel, message: Message): void {
-    // Gossip calls this method regularly, so a hang needs no timer of its own.
-    this.#disk.report(this.#options.onHung);
+    // The beats of an overdue disk come through here, so a hang needs no timer of its own.
+    this.disk.report(this.#options.onHung);
     if (this.#admits(message)) this.#turn.others.push({ channel, message });
     this.#schedule();
   }
@@ -259,21 +278,6 @@ export class Outbox {
   /** The number of batches so far that contained objects or peer records. */
   get written(): number {
     return this.#written;
-  }
-
-  /** The expected duration of a durable write. */
-  get writeMs(): number {
-    return this.#latency.estimateMs(this.#options.clock.now());
-  }
-
-  /** The median duration of a durable write. */
-  get usualWriteMs(): number {
-    return this.#latency.usualMs(this.#options.clock.now());
-  }
-
-  /** The duration of the running disk write if it counts as hung, and otherwise 0. */
-  get hungMs(): number {
-    return this.#disk.hungMs;
   }
 
   /** Whether `maxWaitingBytes` wait for the running disk write. */
@@ -405,14 +409,12 @@ export class Outbox {
 
   /** Writes a turn to storage. The method is async so that a synchronous throw of the store becomes a rejection. */
   async #persist(turn: OutboxTurn): Promise<void> {
-    const { storage, clock, metrics } = this.#options;
-    const sinceMs = clock.now();
-    const batch = toBatch(turn);
-    this.#latency.began(batch, sinceMs);
-    this.#disk.began();
-    await storage.persist(batch);
-    const durationMs = this.#disk.ended();
-    this.#latency.record(durationMs);
+    const { storage, metrics } = this.#options;
+    this.disk.began();
+    this.#writingRecords = turn.records;
+    await storage.persist(toBatch(turn));
+    this.#writingRecords = null;
+    const durationMs = this.disk.ended();
     metrics?.stored(durationMs);
   }
 

@@ -8,6 +8,9 @@ import type { Clock } from "#machines/protocol/ports";
 const smallBytes = 4096;
 /** The maximum bytes of one user's values that are queued or being written in one ensemble. */
 export const maxOpenBytes = 64 * 1024 * 1024;
+/** The maximum for all users together, in which each request with a value counts `requestOverheadBytes` more. */
+export const maxRequestBytes = 2 * maxOpenBytes;
+const requestOverheadBytes = 1024;
 const intervalMs = 100;
 /** The maximum bytes of values in the responses to one user within `intervalMs`. */
 const maxResponseBytes = 64 * 1024 * 1024;
@@ -16,14 +19,6 @@ const maxResponseBytes = 64 * 1024 * 1024;
  * which queue behind these responses.
  */
 const maxUnflushedBytes = 12 * 1024 * 1024;
-/**
- * A node counts as busy for `busyMs` after clients have transferred `busyBytes` within `busyMs`, or after one user's messages have taken `busyWorkMs`
- * of processing time within `intervalMs`.
- */
-const busyMs = 2000;
-const busyBytes = 1024 * 1024;
-const busyWorkMs = 40;
-const requestOverheadBytes = 256;
 /** The maximum number of leader lookups that are answered for one user within `intervalMs`. */
 export const maxLookups = 1000;
 /** The maximum processing time for one user within `intervalMs`. The limit applies only while other users are active. */
@@ -50,15 +45,11 @@ export class Quota {
    * In-flight bytes by peer and user. The map is weak, so the counts of a failed peer disappear together with its
    * requests.
    */
-  readonly #open = new WeakMap<object, Map<string, number>>();
+  readonly #open = new WeakMap<object, { bytes: number; readonly users: Map<string, number> }>();
   readonly #flush: () => Promise<void>;
   /** Bytes of large responses that the NATS server has not confirmed yet. */
   #unflushedBytes = 0;
   #isFlushing = false;
-  /** Bytes of requests and of large responses since `#loadSinceMs`. */
-  #loadBytes = 0;
-  #loadSinceMs = -Infinity;
-  #busyUntilMs = -Infinity;
   #evictedAtMs = -Infinity;
 
   /** @param flush resolves when the NATS server has received every message that was published before the call. */
@@ -69,24 +60,22 @@ export class Quota {
 
   /**
    * Checks a request against the user's quota, and counts its value as in flight.
-   * @returns null if the user is over its quota. Otherwise a function to call when the request ends, or undefined if the value is too small to be
-   * counted.
+   * @returns null if the user is over its quota. Otherwise a function to call when the request ends, or undefined if it has no value.
    */
   begin(peer: object, user: string, value: Uint8Array | null): (() => void) | null | undefined {
-    const bytes = value?.length ?? 0;
-    this.#loadBytes += requestOverheadBytes + bytes;
     if (!this.#hasWorkBudget(user)) return null;
-    if (bytes <= smallBytes) return undefined;
-    let users = this.#open.get(peer);
-    if (users === undefined) {
-      users = new Map();
-      this.#open.set(peer, users);
-    }
+    if (value === null) return undefined;
+    let all = this.#open.get(peer);
+    if (all === undefined) this.#open.set(peer, (all = { bytes: 0, users: new Map() }));
+    const { users } = all;
+    const bytes = value.length > smallBytes ? value.length : 0;
     const name = sharedName(users, user);
-    const open = users.get(name) ?? 0;
-    if (open + bytes > maxOpenBytes) return null;
-    users.set(name, open + bytes);
+    const open = (users.get(name) ?? 0) + bytes;
+    if (open > maxOpenBytes || all.bytes >= maxRequestBytes) return null;
+    if (bytes > 0) users.set(name, open);
+    all.bytes += requestOverheadBytes + value.length;
     return () => {
+      all.bytes -= requestOverheadBytes + value.length;
       const left = (users.get(name) ?? 0) - bytes;
       if (left > 0) users.set(name, left);
       else users.delete(name);
@@ -95,18 +84,7 @@ export class Quota {
 
   /** Records that the node spent `ms` processing messages of this user. */
   worked(user: string, ms: number): void {
-    const interval = this.#interval(user);
-    interval.workMs += ms;
-    if (this.#loadBytes < busyBytes && interval.workMs < busyWorkMs) return;
-    const nowMs = this.#clock.now();
-    if (nowMs - this.#loadSinceMs <= busyMs || interval.workMs >= busyWorkMs) this.#busyUntilMs = nowMs + busyMs;
-    this.#loadSinceMs = nowMs;
-    this.#loadBytes = 0;
-  }
-
-  /** Whether recent client traffic is so high that replies from other nodes may be queued behind client requests. */
-  get isBusy(): boolean {
-    return this.#clock.now() < this.#busyUntilMs;
+    this.#interval(user).workMs += ms;
   }
 
   #hasWorkBudget(user: string): boolean {
@@ -125,7 +103,6 @@ export class Quota {
     if (interval.responseBytes > 0 && interval.responseBytes + bytes > maxResponseBytes) return false;
     interval.responseBytes += bytes;
     this.#unflushedBytes += bytes;
-    this.#loadBytes += bytes;
     this.#flushResponses();
     return true;
   }

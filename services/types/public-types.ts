@@ -1000,6 +1000,8 @@ export interface EnsembleStatus {
     readonly state: string;
     readonly epoch: number;
     readonly trusted: boolean;
+    /** True while this member has lost data, and has not copied a leader. Absent otherwise. */
+    readonly hasLostData?: boolean;
     /** The size of this member's copy. Absent if the member has not reported one. */
     readonly size?: EnsembleSize;
     /** What this member has not confirmed to the leader. Absent if that is nothing, or if no leader has reported it. */

@@ -227,10 +227,26 @@ export class Ledger {
           this.#checkLeader(message.ensemble, message.epoch, message.from);
           this.#checkBallot(message.ensemble, message.object);
           break;
+        case "reply":
+          this.#checkVote(message);
+          break;
         default:
           break;
       }
     }
+  }
+
+  /** PROTOCOL R7: a vote reveals no promise and no fact that a crash could take back. */
+  #checkVote({ ensemble, from, epoch, body }: Extract<Message, { type: "reply" }>): void {
+    if (body.kind !== "promise" && body.kind !== "granted" && body.kind !== "ok") return;
+    const record = this.#records.get(`${ensemble}/${from}`);
+    if (record === undefined || this.#replaced.has(from)) return;
+    const lacksFact = body.kind === "granted" && compareBallots(record.fact, { epoch, seq: body.seq }) < 0;
+    if (lacksFact || record.promised.epoch < epoch)
+      this.#report(
+        "durability",
+        `${ensemble}/${from} replied "${body.kind}" in epoch ${epoch} before its record was durable`,
+      );
   }
 
   /** Called when a peer's record has become durable. */

@@ -18,6 +18,7 @@ export interface Violation {
     | "convergence"
     | "load"
     | "queues"
+    | "sessions"
     | "access"
     | "ring"
     | "ring-lost"

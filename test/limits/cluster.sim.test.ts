@@ -193,21 +193,16 @@ limit("queued requests for one key", async ({ figure, at, past }) => {
 });
 
 limit("open requests at the leader of an ensemble", async ({ figure, at, past }) => {
-  const x = new LeaderHarness();
-  const value = new Uint8Array(2 ** 19 - figure(1) - "k".length);
-  const submit = (op: "put" | "get", key: string): void => {
-    const results: Result[] = [];
-    const request = { ...internalGet, id: 1, op, key, value: op === "put" ? value : null, timeoutMs: 5000 };
-    x.leader.submit({ request, deadline: x.clock.now() + 5000, respond: (result) => void results.push(result) });
-    throwFailures(results, "absent");
-  };
-  x.renew();
-  await at(() => times(figure(0) / 2 ** 19, () => submit("put", "k")));
-  await past(() => submit("put", "k"), `${figure(0) / 2 ** 20} MiB`);
-  await at(() => submit("get", "idle"));
-  await x.clock.settle();
-  await x.ack();
-  await at(() => submit("put", "k"));
+  const { cluster, send } = await oneNode();
+  // Larger values would meet the limit of one user first.
+  const value = new Uint8Array(4096 - figure(1));
+  const puts = times(figure(0) / 4096 + 1, (n) => ({ op: "put", key: `k${n % 16}`, value }) as const);
+  cluster.commitMs = 10;
+  const responses = await send([...puts, { op: "get", key: "idle", value: null }], 100)();
+  await at(() => throwFailures(responses.slice(0, -2)));
+  await past(() => throwFailures(responses.slice(-2, -1)), `${figure(0) / 2 ** 20} MiB`);
+  await at(() => throwFailures(responses.slice(-1), "absent"));
+  await at(async () => throwFailures(await send(puts.slice(0, 1))()));
 });
 
 limit("unfinished writes of one user", async ({ figure, at, past }) => {

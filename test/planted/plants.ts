@@ -3,6 +3,7 @@ import type { Plant } from "./plant.ts";
 import { beats } from "./plants/beats.ts";
 import { chains } from "./plants/chains.ts";
 import { clients } from "./plants/clients.ts";
+import { control } from "./plants/control.ts";
 import { data } from "./plants/data.ts";
 import { elections } from "./plants/elections.ts";
 import { integrity } from "./plants/integrity.ts";
@@ -29,5 +30,6 @@ export const plants: readonly Plant[] = [
   ...transactions,
   ...store,
   ...progress,
+  ...control,
   ...chains,
 ];

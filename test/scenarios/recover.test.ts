@@ -20,12 +20,30 @@ test.each(Object.entries(losses))("the only member has lost %s", async (what, lo
   s.cluster.start("n1");
   await s.until("it waits for an operator", () => s.stateOf("n1") === "exchange");
   expect(s.cluster.node("n1")?.status().problems.join()).toContain("quorate cluster recover");
+  const status = await s.settle(statusForRecovery(alice.client.api));
+  expect(status.health?.problems[0]?.message).toMatch(/data was lost on n1.*cluster recover/);
+  expect(planRecoveries(status).recoveries).toEqual([{ ensemble: "demo", node: "n1" }]);
   await s.settle(alice.client.api.admin.recover("demo", "n1"));
   expect(s.cluster.leader()).toBe("n1");
   await alice.put("after", "recovered");
   s.cluster.crash("n1");
   s.cluster.start("n1");
   expect(await alice.get("after")).toBe("recovered");
+});
+
+test.each([
+  [["n1"], []],
+  [["n1", "n2"], [{ ensemble: "demo", node: "n3" }]],
+])("if %j of three members have lost data, the plan is %j", async (losers, plan) => {
+  const s = beginStory("recover: several");
+  const alice = s.client();
+  for (let n = 0; n < 10; n += 1) await alice.put(`k${n}`, `value ${n}`);
+  await s.wait(500);
+  for (const name of s.cluster.nodeNames) s.cluster.crash(name);
+  for (const name of losers) s.cluster.host(name).disk.loseObjects(0.5);
+  for (const name of s.cluster.nodeNames) s.cluster.start(name);
+  await s.wait(3000);
+  expect(planRecoveries(await s.settle(statusForRecovery(alice.client.api))).recoveries).toEqual(plan);
 });
 
 test("a plan includes the ensemble whose leader has not noticed its loss yet", async () => {

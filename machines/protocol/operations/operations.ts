@@ -38,8 +38,8 @@ export interface OperationRules {
    * one key.
    */
   readonly histogram: "read" | "write" | "none";
-  /** Which value counts against the client's limit of bytes in flight (services/rpc/sending/byte-window.ts). */
-  readonly throttledBy: "request" | "response" | "none";
+  /** Which value counts against the client's limit of bytes in flight (services/rpc/sending/send-queue.ts). */
+  readonly throttledBy: "request" | "response";
   /** Whether the leader holds the operation back while its replication budget is exhausted. */
   readonly waitsForBudget: boolean;
   /**
@@ -106,8 +106,8 @@ const rows = {
   list: { ...read, owner: "lists", key: "prefix", histogram: "none", throttledBy: "response" },
   /** Starts or renews a watch. */
   watch: { ...read, owner: "watches", key: "prefix", histogram: "none" },
-  /** Renews or ends a session. A renewal must not wait behind large values, because the session could expire. */
-  renew: { ...read, owner: "locks", key: "lock", access: "session", histogram: "none", throttledBy: "none" },
+  /** Renews or ends a session. */
+  renew: { ...read, owner: "locks", key: "lock", access: "session", histogram: "none" },
   /** A write that is applied only while a lock is held. */
   guarded: { ...write, owner: "locks", options: writeOptions },
   /** Gives an existing entry a new time to live. */

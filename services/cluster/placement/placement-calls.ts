@@ -68,7 +68,7 @@ export class PlacementCalls {
     const { discovery, fullNodes, state } = this.#ports;
     this.check();
     const nodes = membersIn(state()).map(({ name }) => name);
-    this.#readyNodes ??= discovery.surveyOnce(rootEnsemble, surveyMs, surveyMs, nodes).then((replies) => {
+    this.#readyNodes ??= discovery.surveyOnce(rootEnsemble, surveyMs, undefined, nodes).then((replies) => {
       this.#readyNodes = null;
       return [...replies.keys()].filter((node) => !fullNodes.has(node) && fullNodes.memory?.has(node) !== true);
     });

@@ -21,6 +21,8 @@ export interface PeerBeatsOptions {
   context(): PeerContext;
   /** Sends an event to the peer's chart. An exception there crashes only this peer. */
   send(event: PeerEvent): void;
+  /** Calls back as soon as the peer's record is durable. */
+  whenSaved(callback: () => void): void;
 }
 
 const urgentMs = 2000;
@@ -32,6 +34,7 @@ export class PeerBeats {
   #led: (Pick<PeerContext, "fact"> & Pick<Leadership, "ackedSeqByPeer" | "copied">) | null = null;
   /** When a client last asked for this ensemble while this peer did not serve it. */
   #askedAt = 0;
+  #follower: object | null = null;
 
   constructor(options: PeerBeatsOptions) {
     this.#options = options;
@@ -94,7 +97,7 @@ export class PeerBeats {
     this.#leasePromise.promiseLease(id, ms);
   }
 
-  /** Lets node heartbeats replace the commit messages of this peer's leader. */
+  /** Lets node heartbeats replace the commit messages of this peer's leader, once its fact and lease length are durable. */
   join({ fact, leader }: PeerContext): void {
     const { ensemble, self, liveness, context, send } = this.#options;
     this.#leasePromise.hold();
@@ -104,13 +107,17 @@ export class PeerBeats {
       askedAt: () => this.#askedAt,
       leaderSilent: () => send({ type: "leaderGone", leader }),
     };
-    liveness.follow(follower, { ensemble, leader, member: self, ballot: fact });
+    this.#follower = follower;
+    this.#options.whenSaved(() => {
+      if (this.#follower === follower) liveness.follow(follower, { ensemble, leader, member: self, ballot: fact });
+    });
   }
 
   /** Stops relying on node heartbeats. A lease promise that this follower has made in a heartbeat reply stays in force (PROTOCOL R11). */
   leave(): void {
     const { ensemble, liveness } = this.#options;
     const promisedUntil = liveness.contactOf(ensemble)?.promisedUntil ?? 0;
+    this.#follower = null;
     liveness.unfollow(ensemble);
     this.#leasePromise.release(promisedUntil);
   }

@@ -7,6 +7,7 @@ import { beatBuckets } from "#machines/protocol/messages";
 import type { Clock } from "#machines/protocol/ports";
 import type { Grant } from "../lease/lease.ts";
 import { readInstant, type Instant } from "../../runtime/instant.ts";
+import { ServiceTime } from "../../runtime/service-time.ts";
 import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./commit-sums.ts";
 
 export interface CarriedLeader {
@@ -35,6 +36,7 @@ const remembered = 16;
 export const maxDue = 16;
 
 export class LedEnsembles {
+  readonly roundTrip = new ServiceTime();
   readonly #clock: Clock;
   readonly #buckets = new Buckets();
   readonly #entries = new Map<EnsembleName, LedEnsemble>();
@@ -92,6 +94,7 @@ export class LedEnsembles {
     const sent = this.#sent.get(number);
     if (sent === undefined) return [];
     this.#sent.delete(number);
+    this.roundTrip.record(sent.now, this.#clock);
     // The lease counts from the time at which the heartbeat was sent (PROTOCOL R19).
     const granted = { number, grant: { sent, leaseMs } };
     for (let bucket = 0; bucket < beatBuckets; bucket += 1)

@@ -10,7 +10,7 @@ import type { Actor } from "xstate";
 import { livenessMachine } from "#machines/liveness/machine";
 import type { Fact } from "#machines/protocol/consensus/fact";
 import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
-import type { Beat, BeatReply, Message } from "#machines/protocol/messages";
+import type { Beat, BeatReply, RoundTrip } from "#machines/protocol/messages";
 import type { Batch, Clock, TimerHandle } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { newestView, stageOf } from "#machines/protocol/consensus/views";
@@ -35,6 +35,8 @@ export interface NodeHeartbeatsOptions {
   settings(): Settings;
   /** Returns the node's outbox, or null while the store is closed. */
   outbox(): Outbox | null;
+  /** Called in each tick while a write of this node is overdue. */
+  diskOverdue?(): void;
   crashed(error: unknown): void;
 }
 
@@ -54,6 +56,8 @@ interface Pair {
 
 /** A node counts as silent when more than this many heartbeats in a row have no reply. */
 const maxUnanswered = 2;
+/** A write is overdue this long after a follower's timeout, which allows for the measured speed of the disk. */
+const overdueGraceMs = 750;
 /** An expected heartbeat counts as missing after this many ticks. */
 const lateTicks = 1.2;
 /**
@@ -121,6 +125,12 @@ export class NodeHeartbeats {
     return [...this.#pairs.values()].filter((pair) => isIn(pair, "silent")).map(({ node }) => node);
   }
 
+  /** Returns the round trip to each node that replies to heartbeats. */
+  roundTrips(): RoundTrip[] {
+    const answering = [...this.#pairs.values()].filter((pair) => isIn(pair, "answering"));
+    return answering.map(({ node, led }) => ({ node, ms: Math.round(led.roundTrip.expectedMs) }));
+  }
+
   /**
    * Returns the lease that a quorum has granted through heartbeats, or null. Heartbeats grant none during a membership change, which is the only time
    * at which the leader can be outside the newest view. So the leader's own grant always counts.
@@ -184,7 +194,7 @@ export class NodeHeartbeats {
     const { leaseMs } = this.#options.settings();
     const equal = this.#pair(sender).followed.compare(sums, this.#clock.now(), leaseMs);
     // The wire format has whole milliseconds. Rounding down grants the leader no more than the followers have promised.
-    this.#send(sender, { type: "beatReply", boot, number, leaseMs: Math.floor(leaseMs), equal });
+    this.#options.outbox()?.sendBeat(sender, { type: "beatReply", boot, number, leaseMs: Math.floor(leaseMs), equal });
   }
 
   #receiveReply({ sender }: Batch, { boot, number, leaseMs, equal }: BeatReply): void {
@@ -192,6 +202,7 @@ export class NodeHeartbeats {
     const pair = this.#pairs.get(sender);
     if (boot !== this.#options.boot || pair === undefined) return;
     pair.answered = this.#number;
+    if (this.#number - number > maxUnanswered) this.#options.link?.measure();
     if (isIn(pair, "silent")) pair.actor.send({ type: "answered" });
     for (const leader of pair.led.answered(number, leaseMs, equal)) leader.commitDue();
   }
@@ -243,8 +254,11 @@ export class NodeHeartbeats {
   }
 
   #tick(): void {
-    const { followerTimeoutMs } = this.#options.settings();
+    const { followerTimeoutMs, tickMs } = this.#options.settings();
     this.#arm();
+    const disk = this.#options.outbox()?.disk;
+    disk?.tick((followerTimeoutMs + overdueGraceMs) / tickMs);
+    if (disk?.isOverdue === true) this.#options.diskOverdue?.();
     this.#number += 1;
     for (const pair of this.#pairs.values()) this.#beat(pair);
     // The check for silent leaders is deferred, so that heartbeats that queued up during a pause of this process are handled first.
@@ -276,7 +290,7 @@ export class NodeHeartbeats {
       // An expected heartbeat from the other node is late, so send one as a probe. If that node is gone, the bus reports the failed delivery at once,
       // and the local followers need not wait for their timeout.
       if (pair.followed.missesBeat(this.#clock.now() - lateTicks * this.#options.settings().tickMs))
-        this.#send(node, { type: "beat", number, sums: led.beat(number) });
+        this.#options.outbox()?.sendBeat(node, { type: "beat", number, sums: led.beat(number) });
       return;
     }
     if (isIn(pair, "unused")) {
@@ -287,12 +301,7 @@ export class NodeHeartbeats {
       this.#options.link?.measure();
       actor.send({ type: "unanswered" });
     }
-    this.#send(node, { type: "beat", number, sums: led.beat(number) });
-  }
-
-  /** Sends after all earlier writes are durable, because a reply may depend on them. A node with a hung disk therefore becomes silent. */
-  #send(node: NodeName, message: Message): void {
-    this.#options.outbox()?.publish({ kind: "peer", node }, message);
+    this.#options.outbox()?.sendBeat(node, { type: "beat", number, sums: led.beat(number) });
   }
 }
 

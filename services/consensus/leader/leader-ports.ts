@@ -1,6 +1,6 @@
 /** The dependencies of a leader's data plane. The peer host provides them for one epoch. */
 import type { Views } from "#machines/protocol/consensus/fact";
-import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
+import { type EnsembleName, type PeerId, peerLabel } from "#machines/protocol/identifiers";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
@@ -104,13 +104,14 @@ export function leaderMessages(
   followers: Followers,
   nextReq: () => number,
 ): LeaderMessages {
+  const label = peerLabel(ensemble, from);
   return {
     nextReq,
     sendPut: (to, req, object) => {
       if (followers.admit(to, req, object)) outbox.sendEarly({ type: "put", ensemble, from, to, req, epoch, object });
     },
     skipPut: (to, req, object) => followers.skipped(to, req, object),
-    sendCheck: (to, req) => outbox.send({ type: "checkEpoch", ensemble, from, to, req, epoch }),
+    sendCheck: (to, req) => outbox.sendControl(label, { type: "checkEpoch", ensemble, from, to, req, epoch }),
     sendFetch: (to, req, key) => outbox.send({ type: "fetch", ensemble, from, to, req, epoch, keys: [key] }),
     sendReapCheck: (to, req, tombstones) =>
       outbox.send({ type: "reapCheck", ensemble, from, to, req, epoch, tombstones }),

@@ -58,7 +58,7 @@ import {
 } from "./results.ts";
 import { omitsTombstone, refuseNewKey } from "../space/index-room.ts";
 import { type Settlement, settlementOf } from "./settlement.ts";
-import { Shedding, tooManyBytes } from "./shedding.ts";
+import { Shedding } from "./shedding.ts";
 
 /** The settled state of a key, or the reason why it could not be settled. */
 type Settled =
@@ -144,7 +144,6 @@ export class KvLeader {
     );
     this.#shedding = new Shedding(
       clock,
-      ports.budget,
       this.#queues,
       (key) => this.#fetching.has(key) || (this.#lost.has(key) && ports.objects.read(key).kind === "damaged"),
     );
@@ -259,14 +258,6 @@ export class KvLeader {
     const refusal = this.#features.startupRefusal();
     this.#hasRefused = refusal !== null;
     if (refusal !== null) return operation.respond(refusal);
-    // Reads of idle keys and renewals of sessions do not queue, so even a full leader serves them.
-    if (this.#shedding.isFull && (isWriteOp(op) || op === "check" || this.#queues.isBusy(key)))
-      return operation.respond(tooManyBytes);
-    return this.#accept(op === "get" && !this.#queues.isBusy(key) ? operation : this.#shedding.counted(operation));
-  }
-
-  #accept(operation: Operation): void {
-    const { op, key } = operation.request;
     if (!isCoreOp(op) && this.#features.operations.serve(operation)) return undefined;
     const { maxQueuedPerKey } = this.#ports.settings();
     if (!this.#queues.add(key, operation, maxQueuedPerKey))
@@ -778,10 +769,11 @@ export class KvLeader {
     const { budget, clock } = this.#ports;
     const bytes = objectOverheadBytes + (object.value?.length ?? 0);
     this.#replicatingBytes += bytes;
-    budget.charge(bytes);
+    const flightBytes = budget.charge(bytes);
     const beganMs = clock.now();
     const ended = (end: RoundResult): void => {
       this.#shedding.roundTime.record(beganMs, clock);
+      if (end === "quorum") budget.replied({ bytes, flightBytes }, clock.now() - beganMs);
       this.#releaseBudget(bytes);
       then(end);
     };

@@ -3,7 +3,6 @@ import type { PeerEvent } from "#machines/peer/types";
 import type { View, Views } from "#machines/protocol/consensus/fact";
 import { nodeOf, type PeerId } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
-import type { Gate } from "../gate.ts";
 import type { Result } from "../leader/results.ts";
 import { admitWrite, type LeaderRoomPorts, type SpaceNeed, withRoom } from "./leader-room.ts";
 import { ReplicaRoom } from "./replica-room.ts";
@@ -13,7 +12,6 @@ import { memoryBytesOf } from "../../storage/space/memory-space.ts";
 export interface PeerRoomPorts extends Omit<LeaderRoomPorts, "handOver"> {
   readonly fullNodes: FullNodes;
   readonly clock: Clock;
-  gate(): Gate;
   members(): View;
   successor(): PeerId | "";
   /** Makes a serving leader step down after its running operations. */
@@ -29,7 +27,7 @@ export class PeerRoom {
   readonly #memoryPorts: LeaderRoomPorts | undefined;
 
   constructor(ports: PeerRoomPorts) {
-    const { clock, fullNodes, gate, successor, drain, send } = ports;
+    const { clock, fullNodes, successor, drain, send } = ports;
     const { space, memory } = fullNodes;
     // The step is deferred, so that it does not end the leader in the middle of an operation.
     const handOver = (resource: Resource): void => clock.defer(() => drain(reasonFor(resource)));
@@ -39,9 +37,6 @@ export class PeerRoom {
       space,
       memory: memory?.space,
       clock,
-      // A follower fetches a write that it has refused in the same way as a damaged object. A running exchange ends as
-      // incomplete by itself.
-      missedWrite: () => void (gate().exchanging || send({ type: "objectsDamaged" })),
       cannotLead: (resource) => send({ type: "stepDown", reason: reasonFor(resource), successor: successor() }),
     });
   }

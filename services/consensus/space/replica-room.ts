@@ -18,8 +18,6 @@ export interface ReplicaRoomPorts {
   readonly space: DiskSpace | undefined;
   readonly memory?: MemorySpace | undefined;
   readonly clock: Clock;
-  /** Called when the peer has refused a write of its leader. */
-  missedWrite(): void;
   /** Called when a new leader has no room for the objects that it lacks. It would win each election again unless it names a successor. */
   cannotLead(resource: Resource): void;
 }
@@ -60,7 +58,6 @@ export class ReplicaRoom {
     if (this.#refused.add(name).size > maxRefused) this.#refused.delete(this.#refused.values().next().value ?? "");
     if (!this.hasLeftOut) this.#pause(minPauseMs);
     this.hasLeftOut = true;
-    this.#ports.missedWrite();
     return false;
   }
 

@@ -1,14 +1,14 @@
 /**
  * Sends the requests of an exchange chart, which names all pages or keys that it wants and accepts a reply with only some
- * of them. Each request is cut to the transfer window. A reply must fit into a frame, so a large fetch travels as several
+ * of them. Each request is cut to the congestion window. A reply must fit into a frame, so a large fetch travels as several
  * requests, whose replies are merged. Unanswered requests are sent again, until the chart gives up.
  */
 import type { ExchangeAsk } from "#machines/exchange/types";
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import { CongestionWindow } from "../../runtime/congestion-window.ts";
 import { innerPageBytes, objectBytes, segmentBytes } from "./reply-bytes.ts";
-import { TransferWindow } from "./transfer-window.ts";
 
 const maxParts = 8;
 /** The ids of the parts of a fetch are this far apart, which keeps them within their exchange's range. */
@@ -35,7 +35,7 @@ interface OpenRequest {
 
 export class ExchangeRequests {
   readonly #ports: ExchangeRequestPorts;
-  readonly #window = new TransferWindow();
+  #window = new CongestionWindow();
   /** The mean size of a page in the last reply, by level. */
   readonly #pageBytes = new Map<number, number>();
   /** The mean size of a value in the last reply. */
@@ -49,7 +49,8 @@ export class ExchangeRequests {
 
   ask(whole: ExchangeAsk): void {
     this.close();
-    if (whole.ask.type === "exchange") this.#window.restart();
+    // The partner of another exchange may be behind another link.
+    if (whole.ask.type === "exchange") this.#window = new CongestionWindow(this.#window.bytes);
     const parts = this.#cut(whole.ask).map((ask, index) => ({ ...whole, req: whole.req + index * partReqs, ask }));
     this.#open = { whole, sentAtMs: this.#ports.clock.now(), parts, replies: [] };
     this.#send(this.#open);
@@ -71,8 +72,8 @@ export class ExchangeRequests {
       merged = { ...body, objects, missing: open.replies.flatMap((reply) => reply.missing) };
     }
     if (open.parts.length === 0) this.close();
-    if (merged.kind !== "nack")
-      this.#window.replied(this.#measure(part, merged), this.#ports.clock.now() - open.sentAtMs);
+    const bytes = this.#measure(part, merged);
+    if (bytes > 0) this.#window.replied({ bytes, flightBytes: bytes }, this.#ports.clock.now() - open.sentAtMs);
     return { req: open.whole.req, body: merged };
   }
 
@@ -80,7 +81,7 @@ export class ExchangeRequests {
   close(): void {
     const open = this.#open;
     if (open === null) return;
-    if (open.parts.length > 0 && open.whole.ask.type !== "exchange") this.#window.unanswered();
+    if (open.parts.length > 0 && open.whole.ask.type !== "exchange") this.#window.unanswered(this.#window.bytes);
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
     this.#timer = null;
     this.#open = null;

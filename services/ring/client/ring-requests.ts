@@ -10,12 +10,12 @@ import type { Located } from "#machines/protocol/messages";
 import type { RingReply, RingRequest, RingResponse } from "#machines/protocol/ring/ring-messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import { QuorateError } from "#common/errors";
-import { nextReadBytes, smallBytes } from "../../rpc/sending/byte-window.ts";
+import { type Charge, type Lane, nextReadBytes, SendQueue, smallBytes } from "../../rpc/sending/send-queue.ts";
+import { ServiceTime } from "../../runtime/service-time.ts";
 import type { Deadline, Deadlines } from "../../rpc/timeouts/deadlines.ts";
 import * as callErrors from "../../rpc/call-errors.ts";
 import { PendingCalls } from "../../rpc/pending-calls.ts";
 import { Coordinators } from "./coordinators.ts";
-import { RingWindow } from "./ring-window.ts";
 
 /** The pause between two `locate` requests, while no node is known. */
 const locateEveryMs = 100;
@@ -35,7 +35,7 @@ const probeTimeoutMs = 250;
  */
 const responseMarginMs = 250;
 const requestOverheadBytes = 256;
-/** The next node takes over after this many bytes of values, so that a burst uses the links of all nodes. */
+/** The next node takes over after this many bytes of values, or an eighth of the window, so that all links are used. */
 const turnBytes = 64 * 1024;
 
 export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs">;
@@ -61,7 +61,15 @@ interface SentRingRequest {
   readonly atMs: number;
 }
 
+/** Calls of one size and quorum share a window, so that they wait neither for large values nor for a replica they do not need. */
+interface CallKind {
+  readonly queue: SendQueue<PendingRingCall>;
+  readonly lane: Lane<PendingRingCall>;
+  readonly time: ServiceTime;
+}
+
 interface PendingRingCall {
+  readonly timeoutMs: number;
   id: number;
   readonly command: RingCommand;
   readonly beganMs: number;
@@ -75,10 +83,8 @@ interface PendingRingCall {
   sent: SentRingRequest | undefined;
   /** Whether a silent node was given up. It may have executed the request, whatever the next node answers. */
   hasUnansweredAttempt: boolean;
-  /** The window in which the call waits or counts. It is chosen when a node is known. */
-  window: RingWindow | undefined;
-  /** The bytes that this call counts against its window. */
-  chargedBytes: number;
+  kind: CallKind | undefined;
+  charge: Charge | undefined;
   /** The parts of a multi-part response that have arrived, by part number. */
   parts: { readonly from: NodeName; readonly byNumber: Map<number, RingResponse> } | undefined;
 }
@@ -99,11 +105,7 @@ export class RingRequests {
   /** The nodes that are considered reachable, each with the time of its last message. */
   readonly #nodes = new Map<NodeName, number>();
   #ready: number[] = [];
-  /** Small requests have a window of their own, so that they do not wait behind large values. */
-  readonly #small: RingWindow;
-  readonly #large: RingWindow;
-  /** An own command takes as long as its handler, which must not hold back reads and writes. */
-  readonly #own: RingWindow;
+  readonly #kinds = new Map<string, CallKind>();
   readonly #coordinators: Coordinators;
   /**
    * The size that the next read is expected to return. The initial guess is large enough to throttle a first burst of
@@ -119,9 +121,6 @@ export class RingRequests {
 
   constructor(ports: RingRequestPorts) {
     this.#ports = ports;
-    this.#small = new RingWindow(ports.clock);
-    this.#large = new RingWindow(ports.clock);
-    this.#own = new RingWindow(ports.clock);
     this.#coordinators = new Coordinators(ports.clock);
   }
 
@@ -145,13 +144,14 @@ export class RingRequests {
       beganMs: this.#ports.clock.now(),
       deadlineMs,
       onSent,
-      window: undefined,
+      timeoutMs: deadlineMs() - this.#ports.clock.now(),
+      kind: undefined,
       sentTo: new Set(),
       silenceTimer: undefined,
       sent: undefined,
       hasUnansweredAttempt: false,
       parts: undefined,
-      chargedBytes: 0,
+      charge: undefined,
     };
     return this.#pending.start(call, (id) => {
       call.id = id;
@@ -224,7 +224,7 @@ export class RingRequests {
   ): void {
     const { clock, deadlines } = this.#ports;
     // A node behind a full link is silent for longer, and a second attempt that cannot finish would only add to the load.
-    const expectedMs = call.window?.expectedMs ?? 0;
+    const expectedMs = call.kind?.time.expectedMs ?? 0;
     const pauseMs = wasProbed
       ? probeTimeoutMs
       : Math.max(probeTimeoutMs, (call.deadlineMs() - call.beganMs) * silenceFraction) + expectedMs;
@@ -259,13 +259,9 @@ export class RingRequests {
 
   #complete(call: PendingRingCall, response: RingResponse, replies: readonly RingReply[]): void {
     const { end, partitions, missing, message, noSpace } = response;
-    const { id, command, hasUnansweredAttempt, window, chargedBytes, beganMs } = call;
-    const sentAtMs = call.sent?.atMs ?? beganMs;
-    // The timeout of an own command may be that of a hung handler, which says nothing about the load.
-    const isLate = end === "timeout" && command.own === undefined;
+    const { id, command, hasUnansweredAttempt } = call;
     // The response to an earlier attempt would seem faster than it was.
-    if (isLate || hasUnansweredAttempt) window?.wasLate(chargedBytes, sentAtMs);
-    else if (end === "met") window?.succeeded(chargedBytes, sentAtMs, call.deadlineMs() - beganMs);
+    if (end === "met" || end === "timeout") this.#measure(call, end === "met" && !hasUnansweredAttempt);
     if (command.op === "get") this.#readBytes = nextReadBytes(this.#readBytes, largestValueIn(replies));
     if (command.own !== undefined) this.#resultBytes = nextReadBytes(this.#resultBytes, largestValueIn(replies));
     this.#pending.resolve(id, { end, partitions, missing, message, replies, noSpace, hasUnansweredAttempt });
@@ -275,24 +271,35 @@ export class RingRequests {
     this.#pending.setDeadline(id, this.#ports.deadlines, call.deadlineMs(), () => {
       if (call.sent !== undefined) {
         this.#nodes.delete(call.sent.node);
-        call.window?.wasLate(call.chargedBytes, call.sent.atMs);
+        this.#measure(call, false);
       }
-      this.#pending.resolve(id, call.window?.waiting.has(id) === true ? shed : null);
+      this.#pending.resolve(id, call.kind?.lane.waiting.has(call) === true ? shed : null);
     });
   }
 
-  #release({ id, window, chargedBytes, silenceTimer, sent }: PendingRingCall): void {
+  #measure({ kind, charge, sent, command, timeoutMs }: PendingRingCall, isMet: boolean): void {
+    if (kind === undefined || charge === undefined || sent === undefined) return;
+    const { clock } = this.#ports;
+    if (isMet || charge.state === "in link") kind.time.record(sent.atMs, clock);
+    // A small command takes as long as its handler, which says nothing about the link.
+    if (command.own !== undefined && charge.bytes <= smallBytes) return;
+    if (isMet) kind.queue.replied(charge, clock.now() - sent.atMs, timeoutMs);
+    else kind.queue.timedOut(charge);
+  }
+
+  #release(call: PendingRingCall): void {
+    const { kind, charge, silenceTimer, sent } = call;
     if (sent !== undefined) this.#coordinators.closed(sent);
-    window?.release(chargedBytes);
-    if (chargedBytes === 0) window?.waiting.delete(id);
-    else if (this.#hasUnsent) this.#schedule();
+    if (charge === undefined) kind?.lane.waiting.delete(call);
+    else kind?.queue.release(charge);
+    if (kind !== undefined && kind.lane.waiting.size > 0) this.#schedule();
     this.#ports.deadlines.cancel(silenceTimer);
   }
 
   // ---------------------------------------------------------------------------------------------------------- sending
 
   get #hasUnsent(): boolean {
-    return this.#ready.length + this.#small.waiting.size + this.#large.waiting.size + this.#own.waiting.size > 0;
+    return this.#ready.length > 0 || [...this.#kinds.values()].some(({ lane }) => lane.waiting.size > 0);
   }
 
   #enqueue(id: number): void {
@@ -327,9 +334,10 @@ export class RingRequests {
     let loadBytes = 0;
     for (const id of this.#takeSendable()) {
       const request = this.#toRequest(id);
+      const windowBytes = this.#pending.get(id)?.kind?.queue.window.bytes ?? 0;
       const size = requestOverheadBytes + (request.value?.length ?? 0) + 3 * 2048;
       // Each batch fits into one frame, so an undelivered frame identifies exactly the requests that were lost.
-      if ((bytes + size > maxFrameBytes || loadBytes > turnBytes) && batch.length > 0) {
+      if ((bytes + size > maxFrameBytes || loadBytes > Math.min(turnBytes, windowBytes / 8)) && batch.length > 0) {
         this.#publish(nextNode(), batch);
         batch = [];
         bytes = 0;
@@ -345,34 +353,34 @@ export class RingRequests {
   /** Returns the calls that are sent again, and those for which their window has room. It refuses the late ones. */
   #takeSendable(): number[] {
     const ids: number[] = [];
-    const admit = (window: RingWindow, call: PendingRingCall): void => {
-      call.chargedBytes = requestOverheadBytes + this.#valueBytes(call.command);
-      window.charge(call.chargedBytes);
+    const admit = ({ queue, lane }: CallKind, call: PendingRingCall): void => {
+      call.charge ??= queue.charge(lane, requestOverheadBytes + this.#valueBytes(call.command));
       ids.push(call.id);
     };
     const nowMs = this.#ports.clock.now();
-    for (const window of [this.#small, this.#large, this.#own])
-      for (const id of window.waiting) {
-        if (!window.hasRoom) break;
-        window.waiting.delete(id);
-        const call = this.#pending.get(id) as PendingRingCall;
+    for (const kind of this.#kinds.values())
+      for (const call of kind.queue.takeAdmitted()) {
         const deadlineMs = call.deadlineMs();
-        if (window.isTooLate(deadlineMs - nowMs, deadlineMs - call.beganMs)) this.#pending.resolve(id, shed);
-        else admit(window, call);
+        if (kind.time.isTooLate(deadlineMs - nowMs, deadlineMs - call.beganMs)) this.#pending.resolve(call.id, shed);
+        else admit(kind, call);
       }
     for (const id of this.#ready.splice(0)) {
       const call = this.#pending.get(id) as PendingRingCall;
-      call.window ??= this.#windowFor(call.command);
-      if (call.chargedBytes > 0) ids.push(id);
-      else if (call.window.hasRoom) admit(call.window, call);
-      else call.window.waiting.add(id);
+      const kind = (call.kind ??= this.#kindOf(call.command));
+      if (call.charge !== undefined || !kind.queue.holdBack(kind.lane, call)) admit(kind, call);
     }
     return ids;
   }
 
-  #windowFor(command: RingCommand): RingWindow {
-    if (command.own !== undefined) return this.#own;
-    return this.#valueBytes(command) > smallBytes ? this.#large : this.#small;
+  #kindOf(command: RingCommand): CallKind {
+    const name = `${command.op} ${command.n} ${command.required} ${command.primaries} ${this.#valueBytes(command) > smallBytes}`;
+    const known = this.#kinds.get(name);
+    if (known !== undefined) return known;
+    const queue = new SendQueue<PendingRingCall>();
+    // The coordinators have different queues, so one request can take twice as long as the last.
+    const kind = { queue, lane: queue.lane(name), time: new ServiceTime(2) };
+    this.#kinds.set(name, kind);
+    return kind;
   }
 
   #valueBytes({ op, value, own }: RingCommand): number {

@@ -1,4 +1,4 @@
-/** Surveys of the cluster. A survey broadcasts one `locate` request, and collects the nodes' replies for a short time. */
+/** Surveys of the cluster. A survey broadcasts one `locate` request, and collects the replies of the nodes that are alive. */
 import { compareBallots } from "#machines/protocol/consensus/ballot";
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { nodeOf } from "#machines/protocol/identifiers";
@@ -9,26 +9,27 @@ import type { Bus, Clock } from "#machines/protocol/ports";
 import type { CallOptions } from "../../types/public-types.ts";
 import { checkOptions } from "../arguments.ts";
 import { ignoredByKeyReads } from "../shared-options.ts";
-import type { Deadlines } from "../timeouts/deadlines.ts";
+import type { Deadline, Deadlines } from "../timeouts/deadlines.ts";
 import { isJoining } from "./joining.ts";
 import type { StoreFailures } from "./store-failures.ts";
 import * as callErrors from "../call-errors.ts";
 
-/** How long a survey waits if an expected node does not reply. */
+/** How long a survey waits for an expected node with which no other is in contact. */
 export const surveyMs = 200;
 
 /** The reply of each node, which describes that node's own peers. */
-export type SurveyReplies = ReadonlyMap<NodeName, Located>;
+export type SurveyReplies = ReadonlyMap<NodeName, SurveyReply>;
+/** `tookMs` is the time from the start of the survey to the node's first reply. */
+type SurveyReply = Located & { readonly tookMs?: number };
 
 interface Survey {
   /** The ensemble that the survey is about, or null for all ensembles. */
   readonly ensemble: EnsembleName | null;
-  readonly replies: Map<NodeName, Located>;
+  readonly replies: Map<NodeName, SurveyReply>;
+  readonly beganMs: number;
   readonly awaited: readonly NodeName[];
   readonly isEnough: ((reply: Located) => boolean) | undefined;
   readonly end: () => void;
-  /** Sets the survey's duration to its initial duration plus `ms`, but to no more than its maximum. */
-  readonly extend: (ms: number) => void;
 }
 
 export interface DiscoveryPorts {
@@ -53,36 +54,45 @@ export class Discovery {
   }
 
   /**
-   * Runs one survey, whose result may be empty. The survey ends when all expected nodes have replied, or after `windowMs`. A reply that lists more
-   * than 100 peers extends the wait, up to a total of `maxMs`.
+   * Runs one survey, whose result may be empty. The survey ends when all expected nodes have replied, or after `windowMs`. Up to `maxMs`, it asks
+   * again while no node has replied, or a missing one is only slow, and takes late replies.
    * @param awaited the nodes that are expected in addition to the members of the ensemble.
    * @param isEnough whether this reply ends the survey at once.
    */
   surveyOnce(
     ensemble: EnsembleName | null,
     windowMs: number,
-    maxMs = windowMs,
+    maxMs = this.#ports.timeoutMs,
     awaited: readonly NodeName[] = [],
     isEnough?: (reply: Located) => boolean,
+    signal?: AbortSignal,
   ): Promise<SurveyReplies> {
     const { bus, clock, deadlines } = this.#ports;
     return new Promise((resolve) => {
       const id = this.#ports.nextId();
-      const replies = new Map<NodeName, Located>();
+      const replies = new Map<NodeName, SurveyReply>();
       const end = (): void => {
         this.#open.delete(id);
         deadlines.cancel(window);
         resolve(replies);
       };
       const beganMs = clock.now();
-      const extend = (ms: number): void => {
-        deadlines.cancel(window);
-        window = deadlines.set(beganMs + Math.min(maxMs, windowMs + ms), end);
+      const survey: Survey = { ensemble, replies, beganMs, awaited, isEnough, end };
+      let window: Deadline | undefined;
+      const ask = (pauseMs: number): void => {
+        window = deadlines.set(Math.min(beganMs + maxMs, clock.now() + pauseMs), () => {
+          const waitedMs = clock.now() - beganMs;
+          const isWanted = signal?.aborted !== true && this.#ports.refusal() === null;
+          if (isWanted && replies.size === 0 && waitedMs < maxMs) ask(pauseMs);
+          // A caller needs time to act on the other replies, in case a live node cannot reach this client.
+          else if (isWanted && waitedMs < maxMs / 2 && missesLiveNode(survey)) ask(waitedMs);
+          else end();
+        });
+        bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble }]);
       };
-      this.#open.set(id, { ensemble, replies, awaited, isEnough, end, extend });
-      let window = deadlines.set(beganMs + windowMs, end);
+      this.#open.set(id, survey);
       if (this.#closed) end();
-      else bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble }]);
+      else ask(windowMs);
     });
   }
 
@@ -109,7 +119,14 @@ export class Discovery {
         const why = this.#ports.failures.describe() ?? joining ?? `no node of cluster ${cluster} answered: ${advice}`;
         throw new QuorateError("UNAVAILABLE", `${what}: ${why}`);
       }
-      const replies = await this.surveyOnce(ensemble, Math.min(windowMs, leftMs), leftMs, [], isEnough);
+      const replies = await this.surveyOnce(
+        ensemble,
+        Math.min(windowMs, leftMs),
+        leftMs,
+        [],
+        isEnough,
+        options?.signal,
+      );
       const refusal = this.#ports.refusal();
       if (refusal !== null) throw refusal;
       if ([...replies.values()].some((reply) => ensemble === null || !isJoining(reply))) return replies;
@@ -121,10 +138,9 @@ export class Discovery {
   receive(located: Located): void {
     const survey = this.#open.get(located.id);
     if (survey === undefined) return;
-    survey.replies.set(located.node, located);
-    if (survey.isEnough?.(located) === true || isComplete(survey)) survey.end();
-    // Nodes with hundreds of peers take longer to answer.
-    else if (located.peers.length > 100) survey.extend(located.peers.length);
+    const tookMs = survey.replies.get(located.node)?.tookMs ?? this.#ports.clock.now() - survey.beganMs;
+    survey.replies.set(located.node, { ...located, tookMs });
+    if (survey.isEnough?.(located) === true || missingNodes(survey)?.length === 0) survey.end();
   }
 
   close(): void {
@@ -133,21 +149,24 @@ export class Discovery {
   }
 }
 
-/** Whether all members of the reported ensembles have replied. A survey of all ensembles also needs a reply from every node of the cluster. */
-function isComplete({ ensemble, replies, awaited }: Survey): boolean {
-  if (!awaited.every((node) => replies.has(node))) return false;
-  let named = false;
+/** Returns the members, or for all ensembles also the cluster's nodes, that have not replied; null if no reply names any. */
+function missingNodes({ ensemble, replies, awaited }: Survey): NodeName[] | null {
+  const named = new Set<NodeName>();
   for (const { peers, membership } of replies.values()) {
-    if (ensemble === null && membership !== null) {
-      named = true;
-      if (!membership.nodes.every((node) => replies.has(node))) return false;
-    }
-    for (const status of peers) {
-      named = true;
-      for (const member of membersOf(status.views)) if (!replies.has(nodeOf(member))) return false;
-    }
+    if (ensemble === null) for (const node of membership?.nodes ?? []) named.add(node);
+    for (const { views } of peers) for (const member of membersOf(views)) named.add(nodeOf(member));
   }
-  return named;
+  return named.size === 0 ? null : [...named, ...awaited].filter((node) => !replies.has(node));
+}
+
+/** A missing node is alive if another one follows it, or gets its replies to heartbeats. */
+function missesLiveNode(survey: Survey): boolean {
+  const missing = missingNodes(survey);
+  const leaders = [...statusesOf(survey.replies)].flatMap(({ state, leader }) =>
+    state === "following" ? nodeOf(leader) : [],
+  );
+  const heard = [...survey.replies.values()].flatMap(({ roundTrips = [] }) => roundTrips.map(({ node }) => node));
+  return [...leaders, ...heard].some((node) => missing?.includes(node) ?? !survey.replies.has(node));
 }
 
 /** Returns the newest cluster membership in the replies, or null if no node is in a cluster. */

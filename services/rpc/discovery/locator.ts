@@ -35,8 +35,8 @@ const stateDescriptions = new Map([
 /** The first pause between two requests of a search. It doubles up to `maxPauseMs`, and a random jitter of up to 50 % is added. */
 export const minPauseMs = 20;
 export const maxPauseMs = 250;
-/** The longest pause while hundreds of searches run. */
-const maxBusyPauseMs = 600;
+/** The longest pause while hundreds of searches run, or the leader may be behind a full link. */
+export const maxBusyPauseMs = 600;
 /** An ensemble is reported as nonexistent when nodes have replied for this long, to this many requests, without mentioning it. */
 const unknownAfterMs = 250;
 const unknownAfterRounds = 2;
@@ -46,6 +46,8 @@ export interface KnownLeader {
   readonly boot: string;
   readonly epoch: number;
   readonly time: NodeTime;
+  /** The time of its last result for this client. */
+  servedAtMs?: number;
   /** The features that the node supports (machines/protocol/cluster/features.ts). */
   readonly features: readonly string[];
 }
@@ -65,6 +67,7 @@ export interface LeaderWaiter {
 interface EnsembleEntry {
   readonly ensemble: EnsembleName;
   leader: KnownLeader | undefined;
+  lastLeader?: KnownLeader;
   /** Whether any node has mentioned this ensemble. If so, the ensemble exists, even if a node that has just started does not know it. */
   isKnownToExist: boolean;
   /** The nodes whose cluster state has listed the ensemble, each with its cluster's id. If one no longer lists it, the ensemble was deleted. */
@@ -115,15 +118,19 @@ export class Locator {
     return this.#entries.get(ensemble)?.leader;
   }
 
+  lastLeaderOf(ensemble: EnsembleName): KnownLeader | undefined {
+    return this.#entries.get(ensemble)?.lastLeader;
+  }
+
   /** Calls `waiter` when a leader is known. If one is cached, the call is synchronous. */
-  waitForLeader(ensemble: EnsembleName, waiter: LeaderWaiter): void {
+  waitForLeader(ensemble: EnsembleName, waiter: LeaderWaiter, firstPauseMs = minPauseMs): void {
     const entry = this.#entry(ensemble);
     if (entry.leader !== undefined && this.#connected) {
       waiter.found(entry.leader);
       return;
     }
     entry.waiters.add(waiter);
-    if (entry.search === undefined) this.#startSearch(entry);
+    if (entry.search === undefined) this.#startSearch(entry, firstPauseMs);
   }
 
   stopWaiting(ensemble: EnsembleName, waiter: LeaderWaiter): void {
@@ -253,13 +260,13 @@ export class Locator {
     return entry;
   }
 
-  #startSearch(entry: EnsembleEntry): void {
+  #startSearch(entry: EnsembleEntry, pauseMs = minPauseMs): void {
     this.#endSearch(entry);
     const firstId = this.#ports.nextId();
     const search: LeaderSearch = {
       locateIds: new Set(),
       firstId,
-      pauseMs: minPauseMs,
+      pauseMs,
       timer: undefined,
       peerStates: new Map(),
       repliedIds: new Set(),
@@ -285,7 +292,7 @@ export class Locator {
     // elections.
     const minMs = Math.max(search.pauseMs, Math.min(2 * this.#searching.size, maxBusyPauseMs));
     const pauseMs = minMs + random.below(Math.ceil(minMs / 2) + 1);
-    search.pauseMs = Math.min(maxPauseMs, search.pauseMs * 2);
+    search.pauseMs = Math.max(search.pauseMs, Math.min(maxPauseMs, search.pauseMs * 2));
     search.timer = deadlines.set(clock.now() + pauseMs, () => this.#retry(entry, search));
   }
 
@@ -307,7 +314,7 @@ export class Locator {
   }
 
   #setLeader(entry: EnsembleEntry, leader: KnownLeader): void {
-    entry.leader = leader;
+    entry.leader = entry.lastLeader = leader;
     for (const waiter of this.#takeWaiters(entry)) waiter.found(leader);
   }
 

@@ -7,6 +7,7 @@ import type { Command } from "../command.ts";
 import type { Deadline } from "../timeouts/deadlines.ts";
 import type { KnownLeader, LeaderWaiter } from "../discovery/locator.ts";
 import type { RequestObserver } from "./observers.ts";
+import type { Charge } from "./send-queue.ts";
 import { isWriteOp } from "#machines/protocol/operations/operations";
 
 /** One request that was sent for an operation. Each retry is a new attempt with a new id. */
@@ -15,8 +16,7 @@ export interface RequestAttempt {
   readonly operation: ClientOperation;
   readonly leader: KnownLeader;
   readonly frames: PublishedRequests;
-  /** The bytes that this request counts against the client's limit of in-flight bytes for the node (byte-window.ts). */
-  bytes: number;
+  readonly charge: Charge;
   /** The response has arrived, or the operation has stopped waiting for it. */
   ended: boolean;
 }
@@ -48,6 +48,7 @@ export class ClientOperation implements LeaderWaiter {
   readonly command: Command;
   readonly isWrite: boolean;
   deadlineMs: number;
+  timeoutMs = Infinity;
   /** Whether the caller gave no timeout. If so, the deadline moves when the client learns the nodes' setting `requestTimeoutMs`. */
   hasDefaultTimeout = false;
   /** Settles the call's promise. Exactly one of `onResponse` and `onError` is called, once. */
@@ -61,7 +62,7 @@ export class ClientOperation implements LeaderWaiter {
   observer: RequestObserver | undefined = undefined;
   /** The attempts in flight. A write has at most one, and a repeated read may have several. */
   readonly open: RequestAttempt[] = [];
-  /** Whether the operation is in the send queue, or waits because too many bytes are in flight to its node (byte-window.ts). */
+  /** Whether the operation is in the send queue, or waits because too many bytes are in flight to its node (send-queue.ts). */
   queued = false;
   /** The time at which the operation was ready for its next attempt. A search for the leader does not count as a wait. */
   readyAtMs: number | null = null;

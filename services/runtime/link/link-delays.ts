@@ -153,16 +153,18 @@ export class LinkDelays {
     const nowMs = this.#clock.now();
     const ms = Math.min(maxFrameMs, Math.ceil(bytes / slowestBytesPerMs));
     if (ms >= current(this.#largestFrame, nowMs)) this.#largestFrame = { ms, untilMs: nowMs + ms + validMs };
-    this.#sendMark(nowMs);
+    this.#sendMark(nowMs, ms);
+    // A mark behind the frame ends the wait for it, so a node that freezes later is not excused by it.
+    if (ms > coveredMs) this.#clock.defer(() => void (this.#isClosed || this.#sendMark(this.#clock.now())));
     this.measure();
   }
 
-  #sendMark(nowMs: number): void {
+  #sendMark(nowMs: number, frameMs = 0): void {
     const mark: LinkMark = {
       type: "linkMark",
       sentAtMs: Math.max(0, Math.floor(nowMs)),
       queuedMs: this.#ownQueueMs(nowMs),
-      frameMs: current(this.#largestFrame, nowMs),
+      frameMs,
     };
     this.#inner.publish({ kind: "gossip" }, [mark]);
   }
@@ -176,8 +178,8 @@ export class LinkDelays {
 
   /** A message that was sent between two pings can have waited as long as both together. */
   #pingMs(nowMs: number): number {
-    const waitingMs = nowMs - (this.#pingSinceMs ?? nowMs);
-    return current(this.#lastPing, nowMs) + waitingMs;
+    const sinceMs = this.#pingSinceMs ?? nowMs;
+    return current(this.#lastPing, sinceMs) + nowMs - sinceMs;
   }
 
   #ping(sinceMs: number): void {

@@ -6,6 +6,7 @@
 import type { NodeName } from "#machines/protocol/identifiers";
 import { defaultSettings } from "#machines/protocol/settings";
 import { maxQueuedBytes } from "../../checkers/queues.ts";
+import { keepingSessions } from "../../checkers/sessions.ts";
 import { ensembleName, type SimulatedClient } from "../../cluster.ts";
 import { type Fault, procedures } from "../../faults.ts";
 import type { SeededRandom } from "../../random.ts";
@@ -45,6 +46,8 @@ class Load implements Workload {
   readonly counts = { calls: 0, successes: 0 };
   readonly #stage: Stage;
   readonly #client: SimulatedClient;
+  /** The client that makes the load, and a bystander. */
+  readonly #holders: readonly SimulatedClient[];
   readonly #waits: Waits;
   /** The longest round trip between two members. */
   readonly #roundTripMs: number;
@@ -54,6 +57,7 @@ class Load implements Workload {
     const { members, connections } = stage.setup;
     this.#stage = stage;
     this.#client = stage.cluster.client("load", callMs);
+    this.#holders = [this.#client, stage.cluster.client("bystander", callMs)];
     this.#waits = new Waits(stage.cluster, "load");
     this.#roundTripMs = 4 * Math.max(1, ...members.map((name) => connections?.[name]?.delayMs ?? 0));
   }
@@ -69,13 +73,13 @@ class Load implements Workload {
     const leader = cluster.leader();
     if (leader === undefined) return false;
     const follower = random.pick(setup.members.filter((name) => name !== leader));
-    if (kind === "surge") await this.#surge(random);
+    if (kind === "surge") await (amount % 3 === 0 ? this.#backlog() : this.#surge(random));
     else if (kind === "crowd") await this.#crowd(leader, random);
     else if (kind === "hotKey") await this.#hotKey(random);
     else if (kind === "hotFailover") await this.#hotFailover(leader, random);
     else if (kind === "fullLink") await this.#fullLink(amount, random);
     else if (kind === "shortOutage") await this.#shortOutage(follower, random);
-    else if (kind === "longHang") await this.#longHang(follower, random);
+    else if (kind === "longHang") await this.#keepingSessions(() => this.#longHang(follower, random));
     else await this.#laggard(leader, follower, random);
     return true;
   }
@@ -90,6 +94,20 @@ class Load implements Workload {
   #surge(random: SeededRandom): Promise<void> {
     const perSecond = random.between(100, 500);
     return this.#measure("small writes", { perSecond, forMs: 3000, call: () => this.#putNew() }, 0.9 * perSecond);
+  }
+
+  /** A client queues more patient calls than it may have in flight, for longer than a session lives. */
+  #backlog(): Promise<void> {
+    const options = { ttlMs: 60_000, timeoutMs: hangMs };
+    const call: Offer["call"] = (number) => this.#client.ensemble.put("backlog", String(number), options);
+    return this.#keepingSessions(async () => {
+      await this.#offer({ perSecond: 20_000, forMs: 100, call });
+      await this.#waits.pass(hangMs - callMs);
+    });
+  }
+
+  #keepingSessions<T>(offerLoad: () => Promise<T>): Promise<T> {
+    return keepingSessions(this.#stage, this.#holders, offerLoad);
   }
 
   #hotKey(random: SeededRandom): Promise<void> {
@@ -204,7 +222,7 @@ class Load implements Workload {
     const value = "x".repeat(100_000);
     const writes = isLarge ? { perSecond: 25, call: () => this.#putNew(value) } : { perSecond: 2, call: commit };
     await this.#offer({ ...writes, forMs: random.between(4000, 8000) });
-    // A leader keeps the longer timeouts of a heavy load for a few seconds.
+    // The links' queues drain first, so that the failover has one cause.
     await this.#waits.pass(5000);
     cluster.start(follower);
     if (isLarge) cluster.setBandwidth(follower, 20, 15_000);
@@ -253,7 +271,7 @@ class Load implements Workload {
   async #measure(calls: string, offered: Offer, minPerSecond: number): Promise<void> {
     const stage = this.#stage;
     const { epochsLed } = stage.cluster.ledger;
-    const { latePerSecond } = await this.#offer(offered);
+    const { latePerSecond } = await this.#keepingSessions(() => this.#offer(offered));
     const elections = stage.cluster.ledger.epochsLed - epochsLed;
     const what = `${offered.perSecond.toFixed(1)} ${calls} a second, with round trips of ${this.#roundTripMs} ms`;
     if (elections > 0) stage.found("load", `election: ${what}, cause ${elections} elections`);

@@ -4,13 +4,13 @@ import type { Grant } from "#services/consensus/lease/lease";
 import type { Instant } from "#services/runtime/instant";
 import { replace, type Plant } from "../plant.ts";
 import { firstSeeds, isOf, isReply, readers, scripted, type Roles, type Script } from "../script.ts";
+import { constant } from "./progress.ts";
 
 type Buckets = typeof import("#services/consensus/heartbeats/commit-sums");
 type Followed = typeof import("#services/consensus/heartbeats/followed-ensembles");
 type Led = typeof import("#services/consensus/heartbeats/led-ensembles");
 type LeasePromises = typeof import("#services/consensus/lease/lease-promise");
 type Members = typeof import("#machines/peer/members");
-type OutboxModule = typeof import("#services/runtime/outbox");
 
 const seeds = firstSeeds(8);
 const isBeat = isOf("beat", "beatReply");
@@ -213,24 +213,9 @@ export const views: Plant = {
 };
 
 export const disk: Plant = {
-  name: "R7 beats",
-  what: "beats and their answers do not wait for the disk",
-  variant: [
-    replace<OutboxModule>("#services/runtime/outbox", (original, ran) => ({
-      Outbox: class extends original.Outbox {
-        readonly #bus: ConstructorParameters<OutboxModule["Outbox"]>[0]["bus"];
-        constructor(options: ConstructorParameters<OutboxModule["Outbox"]>[0]) {
-          super(options);
-          this.#bus = options.bus;
-        }
-        override publish(...[channel, message]: Parameters<InstanceType<OutboxModule["Outbox"]>["publish"]>): void {
-          if (!isBeat(message)) return super.publish(channel, message);
-          ran();
-          return void this.#bus.publish(channel, [message]);
-        }
-      },
-    })),
-  ],
+  name: "R31",
+  what: "no write is ever overdue",
+  variant: [constant("#services/runtime/disk-watch", "DiskWatch", "tick", undefined)],
   // The leader's disk hangs: others must lead.
   run: scripted({ seconds: 4, writeTimeoutMs: 200 }),
   script: (script) =>

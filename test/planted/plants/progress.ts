@@ -4,7 +4,7 @@ import { type Plant, replace, type Replacement } from "../plant.ts";
 import { firstSeeds } from "../script.ts";
 
 /** Replaces one method or getter of an exported class by a constant. */
-function constant(module: string, name: string, member: string, result: unknown): Replacement {
+export function constant(module: string, name: string, member: string, result: unknown): Replacement {
   return replace<Record<string, new () => object>>(module, (original, ran) => {
     const Original = original[name] as new () => object;
     class Planted extends Original {}
@@ -18,13 +18,13 @@ function constant(module: string, name: string, member: string, result: unknown)
   });
 }
 
-const under = (kind: FaultKind): Pick<Plant, "run" | "seeds"> => ({
+export const under = (kind: FaultKind): Pick<Plant, "run" | "seeds"> => ({
   run: () => ({ nodes: 3, minutes: 0.03, workloads: ["load"], nemesis: [kind] }),
   seeds: firstSeeds(30),
 });
 
 const followers = "#services/consensus/progress/followers";
-const outbox = "#services/runtime/outbox";
+const diskWatch = "#services/runtime/disk-watch";
 
 export const progress: readonly Plant[] = [
   {
@@ -37,7 +37,7 @@ export const progress: readonly Plant[] = [
   {
     name: "R28 health",
     what: "neither a follower's lag nor its hung disk is reported",
-    variant: [constant(followers, "Followers", "lags", []), constant(outbox, "Outbox", "hungMs", 0)],
+    variant: [constant(followers, "Followers", "lags", []), constant(diskWatch, "DiskWatch", "hungMs", 0)],
     ...under("longHang"),
     judge: "health",
   },

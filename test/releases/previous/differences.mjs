@@ -15,6 +15,12 @@ export const differences = [
     reason: "The old page lacks the new call actor-list.",
   })),
   {
+    file: "test/limits/cluster.sim.test.ts",
+    test: "the limit of: open requests at the leader of an ensemble",
+    kind: "internal",
+    reason: "The test calls the leader's class directly, and the node's quota now enforces the limit.",
+  },
+  {
     file: "test/coverage/check.e2e.test.ts",
     test: "prints the reports that the README and the guide show",
     kind: "wording",

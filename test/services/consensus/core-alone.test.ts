@@ -37,7 +37,7 @@ async function startPeer(self: string, clock: VirtualClock, network: MemoryNetwo
   const host = new PeerHost({
     ...{ ensemble: "demo", self, members, clock, outbox, storage, tracer, liveness, settings },
     createFeatures: () => noFeatures,
-    timeouts: new PeerTimeouts({ clock, settings, writeMs: () => 0, usualWriteMs: () => 0, isBusyLeader: () => false }),
+    timeouts: new PeerTimeouts({ clock, settings, writeMs: () => 0, usualWriteMs: () => 0 }),
     elections: new ElectionQueue(clock, { below: () => 0 }),
     backlogs: new Map(),
     link: { extensionMs: () => 0 },

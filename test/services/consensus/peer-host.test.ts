@@ -59,7 +59,6 @@ class HostHarness {
         settings: () => this.settings,
         writeMs: () => 0,
         usualWriteMs: () => 0,
-        isBusyLeader: () => false,
       }),
       createFeatures: nodeFeatures(tracer),
       backlogs: new Map(),

@@ -15,7 +15,6 @@ it.each([
     settings: () => defaultSettings,
     writeMs: () => 0,
     usualWriteMs: () => 0,
-    isBusyLeader: () => false,
   });
   timeouts.replied(8000);
   timeouts.observe({ self: "n1", promised: { epoch: 2 }, fact: { epoch: 1 } } as never, false);

@@ -75,6 +75,8 @@ export class ClientClaim {
       revoked: (refusal, graceMs) => this.#revoke(refusal, graceMs),
       granted: (token) => this.#send({ type: "granted", token }),
       leaderChanged: () => this.#send({ type: "leaderChanged" }),
+      releaseOlder: async (epoch, options) =>
+        (this.token?.[0] ?? epoch) < epoch && this.#request({ do: "release", ...this.#ids() }, options),
       sessionEnded: () => {
         this.#send({ type: "sessionEnded" });
         this.#controller.abort(session.signal.reason);

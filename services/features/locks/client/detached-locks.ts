@@ -185,7 +185,10 @@ export class DetachedLocks {
     options: CallOptions,
   ): Promise<Renewed> {
     const value = writeRenewal({ ...renewal, knownGrants: [], host: this.#ports.locks.host });
-    return this.#send(commandOf(this.#ensemble, "renew", lockKey("session", session), { value }), options);
+    return this.#send(
+      commandOf(this.#ensemble, "renew", lockKey("session", session), { value, isUrgent: renewal.ttlMs > 0 }),
+      options,
+    );
   }
 
   #command(name: string, command: LockCommand, options: CallOptions): Promise<LockOutcome> {

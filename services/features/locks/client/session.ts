@@ -53,6 +53,8 @@ export interface SessionClaim {
   /** The user has lost the right to the lock, or the session cannot be renewed. `refusal` names the cause. */
   revoked(refusal: QuorateError, graceMs: number): void;
   sessionEnded(): void;
+  /** Releases a lock that was granted before this epoch. Its leader may never read it, and a later one would revive it. */
+  releaseOlder(epoch: number, options: CallOptions): Promise<unknown>;
 }
 
 export const defaultSessionMs = 10_000;
@@ -160,8 +162,8 @@ export class OpenSession implements Session {
     this.signal.throwIfAborted();
     const sentAt = readInstant(this.#ports.clock);
     const knownGrants = [...this.#knownGrants];
-    // The response also reports grants and a new leader, so the timeout is short even for a session with a long lifetime.
-    const call = { ...options, timeoutMs: options?.timeoutMs ?? 3 * renewIntervalMs };
+    // The request is repeated each second, so a long timeout does not delay the search for a new leader.
+    const call = { ...options, timeoutMs: options?.timeoutMs ?? Math.max(minSessionMs, this.ttlMs / 2) };
     // The response lists the user's rights. Check only the claims that exist now against that list, because a later claim may rely on a right that
     // was granted after the response was made.
     const claims = [...this.#claims.values()];
@@ -225,8 +227,9 @@ export class OpenSession implements Session {
   async end(options?: CallOptions): Promise<void> {
     const call = optionsIn(options);
     if (this.isOver) return;
+    const claims = [...this.#claims.values()];
     this.#actor.send({ type: "end" });
-    await this.#sendEnd(call);
+    await this.#sendEnd(call, claims);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -238,8 +241,9 @@ export class OpenSession implements Session {
   }
 
   /** Asks the leader to end the session. Errors are ignored, because the session also expires at the leader. */
-  async #sendEnd(options: CallOptions): Promise<void> {
-    await this.#sendRenewal(0, [], options).catch(() => undefined);
+  async #sendEnd(options: CallOptions, claims = [...this.#claims.values()]): Promise<void> {
+    const { epoch } = await this.#sendRenewal(0, [], options).catch(() => ({ epoch: 0 }));
+    await Promise.allSettled(claims.map((claim) => claim.releaseOlder(epoch, options)));
   }
 
   /** Ends the session, because another ensemble has taken the name of its own. */
@@ -271,7 +275,7 @@ export class OpenSession implements Session {
     options: CallOptions,
   ): Promise<{ readonly epoch: number; readonly renewed: Renewed }> {
     const value = writeRenewal({ ttlMs, knownGrants, checksRights: true, host: this.#ports.host ?? "" });
-    const command = commandOf(this.ensemble, "renew", lockKey("session", this.id), { value });
+    const command = commandOf(this.ensemble, "renew", lockKey("session", this.id), { value, isUrgent: ttlMs > 0 });
     return this.#ports.requests.call(command, options, (response) => {
       throwFailure(response);
       return { epoch: response.epoch, renewed: fromJsonBytes(response.value) as Renewed };
