@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { readArguments } from "../../../scripts/gate/arguments.mjs";
 import { commitOf, releases } from "../commits.mjs";
 import { differences } from "./differences.mjs";
@@ -34,6 +34,23 @@ function assemble(tree, release) {
   writeFileSync(join(tree, "cli/build/build.mjs"), "");
   symlinkSync(join(root, "node_modules"), join(tree, "node_modules"), "junction");
   execFileSync("tar", ["-xf", "-"], { cwd: tree, input: git("archive", commitOf(release), ...ofTheRelease) });
+  followMoves(tree, release);
+}
+
+/** Lets the old tests find the internal modules that git knows to have moved. The forwarding files exist only in `tree`. */
+function followMoves(tree, release) {
+  const moves = git(
+    "diff",
+    "--name-status",
+    "--find-renames=30%",
+    "--diff-filter=R",
+    commitOf(release),
+    "--",
+    "*.ts",
+    ":!test",
+  );
+  for (const [, from, to] of moves.toString().matchAll(/^R\d+\t(.+)\t(.+)\.ts$/gm))
+    if (existsSync(dirname(join(tree, from)))) writeFileSync(join(tree, from), `export * from "#${to}";\n`);
 }
 
 function select(tree, paths) {
