@@ -1,7 +1,7 @@
 /** The entry `quorate/actors`: runs XState machines as actors whose state lives in an ensemble. See docs/guides/ACTORS.md. */
 import "./wiring/text-globals.ts";
 import process from "node:process";
-import type { AnyStateMachine } from "xstate";
+import type { AnyStateMachine, SnapshotFrom } from "xstate";
 import { delayUntil } from "#actors/step/at";
 import { framesOf } from "#actors/storage/diagnosis";
 import { checkDurable, createDurable } from "#actors/calls/durable";
@@ -44,12 +44,19 @@ export type {
  * await orders.start("4711", { input: { total: 30 } });
  * await orders.send("4711", { type: "PAY" }, { once: paymentId });
  */
-export function durable<M extends AnyStateMachine>(machine: M, options: DurableOptions<M>): DurableKind<M> {
-  checkDurable(machine, options);
-  const reporter = reporterOf(options);
+export function durable<M extends AnyStateMachine, Indexed = SnapshotFrom<M>>(
+  machine: M,
+  // The snapshot has a parameter of its own, so that options which were typed for another machine still fit.
+  options: Omit<DurableOptions<M>, "index"> & {
+    readonly index?: ((snapshot: Indexed) => readonly string[]) | undefined;
+  },
+): DurableKind<M> {
+  const given = options as DurableOptions;
+  checkDurable(machine, given);
+  const reporter = reporterOf(given);
   warnOfInlineLogic(machine, reporter);
   const time = testTimeOf(options.store);
-  return createDurable(machine, options, {
+  return createDurable(machine, given, {
     clock: time?.clock ?? systemClock,
     random: systemRandom,
     reporter,
