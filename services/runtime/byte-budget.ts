@@ -3,14 +3,12 @@
  * wait in order. The congestion window applies only over a full link, because slow disks delay a round too.
  */
 import type { Clock } from "#machines/protocol/ports";
-import { CongestionWindow, type Flight, maxWindowBytes } from "./congestion-window.ts";
+import { betweenNodesMs, CongestionWindow, type Flight, maxWindowBytes } from "./congestion-window.ts";
 import { type Admission, Waiters } from "./waiters.ts";
 
 /** Each object counts against the limit with this many bytes in addition to its value, to account for its processing cost. */
 export const objectOverheadBytes = 4096;
 
-/** The window is sized as for calls of this timeout. It is below those of the clients, so that responses do not queue. */
-const roundMs = 500;
 /** The clients' requests delay the acknowledgements too, which a smaller window would not cure. */
 const minBytes = 128 * 1024;
 
@@ -49,7 +47,7 @@ export class ByteBudget {
 
   /** Records a round that has reached its quorum. */
   replied(flight: Flight, durationMs: number): void {
-    this.#window.replied(flight, durationMs, roundMs);
+    this.#window.replied(flight, durationMs, betweenNodesMs);
   }
 
   release(bytes: number): void {

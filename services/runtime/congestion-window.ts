@@ -7,13 +7,15 @@
  */
 
 export const maxWindowBytes = 4 * 2 ** 20;
-const firstBytes = 256 * 1024;
+export const firstBytes = 256 * 1024;
 /** The queue that a sender may cause: this time, or this share of its call's timeout if that is less. */
 const maxQueueMs = 500;
 const queueShare = 0.2;
 /** A window of `modestBytes` and two requests accepts a queue that is this much longer, which others or its own large values cause. */
 const modestFactor = 3;
 const modestBytes = 64 * 1024;
+/** Nodes size their windows as for calls of this timeout, so that they leave most of the queue to the clients. */
+export const betweenNodesMs = 500;
 
 /** The size of a request, and of all that were on their way when it was sent, with itself. */
 export interface Flight {

@@ -7,7 +7,7 @@ import type { ExchangeAsk } from "#machines/exchange/types";
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import { CongestionWindow } from "../../runtime/congestion-window.ts";
+import { betweenNodesMs, CongestionWindow, firstBytes } from "../../runtime/congestion-window.ts";
 import { innerPageBytes, objectBytes, segmentBytes } from "./reply-bytes.ts";
 
 const maxParts = 8;
@@ -73,7 +73,10 @@ export class ExchangeRequests {
     }
     if (open.parts.length === 0) this.close();
     const bytes = this.#measure(part, merged);
-    if (bytes > 0) this.#window.replied({ bytes, flightBytes: bytes }, this.#ports.clock.now() - open.sentAtMs);
+    // A slow disk delays replies of any size, so a small one may take longer.
+    const timeoutMs = (bytes > firstBytes ? 1 : 3) * betweenNodesMs;
+    if (bytes > 0)
+      this.#window.replied({ bytes, flightBytes: bytes }, this.#ports.clock.now() - open.sentAtMs, timeoutMs);
     return { req: open.whole.req, body: merged };
   }
 

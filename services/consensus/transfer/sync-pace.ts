@@ -6,7 +6,7 @@ import { segmentCount } from "#machines/protocol/consensus/tree";
 import type { PeerId } from "#machines/protocol/identifiers";
 import { segmentOf } from "../../storage/tree/shape.ts";
 
-/** Fewer fetches say little, because the transfer window is still growing. */
+/** Fewer fetches say little, because the congestion window is still growing. */
 const minFetches = 3;
 /** A handover costs an election, which takes about as long as this many fetches. */
 const electionFetches = 8;

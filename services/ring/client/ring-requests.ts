@@ -7,7 +7,7 @@
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
-import type { RingReply, RingRequest, RingResponse } from "#machines/protocol/ring/ring-messages";
+import { callKindOf, type RingReply, type RingRequest, type RingResponse } from "#machines/protocol/ring/ring-messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import { QuorateError } from "#common/errors";
 import { type Charge, type Lane, nextReadBytes, SendQueue, smallBytes } from "../../rpc/sending/send-queue.ts";
@@ -373,10 +373,12 @@ export class RingRequests {
   }
 
   #kindOf(command: RingCommand): CallKind {
-    const name = `${command.op} ${command.n} ${command.required} ${command.primaries} ${this.#valueBytes(command) > smallBytes}`;
+    const name = `${callKindOf(command)} ${command.n} ${command.required} ${command.primaries} ${this.#valueBytes(command) > smallBytes}`;
     const known = this.#kinds.get(name);
     if (known !== undefined) return known;
     const queue = new SendQueue<PendingRingCall>();
+    // The coordinator forwards each value to about three replicas.
+    queue.maxOpenBytes /= 3;
     // The coordinators have different queues, so one request can take twice as long as the last.
     const kind = { queue, lane: queue.lane(name), time: new ServiceTime(2) };
     this.#kinds.set(name, kind);

@@ -1,7 +1,6 @@
 /** Builds the object that `client.ring(bucket)` returns. Most calls return one reply for each vnode. */
 import { QuorateError } from "#common/errors";
 import { isName } from "#machines/protocol/identifiers";
-import type { Located } from "#machines/protocol/messages";
 import {
   callKindOf,
   commandsAwaitFinalize,
@@ -80,15 +79,11 @@ export function makeRings(
     defaultTimeoutMs: () => ports.timeoutMs,
     nextRequestId: () => `${writer}.${boot}.${(commands += 1)}`,
     findNodes: async (call) => {
-      const replies = await discovery.survey("looking for the ring's nodes", "root", call, undefined, knowsRing);
+      const replies = await discovery.survey("looking for the ring's nodes", "root", call);
       return [...replies.keys()];
     },
   };
   return { requests, ring, backup: scans };
-}
-
-function knowsRing({ ring }: Located): boolean {
-  return ring !== undefined && ring.state !== "disabled" && ring.state !== "loading";
 }
 
 /** @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION. */

@@ -31,6 +31,7 @@ export interface Charge extends Flight {
 export class SendQueue<Call extends { readonly timeoutMs: number }> {
   /** The size that the next read is expected to return. */
   readBytes = 0;
+  maxOpenBytes = maxWindowBytes;
   readonly window = new CongestionWindow();
   readonly #lanes = new Map<string, Lane<Call>>();
   /** The charges in the order of their sending, from the oldest one in the link. */
@@ -93,12 +94,12 @@ export class SendQueue<Call extends { readonly timeoutMs: number }> {
     while (charge.state === "in link") this.passed(this.#sent[0] as Charge);
   }
 
-  timedOut({ state, flightBytes }: Charge): void {
-    if (state === "in link") this.window.unanswered(flightBytes);
+  timedOut({ state, bytes, flightBytes }: Charge): void {
+    if (state === "in link" && flightBytes > bytes) this.window.unanswered(flightBytes);
   }
 
   /** The size of the call itself is not checked, so one of any size can be sent. Nodes have to keep the open bytes. */
   #hasRoom({ openBytes, flightBytes }: Lane<Call>, { timeoutMs }: Call): boolean {
-    return openBytes < maxWindowBytes && flightBytes <= this.window.limitFor(timeoutMs);
+    return openBytes < this.maxOpenBytes && flightBytes <= this.window.limitFor(timeoutMs);
   }
 }
