@@ -65,6 +65,7 @@ it("a write that a member still lacks after an election is a violation", async (
 it.each([
   [930_034, "a lagging winner's handover is lost"],
   [940_268, "a member catches up from a cold disk"],
+  [940_146, "nodes lose their disks while they are leaving"],
 ])("seed %i breaks no rule, although %s", async (seed) => {
   expect((await simulate(optionsOf(seed, { minutes: [0.5], nodes: [5] }))).violations).toEqual([]);
 });
@@ -75,7 +76,26 @@ it("a new leader with a cold disk does not read the keys of a large commit that 
 });
 
 it("a lost member on a leaving node is a violation, unless the cancelled removal gets it replaced", async () => {
-  const options = optionsOf(940_146, { minutes: [0.5], nodes: [5] });
+  const run = {
+    seed: 940_146,
+    nodes: 5,
+    minutes: 0.4,
+    operationsPerSecond: 1,
+    nemesis: ["removeNode", "emptyDisk"],
+  } as const;
+  const plan = planRun(run);
+  // Without n1, nobody replaces the lost member before its node is leaving. The later crashes make the removal time out.
+  const faults = (
+    [
+      ["emptyDisk", "n3", 7000, 500],
+      ["crash", "n1", 7100, 13_000],
+      ["removeNode", "n3", 11_000, 0],
+      ["crash", "n2", 11_400, 9000],
+      ["crash", "n4", 11_400, 9000],
+    ] as const
+  ).map(([kind, node, atMs, forMs], id) => ({ id, kind, nodes: [node], atMs, forMs, amount: 0 }));
+  const setup = { ...plan.setup, members: ["n1", "n2", "n3"], checksReplicas: true };
+  const options = { ...run, schedule: { ...plan, setup, faults } };
   expect((await simulate(options)).violations).toEqual([]);
   vi.spyOn(SimulatedOperator.prototype, "cancelRemoval").mockReturnValue();
   expect((await simulate(options)).violations).toMatchObject([{ judge: "convergence" }]);

@@ -36,7 +36,8 @@ const r1: Plant = {
     })),
   ],
   // Cut off, the leader's writes fail at their deadline while its lease still holds; then others lead.
-  run: scripted({ seconds: 6, writeTimeoutMs: 60 }),
+  // The writers pause after the cut, so that no later write keeps the key busy, or hides the loss.
+  run: scripted({ seconds: 6, writeTimeoutMs: 60, everyMs: 2000, quiet: { put: [580, 2000], get: [0, 0] } }),
   script: (script) => script.repeat(1500, 2000, 2, ({ leader }) => script.isolate(leader)),
   seeds,
   judge: "linearizability",

@@ -11,11 +11,12 @@ import type { Site } from "./site.ts";
 const burst = 8;
 const pauseMs = 50;
 
-/** Fails if an acknowledged addition is lost, or a watch of every change misses an acknowledged put. */
+/** Fails if an acknowledged addition or a lock is lost, or a watch of every change misses an acknowledged put. */
 export function withHotKey(site: Site, key: string, work: () => Promise<void>): Promise<void> {
   return withClient(site, site.oldBuild, async (client) => {
     await client.admin.ensureEnsemble("hot", { members: ["n1", "n2", "n3"] });
     const store = client.ensemble("hot");
+    const lock = await surely(async () => store.acquire(key, { session: await store.session({ ttlMs: 30_000 }) }));
     const faults: string[] = [];
     const checker = new WatchChecker((what) => faults.push(what));
     const watch = store.watch({ prefix: key }, { changes: "every" });
@@ -45,6 +46,7 @@ export function withHotKey(site: Site, key: string, work: () => Promise<void>): 
       stop.abort();
       await writing;
     }
+    expect(lock.isHeld).toBe(true);
     await surely(put);
     await eventually("the watch has the last put", () => checker.copy.get(key) === versions.at(-1));
     await watch.close();
