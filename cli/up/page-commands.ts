@@ -63,7 +63,15 @@ function memberCommands(client: QuorateClient, processes: NodeProcesses): Comman
         "a node is down or paused, or the network has faults; heal everything first",
       );
   };
+  const checkWipe = async (node: string): Promise<void> => {
+    if (!processes.list.some(({ name }) => name === node))
+      throw new QuorateError("INVALID_ARGUMENT", `there is no node ${node} here`);
+    refuseFaults();
+    const obstacle = wipeObstacle(await client.status(), node);
+    if (obstacle !== undefined) throw new QuorateError("UNAVAILABLE", `${node} was not wiped, because ${obstacle}`);
+  };
   return {
+    "node.checkWipe": { changes: false, args: ["node"], run: (args) => checkWipe(text(args, "node")).then(() => ({})) },
     "node.added": { changes: false, args: [], run: async () => processes.added },
     "cluster.heal": {
       changes: true,
@@ -73,11 +81,7 @@ function memberCommands(client: QuorateClient, processes: NodeProcesses): Comman
     },
     "node.wipe": exclusive(["node"], async (args, noted) => {
       const node = text(args, "node");
-      if (!processes.list.some(({ name }) => name === node))
-        throw new QuorateError("INVALID_ARGUMENT", `there is no node ${node} here`);
-      refuseFaults();
-      const obstacle = wipeObstacle(await client.status(), node);
-      if (obstacle !== undefined) throw new QuorateError("UNAVAILABLE", `${node} was not wiped, because ${obstacle}`);
+      await checkWipe(node);
       // Another page may have caused a fault during the survey.
       refuseFaults();
       noted?.(`${node} was wiped`);

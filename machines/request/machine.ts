@@ -134,7 +134,7 @@ export const requestMachine = setup({
             guard: "isAwaited",
             target: "waiting",
             actions: ["noteReply"],
-            description: "It counts a vnode's reply towards its quorum.",
+            description: "It notes a vnode's reply, and checks whether it has its quorum.",
           },
           ignore,
         ],

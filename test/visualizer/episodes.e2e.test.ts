@@ -68,6 +68,8 @@ const leader = (): Promise<string> =>
 const recording = (): Promise<string> =>
   page.evaluate('fetch("/recording.ndjson").then((response) => response.text())');
 
+const placeOfButtons = (): Promise<unknown> => page.locator('[data-try="sample.ring"]').boundingBox();
+
 async function expectWholeChart(): Promise<void> {
   await see('[data-layout="final"] .chart:not(.far)');
   await page.locator(".minimap").waitFor({ state: "detached" });
@@ -128,10 +130,16 @@ async function heal(): Promise<void> {
   await see('[data-health="good"]');
 }
 
+/** @returns whether the page asks for confirmation. */
+async function askToWipe(): Promise<boolean> {
+  await press("Wipe a follower");
+  await see('dialog, [data-tried="false"]');
+  return page.locator("dialog").isVisible();
+}
+
 /** @returns the page's answer. */
 async function wipe(): Promise<string> {
-  await press("Wipe a follower");
-  await press(/^Wipe n\d$/);
+  if (await askToWipe()) await press(/^Wipe n\d$/);
   await page.locator("dialog").waitFor({ state: "detached" });
   return page.locator("[data-tried]", { hasText: /Not done|empty disk/ }).innerText();
 }
@@ -165,6 +173,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
 
   it("kills the leader, replays the election, and refuses a wipe until all is healed", async () => {
     const old = await leader();
+    const place = await placeOfButtons();
     await press("Kill the leader");
     await see(`[data-scene="0"]`);
     await see(`[data-token="${old}"][data-at="leading"]`);
@@ -173,10 +182,14 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     expect(await page.evaluate("document.getAnimations().length")).toBe(0);
     await expectWholeChart();
     expect(await faultsOf(page)).toEqual([]);
+    expect(await placeOfButtons()).toEqual(place);
     await page.keyboard.press("Escape");
     await see('[data-try="node.kill"]:focus');
     await savePictures("killed");
-    expect(await wipe()).toContain("heal everything first");
+    expect(await placeOfButtons()).toEqual(place);
+    await press("Wipe a follower");
+    await see("[data-tried]", "heal everything first");
+    expect(await page.locator("dialog").count()).toBe(0);
     await heal();
   });
 
@@ -190,7 +203,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
   it("wipes a follower after a question, and replays its exchange and the change of members", async () => {
     await press("Write some keys");
     await see("[data-tried]", "Wrote 200 keys");
-    await press("Wipe a follower");
+    await eventually("no replica lags", askToWipe);
     await see("dialog :focus", "Cancel");
     await savePictures("question");
     expect(await faultsOf(page)).toEqual([]);
@@ -215,6 +228,17 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     await see('[data-health="good"]');
     await press("Write to the ring");
     expect(await checkReplay("request", /put to the ring.*quorum of 2 replies/)).toMatch(/execute waiting.*stop$/);
+  });
+
+  it("says that a link leaves the replay out, and closes that notice on Escape or a click elsewhere", async () => {
+    for (const dismiss of [() => page.locator(".toggle-pause").press("Escape"), () => page.locator("h1").click()]) {
+      await press("Copy link");
+      await see(".copied", "without the replay");
+      await savePictures("copied");
+      await dismiss();
+      await page.locator(".copied").waitFor({ state: "detached" });
+      await see(".replaying");
+    }
   });
 
   it("adds a node, and plays its join by itself", async () => {
@@ -300,6 +324,12 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     expect(await attributes("[data-node]", "data-node")).toEqual(["n1", "n2", "n3"]);
   });
 
+  it("calls no node gone when only the inspector is known to have stopped", async () => {
+    await stopUp?.();
+    await see('[data-connection="unreachable"]');
+    expect(await page.locator(".nodes").count()).toBe(0);
+  });
+
   it("offers none of this with --no-controls", async () => {
     await restartUp("--no-controls");
     await see(".episodes");
@@ -307,5 +337,27 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     expect(await page.locator("#opening").textContent()).not.toMatch(
       /"(node\.(wipe|add|remove)|cluster\.heal|sample\.\w+)"/,
     );
+  });
+
+  it("adds at most four nodes, which move neither the buttons nor the header", async () => {
+    await restartUp();
+    await page.setViewportSize({ width: 1440, height: 900 });
+    const place = await placeOfButtons();
+    for (const live of [4, 5, 6, 7]) {
+      await press("Add a node");
+      await see(".nodes", `${live} nodes live`);
+      expect(await placeOfButtons()).toEqual(place);
+    }
+    await press("Add a node");
+    await see("[data-tried]", "at most 4 nodes");
+    await page.setViewportSize(laptop);
+    await savePictures("seven");
+    expect((await page.getByLabel("Find in the table").boundingBox())?.width).toBeGreaterThan(130);
+    const { nodes } = JSON.parse(readFileSync(join(directory, "up.json"), "utf8")) as { nodes: { pid: number }[] };
+    onTestFinished(() => nodes.forEach(({ pid }) => process.kill(pid, "SIGCONT")));
+    for (const { pid } of nodes) process.kill(pid, "SIGSTOP");
+    await see(".nodes", "+4");
+    await savePictures("gone");
+    expect((await page.locator("header").boundingBox())?.height).toBeLessThan(50);
   });
 });

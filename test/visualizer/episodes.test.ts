@@ -37,13 +37,26 @@ describe("the list of episodes", () => {
 
   it.each([
     [0, "complete", []],
-    [1200, "complete", ["n2 was behind, and copied 1,200 keys of demo from n1 in 1 ms."]],
-    [1, "failed", ["n2 was behind, and copied 1 key of demo from n1 before the exchange broke off."]],
+    [1200, "complete", ["n2 compared its data, and copied 1,200 keys of demo from n1 in 1 ms."]],
+    [1, "failed", ["n2 compared its data, and copied 1 key of demo from n1 before the exchange broke off."]],
   ])("tells an exchange of %i keys that is %s only if it has copied something", (pulled, end, sentences) => {
     const script = new Script();
     script.move("n2", "choosing", end, { ...ofExchange, context: { peers: ["n1#2"] } });
     script.move("n2", end, end, { ...ofExchange, kind: "stopped", context: { pulled } });
     expect(sentencesOf(script)).toEqual(sentences);
+  });
+
+  it.each([
+    ["put", 3, 2, /2 replies in 1 ms\.$/],
+    ["get", 3, 3, /2 replies in 1 ms\.$/],
+    ["put", 3, 3, /took 3 replies, because not all of them counted/],
+    ["put", 4, 3, /asked 4 vnodes, and needed that quorum among both the old and the new owners/],
+  ])("explains the quorum of a %s that has asked %i vnodes and got %i replies", (op, asked, replied, sentence) => {
+    const script = new Script();
+    const vnodes = (length: number) => Array.from({ length }, (_, partition) => ({ partition }));
+    const context = { op, n: 3, required: 2, remaining: 0, preferenceList: vnodes(asked), replies: vnodes(replied) };
+    script.move("n1", "stop", "stop", { machine: "request", kind: "stopped", context });
+    expect(sentencesOf(script)[0]).toMatch(sentence);
   });
 
   it("does not call an abandoned change of members done", () => {

@@ -89,12 +89,23 @@ function exchangeEpisodes(own: readonly LogEntry[], joinedBoots: ReadonlySet<str
     const hadLostDisk = isNew && ownerOf(actor) !== node;
     if (steps.length < 2 || (pulled === 0 && !hadLostDisk)) return [];
     const sources = new Set(steps.flatMap(({ record }) => textsIn(record.context["peers"]).map(nodeOf)));
-    const usualCause = context["sync"] === true ? "was elected" : isNew ? "is a new member" : "was behind";
+    const usualCause = context["sync"] === true ? "was elected" : isNew ? "is a new member" : "compared its data";
     const result = `copied ${countText(pulled, "key")} of ${groupOf(actor)}`;
     const ending = placeOf(after) === "complete" ? `in ${tookText(run)}` : "before the exchange broke off";
     const sentence = `${node} ${hadLostDisk ? "had lost its disk" : usualCause}, and ${result} from ${[...sources].join(" and ")} ${ending}.`;
     return [{ kind: "exchange", end, steps, title: `${node} ${result}`, sentence }];
   });
+}
+
+/** Explains why a request has asked more vnodes than a key has, or has awaited more replies than its quorum. */
+function quorumNote({ record: { context } }: LogEntry): string {
+  const { preferenceList: asked, replies, n, required, remaining, op } = context;
+  if (Array.isArray(asked) && asked.length > Number(n))
+    return ` The key was moving, so it asked ${asked.length} vnodes, and needed that quorum among both the old and the new owners.`;
+  // A read also collects the replies that follow its quorum.
+  if (op !== "get" && remaining === 0 && Array.isArray(replies) && replies.length > Number(required))
+    return ` That took ${replies.length} replies, because not all of them counted.`;
+  return "";
 }
 
 function requestEpisode(run: Run): Episode {
@@ -103,6 +114,6 @@ function requestEpisode(run: Run): Episode {
   const [op = "request"] = textsIn([context["op"]]);
   const quorum = `its quorum of ${countText(Number(context["required"]), "reply", "replies")}`;
   const result = context["remaining"] === 0 ? `got ${quorum} in` : `missed ${quorum} after`;
-  const sentence = `A client sent a ${op} to the ring, and ${node} ${result} ${tookText(run)}.`;
+  const sentence = `A client sent a ${op} to the ring, and ${node} ${result} ${tookText(run)}.${quorumNote(end)}`;
   return { kind: "request", end, steps, title: `${node} ran a ${op} on the ring`, sentence };
 }

@@ -80,13 +80,19 @@ export function App() {
       {isProgram.value ? (
         <Application />
       ) : (
-        <main class={`panes view-${route.value.view}`}>{viewOf(route.value.view)}</main>
+        <main class={`panes view-${route.value.view}${hasButtons() ? " has-buttons" : ""}`}>
+          {viewOf(route.value.view)}
+        </main>
       )}
       <Later at={lastStage} space="timeline">
         <Timeline>{isCluster && <Views label="History" look="joined" names={historyViews} />}</Timeline>
       </Later>
     </>
   );
+}
+
+function hasButtons(): boolean {
+  return route.value.view === "cluster" && hello.value.commands.includes("sample.keys");
 }
 
 function Views({ names, label, look }: Readonly<{ names: readonly PageView[]; label: string; look: string }>) {
@@ -202,7 +208,7 @@ function viewOf(view: PageView): ComponentChildren {
           </Later>
           <ChartPane />
           <Side>
-            {hello.value.commands.includes("sample.keys") && <TryPane />}
+            {hasButtons() && <TryPane />}
             <EpisodeList />
             <GridPane />
             <LogPane />
@@ -283,23 +289,26 @@ function WithDetail({ main }: { readonly main: ComponentChildren }) {
   );
 }
 
-/** Of a larger cluster, the header names only the nodes that are not live. */
+/** Of a larger cluster, the header names only the first nodes that are not live. */
 const maxNamedNodes = 3;
 
 function Nodes() {
-  if (phase.value === "connecting" || isCutOff.value) return null;
+  // Without its inspector, the page knows nothing about the nodes.
+  if (phase.value !== "open" || isCutOff.value) return null;
   // A member that was down before the inspector started has never reported.
   const all = nodeNames.value.map((node) => ({ node, state: nodes.value.get(node)?.state ?? "gone" }));
   const list = all.length > maxNamedNodes ? all.filter(({ state }) => state !== "live") : all;
+  const unnamed = list.slice(maxNamedNodes).map(({ node, state }) => `${node}: ${state}`);
   return (
     <ul class="nodes" aria-label="Nodes">
       {list.length < all.length && <li>{`${all.length - list.length} nodes live`}</li>}
-      {list.map(({ node, state }) => (
+      {list.slice(0, maxNamedNodes).map(({ node, state }) => (
         <li key={node} class={`node ${state}`} data-node={node} data-node-state={state}>
           <span class="dot" aria-hidden="true" />
           {`${node}: ${state}`}
         </li>
       ))}
+      {unnamed.length > 0 && <li class="node gone" title={unnamed.join(", ")}>{`+${unnamed.length}`}</li>}
     </ul>
   );
 }

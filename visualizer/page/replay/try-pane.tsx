@@ -64,6 +64,16 @@ async function run({ name, args = {}, done, causes }: Experiment): Promise<void>
     (typeof result !== "string" || record.node === result);
 }
 
+/** Asks for confirmation, unless the wipe would be refused anyway. */
+async function askToWipe(node: string): Promise<void> {
+  running.value = "node.checkWipe";
+  feedback.value = { ok: true, text: "Checking …" };
+  const { ok, message } = await command("node.checkWipe", { node }, commandTimeoutMs);
+  running.value = "";
+  feedback.value = { ok, text: ok ? "" : `Not done: ${message}.` };
+  if (ok) doomed.value = node;
+}
+
 function playAwaited(): void {
   const episode = awaited.value && episodes.value.findLast(awaited.value);
   if (!episode) return;
@@ -152,7 +162,7 @@ function ProcessRows({ write }: { readonly write: ComponentChildren }) {
           type="button"
           aria-haspopup="dialog"
           aria-disabled={!mayWipe}
-          onClick={() => mayWipe && (doomed.value = follower)}
+          onClick={() => mayWipe && void askToWipe(follower)}
         >
           Wipe a follower
         </button>

@@ -1,5 +1,7 @@
 /** Copies the address of the current view together with the access key, which the address bar does not show. */
 import { signal } from "@preact/signals";
+import { useLayoutEffect } from "preact/hooks";
+import { replayed } from "../replay/replay.ts";
 
 const warning = "It holds the access key: whoever has it can see and do all that you can on this page.";
 const outcome = signal<{ readonly text: string; readonly link?: string } | null>(null);
@@ -11,16 +13,36 @@ async function copy(): Promise<void> {
     return;
   }
   const link = `${location.origin}/?token=${await response.text()}${location.hash}`;
+  const notes = replayed.value === null ? warning : `It opens this view without the replay. ${warning}`;
   try {
     await navigator.clipboard.writeText(link);
-    outcome.value = { text: `The link is copied. ${warning}` };
+    outcome.value = { text: `The link is copied. ${notes}` };
   } catch {
     // Over plain HTTP, only a page on loopback has a clipboard.
-    outcome.value = { text: `Copy this link. ${warning}`, link };
+    outcome.value = { text: `Copy this link. ${notes}`, link };
   }
 }
 
+/** Closes the notice on Escape and on a click elsewhere. @returns a function that stops listening. */
+function listenForDismissal(): () => void {
+  const listening = new AbortController();
+  const options = { capture: true, signal: listening.signal };
+  const takeKey = (event: KeyboardEvent): void => {
+    if (event.key !== "Escape" || outcome.value === null) return;
+    // The same key would also end a replay.
+    event.stopPropagation();
+    outcome.value = null;
+  };
+  const takeClick = ({ target }: MouseEvent): void => {
+    if (target instanceof Element && target.closest(".copied") === null) outcome.value = null;
+  };
+  addEventListener("keydown", takeKey, options);
+  addEventListener("click", takeClick, options);
+  return () => listening.abort();
+}
+
 export function CopyLink() {
+  useLayoutEffect(listenForDismissal, []);
   const shown = outcome.value;
   return (
     <>
