@@ -4,6 +4,7 @@ import { QuorateError } from "#common/errors";
 import { isName } from "#machines/protocol/identifiers";
 import { redact, seedIn } from "#common/secrets";
 import type { ClientOptions, EnsembleConfig, NodeOptions } from "#services/types/public-types";
+import { formatArgument } from "#services/rpc/arguments";
 import { givenNames } from "#services/rpc/shared-options";
 import { checkConnection } from "./shared-connection.ts";
 
@@ -122,6 +123,7 @@ export function checkVnodeCommands(commands: unknown): void {
   if (typeof commands !== "object" || commands === null || Symbol.iterator in commands)
     refuse("vnodeCommands takes { NAME: function }");
   for (const [name, handler] of Object.entries(commands)) {
+    if (!isName(name)) refuse(`the vnode command ${formatArgument(name)} needs a name of ${nameRule}`);
     checkName("the name of a vnode command", name);
     if (typeof handler !== "function") refuse(`vnode command ${name} takes a function`);
   }

@@ -108,8 +108,11 @@ function addKeys(parent: Command, terminal: Terminal, connect: Connect): void {
   );
 }
 
-function showKey(key: RingTerm): string {
-  return typeof key === "string" ? showText(key) : `${showText(key.atom)}  (atom)`;
+export function showKey(key: RingTerm): string {
+  const text = typeof key === "string" ? key : key.atom;
+  const isAmbiguous = text.startsWith('"') || text.endsWith("(atom)");
+  const shown = isAmbiguous ? valueJson(text) : showText(text);
+  return typeof key === "string" ? shown : `${shown}  (atom)`;
 }
 
 function addOne(parent: Command, one: RingCommand, terminal: Terminal, connect: Connect): void {

@@ -5,7 +5,6 @@
  * values would never converge. Whatever goes wrong in a handler fails only its own reply.
  */
 import { QuorateError } from "#common/errors";
-import { messageOf } from "#common/realms";
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Clock } from "#machines/protocol/ports";
 import { partitionId } from "#machines/protocol/ring/ring";
@@ -145,9 +144,19 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === "function";
 }
 
+/** The other fields of a thrown object stay on the node, because they may hold secrets. */
+function textOf(thrown: unknown): string {
+  const { message, code } = Object(thrown) as { message?: unknown; code?: unknown };
+  if (typeof message === "string") return message;
+  const text = String(thrown);
+  if (!text.includes("[object Object]") || typeof thrown === "string") return text;
+  const hasCode = typeof code === "string" || typeof code === "number";
+  return `it has thrown an object without a message${hasCode ? `, with the code ${code}` : ""}`;
+}
+
 function detailOf(thrown: unknown): string {
   try {
-    return messageOf(thrown).slice(0, maxDetailLength).toWellFormed();
+    return textOf(thrown).slice(0, maxDetailLength).toWellFormed();
   } catch {
     return "it has thrown a value that has no text";
   }

@@ -1446,7 +1446,7 @@ export interface RestoreReport {
   readonly notRestored: readonly string[];
 }
 
-/** A connection to a cluster. `connect` returns it. */
+/** A connection to a cluster. `connect` returns a `ConnectedClient`, which adds `command` and `keys` to its rings. */
 export interface QuorateClient {
   /**
    * Returns the calls for one ensemble, without sending a request. `T` is the type of its values, which is not checked

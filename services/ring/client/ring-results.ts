@@ -121,11 +121,19 @@ export function toRingError<T>(
   const valid = replies.filter(({ status }) => status !== "error").length;
   const primaries = replies.filter(({ status, fallback }) => status !== "error" && !fallback).length;
   const lacksPrimaries = primaries < counts.primaries || message === "";
-  const errors = replies.flatMap((one) =>
-    one.status === "error" ? [`partition ${one.partition} on ${one.node}: ${one.reason}`] : [],
-  );
+  const thrown = new Set<string>();
+  const errors: string[] = [];
+  for (const one of replies) {
+    if (one.status !== "error") continue;
+    if (one.reason.startsWith("handler")) thrown.add(`${one.node}: ${one.reason}`);
+    else errors.push(`partition ${one.partition} on ${one.node}: ${one.reason}`);
+  }
+  // A request ends as soon as too many handlers have failed, so the other vnodes need not be down.
+  const absence = thrown.size > 0 && end !== "timeout" ? "it has ended without" : "no reply from";
+  const counted = thrown.size > 0 ? "required successes" : "replies";
   const parts = [
-    `${what}: ${valid} of ${counts.required} replies${end === "timeout" ? ` within ${timeoutMs} ms` : ""}`,
+    ...thrown,
+    `${valid} of ${counts.required} ${counted}${end === "timeout" ? ` within ${timeoutMs} ms` : ""}`,
     ...(valid >= counts.required && lacksPrimaries ? [`${counts.primaries} had to be of primaries`] : []),
     ...(message === "" ? [] : [message]),
     ...new Set(
@@ -133,12 +141,12 @@ export function toRingError<T>(
         one.incomplete === true ? `${one.node} is being refilled, and does not count` : [],
       ),
     ),
-    ...(missing.length > 0 ? [`no reply from partition ${missing.join(", ")}`] : []),
+    ...(missing.length > 0 ? [`${absence} partition ${missing.join(", ")}`] : []),
     ...errors,
     ...(hasRefusal(result, "clock") ? [clockAdvice] : []),
     ...(code === "UNKNOWN_OUTCOME" ? ["some vnodes may have applied it"] : []),
   ];
-  return new RingError(code, parts.join("; "), replies, missing);
+  return new RingError(code, `${what}: ${parts.join("; ")}`, replies, missing);
 }
 
 export function formatTerm(term: RingTerm): string {

@@ -1,6 +1,5 @@
 /** Builds the object that `client.ring(bucket)` returns. Most calls return one reply for each vnode. */
 import { QuorateError } from "#common/errors";
-import { isName } from "#machines/protocol/identifiers";
 import {
   callKindOf,
   commandsAwaitFinalize,
@@ -22,7 +21,7 @@ import type {
 import { RingBackupCalls } from "./ring-backup.ts";
 import { RingError } from "./ring-error.ts";
 import { KeyList, type KeyListPorts } from "./ring-keys.ts";
-import { checkKey, checkOptions, invalid, formatArgument, formatNumber } from "../../rpc/arguments.ts";
+import { checkKey, checkName, checkOptions, invalid, formatArgument, formatNumber } from "../../rpc/arguments.ts";
 import type { Discovery } from "../../rpc/discovery/discovery.ts";
 import type { Observers, RequestObserver } from "../../rpc/sending/observers.ts";
 import { givenNames, ignoredByKeyReads, ignoredByKeyWrites, ignoredByRangeReads } from "../../rpc/shared-options.ts";
@@ -139,8 +138,7 @@ function makeRingClient<T>(bucket: RingTerm, options: RingOptions, ports: RingPo
     },
     command: async (key, name, argument, call) => {
       checkTerm("the key", key);
-      if (!isName(name))
-        throw invalid(`the command ${formatArgument(name)} is no name of 1 to 64 letters, digits, - or _`);
+      checkName("the command", name);
       const value = argument === undefined ? null : encodeValue(argument, ports.maxValueBytes);
       const counts = writeCounts(countsIn(options, call));
       const own = { name, requestId: ports.nextRequestId() };

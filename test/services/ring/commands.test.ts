@@ -124,3 +124,22 @@ it("a test cluster takes commands and modifiers, and commands and lists need the
       ["FORBIDDEN", "FORBIDDEN"],
     ]);
 });
+
+it.each([
+  [new Error("plain"), "plain"],
+  [{ code: 42, message: "plain" }, "plain"],
+  [{ code: 42, token: "secret" }, "it has thrown an object without a message, with the code 42"],
+  [{ token: "secret" }, "it has thrown an object without a message"],
+])("the error begins with what the handlers have thrown: %j", async (thrown, text) => {
+  const { ring, run } = await started(() => Promise.reject(thrown as Error));
+  const { message } = (await run(ring.command("k", "own").catch((error: unknown) => error))) as Error;
+  expect(message).toMatch(new RegExp(`^command own of "k" in bucket "b": n\\d: handler: ${text};`));
+  expect(message).not.toContain("no reply");
+});
+
+it.each(["_a", "countAllVisits!"])("the refusal of the name %s has the name and the whole rule", async (name) => {
+  const { ring, run } = await started(() => 1);
+  const message = new RegExp(`"${name}".*a letter or digit`);
+  await expect.soft(run(ring.command("k", name))).rejects.toThrow(message);
+  await expect(startTestCluster({ vnodeCommands: { [name]: () => 1 } })).rejects.toThrow(message);
+});
