@@ -182,12 +182,13 @@ export class Runtime implements Surroundings {
     }
     invariant(job.kind !== "timer" || job.due <= step.now, "no timer fires before its deadline");
     if (job.kind === "event" || job.to === undefined) return step.receive(job, job.event, Math.min(job.due, step.now));
-    const { to, event, knownIn } = job;
+    const { to, event, knownIn, pastDates } = job;
     addJob(step.record, job.due, {
       kind: "message",
       to,
       message: { type: "event", event },
       ...(knownIn !== undefined && { knownIn }),
+      ...(pastDates !== undefined && { pastDates }),
     });
     return step.save();
   }

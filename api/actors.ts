@@ -75,10 +75,14 @@ export function durable<M extends AnyStateMachine, Indexed = SnapshotFrom<M>>(
  * @example
  * setup({ delays: { renewal: at(({ context }) => context.paidUntil) } });
  */
-export function at<Args>(time: (args: Args & { now: number }) => Date | number): (args: Args) => number {
+export function at<Args, Context = unknown>(
+  time: (args: Args & { now: number } & { context: Context }) => Date | number,
+): (args: [Context] extends [unknown] ? Args : { context: Context }) => number {
+  // The result always takes `Args`. Its other branch lets TypeScript infer the context in a `setup` without
+  // `types.events`, where it cannot infer `Args`.
   if (typeof time !== "function")
     throw invalid(`at takes a function, such as ({ context }) => context.paidUntil, not ${formatArgument(time)}`);
-  return delayUntil(time, systemClock, warnOnOverflow);
+  return delayUntil(time as (args: unknown) => Date | number, systemClock, warnOnOverflow);
 }
 
 /**

@@ -147,7 +147,7 @@ export class Messages {
         return { record: child };
       }
       const step = runtime.open(to, child);
-      return step.begin(step.refs.unpack(message.input), due);
+      return step.causedBy(job).begin(step.refs.unpack(message.input), due);
     }
     if (record?.life !== life || !(await this.#isNew(delivery, record))) return undefined;
     const step = record.status === "active" && delivery.isForced !== true ? runtime.open(to, record) : undefined;
@@ -170,7 +170,7 @@ export class Messages {
       const isEmpty = message.status === "stopped" || (message.value === undefined && hasMadeLeave);
       if (!wasRunning && !isEmpty)
         drop(record, { ...dropOf(record, from, job, "its state was left before it arrived"), name: child?.src ?? "" });
-      if (step !== undefined) return changeOf(step.endChild(child?.seq ?? 0, message, due));
+      if (step !== undefined) return changeOf(step.causedBy(job).endChild(child?.seq ?? 0, message, due));
       return isEmpty ? undefined : { record };
     }
     if (step === undefined) {

@@ -70,7 +70,7 @@ export function slowLoops(record: ActorRecord, address: Address, lastSeq: number
     const timers = added.filter((job) => isOf(loop, job, record));
     if (timers.length === 0 || loop.count < maxFirings || loop.print !== contextPrint(record)) return [];
     const pauseMs = pauseAfter(loop.count - maxFirings + 1, backoff);
-    for (const timer of timers) Object.assign(timer, { due: timer.due + pauseMs });
+    for (const timer of timers) Object.assign(timer, { due: Math.ceil(record.at) + pauseMs });
     const what = `the timer ${formatArgument(loop.name)} of ${describeActor(address)}`;
     const message = `${what} has fired ${loop.count} times in a row for the past date ${dateText(loop.date)}, with an unchanged context, so it now waits ${pauseMs} ms: move the date, or do not return to its state`;
     return new QuorateError("CONFIG", message);

@@ -32,6 +32,7 @@ import { checkJobs, countJobs } from "../storage/job-limit.ts";
 import { type Address, childAddress } from "../storage/keys.ts";
 import { checkChild, fingerprintsOf, inputPrintOf, isEventOf, isMachine, positionIn } from "./logic.ts";
 import { MovedDates } from "./moved-dates.ts";
+import { placePastDates } from "./past-dates.ts";
 import { laneOf } from "./policy.ts";
 import {
   type ActionPayload,
@@ -93,6 +94,7 @@ export class Step {
   readonly #jobsBefore: number;
   /** The time of the step's cause, which its messages carry. For a timer it is the deadline. */
   #causedAt: number;
+  #pastDates = 0;
   readonly #mailbox: AnyEventObject[] = [];
   readonly #deferred: (() => void)[] = [];
   readonly #afterCommit: (() => void)[] = [];
@@ -139,6 +141,12 @@ export class Step {
     this.#value = this.snapshot.value as StateValue;
   }
 
+  /** Names the job that causes the step, whose chain of past dates the step continues. */
+  causedBy({ pastDates = 0 }: Job): this {
+    this.#pastDates = pastDates;
+    return this;
+  }
+
   /** @throws QuorateError like `apply`. */
   begin(input: unknown, causedAt: number): this {
     return this.#compute({ type: "xstate.init", input }, causedAt, (scope) => {
@@ -166,7 +174,7 @@ export class Step {
     const { steps, at } = record;
     this.#sender = from;
     noteInput(record, this.address, job, from);
-    this.apply(event, causedAt);
+    this.causedBy(job).apply(event, causedAt);
     if (job.kind === "timer" || this.hasTakenTransition) return this;
     if (job.failure === undefined) {
       if (job.kind !== "event" || job.isExternal !== true) return this;
@@ -280,6 +288,7 @@ export class Step {
     const value = this.snapshot.value as StateValue;
     this.history = { life: record.life, step: record.steps, at: this.now, event: this.#packEvent(event), value };
     this.save();
+    placePastDates(record, lastSeq, causedAt, this.#pastDates);
     const loops = slowLoops(record, this.address, lastSeq);
     for (const error of [...loops, ...moved.find(this.address, this.snapshot, this.now, this.#dates)])
       this.#afterCommit.push(() => this.#around.report(error, this.address));

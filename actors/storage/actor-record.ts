@@ -143,6 +143,8 @@ export type Job = JobBody & {
   isPartial?: true;
   /** The `version` of the code that has sent the event, if one of its machines has a transition for it. */
   knownIn?: number;
+  /** Counts the timers with a past date that have led to this timer or message in a row, itself included. */
+  pastDates?: number;
   /** The span that has caused the job, as a W3C `traceparent`. */
   trace?: string;
   failure?: Failure;
@@ -261,7 +263,7 @@ export function newRecord(life: string, id: string, src: readonly string[]): Act
   return { format: 1, life, id, src, status: "active", value: {}, context: undefined, ...counts, ...lists };
 }
 
-export function addJob(record: ActorRecord, due: number, body: JobBody & Pick<Job, "knownIn">): number {
+export function addJob(record: ActorRecord, due: number, body: JobBody & Pick<Job, "knownIn" | "pastDates">): number {
   record.seq += 1;
   record.jobs.push({ ...body, seq: record.seq, due: Math.min(Math.ceil(due), latestTime) });
   return record.seq;

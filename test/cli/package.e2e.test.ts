@@ -120,7 +120,7 @@ it("a CommonJS project has the types of every entry", async () => {
 
 it("a wrong event or input of a durable actor does not compile", async () => {
   const program = `import type { EnsembleClient } from "quorate";
-    import { durable } from "quorate/actors";
+    import { at, durable } from "quorate/actors";
     import { setup } from "xstate";
     declare const store: EnsembleClient;
     type Total = { total: number };
@@ -129,7 +129,10 @@ it("a wrong event or input of a durable actor does not compile", async () => {
     export const total: number = (await orders.send("a", { type: "PAY", amount: 1 })).context.total;
     await orders.send("a", { type: "PAX", amount: 1 });
     await orders.send("a", { type: "PAY" });
-    await orders.start("a", { input: { total: "3" } });`;
+    await orders.start("a", { input: { total: "3" } });
+    setup({ types: { context: {} as Total }, delays: { end: at(({ context }) => context.total) } });
+    setup({ types, delays: { end: at(({ context, event }) => context.total + event.amount) } });
+    export const delay: (args: Total) => number = at<Total>(({ total }) => total);`;
   writeFileSync(join(project, "actors.mts"), program);
   const tsc = join(root, "node_modules/typescript/bin/tsc");
   const flags = ["--noEmit", "--strict", "--skipLibCheck", "--module", "node16", "--target", "es2022"];

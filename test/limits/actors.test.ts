@@ -126,6 +126,20 @@ limit("chain of messages", async (probe) => {
   expect(await stateAfter(probe.figure() + 1)).toBe("late");
 });
 
+limit("chain of timers", async (probe) => {
+  const count = assign({ n: ({ context }) => context["n"] + 1 });
+  const again = { after: { past: { target: "again", reenter: true, actions: count } }, on: { STOP: "stopped" } };
+  const states = { asleep: { after: { [day]: "again" } }, again, stopped: {} };
+  const config = { context: { n: 0 }, initial: "asleep", states };
+  const one = await started(cluster(), machineOf(config, { delays: { past: at(() => 0) } }));
+  await cluster().advance(2 * day);
+  await operatorOf(one).post({ type: "STOP" });
+  await cluster().advance(day);
+  one.work();
+  const { context } = await one.actors.waitFor("a", ({ value }) => value === "stopped");
+  await probe.at(() => expect(context.n).toBe(probe.figure()));
+});
+
 limit("firings in a row", async (probe) => {
   const again = { after: { past: { target: "again", reenter: true } } };
   const one = await started(

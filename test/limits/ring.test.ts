@@ -1,7 +1,16 @@
 /** The rows of docs/reference/LIMITS.md about the ring's own commands. */
 import { strictEqual } from "node:assert";
+import { checkVnodeCommands } from "#api/wiring/validate";
 import { oneNode, times } from "./one-node.ts";
 import { limit } from "./rows.ts";
+
+limit("name of an own command", async ({ figure, at, past }) => {
+  const name = "a".repeat(figure(1));
+  const { client, end } = await oneNode({ vnodeCommands: { [name]: () => 1 } });
+  await at(end(client.ring("b").command("k", name)));
+  await past(end(client.ring("b").command("k", `${name}a`)), figure(1));
+  await past(() => checkVnodeCommands({ [`${name}a`]: () => 1 }), figure(1), "CONFIG");
+});
 
 limit("running calls of one", async ({ figure, at, past }) => {
   const running: (() => void)[] = [];
