@@ -400,7 +400,11 @@ export class Router {
     };
     const isAboutClaims = request.op === "renew" || request.op === "lock";
     const writable = isAboutClaims ? access.writable(caller.user, request.ensemble) : undefined;
-    peer.request(request, endingWith(end, respond), { sendGrant, sendChange, user: caller.user, writable });
+    const ended = (result: Result): void => {
+      end?.();
+      respond(result);
+    };
+    peer.request(request, ended, { sendGrant, sendChange, user: caller.user, writable });
     return tracer.causedBy("");
   }
 
@@ -484,14 +488,6 @@ export class Router {
         this.#request(callerOf(batch, this.#ports.clock), message);
     }
   }
-}
-
-function endingWith(end: (() => void) | undefined, respond: (result: Result) => void): (result: Result) => void {
-  if (end === undefined) return respond;
-  return (given) => {
-    end();
-    respond(given);
-  };
 }
 
 function quotaMessage(user: string): string {

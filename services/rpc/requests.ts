@@ -178,7 +178,10 @@ export class Requests {
       operation.observer = observer;
       operation.timeoutMs = timeoutMs;
       operation.hasDefaultTimeout = options?.timeoutMs === undefined;
-      if (signal !== undefined) operation.removeAbortListener = onAbort(signal, () => this.#abort(operation));
+      if (signal !== undefined)
+        operation.removeAbortListener = onAbort(signal, () =>
+          this.#fail(operation, callErrors.cancelled(command, operation.open.length > 0 ? "sent" : "not-sent")),
+        );
       this.#submit(operation);
     });
   }
@@ -192,11 +195,6 @@ export class Requests {
       operation.deadlineMs += byMs;
       operation.deadline = deadlines.set(operation.deadlineMs, () => this.#expire(operation));
     }
-  }
-
-  #abort(operation: ClientOperation): void {
-    const sent = operation.open.length > 0 ? "sent" : "not-sent";
-    this.#fail(operation, callErrors.cancelled(operation.command, sent));
   }
 
   // ---------------------------------------------------------------------------------------------------------- sending

@@ -66,6 +66,7 @@ test("a new fact that waits for slow disks deposes no leader", async () => {
 
 test.each([
   ["a commit of 400 keys", 400, 10],
+  ["a commit of 1,000 keys", 1000, 10],
   ["a large value", 1, 500_000],
 ])("a leader that freezes after %s is replaced within 1 s", async (_, keys, bytes) => {
   const { s, leader, ensemble } = await beginDistant("frozen", 2);
