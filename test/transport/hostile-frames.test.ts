@@ -119,8 +119,8 @@ describe.each(messageTypes)("%s", (type) => {
     // An older version does not send the last fields of these.
     const added: Partial<Record<MessageType, number>> = {
       checkEpoch: 1,
-      response: 2,
-      located: 7,
+      response: 3,
+      located: 8,
       adminDone: 1,
       ringResponse: 2,
       hello: 1,
