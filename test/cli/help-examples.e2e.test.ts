@@ -128,6 +128,7 @@ async function startNodes(cluster: string, names: string[], members?: string[]):
     servers: nats.url,
     settings: calm,
     logLevel: "silent",
+    vnodeCommands: { attempt: () => true },
     ...(members && { members }),
   } as const;
   for (const name of names) {
@@ -195,7 +196,8 @@ async function startFailingOrder(): Promise<void> {
   const mail = (): void => {
     throw new Error("the mail server is down");
   };
-  const orders = durable(createMachine(order, { actions: { mail } }), { store, onError: () => undefined });
+  const options = { store, index: () => ["waiting"], onError: () => undefined };
+  const orders = durable(createMachine(order, { actions: { mail } }), options);
   await store.clear({ prefix: "actors/" });
   await orders.start("4711");
   const stop = new AbortController();

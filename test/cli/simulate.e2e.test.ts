@@ -151,7 +151,7 @@ describe("wrong command lines", () => {
     [["--jobs", "0"], "from 1 to 256"],
     [["--schedule", "/no/such/file"], "--schedule needs --seed"],
     [["--seed", "1", "--schedule", "/no/such/file"], "cannot be read"],
-    [["--seed", "1", "--results", "/tmp/x"], "goes with --seeds"],
+    [["--seed", "1", "--results", "results.json"], "goes with --seeds"],
   ])("%j", async (args, words) => {
     const { code, err } = await run(...args);
     expect(code).toBe(2);
