@@ -87,6 +87,7 @@ async function adapted(example: string): Promise<string> {
     .replace(/nats:\/\/\S+/, nats.url)
     .replace("--cluster prod", "--cluster demo")
     .replace("/tmp/five", "five")
+    .replace("actors list document", "actors list order")
     .replace(/^(quorate node .*)--cluster demo/, "$1--cluster nodes")
     .replace(/quorate (?:up|inspect)\b.*/, "$& --port 0")
     .replace(/^quorate bench.*/, "$& --seconds 0.1 --keys 64")
