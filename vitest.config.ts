@@ -70,7 +70,10 @@ const releaseOnly = isFull
 /** These files need builds of the earlier releases, which test/releases/upgrade.mjs provides. */
 const withReleases = process.env["QUORATE_RELEASES"] === undefined ? ["test/procedures/releases/**"] : [];
 
-const notNow = ["test/fixtures/**", ...measurements, ...releaseOnly, ...withReleases];
+/** The gate names the folders of the models that it need not run: see scripts/gate/models.mjs. */
+const unchangedModels = process.env["QUORATE_UNCHANGED_MODELS"]?.match(/\S+/g)?.map((folder) => `${folder}/**`) ?? [];
+
+const notNow = ["test/fixtures/**", ...measurements, ...releaseOnly, ...withReleases, ...unchangedModels];
 
 /** `node test/coverage/run-all.mjs`: the machines of every test file are counted. Otherwise nothing is loaded. */
 const recording = process.env["QUORATE_COVERAGE"] === undefined ? [] : ["test/support/record.ts"];

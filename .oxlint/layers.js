@@ -257,7 +257,6 @@ export const folderOrders = {
   ],
   cli: [
     "",
-    "build",
     "coverage",
     "commands",
     "shell",

@@ -171,8 +171,7 @@ it("leaves out the development tools, and no published module imports one", () =
   const modules = readdirSync(join(root, "dist"), { recursive: true, encoding: "utf8" })
     .filter((name) => /\.(js|d\.ts)$/.test(name))
     .map((name) => join(root, "dist", name));
-  const tools = ["bench/main.js", "simulation/explore/main.js"].map((name) => join(root, "dist", name));
-  expect(modules.filter((path) => !isPublished(path))).toEqual(expect.arrayContaining(tools));
+  expect(modules.filter((path) => !isPublished(path))).toContain(join(root, "dist/bench/main.js"));
 
   const imported = modules
     .filter(isPublished)
@@ -198,7 +197,7 @@ it("the build removes comment lines, but changes no template, shebang or hint fo
   const folder = mkdtempSync(join(project, "compiled-"));
   const kept = "import(/* @vite-ignore */ `\n    // text\n    /** ${1} */\n`);\n";
   writeFileSync(join(folder, "a.js"), `#!/bin/node\n/**\n * A header.\n */\n    // A reason.\n    ${kept}`);
-  await node(join(root, "cli/build/compact.mjs"), folder);
+  await node(join(root, "scripts/build/compact.mjs"), folder);
   expect(readFileSync(join(folder, "a.js"), "utf8")).toBe(`#!/bin/node\n\t${kept}`);
 });
 

@@ -87,7 +87,7 @@ describe("a damaged object of a new leader", () => {
 });
 
 describe("an object that is damaged again while it is copied", () => {
-  /** Found by the data model (simulation/explore): the member acknowledged a write, and then replaced it by the older one that it had fetched. */
+  /** Found by the data model (test/models/data): the member acknowledged a write, and then replaced it by the older one that it had fetched. */
   it("is not replaced by an older one", async () => {
     const s = beginStory("damaged twice");
     const script = new Script(s.cluster);

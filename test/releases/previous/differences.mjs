@@ -51,6 +51,15 @@ export const differences = [
     reason: "The size is the project's own budget, which is 16 MB.",
   },
   ...[
+    "leaves out the development tools, and no published module imports one",
+    "the build removes comment lines, but changes no template, shebang or hint for bundlers",
+  ].map((test) => ({
+    file: "test/cli/package.e2e.test.ts",
+    test,
+    kind: "internal",
+    reason: "The test names an unpublished file of the models or the build, which are in test/ and scripts/.",
+  })),
+  ...[
     ["reproduction", "skips a test that fails in a new vitest process, and does not count it"],
     ["reproduction", "skips a test that fails in a new node:test process, and does not count it"],
     [

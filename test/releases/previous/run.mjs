@@ -31,7 +31,7 @@ function assemble(tree, release) {
   for (const name of new Set(["dist", ...files.filter(Boolean).map((file) => file.split("/")[0])]))
     if (!ofTheRelease.includes(name)) cpSync(join(root, name), join(tree, name), { recursive: true });
   // Some pages are inputs of the build, so a test that installs this tree would rebuild it under the other tests.
-  writeFileSync(join(tree, "cli/build/build.mjs"), "");
+  writeFileSync(join(tree, "scripts/build/build.mjs"), "");
   symlinkSync(join(root, "node_modules"), join(tree, "node_modules"), "junction");
   execFileSync("tar", ["-xf", "-"], { cwd: tree, input: git("archive", commitOf(release), ...ofTheRelease) });
   followMoves(tree, release);

@@ -1,6 +1,6 @@
 /** The chain of one key, with all parts of decision 0043 and without each of them. */
 import { expect, it } from "vitest";
-import { type ChainPart, chainParts, exploreChain } from "#simulation/explore/chain-model";
+import { type ChainPart, chainParts, exploreChain } from "./chain-model.ts";
 import { sized } from "#test/support/short-run";
 
 it("no failover loses an answered write, or hides a change from a watcher (R2, W5)", () => {

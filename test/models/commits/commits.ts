@@ -1,8 +1,8 @@
 /** Runs the commit model within given bounds, and formats the result. */
 import { CommitModel } from "./commit-model.ts";
 import type { CommitFault, CommitOptions } from "./commit-rules.ts";
-import { describeSearch } from "./report.ts";
-import { search, type SearchOptions, type SearchResult } from "./search.ts";
+import { describeSearch } from "../search/report.ts";
+import { search, type SearchOptions, type SearchResult } from "../search/search.ts";
 
 export const defaultCommits: CommitOptions & SearchOptions = {
   commits: 1,

@@ -1,14 +1,15 @@
-/** The command `node dist/simulation/explore/main.js --help`. It prints progress to stderr, and results to stdout. */
-import { type ChainOptions, type ChainPart, chainParts, defaultChain, exploreChain } from "./chain-model.ts";
-import { type ClockOptions, type ClockPart, clockParts, defaultClock, exploreClock } from "./clock-model.ts";
-import { commitParts, type CommitOptions, type CommitPart } from "./commit-rules.ts";
-import { defaultCommits, describeCommits, exploreCommits } from "./commits.ts";
-import { defaultData, describeData, ensembles, exploreData } from "./data.ts";
-import { parts, type DataOptions, type RulePart } from "./data-rules.ts";
-import { allRules, rules, type Rule } from "./rules.ts";
-import { defaultOptions, explore, type ExploreOptions } from "./explore.ts";
-import { describeExploration, describeSearch } from "./report.ts";
-import type { SearchProgress, SearchOptions } from "./search.ts";
+/** The command `node test/models/run.mjs --help`. It prints progress to stderr, and results to stdout. */
+import { type ChainOptions, type ChainPart, chainParts, defaultChain, exploreChain } from "./chain/chain-model.ts";
+import { type ClockOptions, type ClockPart, clockParts, defaultClock, exploreClock } from "./clock/clock-model.ts";
+import { commitParts, type CommitOptions, type CommitPart } from "./commits/commit-rules.ts";
+import { defaultCommits, describeCommits, exploreCommits } from "./commits/commits.ts";
+import { defaultData, describeData, ensembles, exploreData } from "./data/data.ts";
+import { parts, type DataOptions, type RulePart } from "./data/data-rules.ts";
+import { allRules, rules, type Rule } from "./elections/rules.ts";
+import { defaultOptions, explore, type ExploreOptions } from "./elections/explore.ts";
+import { describeExploration } from "./elections/report.ts";
+import { describeSearch } from "./search/report.ts";
+import type { SearchProgress, SearchOptions } from "./search/search.ts";
 
 const help = `Explores every world of three peers that run the real peer chart, breadth first.
 
@@ -24,10 +25,10 @@ const help = `Explores every world of three peers that run the real peer chart, 
   --rules A,B      judge these only: ${allRules.join(", ")}
   --help
 
-"main.js data" explores the data of one key instead, while disks, members and leaders change: see "main.js data --help".
-"main.js commits" explores transactions on two keys: see "main.js commits --help".
-"main.js clock" explores the expiry clock: see "main.js clock --help".
-"main.js chain" explores the overlapping writes of one key: see "main.js chain --help".
+"run.mjs data" explores the data of one key instead, while disks, members and leaders change: see "run.mjs data --help".
+"run.mjs commits" explores transactions on two keys: see "run.mjs commits --help".
+"run.mjs clock" explores the expiry clock: see "run.mjs clock --help".
+"run.mjs chain" explores the overlapping writes of one key: see "run.mjs chain --help".
 
 Ends with 0 when nothing was violated (it says whether everything within the bounds was seen), 1 when something was, with
 the shortest way there, 2 when an option is wrong.

@@ -1,5 +1,5 @@
 /** The invariants of the election model. Each check can be disabled, to see what a violation leads to. */
-import type * as search from "./search.ts";
+import type * as search from "../search/search.ts";
 
 export const rules = {
   exception: "no guard or action throws, and no assertion of the chart fails",

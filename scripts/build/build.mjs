@@ -38,7 +38,7 @@ const otherInputs = [
 const stamp = join(root, "dist/.sources");
 
 function hashOfSources() {
-  const inFolders = sources.flatMap((folder) =>
+  const inFolders = [...sources, "scripts/build"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, String(name))),
   );
   const hash = createHash("sha256");
@@ -91,20 +91,20 @@ async function build() {
   const vite = (config) => node(binOf("vite", "vite"), "build", "--config", config);
   clean();
   await together(node(binOf("typescript", "tsc"), "-p", "tsconfig.build.json"), vite("visualizer/page/vite.config.ts"));
-  await node("cli/build/compact.mjs", "dist");
+  await node("scripts/build/compact.mjs", "dist");
   await together(
     node(
       "--input-type=module",
       "--eval",
       'await (await import("./dist/visualizer/chart/drawings.js")).writeDrawings()',
     ),
-    node("cli/build/coverage-package.mjs"),
-    node("cli/build/commonjs.mjs"),
-    vite("cli/build/bundle.config.ts"),
+    node("scripts/build/coverage-package.mjs"),
+    node("scripts/build/commonjs.mjs"),
+    vite("scripts/build/bundle.config.ts"),
   );
   // Each of these steps overwrites or removes files that the steps before it read.
-  await vite("cli/build/testing.config.ts");
-  await node("cli/build/merge-client.mjs");
+  await vite("scripts/build/testing.config.ts");
+  await node("scripts/build/merge-client.mjs");
   removePrivateDeclarations();
   // Links that an earlier release's installation has made point to this file.
   chmodSync(join(root, "dist/cli/main.js"), 0o755);

@@ -33,7 +33,7 @@ import {
   unpack,
   withNewestBallot,
 } from "./commit-state.ts";
-import type { SearchModel, Visitor } from "./search.ts";
+import type { SearchModel, Visitor } from "../search/search.ts";
 import { absent, anyValue, type KeyPair, type Operation, SerialOrders } from "./serial-orders.ts";
 
 /** A function, because the search needs the text of only a few moves. */

@@ -1,6 +1,6 @@
 /** The design of the expiry clock (decision 0020; T1) in the exhaustive model, first whole and then without each of its parts. */
 import { expect, it } from "vitest";
-import { type ClockPart, clockParts, exploreClock } from "#simulation/explore/clock-model";
+import { type ClockPart, clockParts, exploreClock } from "./clock-model.ts";
 import { sized } from "#test/support/short-run";
 
 it("no leader takes an entry for older than it is", { timeout: 1_800_000 }, () => {

@@ -6,7 +6,7 @@ import { Peers } from "./peers.ts";
 import { fixedFact, longestWaitMs } from "./peer-states.ts";
 import { allRules, type Rule } from "./rules.ts";
 import { maxEpochs } from "./packets.ts";
-import { search, type SearchOptions, type SearchResult } from "./search.ts";
+import { search, type SearchOptions, type SearchResult } from "../search/search.ts";
 import { PeerModel, type WorldCounts, type WorldOptions } from "./world.ts";
 
 export interface ExploreOptions extends WorldOptions, SearchOptions {

@@ -20,6 +20,7 @@ const others = {
   format: `node ${nodeFlags} node_modules/prettier/bin/prettier.cjs --check --cache --log-level warn .`,
   types: "tsc -p tsconfig.build.json --noEmit",
   "types of the scripts": "tsc -p scripts/tsconfig.json",
+  "types of the models": "tsc -p test/models/tsconfig.json",
 };
 const checks = process.argv.includes("--quick") ? quick : { ...quick, ...others };
 

@@ -1,8 +1,8 @@
 /** The design of transactions (decision 0028; X1 to X5) in the exhaustive model with two keys, first whole and then without each of its parts. */
 import { describe, expect, it } from "vitest";
-import { type CommitOptions, type CommitPart, commitParts } from "#simulation/explore/commit-rules";
-import { exploreCommits } from "#simulation/explore/commits";
-import { describeViolation } from "#simulation/explore/report";
+import { type CommitOptions, type CommitPart, commitParts } from "./commit-rules.ts";
+import { exploreCommits } from "./commits.ts";
+import { describeViolation } from "../search/report.ts";
 import { sized } from "#test/support/short-run";
 
 function explain(options: Partial<CommitOptions>): string {

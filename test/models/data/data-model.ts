@@ -48,7 +48,7 @@ import {
   type State,
   type Order,
 } from "./data-state.ts";
-import type { SearchModel, Visitor } from "./search.ts";
+import type { SearchModel, Visitor } from "../search/search.ts";
 
 interface DataMove {
   readonly text: string;

@@ -3,9 +3,9 @@
  * something must be lost. Source: docs/internals/decisions/0015; PROTOCOL R1, R3, R10, R12, R14, R16-R21, R23, R24.
  */
 import { describe, expect, it } from "vitest";
-import { ensembles, exploreData } from "#simulation/explore/data";
-import { parts, type DataOptions, type RulePart } from "#simulation/explore/data-rules";
-import { describeViolation } from "#simulation/explore/report";
+import { ensembles, exploreData } from "./data.ts";
+import { parts, type DataOptions, type RulePart } from "./data-rules.ts";
+import { describeViolation } from "../search/report.ts";
 import { isFull, sized } from "#test/support/short-run";
 
 function explain(options: Partial<DataOptions>): string {

@@ -18,7 +18,7 @@ import { type LocalEvent, type Peers, type PeerTransition } from "./peers.ts";
 import { describeState } from "./peer-states.ts";
 import { isMirror, localIndex, noPeerAt, peerCount, renamings, toPosition, viewFrom } from "./positions.ts";
 import type { PeerBreach, Rule } from "./rules.ts";
-import type { SearchModel, Visitor } from "./search.ts";
+import type { SearchModel, Visitor } from "../search/search.ts";
 
 export interface WorldOptions extends Budgets {
   readonly epochs: number;

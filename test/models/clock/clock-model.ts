@@ -4,7 +4,7 @@
  *
  * The model relies on the data model for the rule that a new leader finds each write that a quorum has (PROTOCOL R16).
  */
-import { search, type SearchModel, type SearchOptions, type SearchResult, type Visitor } from "./search.ts";
+import { search, type SearchModel, type SearchOptions, type SearchResult, type Visitor } from "../search/search.ts";
 
 export const clockParts = {
   quorum: "a leader stamps no entry before a quorum has its own reading",

@@ -7,7 +7,7 @@
  * Writes are numbered by their seq from 1, and sets of writes are bit masks.
  */
 import { unseenWrites } from "#services/features/watches/unseen-writes";
-import { has } from "./data-state.ts";
+import { has } from "../data/data-state.ts";
 import {
   type Breach,
   search,
@@ -15,7 +15,7 @@ import {
   type SearchOptions,
   type SearchResult,
   type Visitor,
-} from "./search.ts";
+} from "../search/search.ts";
 
 export const chainParts = {
   quorum: "a read or a failed comparison waits for the quorum of the write that it saw",

@@ -9,9 +9,9 @@ import { peerMachine, type PeerMachine } from "#machines/peer/machine";
 import type { PeerContext, PeerEvent, PeerEventOf } from "#machines/peer/types";
 import { compareFacts } from "#machines/protocol/consensus/fact";
 import { handleReply } from "#machines/protocol/consensus/quorum-messaging";
-import { explore, type Exploration, type ExploreOptions } from "#simulation/explore/explore";
-import { describeViolation } from "#simulation/explore/report";
-import { allRules, type Rule } from "#simulation/explore/rules";
+import { explore, type Exploration, type ExploreOptions } from "./explore.ts";
+import { describeViolation } from "../search/report.ts";
+import { allRules, type Rule } from "./rules.ts";
 import { isFull, sized } from "#test/support/short-run";
 
 type Provided = Parameters<PeerMachine["provide"]>[0];

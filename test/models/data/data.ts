@@ -1,8 +1,8 @@
 /** Runs the data model within given bounds, defines the ensembles to explore, and formats the result. */
 import { DataModel } from "./data-model.ts";
 import type { DataOptions, DataFault } from "./data-rules.ts";
-import { describeSearch } from "./report.ts";
-import { search, type SearchOptions, type SearchResult } from "./search.ts";
+import { describeSearch } from "../search/report.ts";
+import { search, type SearchOptions, type SearchResult } from "../search/search.ts";
 
 /** The ensembles to explore, each with its sequence of views. */
 export const ensembles = {
