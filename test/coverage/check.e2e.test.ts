@@ -153,16 +153,11 @@ it("writes the call of a method so that it passes noUncheckedIndexedAccess", asy
   expect(await node("node_modules/typescript/bin/tsc", "-p", "typed")).toEqual({ code: 0, text: "" });
 });
 
-it("prints the reports that the README and the guide show", async () => {
-  for (const [page, file] of [
-    ["README.md", "cart.mjs"],
-    ["docs/guides/CHECK.md", "call.mjs"],
-  ] as const) {
-    const text = read(`node_modules/quorate/${page}`);
+it("prints the reports that the guide shows", async () => {
+    const text = read("node_modules/quorate/docs/guides/CHECK.md");
     for (const [, name = "", code = ""] of text.matchAll(/^```js (\S+)\n(.*?)^```/gms)) write(name, code);
     const [, report = "no report"] = /^```text report\n(.*?)^```/ms.exec(text) ?? [];
-    expect(await quorate("check", file)).toEqual({ code: 1, text: expect.stringContaining(report) });
-  }
+    expect(await quorate("check", "call.mjs")).toEqual({ code: 1, text: expect.stringContaining(report) });
   expect(await check("call.rules.mjs")).toEqual(
     ends(1, /confirmed step-invariant.*confirmed always-reachable.*3 confirmed/s),
   );

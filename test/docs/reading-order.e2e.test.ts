@@ -35,13 +35,12 @@ async function follow(path: string): Promise<void> {
   }
 }
 
-it("README.md: a transaction, an actor, and the command line", async () => {
+it("README.md: a transaction, and the command line", async () => {
   saveFilesOf("README.md");
   expect(await output("node example.mjs")).toBe("alice 70\nbob 130\n");
-  expect(await output("node actors.mjs")).toBe("expired\n");
   const commands = blocksOf("README.md").find(({ text }) => text.startsWith("npx quorate kv"));
   await page.run(commands?.text.replaceAll("npx ", "") ?? "");
-  expect(page.outputOf("kv get")).toMatch(/balance\D+10\b/);
+  expect(page.outputOf("kv get")).toMatch(/balance\D+70\b/);
 });
 
 it("docs/guides/TRANSACTIONS.md: a transfer, a unique index, a work queue, and the command line", async () => {
@@ -73,6 +72,11 @@ it("docs/guides/ACTORS_TUTORIAL.md: an order through a crash, a lost answer, a t
   expect(page.outputOf("actors check")).toContain("all 3 stored actors can continue");
   expect(page.outputOf("actors drops")).toMatch(/actor +4712\npromise +charge/);
   expect(Object.values(JSON.parse(page.read("charges.json")) as object)).toEqual(["receipt-1"]);
+});
+
+it("docs/guides/ACTORS.md: a timer fires", async () => {
+  saveFilesOf("docs/guides/ACTORS.md");
+  expect(await output("node actors.mjs")).toBe("expired\n");
 });
 
 it("docs/guides/KEYSPACES.md: a keyspace is used, restored with more shards, and deleted", async () => {

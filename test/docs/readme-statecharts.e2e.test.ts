@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { findChromium, launchChromium } from "#test/support/chromium";
 import { blocksOf, PrintedPage } from "#test/support/printed";
 
-const blocks = blocksOf("README.md");
+const blocks = ["README.md", "docs/guides/INSPECTOR.md"].flatMap(blocksOf);
 const blockWith = (part: string): string =>
   blocks.find(({ text }) => text.includes(part))?.text ?? expect.unreachable(`no block has ${part}`);
 const unindented = (text: string): string => text.replaceAll(/^ +/gm, "");
@@ -18,9 +18,10 @@ beforeAll(async () => {
 });
 afterAll(() => page.close());
 
-it("the commands draw the machine, and write the test of the first screen", async () => {
+it("the commands draw the machine, and write the test that is shown", async () => {
   await page.run(blockWith("quorate draw").replaceAll("npx ", ""));
   expect(page.read("door.svg")).toContain("unlock");
+  await page.run(blockWith("quorate coverage").replaceAll("npx ", ""));
   expect(unindented(page.read("test/door.coverage.test.mjs"))).toContain(unindented(blockWith("startChart")));
 });
 

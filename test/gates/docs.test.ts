@@ -44,10 +44,12 @@ describe("the tables of dependencies", () => {
   const development = Object.keys({ ...manifest["devDependencies"] }).filter((name) => !runtime.includes(name));
 
   it.each([
-    ["README.md", runtime],
-    ["CONTRIBUTING.md", development],
-  ])("%s gives a reason for each of its dependencies, and names no other", (page, expected) => {
-    const listed = [...read(page).matchAll(/^\| (`[^|]+) \|/gm)].flatMap(([, cell = ""]) =>
+    ["Dependencies", runtime],
+    ["Development dependencies", development],
+  ])("%s in CONTRIBUTING.md gives a reason for each package, and names no other", (heading, expected) => {
+    const sections = read("CONTRIBUTING.md").split(/^## /m);
+    const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
+    const listed = [...section.matchAll(/^\| (`[^|]+) \|/gm)].flatMap(([, cell = ""]) =>
       cell.split(", ").map((name) => name.replaceAll("`", "")),
     );
     expect(listed.toSorted()).toEqual(expected.toSorted());
@@ -79,7 +81,7 @@ it("docs/reference/API.md links the reference of every entry of the package", ()
   expect(entries.filter((path) => !page.includes(`[\`quorate${path.slice(1)}\`](api/`))).toEqual([]);
 });
 
-it.each(["README.md", "docs/operations/OPERATIONS.md"])("%s installs the tarball of this version", (page) => {
+it.each(["README.md", "docs/reference/PLATFORMS.md", "docs/operations/OPERATIONS.md"])("%s installs the tarball of this version", (page) => {
   const { version } = JSON.parse(read("package.json")) as { version: string };
   expect(new Set(read(page).match(/quorate-[\d.]+tgz/g))).toEqual(new Set([`quorate-${version}.tgz`]));
 });

@@ -39,9 +39,9 @@ async function start(options: Partial<GatewayOptions> = { servers: nats.url }): 
   return gateway;
 }
 
-it.each(["README.md", "docs/guides/GATEWAY.md"])("the requests of %s work", async (page) => {
+it("the requests of docs/guides/GATEWAY.md work", async () => {
   await start();
-  const text = await readFile(join(import.meta.dirname, "../..", page), "utf8");
+  const text = await readFile(join(import.meta.dirname, "../../docs/guides/GATEWAY.md"), "utf8");
   const requests = [...text.matchAll(/^nats request (\S+) '(.+)'$/gm)];
   expect(requests.length).toBeGreaterThan(0);
   for (const [, subject = "", body] of requests) {

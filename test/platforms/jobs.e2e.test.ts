@@ -1,6 +1,6 @@
 /**
  * The three jobs of the README, from the packed package. Each row of the table in docs/reference/PLATFORMS.md is a test,
- * which takes its commands from that row, and its install command and its programs from the README.
+ * which takes its commands from that row, and its install command and its programs from the manual.
  */
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -9,8 +9,8 @@ import { longTimeouts } from "#test/support/long-timeouts";
 import { fromConda, type Place, read, root, run, start, workspace } from "./programs.ts";
 
 const dir = workspace();
-const readme = read("README.md");
 const page = read("docs/reference/PLATFORMS.md");
+const manual = [read("README.md"), page, read("docs/guides/ACTORS.md")].join("\n");
 const rows = Array.from(
   page.matchAll(/^\| (\w+ \d+) \| ([\w.]+ \d+) \| `(.+?)` \| `(.+?)` \|/gm),
   ([, installer = "", runtime = "", quorate = "", program = ""]) => ({ installer, runtime, quorate, program }),
@@ -65,9 +65,9 @@ it("the table has each installer and each runtime", () => {
 it.each(rows)("installed with $installer, on $runtime", async (row) => {
   const project = await projectWith(row.installer, row.runtime);
   const name = row.installer.split(" ")[0]!.toLowerCase();
-  const [install = ""] = new RegExp(`^${name} (?:install|add) .*`, "m").exec(readme) ?? [];
+  const [install = ""] = new RegExp(`^${name} (?:install|add) .*`, "m").exec(manual) ?? [];
   await run(install.split(/ +/), project);
-  for (const [, file = "", text = ""] of readme.matchAll(/```js (\w+\.mjs)\n([^]*?)```/g))
+  for (const [, file = "", text = ""] of manual.matchAll(/```js (\w+\.mjs)\n([^]*?)```/g))
     writeFileSync(join(project.cwd, file), text);
   cpSync(join(root, "test/fixtures/platforms"), project.cwd, { recursive: true });
   const quorate = (line: string) => `${row.quorate} ${line}`.split(" ");
