@@ -24,7 +24,7 @@ const sources = [
   "cli",
   "bench",
 ];
-/** The coverage package gets copies of the last four. */
+/** The coverage package gets copies of the last five. */
 const otherInputs = [
   "package.json",
   "package-lock.json",
@@ -33,6 +33,7 @@ const otherInputs = [
   "LICENSE",
   "docs/guides/COVERAGE.md",
   "docs/guides/CHECK.md",
+  "docs/reference/FINDINGS.md",
   "docs/reference/GENERATED_TESTS.md",
 ];
 const stamp = join(root, "dist/.sources");

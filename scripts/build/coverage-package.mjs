@@ -94,10 +94,15 @@ const manifest = {
 };
 writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 writeFileSync(join(out, "LICENSE"), readFileSync(join(root, "LICENSE")));
-const pages = ["docs/guides/COVERAGE.md", "docs/guides/CHECK.md", "docs/reference/GENERATED_TESTS.md"];
+const pages = [
+  "docs/guides/COVERAGE.md",
+  "docs/guides/CHECK.md",
+  "docs/reference/FINDINGS.md",
+  "docs/reference/GENERATED_TESTS.md",
+];
 const texts = new Map(pages.map((page) => [page, readFileSync(join(root, page), "utf8")]));
 
-/** The three pages become one file, so a link among them becomes an anchor. A link to any other page becomes text. */
+/** The pages become one file, so a link among them becomes an anchor. A link to any other page becomes text. */
 function withLocalLinks([page, text]) {
   return text.replaceAll(/\[([^[\]]+)\]\(([\w./-]+\.(?:md|html|svg|png))(#[\w-]+)?\)/g, (_, label, path, anchor) => {
     const target = texts.get(posix.join(page, "..", path));

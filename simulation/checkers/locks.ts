@@ -1,5 +1,5 @@
 /**
- * Checks the guarantees of locks (docs/guides/LOCKS.md): one holder at a time, no early expiry, increasing fencing tokens, and
+ * Checks the guarantees of locks (docs/reference/GUARANTEES.md): one holder at a time, no early expiry, increasing fencing tokens, and
  * no write under an older grant after a write under a newer one.
  */
 import type { Lock } from "#services/types/public-types";

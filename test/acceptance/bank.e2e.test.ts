@@ -1,4 +1,4 @@
-/** Rules X1, X5 and X7 of docs/guides/TRANSACTIONS.md over real processes: transfers conserve money while leaders and clients get SIGKILL. */
+/** Rules X1, X5 and X7 of docs/reference/GUARANTEES.md over real processes: transfers conserve money while leaders and clients get SIGKILL. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";

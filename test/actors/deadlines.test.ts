@@ -1,4 +1,4 @@
-/** Rule 1 of docs/guides/ACTORS.md in a family: no timer overtakes what has happened before its deadline. */
+/** Rule 1 of docs/reference/ACTOR_RULES.md in a family: no timer overtakes what has happened before its deadline. */
 import { describe, expect, it, vi } from "vitest";
 import { type AnyActorRef, type AnyStateMachine, assign, forwardTo, sendParent, sendTo, spawnChild } from "xstate";
 import { durable } from "#api/actors";

@@ -1,4 +1,4 @@
-/** Rule 2 of docs/guides/ACTORS.md: a job belongs to the code that made it. */
+/** Rule 2 of docs/reference/ACTOR_RULES.md: a job belongs to the code that made it. */
 import { describe, expect, it } from "vitest";
 import { type AnyActorRef, createMachine, fromPromise, raise, sendParent, sendTo } from "xstate";
 import { checkActors } from "#actors/calls/check";

@@ -1,4 +1,4 @@
-/** What docs/guides/ACTORS.md promises to report, where the runtime cannot know what is right. */
+/** What docs/reference/ACTOR_RULES.md promises to report, where the runtime cannot know what is right. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { fromPromise } from "xstate";
 import { durable } from "#api/actors";

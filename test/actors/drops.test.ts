@@ -1,4 +1,4 @@
-/** Rule 1 of docs/guides/ACTORS.md: nothing acknowledged vanishes. */
+/** Rule 1 of docs/reference/ACTOR_RULES.md: nothing acknowledged vanishes. */
 import { expect, it, vi } from "vitest";
 import { type AnyActorRef, assign, forwardTo, fromPromise, sendParent } from "xstate";
 import { hasCode } from "#actors/errors";

@@ -1,4 +1,4 @@
-/** "Drops" in docs/guides/ACTORS.md: which ends of a child are late results. */
+/** "Kinds of drops" in docs/reference/ACTOR_RULES.md: which ends of a child are late results. */
 import { describe, expect, it } from "vitest";
 import { forwardTo, sendParent, spawnChild, stopChild } from "xstate";
 import { Runtime } from "#actors/runtime";

@@ -1,4 +1,4 @@
-/** Rule 4 of docs/guides/ACTORS.md: no failure is silent. */
+/** Rule 4 of docs/reference/ACTOR_RULES.md: no failure is silent. */
 import { expect, it, onTestFinished } from "vitest";
 import { trace } from "@opentelemetry/api";
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";

@@ -1,4 +1,4 @@
-/** Rule 5 of docs/guides/ACTORS.md: one fault costs one actor. */
+/** Rule 5 of docs/reference/ACTOR_RULES.md: one fault costs one actor. */
 import { expect, it, onTestFinished } from "vitest";
 import { type AnyActorRef, assign, forwardTo, fromPromise, sendParent, sendTo, spawnChild } from "xstate";
 import { checkActors } from "#actors/calls/check";

@@ -1,4 +1,4 @@
-/** Rule 1 of docs/guides/ACTORS.md for a date that passes while the step that sets it waits for a worker. */
+/** Rule 1 of docs/reference/ACTOR_RULES.md for a date that passes while the step that sets it waits for a worker. */
 import { expect, it } from "vitest";
 import { type AnyStateMachine, assign, forwardTo, sendParent } from "xstate";
 import { at, stepTime } from "#api/actors";

@@ -1,4 +1,4 @@
-/** Rule 3 of docs/guides/ACTORS.md: an effect has one id, and a policy. */
+/** Rule 3 of docs/reference/ACTOR_RULES.md: an effect has one id, and a policy. */
 import { expect, it, vi } from "vitest";
 import { assign } from "xstate";
 import { currentEffect } from "#api/actors";

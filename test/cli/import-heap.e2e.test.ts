@@ -1,4 +1,4 @@
-/** A long entry of an import is encoded piece by piece (docs/guides/IMPORT.md). */
+/** A long entry of an import is encoded piece by piece (docs/reference/FORMATS.md). */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** docs/guides/CHECK.md: what depends on a whole project, which is its parents, packages, types and environment. */
+/** docs/reference/FINDINGS.md: what depends on a whole project, which is its parents, packages, types and environment. */
 import { afterEach, expect, it, vi } from "vitest";
 import type { MachineCheck } from "#coverage/project/check";
 import { useProject } from "./project.ts";

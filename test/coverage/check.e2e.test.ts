@@ -154,10 +154,10 @@ it("writes the call of a method so that it passes noUncheckedIndexedAccess", asy
 });
 
 it("prints the reports that the guide shows", async () => {
-    const text = read("node_modules/quorate/docs/guides/CHECK.md");
-    for (const [, name = "", code = ""] of text.matchAll(/^```js (\S+)\n(.*?)^```/gms)) write(name, code);
-    const [, report = "no report"] = /^```text report\n(.*?)^```/ms.exec(text) ?? [];
-    expect(await quorate("check", "call.mjs")).toEqual({ code: 1, text: expect.stringContaining(report) });
+  const text = read("node_modules/quorate/docs/guides/CHECK.md");
+  for (const [, name = "", code = ""] of text.matchAll(/^```js (\S+)\n(.*?)^```/gms)) write(name, code);
+  const [, report = "no report"] = /^```text report\n(.*?)^```/ms.exec(text) ?? [];
+  expect(await quorate("check", "call.mjs")).toEqual({ code: 1, text: expect.stringContaining(report) });
   expect(await check("call.rules.mjs")).toEqual(
     ends(1, /confirmed step-invariant.*confirmed always-reachable.*3 confirmed/s),
   );

@@ -1,4 +1,4 @@
-/** docs/guides/CHECK.md: each kind of fault is found, is confirmed only if it is certain, and its nearest correct chart passes. */
+/** docs/reference/FINDINGS.md: each kind of fault is found, is confirmed only if it is certain, and its nearest correct chart passes. */
 import { describe, expect, it } from "vitest";
 import { and, assign, createMachine, enqueueActions, fromPromise, raise, sendParent, sendTo } from "xstate";
 import { findFaults } from "#coverage/check/faults";

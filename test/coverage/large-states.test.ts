@@ -1,4 +1,4 @@
-/** docs/guides/CHECK.md, "How far it searches": large states end the search early, and the report says so. */
+/** docs/reference/FINDINGS.md, "How far it searches": large states end the search early, and the report says so. */
 import { expect, it } from "vitest";
 import { assign, createMachine } from "xstate";
 import { findModelIn } from "#coverage/infer/infer-model";

@@ -1,5 +1,5 @@
 /**
- * docs/guides/CHECK.md, "Mistakes that XState ignores": each is reported, and its correct neighbours are not confirmed.
+ * docs/reference/FINDINGS.md, "Mistakes that XState ignores": each is reported, and its correct neighbours are not confirmed.
  */
 import { describe, expect, it } from "vitest";
 import {

@@ -1,4 +1,4 @@
-/** docs/guides/CHECK.md, "How far it searches": the search visits every snapshot that a subscriber of a real actor sees. */
+/** docs/reference/FINDINGS.md, "How far it searches": the search visits every snapshot that a subscriber of a real actor sees. */
 import { expect, it } from "vitest";
 import {
   type AnyMachineSnapshot,

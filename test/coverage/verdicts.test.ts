@@ -1,5 +1,5 @@
 /**
- * docs/guides/CHECK.md: a doubt counts only if it touches a finding, and the report says what the search has reached.
+ * docs/reference/FINDINGS.md: a doubt counts only if it touches a finding, and the report says what the search has reached.
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

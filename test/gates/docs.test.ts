@@ -59,9 +59,14 @@ describe("the tables of dependencies", () => {
 it.each(["docs/reference/SETTINGS.md", "docs/reference/CLI.md"])(
   "a node accepts the settings in the examples of %s",
   (page) => {
-    const examples = [...read(page).matchAll(/(?:settings: \{ |"set": \{ "|--set )([a-z]\w+)(?:"?: |=)(\d+)/g)];
+    const setting = /(?:settings: \{ |"set": \{ "|--set )([a-z]\w+)(?:"?: |=)(\d+)/g;
+    // The settings of one line are one example, because they may depend on each other.
+    const examples = read(page)
+      .split("\n")
+      .map((line) => Array.from(line.matchAll(setting), ([, name = "", value]) => [name, Number(value)] as const))
+      .filter((settings) => settings.length > 0);
     expect(examples.length).toBeGreaterThan(0);
-    for (const [, name = "", value] of examples) expect(() => makeSettings({ [name]: Number(value) })).not.toThrow();
+    for (const settings of examples) expect(() => makeSettings(Object.fromEntries(settings))).not.toThrow();
   },
 );
 
@@ -81,7 +86,10 @@ it("docs/reference/API.md links the reference of every entry of the package", ()
   expect(entries.filter((path) => !page.includes(`[\`quorate${path.slice(1)}\`](api/`))).toEqual([]);
 });
 
-it.each(["README.md", "docs/reference/PLATFORMS.md", "docs/operations/OPERATIONS.md"])("%s installs the tarball of this version", (page) => {
-  const { version } = JSON.parse(read("package.json")) as { version: string };
-  expect(new Set(read(page).match(/quorate-[\d.]+tgz/g))).toEqual(new Set([`quorate-${version}.tgz`]));
-});
+it.each(["README.md", "docs/reference/PLATFORMS.md", "docs/operations/OPERATIONS.md"])(
+  "%s installs the tarball of this version",
+  (page) => {
+    const { version } = JSON.parse(read("package.json")) as { version: string };
+    expect(new Set(read(page).match(/quorate-[\d.]+tgz/g))).toEqual(new Set([`quorate-${version}.tgz`]));
+  },
+);

@@ -50,6 +50,8 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   [recovery]: {
     Recovery: { reference: "It introduces the page." },
     Troubleshooting: { reference: "It leads from symptoms to the procedures." },
+    "Memory fills up": { reference: "It explains warnings, which test/services/node/memory.test.ts causes." },
+    "A damaged commit record": { reference: "It leads to a dump, a deletion and a restore, which have tests." },
     "A disk hangs": { reference: "It explains a finding, which test/scenarios/lagging.sim.test.ts causes." },
     "A replica lags": { reference: "It explains a finding, which test/scenarios/lagging.sim.test.ts causes." },
   },

@@ -1,4 +1,4 @@
-/** The workload `actors` catches a planted bug in each of the five rules of docs/guides/ACTORS.md, and in dates, rates, drops and the index. */
+/** The workload `actors` catches a planted bug in each of the five rules of docs/reference/ACTOR_RULES.md, and in dates, rates, drops and the index. */
 import { expect, it, vi } from "vitest";
 import * as children from "#actors/step/adapt-children";
 import * as dates from "#actors/step/at";

@@ -1,6 +1,6 @@
 /**
  * Locks while nodes crash, networks split, clients stand still and disappear: of all that were ever granted, at most one exclusive lock says
- * that it is held. Rules L1 to L8 of docs/guides/LOCKS.md.
+ * that it is held. Rules L1 to L8 of docs/reference/GUARANTEES.md.
  */
 import "#services/features/locks/client/locks";
 import { expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** docs/guides/RING.md in the simulator: no key is lost or returns, and the replicas converge. Each planted bug shows that a checker would notice. */
+/** docs/reference/RING_RULES.md in the simulator: no key is lost or returns, and the replicas converge. Each planted bug shows that a checker would notice. */
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { optionsOf } from "#api/simulation-seed";
 import { Handoff } from "#services/ring/handoff/handoff";

@@ -1,6 +1,6 @@
 /**
  * The setup file of the project "slow keyspace". The tests below rely on a property that only an ensemble has, so they
- * must fail on a keyspace. Each stands under its row of "What holds across shards" in docs/guides/KEYSPACES.md.
+ * must fail on a keyspace. Each stands under its row of "What holds across shards" in docs/reference/GUARANTEES.md.
  */
 import { readFileSync } from "node:fs";
 import { beforeEach } from "vitest";
@@ -20,11 +20,11 @@ const differences: Readonly<Record<string, readonly string[]>> = {
   "first call": ["while the client opens its session does not take others along"],
 };
 
-const page = readFileSync(new URL("../../docs/guides/KEYSPACES.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../docs/reference/GUARANTEES.md", import.meta.url), "utf8");
 
 beforeEach(({ task }) => {
   const [row] = Object.entries(differences).find(([, names]) => names.some((name) => task.name.startsWith(name))) ?? [];
   if (row === undefined) return;
-  if (!page.includes(`\n| ${row} |`)) throw new Error(`the guide has no row "${row}"`);
+  if (!page.includes(`\n| ${row} |`)) throw new Error(`the page has no row "${row}"`);
   Object.assign(task, { fails: true });
 });

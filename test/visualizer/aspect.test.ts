@@ -1,4 +1,4 @@
-/** The page lays a chart out for the shape of its frame. Source: docs/guides/INSPECTOR.md, "Read a chart". */
+/** The page lays a chart out for the shape of its frame. Source: docs/reference/INSPECTOR_PAGE.md, "Read a chart". */
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { chartDefinition } from "#visualizer/chart/definition";

@@ -1,4 +1,4 @@
-/** A picture shows what the machine does, in the user's own words. Source: docs/guides/INSPECTOR.md, "Read a chart". */
+/** A picture shows what the machine does, in the user's own words. Source: docs/reference/INSPECTOR_PAGE.md, "Read a chart". */
 import { describe, expect, it } from "vitest";
 import { assign, createMachine, raise, spawnChild } from "xstate";
 import { drawWithLinks } from "#api/inspection/draw-machine";

@@ -1,5 +1,5 @@
 /**
- * Joins the parts of a list's first page, so that a short list is one page and shows one point in time (docs/guides/LISTS.md, S5).
+ * Joins the parts of a list's first page, so that a short list is one page and shows one point in time (docs/reference/GUARANTEES.md, S5).
  *
  * One read of the leader can end anywhere, for example at a run of tombstones, and it cannot use keys that are being written. The leader then settles
  * those keys and reads on. Meanwhile it applies each change within the bounds that it has read, so the joined entries are current when it sends them.

@@ -1,5 +1,5 @@
 /**
- * Checks both bounds of a TTL (T1 and T4 in docs/guides/LISTS.md) at each read. The remaining time of an entry is checked too, so a TTL of a month is
+ * Checks both bounds of a TTL (T1 and T4 in docs/reference/GUARANTEES.md) at each read. The remaining time of an entry is checked too, so a TTL of a month is
  * judged within a run of a minute.
  */
 

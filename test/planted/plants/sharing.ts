@@ -1,4 +1,4 @@
-/** Locks, lists and watches: the rules of docs/guides/LOCKS.md and docs/guides/LISTS.md. */
+/** Locks, lists and watches: the rules of docs/reference/GUARANTEES.md. */
 import type { Change } from "#machines/protocol/operations/watch";
 import type { Operation } from "#services/consensus/leader/operation";
 import type { SimulateOptions } from "#simulation/run";

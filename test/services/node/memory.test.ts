@@ -1,4 +1,4 @@
-/** The warnings and the refusal of indexes that near their limits: docs/operations/OPERATIONS.md, "Memory". */
+/** The warnings and the refusal of indexes that near their limits: docs/operations/RECOVERY.md, "Memory fills up". */
 import { beforeAll, expect, it } from "vitest";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";

@@ -1,4 +1,4 @@
-/** RING.md, "How it works": a client prefers the coordinator with the fewest open requests. */
+/** RING_DESIGN.md, "A request": a client prefers the coordinator with the fewest open requests. */
 import { expect, it } from "vitest";
 import { startRing } from "./ring-cluster.ts";
 

@@ -1,4 +1,4 @@
-/** docs/guides/RING.md: the pace of a move, its traffic, and how long a removal waits for it. All times are simulated. */
+/** docs/reference/RING_RULES.md: the pace of a move, its traffic, and how long a removal waits for it. All times are simulated. */
 import { describe, expect, it } from "vitest";
 import type { Settings } from "#machines/protocol/settings";
 import { form, three } from "./simulated-ring.ts";

@@ -1,4 +1,4 @@
-/** RING.md, "Conflicts", "On disk" and "Watch it": busy keys, hung disks, lag, freed space and metrics. */
+/** RING_RULES.md and RING_DESIGN.md: busy keys, hung disks, lag, freed space and metrics. */
 import { randomBytes } from "node:crypto";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";

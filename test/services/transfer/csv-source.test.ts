@@ -1,4 +1,4 @@
-/** The CSV input of `kv import` (docs/guides/IMPORT.md): no cell is changed or left out without a word. */
+/** The CSV input of `kv import` (docs/reference/FORMATS.md): no cell is changed or left out without a word. */
 import { expect, it } from "vitest";
 import { csvEntries } from "#services/transfer/csv-source";
 import type { SourceOptions } from "#services/transfer/source";

@@ -1,4 +1,4 @@
-/** The files of `kv export` (docs/guides/IMPORT.md). */
+/** The files of `kv export` (docs/reference/FORMATS.md). */
 import { readFileSync } from "node:fs";
 import files from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** How `kv import` opens a file, and recognizes its format (docs/guides/IMPORT.md). */
+/** How `kv import` opens a file, and recognizes its format (docs/reference/FORMATS.md). */
 import { mkdtempSync, openSync, ReadStream, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

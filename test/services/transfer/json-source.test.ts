@@ -1,4 +1,4 @@
-/** The JSON input of `kv import` (docs/guides/IMPORT.md). A pipe can cut it anywhere, so each text is read in chunks of several sizes. */
+/** The JSON input of `kv import` (docs/reference/FORMATS.md). A pipe can cut it anywhere, so each text is read in chunks of several sizes. */
 import { describe, expect, it } from "vitest";
 import { jsonEntries, type JsonShape } from "#services/transfer/json-source";
 import type { SourceOptions } from "#services/transfer/source";

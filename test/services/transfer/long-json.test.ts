@@ -1,4 +1,4 @@
-/** Long JSON is stored exactly as if it had been parsed whole (docs/guides/IMPORT.md). */
+/** Long JSON is stored exactly as if it had been parsed whole (docs/reference/FORMATS.md). */
 import { expect, it } from "vitest";
 import { parseJsonValue } from "#services/rpc/values/value-text";
 import { encodeValue } from "#services/rpc/values/values";

@@ -1,4 +1,4 @@
-/** How the fields of a record become an entry, and back (docs/guides/IMPORT.md, `kv import`). */
+/** How the fields of a record become an entry, and back (docs/reference/FORMATS.md, `kv import`). */
 import { describe, expect, it } from "vitest";
 import { csvRow, unguarded } from "#services/transfer/csv-cells";
 import { entryOf, fieldNamed, type Fields, layoutOf, recordOf } from "#services/transfer/records";

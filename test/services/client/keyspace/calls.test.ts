@@ -1,4 +1,4 @@
-/** What a keyspace does differently from an ensemble: the table "What holds across shards" of docs/guides/KEYSPACES.md. */
+/** What a keyspace does differently from an ensemble: the table "What holds across shards" of docs/reference/GUARANTEES.md. */
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** Nodes whose memory fills, and is freed again: docs/operations/OPERATIONS.md, "Memory". */
+/** Nodes whose memory fills, and is freed again: docs/operations/RECOVERY.md, "Memory fills up". */
 import { expect, it } from "vitest";
 import { keyOf, range, smallBytes, smallMemory } from "./small-memory.ts";
 

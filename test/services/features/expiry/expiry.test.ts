@@ -1,4 +1,4 @@
-/** Entries that expire, over whole nodes in virtual time. The rules T1 to T3 are those of docs/guides/LISTS.md. */
+/** Entries that expire, over whole nodes in virtual time. The rules T1 to T3 are those of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
 import { expiryIn, maxTtlMs, valueIn, withExpiry } from "#machines/protocol/operations/expiry";
 import { clientOf, codeOf, ended, serving } from "../locks/clients.ts";

@@ -1,4 +1,4 @@
-/** A watch that resumes at the cursor of any event goes back to no older value, and misses no change. Rule W8 of docs/guides/LISTS.md. */
+/** A watch that resumes at the cursor of any event goes back to no older value, and misses no change. Rule W8 of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
 import { compareVersions } from "#machines/protocol/operations/watch";
 import type { Watch, WatchEvent } from "#services/types/public-types";

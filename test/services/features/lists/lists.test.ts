@@ -1,4 +1,4 @@
-/** Lists over whole nodes in virtual time. The rules S1 to S4 are those of docs/guides/LISTS.md. */
+/** Lists over whole nodes in virtual time. The rules S1 to S4 are those of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
 import { decodePage, encodePage, openPage, type PageReader } from "#machines/protocol/operations/list";
 import { clientOf, codeOf, ended, serving } from "../locks/clients.ts";

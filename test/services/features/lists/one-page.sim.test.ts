@@ -1,4 +1,4 @@
-/** A short list is one page, and so one point in time (docs/guides/LISTS.md, S5). The nodes run in virtual time. */
+/** A short list is one page, and so one point in time (docs/reference/GUARANTEES.md, S5). The nodes run in virtual time. */
 import { expect, it } from "vitest";
 import type { EnsembleClient, ListOptions, Selector } from "#services/types/public-types";
 import { clientOf, ended, serving } from "../locks/clients.ts";

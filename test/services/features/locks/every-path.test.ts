@@ -1,4 +1,4 @@
-/** The rules of docs/guides/LOCKS.md hold alike for an ensemble, a keyspace and the gateway. Time is virtual. */
+/** The rules of docs/reference/GUARANTEES.md hold alike for an ensemble, a keyspace and the gateway. Time is virtual. */
 import { describe, expect, it } from "vitest";
 import { codeOf, watched } from "./clients.ts";
 import { begin, paths } from "./paths.ts";

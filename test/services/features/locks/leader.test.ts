@@ -1,4 +1,4 @@
-/** The leader's decisions about one lock, with writes that end as the test says. Rules of docs/guides/LOCKS.md. */
+/** The leader's decisions about one lock, with writes that end as the test says. Rules of docs/reference/GUARANTEES.md. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { lockKey, lockPermits, type LockOutcome, type Token } from "#machines/protocol/operations/lock";

@@ -1,4 +1,4 @@
-/** The leader's side of sessions, on a clock whose timers come late. Rules L3 and L8 of docs/guides/LOCKS.md. */
+/** The leader's side of sessions, on a clock whose timers come late. Rules L3 and L8 of docs/reference/GUARANTEES.md. */
 import { expect, it } from "vitest";
 import { LockSessions, type LockSession } from "#services/features/locks/lock-sessions";
 import { ManualClock } from "#test/support/manual-clock";

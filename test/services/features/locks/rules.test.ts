@@ -1,4 +1,4 @@
-/** The rules of docs/guides/LOCKS.md at their edges, over whole nodes in virtual time. */
+/** The rules of docs/reference/GUARANTEES.md at their edges, over whole nodes in virtual time. */
 import { once } from "node:events";
 import { expect, it } from "vitest";
 import { runCoordinator } from "#api/node-cron";

@@ -1,4 +1,4 @@
-/** The record of a handover never makes a session older than it is. Rule L8 of docs/guides/LOCKS.md. */
+/** The record of a handover never makes a session older than it is. Rule L8 of docs/reference/GUARANTEES.md. */
 import { expect, it } from "vitest";
 import { decodeAges, encodeAges, type SessionAge } from "#services/features/locks/session-ages";
 

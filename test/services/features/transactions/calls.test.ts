@@ -1,4 +1,4 @@
-/** `atomic` and `transaction` as callers see them. The rules X1 to X9 are those of docs/guides/TRANSACTIONS.md. The keys share a tag, so that the tests run on a keyspace too. */
+/** `atomic` and `transaction` as callers see them. The rules X1 to X9 are those of docs/reference/GUARANTEES.md. The keys share a tag, so that the tests run on a keyspace too. */
 import { describe, expect, it } from "vitest";
 import { commitRecordKey } from "#machines/protocol/operations/commit";
 import type { Transaction } from "#services/types/public-types";

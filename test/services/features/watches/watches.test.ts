@@ -1,4 +1,4 @@
-/** Watches over whole nodes in virtual time. The rules W1 to W7 are those of docs/guides/LISTS.md. */
+/** Watches over whole nodes in virtual time. The rules W1 to W7 are those of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
 import type { Watch } from "#services/types/public-types";
 import { History, maxChanges } from "#services/features/watches/history";
