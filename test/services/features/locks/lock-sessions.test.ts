@@ -1,6 +1,6 @@
 /** The leader's side of sessions, on a clock whose timers come late. Rules L3 and L8 of docs/reference/GUARANTEES.md. */
 import { expect, it } from "vitest";
-import { LockSessions, type LockSession } from "#services/features/locks/lock-sessions";
+import { type LockSession, LockSessions, ownerOf, type SessionTime } from "#services/features/locks/lock-sessions";
 import { ManualClock } from "#test/support/manual-clock";
 
 const notify = () => undefined;
@@ -43,4 +43,107 @@ it("a renewal that comes after the end of its session does not bring it back", (
   clock.fireAfter(100);
   renew(3000);
   expect([sessions.isAlive("s", 3000), lost.length]).toEqual([false, 1]);
+});
+
+function tableWith(time: Partial<SessionTime> = {}) {
+  const clock = new ManualClock(5000, 0);
+  const sessions = new LockSessions({ clock, sinceMs: 5000, clockDrift: 0, ...time }, notify, notify);
+  const renew = (ttlMs: number, user = "ann", knownGrants: string[] = []) =>
+    sessions.renew("s", { ttlMs, knownGrants }, notify, user);
+  const msWhile = (holds: () => boolean) => {
+    const sinceMs = clock.now();
+    while (holds() && clock.now() < sinceMs + 60_000) clock.fireAfter(100);
+    return clock.now() - sinceMs;
+  };
+  return { clock, sessions, renew, msWhile };
+}
+
+const ann = ownerOf("ann");
+
+it.each<[Partial<SessionTime>, number]>([
+  [{}, 3000],
+  [{ sinceMs: 4000 }, 2000],
+  [{ ages: { silentMs: 500, listed: [] } }, 2500],
+  [{ ages: { silentMs: 9000, listed: [["s", ann, 3000, 1000]] } }, 2000],
+  [{ ages: { silentMs: 0, listed: [["s", ann, 3000, 2000]] } }, 1000],
+])("a leader with %j gives an earlier session %i ms, and then forgets it", (time, ms) => {
+  const { sessions, msWhile } = tableWith(time);
+  expect(msWhile(() => sessions.isAlive("s", 3000, ann))).toBe(ms);
+  expect([msWhile(() => !sessions.isAlive("s", 3000, ann)), sessions.ages().listed]).toEqual([60_000, []]);
+});
+
+it("a larger clock drift makes sessions last longer", () => {
+  const { sessions, msWhile } = tableWith({ clockDrift: 0.2 });
+  expect(msWhile(() => sessions.isAlive("s", 3000))).toBeGreaterThan(3500);
+});
+
+it("a user cannot end the session of another", () => {
+  const { sessions, renew } = tableWith();
+  renew(3000);
+  renew(0, "bob");
+  expect([ann, ownerOf("bob"), undefined].map((owner) => sessions.isAlive("s", 3000, owner))).toEqual([
+    true,
+    false,
+    true,
+  ]);
+});
+
+it("a handover has each session once, with its age, and a closed one as expired", () => {
+  const { clock, sessions, renew } = tableWith({
+    ages: {
+      silentMs: 40,
+      listed: [
+        ["s", ann, 3000, 900],
+        ["t", ann, 3000, 900],
+      ],
+    },
+  });
+  clock.fireAfter(100);
+  renew(4000);
+  for (const ttlMs of [5000, 0]) renew(ttlMs, "bob");
+  clock.pass(50);
+  expect(sessions.ages()).toEqual({
+    silentMs: 190,
+    listed: [
+      ["s", ann, 4000, 50],
+      ["t", ann, 3000, 1050],
+      ["s", ownerOf("bob"), 5000, 5150],
+    ],
+  });
+  sessions.close();
+  expect([sessions.size, clock.armed]).toEqual([0, 0]);
+});
+
+it.each([
+  [3000, 10_000],
+  [20_000, 20_000],
+])("a closed session of %i ms is remembered for %i ms", (ttlMs, ms) => {
+  const { sessions, renew, msWhile } = tableWith();
+  renew(ttlMs);
+  renew(0);
+  expect([msWhile(() => sessions.ages().listed.length > 0), sessions.isAlive("s", ttlMs), sessions.mayReturn]).toEqual([
+    ms,
+    false,
+    false,
+  ]);
+});
+
+it("a grant is repeated until its client confirms or releases it", () => {
+  const { sessions, renew } = tableWith();
+  renew(3000);
+  for (const id of "xyz") sessions.get("s")?.granted.set(id, [5, 1]);
+  sessions.closeClaim("s", "x", ann);
+  expect(renew(3000, "ann", ["y"])).toEqual({ granted: [{ id: "z", token: [5, 1] }] });
+});
+
+it("the last 10,000 releases of a session are remembered, and those of its owner from before its first renewal", () => {
+  const { sessions, renew } = tableWith();
+  sessions.closeClaim("s", "early", ann);
+  sessions.closeClaim("s", "foreign", ownerOf("bob"));
+  renew(3000);
+  for (let n = 0; n <= 10_000; n += 1) sessions.closeClaim("s", `c${n}`, ann);
+  expect(["early", "foreign", "c0", "c1"].filter((id) => sessions.isClosed(sessions.get("s")!, id))).toEqual([
+    "early",
+    "c1",
+  ]);
 });

@@ -1,0 +1,45 @@
+/** Records and jobs that a test writes itself, for the parts of durable actors that need no machine. */
+import { type ActorRecord, type Child, type Job, newRecord } from "#actors/storage/actor-record";
+import { Call } from "#actors/storage/call";
+import { type ActorStore, Records } from "#actors/storage/records";
+import { systemRandom } from "#api/wiring/system-ports";
+import { VirtualClock } from "#test/support/virtual-clock";
+
+const event = { type: "PING" };
+
+export const timer = (due: number, rest = {}) => ({ kind: "timer", due, event, ...rest });
+export const stored = (due: number, rest = {}) => ({ kind: "event", due, event, ...rest });
+export const action = (due: number, rest = {}) => ({ kind: "action", due, name: "mail", ...rest });
+export const promise = (due: number, rest = {}) => ({ kind: "promise", due, child: 1, ...rest });
+export const result = (endedAt: number, rest = {}) => promise(0, { endedAt, outcome: { status: "done" }, ...rest });
+export const message = (due: number, to: string, type = "event", rest = {}) => ({
+  kind: "message",
+  due,
+  to,
+  message: { type, event },
+  ...rest,
+});
+export const failing = (retryAt: number) => ({ failure: { message: "failed", count: 1, retryAt } });
+
+/** As a child of the actor `a`, it has the address `a/L.SEQ`. */
+export function childOf(seq: number, rest: Partial<Child> = {}): Child {
+  return { seq, id: "kid", src: "kid", isMachine: true, isInvoked: true, state: "running", heard: 0, ...rest };
+}
+
+/** The jobs are numbered from 1, and the life is `L`. */
+export function recordWith(jobs: readonly object[] = [], rest: Partial<ActorRecord> = {}): ActorRecord {
+  const numbered = jobs.map((job, at) => ({ ...structuredClone(job), seq: at + 1 }) as Job);
+  return { ...newRecord("L", "a", []), steps: 1, seq: jobs.length, jobs: numbered, ...rest };
+}
+
+let kinds = 0;
+
+/** Returns the records of a new kind, with a clock that stands still. */
+export function kindIn(store: ActorStore, name = `made${(kinds += 1)}`) {
+  const clock = new VirtualClock();
+  const records = new Records(store, name, clock, systemRandom);
+  const call = new Call(clock);
+  const save = (family: Record<string, ActorRecord>) =>
+    Promise.all(Object.entries(family).map(([address, record]) => records.update(address, call, () => ({ record }))));
+  return { name, clock, records, call, save };
+}

@@ -1,0 +1,125 @@
+/** An addition with an id counts once within a day, whether the record or a receipt has the id. */
+import { expect, it } from "vitest";
+import { expiryIn } from "#machines/protocol/operations/expiry";
+import { type Addition, fromJsonBytes } from "#machines/protocol/operations/lock";
+import { Counters, countIn } from "#services/features/locks/counter";
+import { FakeStorage, objectOf } from "#test/services/runtime/fakes";
+import { ManualClock } from "#test/support/manual-clock";
+
+const dayMs = 24 * 3600 * 1000;
+
+function counting(mayWriteReceipts = true) {
+  const [clock, storage] = [new ManualClock(0, 10 * dayMs), new FakeStorage()];
+  const writes: ((isStored: boolean) => void)[] = [];
+  const repairs: string[] = [];
+  const counters = new Counters({
+    clock,
+    wallMs: clock.wall,
+    mayWriteReceipts: () => mayWriteReceipts,
+    read: (key) => storage.read("demo", key),
+    leader: {
+      repairKey: (key) => repairs.push(key),
+      submit: ({ key, value = null }, respond) =>
+        writes.push((isStored) => {
+          if (isStored) storage.objects.set(key, { ...objectOf(key, 1, 1), value });
+          respond({ code: isStored ? "ok" : "UNKNOWN_OUTCOME", value: null, version: "", message: "" });
+        }),
+    },
+  });
+  let record: Uint8Array | null = null;
+  const add = (once: string, rest = {}) => {
+    const sum = counters.add("c", record, { do: "add", by: 1, once, ...rest });
+    if (typeof sum === "string") return sum;
+    record = sum.value ?? record;
+    return sum.count;
+  };
+  const addEach = (ids: string) => ids.split("").map((id) => add(id));
+  const endWrites = (isStored: boolean) => writes.splice(0).map((end) => end(isStored)).length;
+  const ids = () => (fromJsonBytes(record) as { once: Addition[] }).once.map(([id]) => id).join("");
+  return { clock, storage, counters, repairs, add, addEach, endWrites, ids, total: () => countIn(record) };
+}
+
+it("answers a repeated id with its first count for a day", () => {
+  const { clock, add, total, ids } = counting();
+  expect([total(), add("a"), add(""), add(""), add("b", { by: 0 })]).toEqual([0, 1, 2, 3, 3]);
+  clock.pass(dayMs - 1);
+  expect([add("a"), add("b"), total()]).toEqual([1, 3, 3]);
+  clock.pass(1);
+  expect([add("a"), ids()]).toEqual([4, "a"]);
+});
+
+it.each([
+  [-2, 0, 0, 0],
+  [0, -2, 0, 0],
+  [0, 0, 2, 0],
+  [0, 0, 0, 2],
+])("counts once if leader and client are off by %i and %i days, and then by %i and %i", (...days) => {
+  const { clock, add } = counting();
+  for (const at of [0, 2]) {
+    clock.wallMs = (10 + days[at]!) * dayMs;
+    expect(add("a", { atMs: (10 + days[at + 1]!) * dayMs })).toBe(1);
+  }
+});
+
+it("drops an id from the record only when a quorum has its receipt", () => {
+  const { clock, add, addEach, endWrites, ids, counters } = counting();
+  addEach("abcdefghij");
+  expect([endWrites(false), add("k"), ids()]).toEqual([8, 11, "abcdefghijk"]);
+  expect([endWrites(true), add("l"), ids()]).toEqual([10, 12, "kl"]);
+  expect(addEach("ajk")).toEqual([1, 10, 11]);
+  expect(counters.add("other", null, { do: "add", by: 7, once: "a" })).toMatchObject({ count: 7 });
+  clock.pass(dayMs);
+  expect(add("a")).toBe(13);
+});
+
+it.each([
+  [true, 64],
+  [false, 0],
+])("if every leader reads receipts (%s), writes %i at a time", (may, count) => {
+  const { add, endWrites } = counting(may);
+  for (let round = 0; round < 2; round += 1) {
+    for (let n = 0; n < 100; n += 1) add(`${round}.${n}`);
+    expect(endWrites(true)).toBe(count);
+  }
+});
+
+it("adds nothing while a receipt is damaged, and has it repaired", () => {
+  const { add, addEach, endWrites, storage, repairs, total } = counting();
+  addEach("abcdefghi");
+  endWrites(true);
+  add("");
+  const [receipt = ""] = storage.objects.keys();
+  storage.damaged.add(receipt);
+  expect([add("a"), repairs, total()]).toEqual(["damaged", [receipt], 10]);
+});
+
+it("adds a restored total once for ever, with its recent ids", () => {
+  const { clock, add, total, ids } = counting();
+  const restore = {
+    by: 100,
+    saved: [
+      ["x", 98, clock.wall() - dayMs],
+      ["y", 99, clock.wall()],
+    ],
+  };
+  expect([add("a"), add("a", restore), add("r", restore), ids(), add("y")]).toEqual([1, 1, 101, "ya", 99]);
+  clock.pass(2 * dayMs);
+  expect([add(""), add("again", restore), total()]).toEqual([102, 101, 102]);
+});
+
+it("gives a restored receipt the rest of its day", () => {
+  const { clock, counters } = counting();
+  const receiptAged = (ms: number) => counters.restoredReceipt({ do: "receipt", count: 1, atMs: clock.wall() - ms });
+  expect([expiryIn(receiptAged(dayMs - 5000)!)?.ttlMs, receiptAged(dayMs), receiptAged(-5000)]).toEqual([
+    5000,
+    null,
+    receiptAged(0),
+  ]);
+});
+
+it("stays within the safe integers, and writes nothing for 0", () => {
+  const { add, counters } = counting();
+  add("", { by: Number.MAX_SAFE_INTEGER });
+  expect([add(""), add("r", { saved: [] })]).toEqual(["overflow", "overflow"]);
+  expect(counters.add("c", null, { do: "add", by: 0, once: "" })).toEqual({ count: 0, value: null });
+});
