@@ -77,13 +77,21 @@ describe.each(readdirSync(join(fixtures, "files")))("release %s", (release) => {
     const flags = "--seed 17 --nodes 3 --minutes 0.05 --no-shrink --json".split(" ");
     const [run, totals] = linesOf((await offline("simulate", ...flags, "--schedule", path)).out);
     expect(run.violations).toEqual([]);
-    expect(totals.operations).toBeGreaterThan(100);
     expect(run.stats.changes).toBeTypeOf("object");
     expect(totals.faults).toMatchObject({
       ...run.stats.faults,
       "frames lost": run.stats.network.lost,
       "false offline": run.stats.network.falseOffline,
     });
+    // A restore stops the clients as soon as its backup is done, so the operations are counted in a run without one.
+    const { schedule } = JSON.parse(readFileSync(path, "utf8"));
+    const faults = schedule.faults.filter(({ kind }) => !["restore", "lostShard"].includes(kind));
+    writeFileSync(path, JSON.stringify({ schedule: { ...schedule, faults } }));
+    const counted =
+      faults.length === schedule.faults.length
+        ? totals
+        : linesOf((await offline("simulate", ...flags, "--schedule", path)).out)[1];
+    expect(counted.operations).toBeGreaterThan(100);
   });
 
   it.each(["model", "door"])("coverage --check accepts the tests of the unchanged %s", async (exported) => {
