@@ -333,7 +333,7 @@ export class Router {
     if (!isWriteOp(request.op)) {
       return this.#run(caller, request, peer, (result) => {
         metrics.recordResponse(request.op, result.code, sinceMs);
-        this.#respond(caller, responseTo(request, this.#deliverable(user, result), peer, this.#nodeTime()));
+        this.#respond(caller, responseTo(request, this.#deliverable(user, request, result), peer, this.#nodeTime()));
       });
     }
     // A write that is addressed to an earlier boot of this node is not run, because that boot may have executed it (PROTOCOL R9, P20).
@@ -356,8 +356,8 @@ export class Router {
   }
 
   /** Returns the result of a read, or a refusal if its size exceeds the user's quota. */
-  #deliverable(user: string, result: Result): Result {
-    return this.#ports.quota.mayRespond(user, result.value) ? result : unavailable(quotaMessage(user));
+  #deliverable(user: string, { timeoutMs }: ClientRequest, result: Result): Result {
+    return this.#ports.quota.mayRespond(user, result.value, timeoutMs) ? result : unavailable(quotaMessage(user));
   }
 
   #nodeTime(): number {

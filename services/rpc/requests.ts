@@ -478,8 +478,12 @@ export class Requests {
   #onLeaderFound(operation: ClientOperation, leader: KnownLeader): void {
     if (operation.done) return;
     // The search has come through the link after these requests, so they are lost, or wait at their node.
-    for (const { frames, charge } of operation.open)
-      this.#queueOf(frames.node)[operation.isWrite ? "passed" : "release"](charge);
+    // A write behind a full link still counts, because its copies have to cross that link too.
+    for (const { frames, charge } of operation.open) {
+      const queue = this.#queueOf(frames.node);
+      if (!operation.isWrite) queue.release(charge);
+      else if (!queue.window.hasMetQueue) queue.passed(charge);
+    }
     if (this.#heldCount > 0) this.#schedule();
     if (!operation.isWrite || operation.open.length === 0) {
       this.#enqueue(operation);

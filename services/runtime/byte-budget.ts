@@ -3,14 +3,11 @@
  * wait in order. The congestion window applies only over a full link, because slow disks delay a round too.
  */
 import type { Clock } from "#machines/protocol/ports";
-import { betweenNodesMs, CongestionWindow, type Flight, maxWindowBytes } from "./congestion-window.ts";
+import { betweenNodesMs, CongestionWindow, firstBytes, type Flight, maxWindowBytes } from "./congestion-window.ts";
 import { type Admission, Waiters } from "./waiters.ts";
 
 /** Each object counts against the limit with this many bytes in addition to its value, to account for its processing cost. */
 export const objectOverheadBytes = 4096;
-
-/** The clients' requests delay the acknowledgements too, which a smaller window would not cure. */
-const minBytes = 128 * 1024;
 
 export class ByteBudget {
   readonly #clock: Clock;
@@ -47,7 +44,7 @@ export class ByteBudget {
 
   /** Records a round that has reached its quorum. */
   replied(flight: Flight, durationMs: number): void {
-    this.#window.replied(flight, durationMs, betweenNodesMs);
+    this.#window.replied(flight, durationMs, 3 * betweenNodesMs);
   }
 
   release(bytes: number): void {
@@ -71,8 +68,9 @@ export class ByteBudget {
     this.#waiting.cancel(owner);
   }
 
+  /** The window has a floor, because the clients' requests delay the acknowledgements too. */
   get #isUsedUp(): boolean {
-    if (this.#usedBytes > Math.max(this.#window.bytes, minBytes, this.#lastBytes) && this.#link.isFull) return true;
+    if (this.#usedBytes > Math.max(this.#window.bytes, firstBytes, this.#lastBytes) && this.#link.isFull) return true;
     return this.#usedBytes >= Math.min(maxWindowBytes, this.#lowerLimit());
   }
 

@@ -25,9 +25,9 @@ export interface Flight {
 
 export class CongestionWindow {
   bytes: number;
+  hasMetQueue = false;
   /** The fastest reply shows the distance, which is no queue. */
   #fastestMs = Infinity;
-  #hasMetQueue = false;
   #first: { readonly flightBytes: number; durationMs: number } | undefined;
 
   constructor(maxFirstBytes = Infinity) {
@@ -36,7 +36,7 @@ export class CongestionWindow {
 
   /** A call with a short timeout has no time to probe the link, so only a queue that was measured holds it back. */
   limitFor(timeoutMs: number): number {
-    return this.#hasMetQueue || queueShare * timeoutMs >= maxQueueMs ? this.bytes : maxWindowBytes;
+    return this.hasMetQueue || queueShare * timeoutMs >= maxQueueMs ? this.bytes : maxWindowBytes;
   }
 
   /**
@@ -49,17 +49,17 @@ export class CongestionWindow {
     const queueMs = Math.min(maxQueueMs, queueShare * timeoutMs);
     const modestMs = (modestFactor + Math.min(1, bytes / firstBytes)) * queueMs;
     const modestGain = Math.min((modestBytes + 2 * bytes) / flightBytes, modestMs / linkMs);
-    // The receiver may have waited for a link of its own, so the reply then justifies no more than a doubling.
-    const maxGain = Math.max(2, (fastestMs + queueMs) / (linkMs + heldMs));
+    // The receiver may have waited for a link of its own, so the window then doubles at most, and after a queue grows by an eighth.
+    const maxGain = Math.max(this.hasMetQueue ? 9 / 8 : 2, (fastestMs + queueMs) / (linkMs + heldMs));
     const gain = Math.min(maxGain, Math.max(modestGain, (fastestMs + queueMs) / linkMs));
     // A reply adds only its own share, and one to few bytes says nothing against a larger window.
     const grown = Math.min(maxWindowBytes, gain * flightBytes, this.bytes + (gain - 1) * bytes);
     this.bytes = gain < 1 ? gain * flightBytes : Math.max(this.bytes, grown);
-    this.#hasMetQueue ||= gain < 1;
+    this.hasMetQueue ||= gain < 1;
     // At the start, the spacing of replies shows the bandwidth of a long link, unless their requests may have shared a frame.
     const first = (this.#first ??= { flightBytes, durationMs });
     first.durationMs = Math.min(first.durationMs, durationMs);
-    const moreBytes = this.#hasMetQueue ? 0 : flightBytes - first.flightBytes - 2 * modestBytes;
+    const moreBytes = this.hasMetQueue ? 0 : flightBytes - first.flightBytes - 2 * modestBytes;
     if (moreBytes * queueMs > maxWindowBytes * (durationMs - first.durationMs)) this.bytes = maxWindowBytes;
     return linkMs <= fastestMs + queueMs / 4;
   }
@@ -67,6 +67,6 @@ export class CongestionWindow {
   /** Records a request that got no reply in time, nor did any later one. */
   unanswered(flightBytes: number): void {
     this.bytes = Math.min(this.bytes, flightBytes / 4);
-    this.#hasMetQueue = true;
+    this.hasMetQueue = true;
   }
 }

@@ -3,6 +3,7 @@
  * affected. All clients are the user `any`, unless the NATS server authenticates separate users.
  */
 import type { Clock } from "#machines/protocol/ports";
+import { betweenNodesMs, CongestionWindow } from "./congestion-window.ts";
 
 /** Values up to this size do not count against the per-user byte limits, because they cost less than the request itself. */
 const smallBytes = 4096;
@@ -14,11 +15,8 @@ const requestOverheadBytes = 1024;
 const intervalMs = 100;
 /** The maximum bytes of values in the responses to one user within `intervalMs`. */
 const maxResponseBytes = 64 * 1024 * 1024;
-/**
- * The maximum bytes of large responses, for all users, that may be buffered in the node's NATS connection. The limit bounds the delay of heartbeats,
- * which queue behind these responses.
- */
-const maxUnflushedBytes = 12 * 1024 * 1024;
+/** Large responses may fill this many windows of the node's connection. A client cannot know the size of its first reads. */
+const unflushedWindows = 3;
 /** The maximum number of leader lookups that are answered for one user within `intervalMs`. */
 export const maxLookups = 1000;
 /** The maximum processing time for one user within `intervalMs`. The limit applies only while other users are active. */
@@ -49,6 +47,7 @@ export class Quota {
   readonly #flush: () => Promise<void>;
   /** Bytes of large responses that the NATS server has not confirmed yet. */
   #unflushedBytes = 0;
+  readonly #window = new CongestionWindow();
   #isFlushing = false;
   #evictedAtMs = -Infinity;
 
@@ -95,10 +94,10 @@ export class Quota {
   }
 
   /** Whether a response with this value may be sent now. If so, a large value is counted against the user's limit of response bytes. */
-  mayRespond(user: string, value: Uint8Array | null): boolean {
+  mayRespond(user: string, value: Uint8Array | null, timeoutMs = 0): boolean {
     const bytes = value?.length ?? 0;
     if (bytes <= smallBytes) return true;
-    if (this.#unflushedBytes >= maxUnflushedBytes) return false;
+    if (this.#unflushedBytes >= unflushedWindows * this.#window.limitFor(timeoutMs)) return false;
     const interval = this.#interval(user);
     if (interval.responseBytes > 0 && interval.responseBytes + bytes > maxResponseBytes) return false;
     interval.responseBytes += bytes;
@@ -108,11 +107,12 @@ export class Quota {
   }
 
   #flushResponses(): void {
-    if (this.#isFlushing || this.#unflushedBytes < maxUnflushedBytes / 8) return;
+    if (this.#isFlushing || this.#unflushedBytes < this.#window.bytes / unflushedWindows) return;
     this.#isFlushing = true;
     this.#clock.defer(() => {
-      const bytes = this.#unflushedBytes;
+      const [bytes, beganMs] = [this.#unflushedBytes, this.#clock.now()];
       const confirmed = (): void => {
+        this.#window.replied({ bytes, flightBytes: bytes }, this.#clock.now() - beganMs, betweenNodesMs);
         this.#unflushedBytes -= bytes;
         this.#isFlushing = false;
         this.#flushResponses();

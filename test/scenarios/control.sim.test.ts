@@ -44,6 +44,28 @@ test.each([
   },
 );
 
+test.each([
+  [1, 200, 100_000, 8],
+  [1, 30, 500_000, 8],
+  [16, 400, 30_000, 4],
+])(
+  "a lock outlasts the first reads of %i clients: %i of %i bytes at %d Mbit/s",
+  async (clients, count, bytes, mbit) => {
+    const { s, ensemble } = await beginDistant("reads", 20);
+    await s.settle(ensemble.put("large", "x".repeat(bytes)));
+    const lock = await s.settle(ensemble.acquire("job"));
+    const readers = Array.from({ length: clients }, (_, n) => (n === 0 ? ensemble : s.client().ensemble));
+    narrow(s, mbit);
+    const failures = await loop(
+      s,
+      count,
+      (n) => n < count,
+      async (n) => readers[n % clients]?.get("large", patient),
+    );
+    expect([failures.slice(0, 1), lock.isHeld]).toEqual([[], true]);
+  },
+);
+
 test.each([true, false])("reads and renewals wait for no disk, with trustLease %s", async (trustLease) => {
   const s = beginStory("slow disks", { settings: { trustLease, directoryAgeMs: 8000 } });
   const { ensemble } = s.client();
@@ -137,3 +159,24 @@ test.each(["ensemble", "ring"])(
     expect(served).toBeGreaterThan(capacity / 2);
   },
 );
+
+test("64 clients whose first puts overload the ring get more than half of its links", async () => {
+  const { s } = await beginDistant("cold", 20, true);
+  const rings = Array.from({ length: 64 }, () => s.client().client.api.ring("b"));
+  narrow(s, 4);
+  const capacity = 4e6 / (8 * 10_200);
+  const { served } = await openLoop(s, 3 * capacity, async (n) => rings[n % 64]?.put(`k${n}`, "x".repeat(10_000)));
+  expect(served).toBeGreaterThan(capacity / 2);
+});
+
+test.each([
+  [16, 100_000],
+  [64, 20_000],
+])("%i new clients that overload a leader's link with %i bytes a put get most of it", async (clients, bytes) => {
+  const { s } = await beginDistant("crowd", 20);
+  const stores = Array.from({ length: clients }, () => s.client().ensemble);
+  narrow(s, 8);
+  const capacity = 8e6 / (2 * 8 * (bytes + 200));
+  const { served } = await openLoop(s, 3 * capacity, async (n) => stores[n % clients]?.put(`k${n}`, "x".repeat(bytes)));
+  expect(served / capacity).toBeGreaterThan(0.8);
+});

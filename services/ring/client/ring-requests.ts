@@ -241,6 +241,7 @@ export class RingRequests {
         return;
       }
       this.#nodes.delete(sent.node);
+      this.#measure(call, false);
       call.hasUnansweredAttempt = true;
       this.#enqueue(id);
     });
