@@ -38,12 +38,18 @@ const flags = {
   report: { type: "boolean", default: false },
   write: { type: "boolean", default: false },
   page: { type: "string" },
+  features: { type: "string" },
   readme: { type: "string" },
   pictures: { type: "string" },
   help: { type: "boolean", default: false },
 } as const;
 
-const manual = { page: "docs/reference/PERFORMANCE.md", readme: "README.md", pictures: "docs/reference/performance" };
+const manual = {
+  page: "docs/reference/PERFORMANCE.md",
+  features: "docs/reference/FEATURE_PERFORMANCE.md",
+  readme: "README.md",
+  pictures: "docs/reference/performance",
+};
 
 export const help = `usage: npm run bench -- [options]     L is a list, like a,b
   --parts L             default ${flags.parts.default}
@@ -73,7 +79,7 @@ sizes, with the parts that use them:
   --actors N            search: actors of the large kind, default ${flags.actors.default}
   --timers N            workers: timers that are due at once, default ${flags.timers.default}
   --effects N           workers: effects that are due at once (rate: half as many), default ${flags.effects.default}
-  --quiet S             quiet: its duration, default ${flags.quiet.default}
+  --quiet S             quiet: the duration of its puts, default ${flags.quiet.default}
   --nodes L             scale: default ${flags.nodes.default}
   --ensembles L         scale: default ${flags.ensembles.default}
 
@@ -81,9 +87,10 @@ results:
   --out FILE            each figure is added to this file, default ${flags.out.default}; pages show the last run of each part
   --report              measure nothing, and use the results in that file
   --page FILE           write the tables into this page
+  --features FILE       write the tables into this second page too
   --readme FILE         write the headline table into this page
   --pictures DIR        write pictures as SVG
-  --write               short for --page ${manual.page} --readme ${manual.readme} --pictures ${manual.pictures}
+  --write               short for --page ${manual.page} --features ${manual.features} --readme ${manual.readme} --pictures ${manual.pictures}
   --help
 
 a short run: npm run bench -- --parts throughput --systems quorate,jetstream --rounds 1 --concurrency 64`;
@@ -100,6 +107,7 @@ export interface BenchOptions {
   readonly out: string;
   readonly isReport: boolean;
   readonly page: string | null;
+  readonly features: string | null;
   readonly readme: string | null;
   readonly pictures: string | null;
 }
@@ -147,6 +155,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
     out: values.out,
     isReport: values.report,
     page: target("page"),
+    features: target("features"),
     readme: target("readme"),
     pictures: target("pictures"),
   };

@@ -25,9 +25,10 @@ import { throughput } from "./throughput.ts";
 import { warmUp } from "./warm-up.ts";
 import { watches } from "./watches.ts";
 
-/** These parts write docs/reference/PERFORMANCE.md. */
+/** These parts write docs/reference/PERFORMANCE.md and FEATURE_PERFORMANCE.md. */
 export const defaultParts: readonly Part[] = [
   throughput,
+  quiet,
   memory,
   failover,
   actors,
@@ -51,6 +52,6 @@ export const defaultParts: readonly Part[] = [
 ];
 
 /** These parts run only if `--parts` names them. */
-export const extraParts: readonly Part[] = [quiet, warmUp, scale, store, footprint];
+export const extraParts: readonly Part[] = [warmUp, scale, store, footprint];
 
 export const parts: readonly Part[] = [...defaultParts, ...extraParts];

@@ -4,8 +4,7 @@ import type { PartResult } from "../results.ts";
 import { describeSetup, formatTable, rowsOf } from "./tables.ts";
 
 const selection: readonly (readonly [table: string, rows: RegExp])[] = [
-  ["throughput", /^(put, 1 caller|(put|put of a new key|get), 64 callers), per second/],
-  ["keys", /^put/],
+  ["throughput", /^put, (1 caller|64 callers), per second/],
   ["failover", /SIGKILL/],
 ];
 
@@ -17,7 +16,6 @@ export function formatHeadline(runs: readonly PartResult[]): string | undefined 
   );
   if (rows.length === 0) return undefined;
   const titles = used.flatMap((run) => Object.entries(run.titles)).filter(([name]) => durableSystems.includes(name));
-  const note =
-    "Each system has three members. Values have 128 bytes, and requests cycle through 1,000 keys unless a row says otherwise.\nJetStream's gets are not linearizable. A dash means not measured.";
+  const note = "Each system has three members. Values have 128 bytes, and requests cycle through 1,000 keys.";
   return `${formatTable(rows, Object.fromEntries(titles))}\n\n${describeSetup(used)}\n${note}`;
 }

@@ -7,7 +7,7 @@ import { formatHeadline } from "./headline.ts";
 import { drawTable, pictureFiles } from "./pictures.ts";
 import { describeRuns, formatSection, rowsOf } from "./tables.ts";
 
-type Targets = Pick<BenchOptions, "page" | "readme" | "pictures">;
+type Targets = Pick<BenchOptions, "page" | "features" | "readme" | "pictures">;
 
 const blockPattern = /<!-- bench: ([\w-]+) -->\n(?:(?!<!-- bench:)[^])*?<!-- \/bench -->/g;
 
@@ -16,8 +16,8 @@ export function blocksOf(page: string): string[] {
 }
 
 /** @throws Error if a page is missing or has no block. */
-export function checkPages({ page, readme }: Targets): void {
-  for (const path of [page, readme])
+export function checkPages({ page, features, readme }: Targets): void {
+  for (const path of [page, features, readme])
     if (path !== null && blocksOf(readFileSync(path, "utf8")).length === 0)
       throw new Error(`${path} has no block from <!-- bench: NAME --> to <!-- /bench -->`);
 }
@@ -49,9 +49,9 @@ export function fillPage(page: string, saved: readonly PartResult[], pictures: s
   );
 }
 
-export function writePages({ page, readme, pictures }: Targets, saved: readonly PartResult[]): void {
+export function writePages({ page, features, readme, pictures }: Targets, saved: readonly PartResult[]): void {
   const runs = publishable(saved);
-  for (const path of [page, readme].filter((one) => one !== null)) {
+  for (const path of [page, features, readme].filter((one) => one !== null)) {
     const text = readFileSync(path, "utf8");
     writeFileSync(path, fillPage(text, saved, pictures === null ? null : relative(dirname(path), pictures)));
     const empty = blocksOf(text).filter((block) => contentOf(block, runs, null) === undefined);

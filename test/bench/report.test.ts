@@ -82,6 +82,7 @@ it("draws bars in proportion to the medians, and links the picture", () => {
 it("the manual has one block for each table of a default run", () => {
   const sizes = required(readOptions([])?.sizes);
   const tables = defaultParts.flatMap((part) => Object.keys(part.methods(sizes)));
-  expect(blocksOf(read("docs/reference/PERFORMANCE.md")).toSorted()).toEqual(["run", ...tables].toSorted());
+  const pages = read("docs/reference/PERFORMANCE.md") + read("docs/reference/FEATURE_PERFORMANCE.md");
+  expect(blocksOf(pages).toSorted()).toEqual(["run", ...tables].toSorted());
   expect(blocksOf(read("README.md"))).toEqual(["headline"]);
 });
