@@ -48,7 +48,7 @@ const longPlain = [
 
 /** Tests that replace a module or a global provider, or watch every actor of their process. */
 const isolatedPlain = ["test/services/node/restarts.test.ts", "test/api/open-telemetry.test.ts"];
-const isolatedSimulation = ["test/coverage/recorder.sim.test.ts", "test/simulation/placement.sim.test.ts"];
+const isolatedSimulation = ["test/coverage/recorder.sim.test.ts"];
 
 /** Measurements (see docs/internals/RELIABILITY.md), not checks: only when they are asked for. */
 const measurements = process.env["PLANTED_RANDOM"] === undefined ? ["test/planted/random-seeds.sim.test.ts"] : [];

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { Worker } from "node:worker_threads";
-import { build, type Plugin } from "esbuild";
+import { build, type BuildOptions, type Plugin } from "esbuild";
 import type { SeedFlags } from "#api/simulation-seed";
 import { type Job, nameOf } from "./plugin.ts";
 import type { SeedOutcome } from "./seed-worker.ts";
@@ -23,6 +23,7 @@ export function cpuSeconds(): number {
 export async function bundle(
   edits: Job["edits"],
   entry = "test/mutation/seed-worker.ts",
+  options: Pick<BuildOptions, "format" | "sourcemap" | "define"> = {},
 ): Promise<{ code: string; map: string }> {
   const plugin: Plugin = {
     name: "mutation",
@@ -48,6 +49,7 @@ export async function bundle(
     banner: { js: "globalThis.quorateReached = [];" },
     logLevel: "silent",
     plugins: [plugin],
+    ...options,
   });
   const textOf = (suffix: string): string => outputFiles.find(({ path }) => path.endsWith(suffix))?.text ?? "";
   return { code: textOf(".mjs"), map: textOf(".map") };

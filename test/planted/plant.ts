@@ -1,74 +1,46 @@
-/**
- * Planted bugs: the simulator over a cluster in which one rule of the protocol is left out. Production code holds no switch
- * for it: one small module is replaced by a variant, by its alias (simulator.ts).
- */
-import { createMachine, type AnyStateMachine } from "xstate";
-import type { SimulateOptions, SimulationResult } from "#simulation/run";
+/** A planted bug is an edit of the source, with the run that shows it: see docs/internals/decisions/0007. */
 import type { Violation } from "#simulation/checkers/verdict";
+import type { SimulateOptions, SimulationResult } from "#simulation/run";
+import type { WorkloadName } from "#simulation/workloads/names";
 import type { Script } from "./script.ts";
 
-/** Says that planted code ran: a variant that nobody calls would prove nothing. */
-export type Ran = () => void;
-
-export interface Replacement {
-  /** The module's alias, as importers outside its layer name it; importers inside get the same variant. */
-  readonly module: string;
-  readonly make: (original: never, ran: Ran) => object;
-}
-
-/** The exports of `M` that differ; all others stay as they are. */
-export function replace<M extends object>(module: string, make: (original: M, ran: Ran) => Partial<M>): Replacement {
-  return { module, make };
-}
+/**
+ * `before` occurs exactly once in the file, and `$&` in `after` stands for it. `after` may call `ran(value)`, which
+ * returns the value and proves that the bug was reached, and `takeMark(name)`, which removes one of `Script.marks`.
+ */
+export type Edit = readonly [file: string, before: string, after: string];
 
 export interface Plant {
-  /** The number of a rule or fault in PROTOCOL.md, or of a guarantee in a guide. A second word names one part of it. */
+  /** The number of a rule, fault or guarantee, or the name of a workload. A second word names one part of it. */
   readonly name: string;
-  /** What the variant does instead. */
+  /** What the edited code does. */
   readonly what: string;
-  readonly variant: readonly Replacement[];
+  readonly edits: readonly Edit[];
   /** The run that shows it. */
   readonly run: (seed: number) => Omit<SimulateOptions, "seed">;
   /** Faults by role, and what an earlier life of the cluster left on its disks; before any node starts. */
   readonly script?: (script: Script) => void;
   /** Tried in order until one is caught. */
   readonly seeds: readonly number[];
-  /** The judge that must find it. */
-  readonly judge: Violation["judge"];
-  /** For a fault that is no violation: what else gives it away. Replaces `judge`. */
+  /** The judge that must find it, or a pattern for the violation in the form `judge: text`. */
+  readonly judge: Violation["judge"] | RegExp;
+  /** Whether that must be the first violation of any of the seeds. */
+  readonly isFirst?: boolean;
+  /** For a fault that is not one violation: what else gives it away. Replaces `judge`. */
   readonly givesAway?: { readonly what: string; readonly is: (result: SimulationResult) => boolean };
+  /** Asks for the control run in the short run too. A function is a further condition on its result. */
+  readonly control?: true | ((result: SimulationResult) => boolean);
 }
 
-/** A variant of a chart: the same implementations, another structure. */
-export function rechart<M extends AnyStateMachine>(machine: M, change: (config: StatesConfig) => StatesConfig): M {
-  const config = change(machine.config as unknown as StatesConfig);
-  return createMachine(config as never, machine.implementations as never) as unknown as M;
+export function isCaught({ judge, isFirst, givesAway }: Plant, result: SimulationResult): boolean {
+  const isIt = (one: Violation): boolean =>
+    typeof judge === "string" ? one.judge === judge : judge.test(`${one.judge}: ${one.what}`);
+  return givesAway?.is(result) ?? result.violations.slice(0, isFirst === true ? 1 : undefined).some(isIt);
 }
 
-/** A chart as far as plants change it. */
-export interface StatesConfig {
-  readonly states: Readonly<Record<string, StateConfig>>;
-}
-export interface StateConfig {
-  readonly initial?: string;
-  readonly entry?: readonly unknown[];
-  readonly exit?: readonly unknown[];
-  readonly states?: Readonly<Record<string, StateConfig>>;
-}
+export const seedsFrom = (first: number, count: number): number[] => Array.from({ length: count }, (_, n) => first + n);
 
-/** `config` with the state of that name changed. */
-export function changeState(
-  config: StatesConfig,
-  name: string,
-  change: (state: StateConfig) => StateConfig,
-): StatesConfig {
-  const state = config.states[name];
-  if (state === undefined) throw new RangeError(`no state ${name}`);
-  return { ...config, states: { ...config.states, [name]: change(state) } };
-}
-
-export function isCaught(plant: Plant, result: SimulationResult): boolean {
-  return plant.givesAway === undefined
-    ? result.violations.some(({ judge }) => judge === plant.judge)
-    : plant.givesAway.is(result);
+/** Runs one workload by itself, on three nodes. */
+export function alone(workload: WorkloadName, options?: Partial<SimulateOptions>): Plant["run"] {
+  return () => ({ nodes: 3, minutes: 0.03, workloads: [workload], ...options });
 }

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { describePlants, sample } from "./hunt.ts";
 import { isCaught } from "./plant.ts";
 import { plants } from "./plants.ts";
-import { importSimulator } from "./simulator.ts";
+import { buildSimulator } from "./simulator.ts";
 
 describePlants(plants.filter((plant) => !sample.includes(plant)));
 
@@ -34,7 +34,7 @@ describe("the plants", () => {
 if (process.env["PLANTED_RATES"] !== undefined)
   describe.each(plants.map((plant) => [plant.name, plant] as const))("%s", (name, plant) => {
     it("is measured", { timeout: 600_000 }, async () => {
-      const simulate = await importSimulator(plant.variant, () => undefined);
+      const simulate = await buildSimulator(plant.edits);
       const judges = new Map<string, number>();
       let caught = 0;
       for (const seed of plant.seeds) {

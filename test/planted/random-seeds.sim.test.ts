@@ -1,5 +1,5 @@
 /**
- * Random seeds against planted bugs: each plant's variant alone, without its script and settings, under the faults that a
+ * Random seeds against planted bugs: each plant's edits alone, without its script and settings, under the faults that a
  * seed draws. Measured on demand, since it takes minutes; docs/internals/RELIABILITY.md has the command.
  *
  *   PLANTED_RANDOM=200 npx vitest run test/planted/random-seeds.sim.test.ts -t "R3"
@@ -9,7 +9,7 @@
  */
 import { describe, expect, it } from "vitest";
 import { plants } from "./plants.ts";
-import { importSimulator } from "./simulator.ts";
+import { buildSimulator } from "./simulator.ts";
 
 const seeds = Number(process.env["PLANTED_RANDOM"] ?? 0);
 const first = Number(process.env["PLANTED_FROM"] ?? 1);
@@ -21,7 +21,7 @@ const measured = plants.filter(({ givesAway, name }) => givesAway === undefined 
 describe.skipIf(seeds === 0)("random seeds", () => {
   it.each(measured.map((plant) => [plant.name, plant] as const))("%s", { timeout: 0 }, async (name, plant) => {
     let ran = 0;
-    const simulate = await importSimulator(plant.variant, () => void (ran += 1));
+    const simulate = await buildSimulator(plant.edits, () => void (ran += 1));
     const { nodes = 3, members } = plant.run(1);
     // What is about changes of members (R4 too, whose script begins after one) needs some.
     const changing = members ?? (name === "R4" ? 3 : undefined);
@@ -31,7 +31,7 @@ describe.skipIf(seeds === 0)("random seeds", () => {
     let runs = 0;
     for (let seed = first; seed < first + seeds && (counts || caught.length === 0); seed += 1) {
       runs += 1;
-      const { violations } = await simulate({ ...options, seed }, undefined);
+      const { violations } = await simulate({ ...options, seed });
       if (violations.length > 0) caught.push(`${seed} ${[...new Set(violations.map(({ judge }) => judge))].join("+")}`);
     }
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);

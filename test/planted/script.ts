@@ -36,6 +36,8 @@ type Send = Cluster["network"]["send"];
 
 export class Script {
   readonly cluster: Cluster;
+  /** Names what a fault has hit, for a fault that has an effect only through the edit of a plant. */
+  readonly marks = new Set<string>();
   #cuts: (readonly [string, string])[] = [];
   #rules: Rule[] = [];
   #hasBeats = true;
@@ -302,11 +304,6 @@ export function withCommits(run: (script: Script) => void): (script: Script) => 
     script.loseBeats();
     run(script);
   };
-}
-
-/** 1, 2, 3, ... */
-export function firstSeeds(count: number): number[] {
-  return Array.from({ length: count }, (_, index) => index + 1);
 }
 
 /** A network that does nothing by itself: what goes wrong is in the script. */

@@ -1,19 +1,18 @@
 /** A planted bug that random faults catch is shown by a few events in the end. */
 // @module-tag long
 import { expect, it } from "vitest";
-import { simulate as simulateSound, type SimulateOptions, type SimulationResult } from "#simulation/run";
+import { simulate as simulateSound, type SimulateOptions } from "#simulation/run";
 import { eventsOf, shrink } from "#simulation/shrink";
 import { plants } from "./plants.ts";
-import { importSimulator } from "./simulator.ts";
+import { buildSimulator } from "./simulator.ts";
 
 /** What is left of a failing run may hold so many faults and operations. */
 const mostEvents = 25;
 
 it("R16 left out: a failing run of random faults shrinks", { timeout: 600_000 }, async () => {
   const plant = plants.find(({ name }) => name === "R16");
-  const planted = await importSimulator(plant?.variant ?? [], () => undefined);
+  const run = await buildSimulator(plant?.edits ?? []);
   // Without the plant's script and its settings: what an ordinary seed draws.
-  const run = (options: SimulateOptions): Promise<SimulationResult> => planted(options, undefined);
   const optionsOf = (seed: number): SimulateOptions => ({
     seed,
     nodes: 3,

@@ -1,10 +1,7 @@
 /** The slow world and its checkers. */
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { optionsOf } from "#api/simulation-seed";
-import { AccessControl } from "#services/node/access-control";
-import { Ledger } from "#simulation/checkers/ledger";
 import { type FaultKind, faultKinds, isWorldKind } from "#simulation/faults";
-import { SimulatedOperator } from "#simulation/operator";
 import { simulate } from "#simulation/run";
 import { planRun } from "#simulation/workload-plan";
 import { sized } from "#test/support/short-run";
@@ -45,23 +42,6 @@ it.each(Array.from({ length: sized(2, 60) }, (_, index) => index + 1))(
   },
 );
 
-it("a collapse that is not that of large writes is a violation", async () => {
-  vi.spyOn(AccessControl.prototype, "forbids").mockImplementation((_, { key }) =>
-    /^load\/\d{3}/.test(key) ? "refused" : null,
-  );
-  const { violations } = await runAlone("load", { seed: 1, nemesis: ["surge"], stopAtFirst: true });
-  expect(violations[0]?.what).toMatch(/^collapse:/);
-});
-
-it("a write that a member still lacks after an election is a violation", async () => {
-  const { stored } = Ledger.prototype;
-  vi.spyOn(Ledger.prototype, "stored").mockImplementation(function (this: Ledger, node, ensemble, object) {
-    if (node !== "n3" || object.key !== "unread/1") stored.call(this, node, ensemble, object);
-  });
-  const { violations } = await runAlone("load", { seed: 1, nemesis: ["crowd"] });
-  expect(violations.map(({ judge }) => judge)).toEqual(expect.arrayContaining(["health", "convergence"]));
-});
-
 it.each([
   [930_034, "a lagging winner's handover is lost"],
   [940_268, "a member catches up from a cold disk"],
@@ -73,32 +53,6 @@ it.each([
 it("a new leader with a cold disk does not read the keys of a large commit that is long complete", async () => {
   const flags = { minutes: [0.5], nodes: [3], workloads: ["load"], nemesis: ["laggard"] } as const;
   expect((await simulate(optionsOf(960_009, flags))).violations).toEqual([]);
-});
-
-it("a lost member on a leaving node is a violation, unless the cancelled removal gets it replaced", async () => {
-  const run = {
-    seed: 940_146,
-    nodes: 5,
-    minutes: 0.4,
-    operationsPerSecond: 1,
-    nemesis: ["removeNode", "emptyDisk"],
-  } as const;
-  const plan = planRun(run);
-  // Without n1, nobody replaces the lost member before its node is leaving. The later crashes make the removal time out.
-  const faults = (
-    [
-      ["emptyDisk", "n3", 7000, 500],
-      ["crash", "n1", 7100, 13_000],
-      ["removeNode", "n3", 11_000, 0],
-      ["crash", "n2", 11_400, 9000],
-      ["crash", "n4", 11_400, 9000],
-    ] as const
-  ).map(([kind, node, atMs, forMs], id) => ({ id, kind, nodes: [node], atMs, forMs, amount: 0 }));
-  const setup = { ...plan.setup, members: ["n1", "n2", "n3"], checksReplicas: true };
-  const options = { ...run, schedule: { ...plan, setup, faults } };
-  expect((await simulate(options)).violations).toEqual([]);
-  vi.spyOn(SimulatedOperator.prototype, "cancelRemoval").mockReturnValue();
-  expect((await simulate(options)).violations).toMatchObject([{ judge: "convergence" }]);
 });
 
 it("a run with its own faults, settings or schedule gets no slow world, unless it asks for one", () => {

@@ -1,9 +1,6 @@
-/** docs/operations/PLACEMENT.md in the simulator: seeds without a violation, and planted bugs that its checker must find. */
-import { afterEach, expect, it, vi } from "vitest";
+/** docs/operations/PLACEMENT.md in the simulator. */
+import { expect, it } from "vitest";
 import { optionsOf } from "#api/simulation-seed";
-import type * as Members from "#machines/peer/members";
-import type * as Surveyed from "#services/cluster/placement/surveyed-layout";
-import type * as Watch from "#services/cluster/placement/node-watch";
 import { type Fault, warmUpMs } from "#simulation/faults";
 import type { Setup } from "#simulation/plan";
 import { simulate } from "#simulation/run";
@@ -12,44 +9,6 @@ import { nodeNamesOf } from "#simulation/workloads/draws";
 import { roomyBytes } from "#simulation/workloads/placement/roster";
 import { sized } from "#test/support/short-run";
 import { runAlone } from "./alone.ts";
-
-const planted = vi.hoisted(() => ({ rule: "" }));
-
-// M1: the views become joint as soon as the new member has accepted the proposal, without its copy.
-vi.mock("#machines/peer/members", async (original) => {
-  const members = await original<typeof Members>();
-  const isProposalTaken: typeof members.isProposalTaken = (context) => {
-    const copied = Object.fromEntries(context.fact.pending.views.flat().map((peer) => [peer, 1]));
-    const blind = { ...context, leadership: { ...context.leadership, copied } };
-    return members.isProposalTaken(planted.rule === "M1" ? blind : context);
-  };
-  return { ...members, isProposalTaken };
-});
-
-// M2: every node counts as a target, whether or not it runs.
-vi.mock("#services/cluster/placement/surveyed-layout", async (original) => {
-  const surveyed = await original<typeof Surveyed>();
-  class SurveyedLayout extends surveyed.SurveyedLayout {
-    constructor(...args: ConstructorParameters<typeof surveyed.SurveyedLayout>) {
-      super(...args);
-      if (planted.rule === "M2") for (const node of this.nodes) Object.assign(node, { condition: "steady" });
-    }
-  }
-  return { ...surveyed, SurveyedLayout };
-});
-
-// M3: a node is replaced as soon as it is down.
-vi.mock("#services/cluster/placement/node-watch", async (original) => {
-  const watch = await original<typeof Watch>();
-  class NodeWatch extends watch.NodeWatch {
-    override msUntilLost(node: string): number {
-      return planted.rule === "M3" ? 0 : super.msUntilLost(node);
-    }
-  }
-  return { NodeWatch };
-});
-
-afterEach(() => void (planted.rule = ""));
 
 const seeds = [...Array.from({ length: sized(4, 100) }, (_, index) => index + 1), 1962];
 
@@ -107,17 +66,6 @@ it("the removal of a node that is down ends although its replacement is down too
   const { violations, stats } = await simulate(optionsOf(930, { minutes: [0.05], nodes: [3] }));
   expect(violations).toEqual([]);
   expect(stats.faults).toMatchObject({ decommission: 2 });
-});
-
-it.each(["M1", "M2", "M3"])("a bug that breaks %s is caught, in a seed that passes without it", async (rule) => {
-  const isCaught = async (seed: number): Promise<boolean> =>
-    (await runAlone("placement", { seed })).violations.some(({ what }) => what.startsWith(`${rule}:`));
-  planted.rule = rule;
-  let seed = 1;
-  while (seed <= 60 && !(await isCaught(seed))) seed += 1;
-  expect(seed).toBeLessThanOrEqual(60);
-  planted.rule = "";
-  expect((await runAlone("placement", { seed })).violations).toEqual([]);
 });
 
 it("a move needs no room for the deleted values that a dead member still has", async () => {

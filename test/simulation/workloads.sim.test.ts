@@ -1,14 +1,15 @@
 /** The one runner: which workloads and faults the seeds draw, and that a run of several replays and shrinks. */
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { simulate as simulateForUsers, type SimulationOptions } from "#api/simulation";
 import { optionsOf } from "#api/simulation-seed";
 import { Meetings } from "#cli/simulate/meetings";
-import { Expiries } from "#services/features/expiry/expiries";
 import { simulate, type SimulateOptions } from "#simulation/run";
 import { shrink } from "#simulation/shrink";
 import { planRun } from "#simulation/workload-plan";
 import { allowedFaults } from "#simulation/workloads/catalogue";
 import { workloadNames } from "#simulation/workloads/names";
+import { unstoredClock } from "#test/planted/plants/expiry";
+import { buildSimulator } from "#test/planted/simulator";
 
 it("500 seeds plan each fault for each workload that tolerates it, and for no other", () => {
   const planned = new Set<string>();
@@ -41,11 +42,11 @@ it("a run of actors, JSON callers and a restore is the same again from its store
 });
 
 it("a failure shrinks to the one procedure that it needs", async () => {
-  vi.spyOn(Expiries.prototype, "handOver").mockReturnValue();
+  const run = await buildSimulator(unstoredClock.edits);
   const options: SimulateOptions = { seed: 1, nodes: 3, minutes: 0.03, workloads: ["expiry"] };
-  const failing = await simulate(options);
+  const failing = await run(options);
   expect(failing.schedule.faults).toHaveLength(6);
-  const { result } = await shrink(options, failing, { runs: 20 });
+  const { result } = await shrink(options, failing, { runs: 20, run });
   expect(result.violations[0]?.judge).toBe("expiry");
   expect(result.schedule.faults.map(({ kind }) => kind).join()).toMatch(/^leader(StepsDown|Stops)$/);
 });

@@ -12,6 +12,7 @@ const longest = job?.order ?? [
   "test/acceptance/damage.e2e.test.ts",
   "test/acceptance/identity.e2e.test.ts",
   "test/acceptance/locks.e2e.test.ts",
+  "test/planted/workloads.sim.test.ts",
   "test/planted/planted.sim.test.ts",
   "test/coverage/catalogue.sim.test.ts",
   "test/coverage/command.e2e.test.ts",

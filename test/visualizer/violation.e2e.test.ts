@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { SimulationResult } from "#simulation/run";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
 import { plants } from "../planted/plants.ts";
-import { importSimulator } from "../planted/simulator.ts";
+import { buildSimulator } from "../planted/simulator.ts";
 import { startInspect } from "./inspect-process.ts";
 
 const planted = "R15 exclusive";
@@ -20,7 +20,7 @@ let path: string;
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), "quorate-violation-"));
   const plant = plants.find(({ name }) => name === planted)!;
-  const simulate = await importSimulator(plant.variant, () => undefined);
+  const simulate = await buildSimulator(plant.edits);
   for (const seed of plant.seeds) {
     failed = await simulate({ ...plant.run(seed), seed, record: true }, plant.script);
     if (failed.violations.length > 0) break;

@@ -1,18 +1,12 @@
 /** One beat between two nodes stands for the commits of idle ensembles: PROTOCOL R22; docs/internals/decisions/0018. */
-import type { Clock } from "#machines/protocol/ports";
-import type { Grant } from "#services/consensus/lease/lease";
-import type { Instant } from "#services/runtime/instant";
-import { replace, type Plant } from "../plant.ts";
-import { firstSeeds, isOf, isReply, readers, scripted, type Roles, type Script } from "../script.ts";
-import { constant } from "./progress.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { isOf, isReply, readers, scripted, type Roles, type Script } from "../script.ts";
 
-type Buckets = typeof import("#services/consensus/heartbeats/commit-sums");
-type Followed = typeof import("#services/consensus/heartbeats/followed-ensembles");
-type Led = typeof import("#services/consensus/heartbeats/led-ensembles");
-type LeasePromises = typeof import("#services/consensus/lease/lease-promise");
-type Members = typeof import("#machines/peer/members");
+const followed = "services/consensus/heartbeats/followed-ensembles.ts";
+const led = "services/consensus/heartbeats/led-ensembles.ts";
+const membership = "machines/peer/members.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 const isBeat = isOf("beat", "beatReply");
 
 /** Readers, and newcomers that write. */
@@ -49,16 +43,7 @@ function followAnew(script: Script, { leader, others: [candidate = "", follower 
 export const since: Plant = {
   name: "R22 since",
   what: "a beat counts for an ensemble that was not in the set when it was sent",
-  variant: [
-    replace<Led>("#services/consensus/heartbeats/led-ensembles", (original, ran) => ({
-      LedEnsembles: class extends original.LedEnsembles {
-        override set(...[leader, commit]: Parameters<InstanceType<Led["LedEnsembles"]>["set"]>): void {
-          if (commit !== null) ran();
-          super.set(leader, commit, 0);
-        }
-      },
-    })),
-  ],
+  edits: [[led, "since: next,", "since: commit === null ? 0 : ran(0),"]],
   // A peer cannot copy its leader for a while, so beats do not stand for it. Its answer that it has copied the leader is late: by then it follows
   // another one.
   run: scripted({
@@ -89,27 +74,7 @@ export const since: Plant = {
 export const sent: Plant = {
   name: "R22 sent",
   what: "a lease from beats runs from the reply instead of from the sending",
-  variant: [
-    replace<Led>("#services/consensus/heartbeats/led-ensembles", (original, ran) => ({
-      LedEnsembles: class extends original.LedEnsembles {
-        readonly #clock: Clock;
-        #answeredAt: Instant = { now: 0, wall: 0 };
-        constructor(clock: Clock) {
-          super(clock);
-          this.#clock = clock;
-        }
-        override answered(...args: Parameters<InstanceType<Led["LedEnsembles"]>["answered"]>) {
-          this.#answeredAt = { now: this.#clock.now(), wall: this.#clock.wall() };
-          return super.answered(...args);
-        }
-        override grantOf(ensemble: string): Grant | null {
-          const grant = super.grantOf(ensemble);
-          if (grant !== null) ran();
-          return grant === null ? null : { ...grant, sent: this.#answeredAt };
-        }
-      },
-    })),
-  ],
+  edits: [[led, "grant: { sent,", "grant: { sent: ran({ now: this.#clock.now(), wall: this.#clock.wall() }),"]],
   run,
   script: (script) =>
     script.repeat(1500, 2400, 2, ({ leader, others }) => {
@@ -124,18 +89,9 @@ export const sent: Plant = {
 export const left: Plant = {
   name: "R22 left",
   what: "a peer that follows a new leader stays in the set of the old one",
-  variant: [
-    replace<Followed>("#services/consensus/heartbeats/followed-ensembles", (original, ran) => ({
-      FollowedEnsembles: class extends original.FollowedEnsembles {
-        override add(...[follower, commit]: Parameters<InstanceType<Followed["FollowedEnsembles"]>["add"]>): void {
-          super.remove(follower.ensemble);
-          super.add(follower, commit);
-        }
-        override remove(): void {
-          ran();
-        }
-      },
-    })),
+  edits: [
+    [followed, "remove(ensemble: EnsembleName): void {", "remove() { ran(); } #remove(ensemble) {"],
+    [followed, "this.remove(follower.ensemble);", "this.#remove(follower.ensemble);"],
   ],
   run,
   script: (script) =>
@@ -149,16 +105,7 @@ export const left: Plant = {
 export const promise: Plant = {
   name: "R22 promise",
   what: "a peer that leaves the set forgets the lease that beats have granted",
-  variant: [
-    replace<LeasePromises>("#services/consensus/lease/lease-promise", (original, ran) => ({
-      LeasePromiseTimer: class extends original.LeasePromiseTimer {
-        override release(): void {
-          ran();
-          super.release(0);
-        }
-      },
-    })),
-  ],
+  edits: [["services/consensus/lease/lease-promise.ts", "release(until: number): void {", "$& until = ran(0);"]],
   run: scripted({ ...readers(9), settings: { leaseMs: 440, quorumTimeoutMs: 1000 } }),
   script: (script) =>
     script.repeat(1500, 2400, 3, (roles) =>
@@ -171,17 +118,7 @@ export const promise: Plant = {
 export const equal: Plant = {
   name: "R22 equal",
   what: "a node reports every bucket of a beat as equal",
-  variant: [
-    replace<Buckets>("#services/consensus/heartbeats/commit-sums", (original, ran) => ({
-      Buckets: class extends original.Buckets {
-        override equalTo(sums: Uint8Array): Uint8Array {
-          const equal = super.equalTo(sums);
-          if (equal.some((bits) => bits !== 255)) ran();
-          return equal.fill(255);
-        }
-      },
-    })),
-  ],
+  edits: [["services/consensus/heartbeats/commit-sums.ts", "return equal;", "return ran(equal.fill(255));"]],
   run,
   script: left.script as NonNullable<Plant["script"]>,
   seeds,
@@ -191,15 +128,12 @@ export const equal: Plant = {
 export const views: Plant = {
   name: "R22 views",
   what: "beats replace the commits of a leader during a membership change",
-  variant: [
-    replace<Members>("#machines/peer/members", (original, ran) => ({
-      isCarried: (context) => {
-        const { fact } = context;
-        const { committedSeq } = context.leadership;
-        if (committedSeq === fact.seq && !original.isCarried(context)) ran();
-        return committedSeq === fact.seq;
-      },
-    })),
+  edits: [
+    [
+      membership,
+      "const { committedSeq, removedPeers, silentNodes } = context.leadership;",
+      "$& return ran(committedSeq === fact.seq);",
+    ],
   ],
   run: scripted({ seconds: 4, nodes: 4, members: 3 }),
   script: (script) =>
@@ -215,7 +149,7 @@ export const views: Plant = {
 export const disk: Plant = {
   name: "R31",
   what: "no write is ever overdue",
-  variant: [constant("#services/runtime/disk-watch", "DiskWatch", "tick", undefined)],
+  edits: [["services/runtime/disk-watch.ts", "++this.#ticks > maxTicks", "ran(false)"]],
   // The leader's disk hangs: others must lead.
   run: scripted({ seconds: 4, writeTimeoutMs: 200 }),
   script: (script) =>

@@ -1,40 +1,20 @@
 /** What is stored and answered: PROTOCOL R1, R2, R7, R8, R17, R18, P11, P14, P15. */
-import { compareBallots } from "#machines/protocol/consensus/ballot";
-import type { PeerMessage, Put, ReplyBody } from "#machines/protocol/messages";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Storage } from "#machines/protocol/ports";
-import type { Result } from "#services/consensus/leader/results";
-import type { LeaderPorts } from "#services/consensus/leader/leader-ports";
-import type { Operation } from "#services/consensus/leader/operation";
-import type { KeyQueue } from "#services/consensus/leader/key-queues";
-import type { FollowerPorts } from "#services/consensus/follower";
-import type { RoundResult, RoundTask } from "#services/consensus/leader/quorum-rounds";
-import { replace, type Plant } from "../plant.ts";
-import { withoutAssertions, withoutRisingBallots } from "./assertions.ts";
-import { firstSeeds, isOf, isReply, scripted, withCommits, withDisksOf } from "../script.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { isOf, isReply, scripted, withCommits, withDisksOf } from "../script.ts";
+import { onSubmit, responding, withoutAssertions, withoutRisingBallots } from "./shared-edits.ts";
 
-type Settlement = typeof import("#services/consensus/leader/settlement");
-type LanesModule = typeof import("#services/consensus/leader/key-queues");
-type OutboxModule = typeof import("#services/runtime/outbox");
-type Leader = typeof import("#services/consensus/leader/leader");
-type Replica = typeof import("#services/consensus/follower");
-type Objects = typeof import("#services/consensus/objects");
-type RoundsModule = typeof import("#services/consensus/leader/quorum-rounds");
+const follower = "services/consensus/follower.ts";
+const outbox = "services/runtime/outbox.ts";
+const queues = "services/consensus/leader/key-queues.ts";
+const rounds = "services/consensus/leader/quorum-rounds.ts";
+const settlement = "services/consensus/leader/settlement.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 
 const r1: Plant = {
   name: "R1",
   what: "the leader answers from an object of this epoch that no quorum has acknowledged",
-  variant: [
-    withoutAssertions,
-    replace<Settlement>("#services/consensus/leader/settlement", (original, ran) => ({
-      settlementOf: (ballot, epoch, isUnsettled) => {
-        if (isUnsettled) ran();
-        return original.settlementOf(ballot, epoch, false);
-      },
-    })),
-  ],
+  edits: [withoutAssertions, [settlement, 'isUnsettled ? "resend"', 'isUnsettled ? ran("settled")']],
   // Cut off, the leader's writes fail at their deadline while its lease still holds; then others lead.
   // The writers pause after the cut, so that no later write keeps the key busy, or hides the loss.
   run: scripted({ seconds: 6, writeTimeoutMs: 60, everyMs: 2000, quiet: { put: [580, 2000], get: [0, 0] } }),
@@ -46,14 +26,7 @@ const r1: Plant = {
 const r17: Plant = {
   name: "R17",
   what: "the leader answers from an object of an earlier epoch without rewriting it",
-  variant: [
-    replace<Settlement>("#services/consensus/leader/settlement", (original, ran) => ({
-      settlementOf: (ballot, epoch, isUnsettled) => {
-        if (ballot.epoch !== epoch) ran();
-        return original.settlementOf({ ...ballot, epoch }, epoch, isUnsettled);
-      },
-    })),
-  ],
+  edits: [[settlement, 'return "restamp";', "ran();"]],
   // A leader writes while it is cut off, and leads again before the others have seen what it wrote; then it is cut off for long.
   run: scripted({
     seconds: 8,
@@ -88,25 +61,10 @@ const r17: Plant = {
 const r2: Plant = {
   name: "R2",
   what: "operations on one key run concurrently",
-  variant: [
+  edits: [
     withoutAssertions,
-    replace<LanesModule>("#services/consensus/leader/key-queues", (original, ran) => ({
-      KeyQueues: class<T> extends original.KeyQueues<T> {
-        readonly #run: (operation: T, lane: KeyQueue<T>) => void;
-        constructor(begin: (operation: T, lane: KeyQueue<T>) => void) {
-          super(begin);
-          this.#run = begin;
-        }
-        override get(key: string): KeyQueue<T> {
-          return new original.KeyQueue(key);
-        }
-        override add(key: string, operation: T): boolean {
-          ran();
-          this.#run(operation, new original.KeyQueue(key));
-          return true;
-        }
-      },
-    })),
+    [queues, "maxWaiting: number): boolean {", "$& this.#begin(operation, new KeyQueue(key)); return ran(true);"],
+    [queues, "return this.#queues.get(key);", "return new KeyQueue(key);"],
   ],
   // Of two writes under way the first is acknowledged, the second reaches nobody; then others lead.
   run: scripted({
@@ -131,16 +89,7 @@ const r2: Plant = {
 const r7Early: Plant = {
   name: "R7 durable",
   what: "replies to peers are sent before the writes that they acknowledge are durable",
-  variant: [
-    replace<OutboxModule>("#services/runtime/outbox", (original, ran) => ({
-      Outbox: class extends original.Outbox {
-        override send(message: PeerMessage): void {
-          ran();
-          super.sendEarly(message);
-        }
-      },
-    })),
-  ],
+  edits: [[outbox, " send(message: PeerMessage): void {", "$& return this.sendEarly(ran(message));"]],
   run: scripted({ seconds: 5 }),
   script: (script) =>
     script.repeat(1500, 1500, 2, ({ others }) => {
@@ -156,21 +105,12 @@ const r7Early: Plant = {
 const r7Pending: Plant = {
   name: "R7 outbox",
   what: "a peer answers without the writes that are still in its outbox",
-  variant: [
-    replace<Objects>("#services/consensus/objects", (original, ran) => ({
-      PeerObjects: class extends original.PeerObjects {
-        readonly #ensemble: string;
-        readonly #storage: Storage;
-        constructor(...parts: ConstructorParameters<Objects["PeerObjects"]>) {
-          super(...parts);
-          [this.#ensemble, this.#storage] = parts;
-        }
-        override read(key: string): ReturnType<Storage["read"]> {
-          ran();
-          return this.#storage.read(this.#ensemble, key);
-        }
-      },
-    })),
+  edits: [
+    [
+      "services/consensus/objects.ts",
+      "read(key: string): ReadResult {",
+      "$& return ran(this.#storage.read(this.#ensemble, key));",
+    ],
   ],
   // The leader's disk is slow: its own write of what others have acknowledged is in the outbox, and the next operation
   // compares with what was before.
@@ -193,19 +133,7 @@ const r7Pending: Plant = {
 const r8: Plant = {
   name: "R8",
   what: "a write that has its ballot ends UNAVAILABLE",
-  variant: [
-    replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
-      KvLeader: class extends original.KvLeader {
-        override submit(operation: Operation): void {
-          const answer = (given: Result): void => {
-            if (given.code === "UNKNOWN_OUTCOME") ran();
-            operation.respond(given.code === "UNKNOWN_OUTCOME" ? { ...given, code: "UNAVAILABLE" } : given);
-          };
-          super.submit({ ...operation, respond: answer });
-        }
-      },
-    })),
-  ],
+  edits: [responding('respond(result.code === "UNKNOWN_OUTCOME" ? ran({ ...result, code: "UNAVAILABLE" }) : result);')],
   // What followers say is lost, then the leader is cut off: its writes are there, and others lead.
   run: scripted({ seconds: 6, keys: 8, writeTimeoutMs: 3000 }),
   script: (script) =>
@@ -220,25 +148,9 @@ const r8: Plant = {
 const r18: Plant = {
   name: "R18",
   what: "a replica replaces a higher ballot by a lower one",
-  variant: [
-    replace<Replica>("#services/consensus/follower", (original, ran) => ({
-      replicate: (ports: FollowerPorts, message: Put) => {
-        const { objects } = ports;
-        const present = objects.leaf(message.object.key);
-        const isLower = present.kind === "found" && compareBallots(message.object.ballot, present.entry.ballot) < 0;
-        const blind = {
-          reapFloor: objects.reapFloor,
-          read: (key: string) => objects.read(key),
-          leaf: (key: string) => (isLower ? ({ kind: "absent" } as const) : objects.leaf(key)),
-          write: (object: StoredObject) => {
-            if (isLower) ran();
-            return objects.write(object);
-          },
-        };
-        original.replicate({ ...ports, objects: blind as unknown as FollowerPorts["objects"] }, message);
-      },
-    })),
+  edits: [
     withoutRisingBallots,
+    [follower, "if (order < 0)", "if (order < 0) ports.objects.write(ran(object)); if (false)"],
   ],
   // A follower gets one write late, after it has acknowledged the next, which the other follower misses. Then those two lead.
   run: scripted({ seconds: 9, keys: 2, writers: 4, writeEveryMs: 5 }),
@@ -262,31 +174,13 @@ const r18: Plant = {
 export const p14: Plant = {
   name: "P14",
   what: "a vote that is delivered twice counts twice",
-  variant: [
-    replace<RoundsModule>("#services/consensus/leader/quorum-rounds", (original, ran) => ({
-      QuorumRounds: class extends original.QuorumRounds {
-        readonly #members = new Map<number, string[]>();
-        override start(task: RoundTask): number {
-          const req = super.start(task);
-          this.#members.set(
-            req,
-            task.electorate.members.filter((peer) => peer !== task.electorate.self),
-          );
-          return req;
-        }
-        override reply(from: string, req: number, epoch: number, body: ReplyBody): boolean {
-          // The second vote of one sender is taken for that of somebody who has not voted.
-          const silent = this.#members.get(req) ?? [];
-          const voter = silent.includes(from) ? from : (silent[0] ?? from);
-          if (voter !== from) ran();
-          this.#members.set(
-            req,
-            silent.filter((peer) => peer !== voter),
-          );
-          return super.reply(voter, req, epoch, body);
-        }
-      },
-    })),
+  edits: [
+    [
+      rounds,
+      "const bit = bitOf(electorate.members, from);",
+      `const isSilent = (peer) => peer !== electorate.self && (round.valid & bitOf(electorate.members, peer)) === 0;
+      if (!isSilent(from)) from = ran(electorate.members.find(isSilent) ?? from); $&`,
+    ],
   ],
   // The leader reaches one of four, and the bus repeats what that one says.
   run: scripted({ seconds: 5, nodes: 5, network: { duplicates: 0.5 } }),
@@ -303,24 +197,7 @@ const diskBytes = 2 ** 24;
 const p15: Plant = {
   name: "P15",
   what: "a follower that cannot store an object counts as one that has",
-  variant: [
-    replace<RoundsModule>("#services/consensus/leader/quorum-rounds", (original, ran) => ({
-      QuorumRounds: class extends original.QuorumRounds {
-        override start(task: RoundTask): number {
-          const isVote = (body: ReplyBody): boolean => {
-            const isError = body.kind === "nack" && body.reason === "storage";
-            if (isError) ran();
-            return isError || task.isVote(body);
-          };
-          const { electorate, countsSelf, deadline, retries } = task;
-          const send = (to: string, req: number): void => task.send(to, req);
-          const ended = (end: RoundResult): void => task.ended(end);
-          const onReply = (from: string, body: ReplyBody): void => task.onReply?.(from, body);
-          return super.start({ electorate, countsSelf, deadline, retries, send, ended, onReply, isVote });
-        }
-      },
-    })),
-  ],
+  edits: [[rounds, "round.task.isVote(body)", '($& || (body.reason === "storage" && ran(true)))']],
   // One follower is away. Another program fills the disk of the other one, whose announcements of that are lost.
   run: withDisksOf(diskBytes, scripted({ seconds: 5 })),
   script: withCommits((script) =>
@@ -339,29 +216,9 @@ const p15: Plant = {
 const p11: Plant = {
   name: "P11",
   what: "one damaged key or slow put makes the leader step down",
-  variant: [
-    replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
-      KvLeader: class extends original.KvLeader {
-        readonly #ports: LeaderPorts;
-        constructor(ports: LeaderPorts) {
-          super(ports);
-          this.#ports = ports;
-        }
-        override submit(operation: Operation): void {
-          const stepDown = (): void => {
-            ran();
-            this.#ports.chart.leaseLost();
-          };
-          const { key } = operation.request;
-          if (key !== "" && this.#ports.objects.read(key).kind === "damaged") stepDown();
-          const answer = (given: Result): void => {
-            operation.respond(given);
-            if (given.code === "UNKNOWN_OUTCOME") stepDown();
-          };
-          super.submit({ ...operation, respond: answer });
-        }
-      },
-    })),
+  edits: [
+    onSubmit('if (key !== "" && this.#ports.objects.read(key).kind === "damaged") ran(this.#ports.chart.leaseLost());'),
+    responding('respond(result); if (result.code === "UNKNOWN_OUTCOME") ran(this.#ports.chart.leaseLost());'),
   ],
   // Every copy that the leader holds is damaged, and for a while nobody stores what it writes.
   run: scripted({ seconds: 4, writeTimeoutMs: 100 }),

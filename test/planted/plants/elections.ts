@@ -1,45 +1,25 @@
 /** Who leads, and until when: PROTOCOL R3, R4, R5, R6, R15. */
 import type { Fact, PeerRecord } from "#machines/protocol/consensus/fact";
-import { changeState, rechart, replace, type Plant } from "../plant.ts";
-import { withoutChains } from "./chains.ts";
-import { firstSeeds, isOf, isReply, readers, restartAccepter, scripted, withCommits } from "../script.ts";
-import { withoutRisingBallots } from "./assertions.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { isOf, isReply, readers, restartAccepter, scripted, withCommits } from "../script.ts";
+import { withoutChains, withoutRisingBallots } from "./shared-edits.ts";
 
-type Guards = typeof import("#machines/peer/guards");
-type Context = typeof import("#machines/peer/context");
-type Effects = typeof import("#machines/peer/effects");
-type Members = typeof import("#machines/peer/members");
-type Machine = typeof import("#machines/peer/machine");
-type OutboxModule = typeof import("#services/runtime/outbox");
+const context = "machines/peer/context.ts";
+const effects = "machines/peer/effects.ts";
+const guards = "machines/peer/guards.ts";
+const outbox = "services/runtime/outbox.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 
 const r3: Plant = {
   name: "R3",
   what: "a peer accepts and acknowledges a commit of an epoch below its promise",
-  variant: [
-    replace<Guards>("#machines/peer/guards", (original, ran) => ({
-      mayAcceptCommit: (context, event) => {
-        const isLower = event.fact.epoch < context.promised.epoch;
-        const promised = { ...context.promised, epoch: Math.min(context.promised.epoch, event.fact.epoch) };
-        const may = original.mayAcceptCommit({ ...context, promised }, event);
-        if (isLower && may) ran();
-        return may;
-      },
-    })),
-    replace<Context>("#machines/peer/context", (original) => ({
-      acceptCommit: (context, event) => {
-        const { promised } = context;
-        if (event.fact.epoch >= promised.epoch) return original.acceptCommit(context, event);
-        const change = original.acceptCommit({ ...context, promised: { ...promised, epoch: event.fact.epoch } }, event);
-        return { ...change, promised };
-      },
-    })),
-    replace<Effects>("#machines/peer/effects", (original) => ({
-      answerCommit: (context, event) => ({ ...original.answerCommit(context, event), epoch: event.fact.epoch }),
-    })),
+  edits: [
+    [guards, "if (fact.epoch < context.promised.epoch", "$& && compareFacts(fact, context.fact) >= 0 && ran(false)"],
+    [context, "fact.epoch >= context.promised.epoch", "true"],
+    [effects, "const leaseMs = Math.floor(", "context = { ...context, promised: event.fact }; $&"],
     // The new leader replicates to a peer that has not taken its fact, which would make that peer refuse older ones.
-    replace<Members>("#machines/peer/members", () => ({ holdsViews: () => true })),
+    ["machines/peer/members.ts", "getOrZero(leadership.ackedSeqByPeer, peer) >= views.seqSince", "true || $&"],
   ],
   // One follower misses the leader one commit earlier than the other, and stands for election as soon as the other's lease promise
   // has passed. The next commit to that one is late; nothing else is heard from it.
@@ -99,15 +79,9 @@ function recordOf(seq: number, views: Fact["views"]): PeerRecord {
 const r4: Plant = {
   name: "R4",
   what: "a candidate keeps its own fact, and counts promises only under its own views",
-  variant: [
-    replace<Guards>("#machines/peer/guards", (_, ran) => ({
-      hasPromisesUnderNewestFact: () => {
-        ran();
-        return true;
-      },
-      promisedFact: (context) => context.fact,
-    })),
-    replace<Context>("#machines/peer/context", () => ({ adoptNewestFact: () => ({ probedFact: null }) })),
+  edits: [
+    [guards, "newestFact(context.fact, factsIn(replies))", "ran(context.fact)"],
+    [context, "const fact = newestFact(context.fact, factsIn(replies));", "const { fact } = context;"],
   ],
   // Three members were made five. n5 missed that altogether, n4 holds the joint views only; they are cut off from the others.
   script: (script) => {
@@ -134,20 +108,13 @@ const r4: Plant = {
 const r5: Plant = {
   name: "R5",
   what: "a restarted leader resumes its old epoch",
-  variant: [
-    replace<Context>("#machines/peer/context", (original, ran) => ({
-      candidacy: (context) => {
-        if (context.promised.candidate !== context.self) return original.candidacy(context);
-        ran();
-        return { leader: "" };
-      },
-      // Without the invariant that its epoch is new.
-      beginEpoch: (context) => {
-        const { self, promised } = context;
-        const fact: Fact = { ...context.fact, epoch: promised.epoch, seq: 1, leader: self };
-        return { fact, leader: self, leasePromise: null, reason: "", successor: "" };
-      },
-    })),
+  edits: [
+    [
+      context,
+      "const epoch = Math.max(",
+      'if (context.promised.candidate === context.self) return ran({ leader: "" }); $&',
+    ],
+    [context, "invariant(promised.epoch > context.fact.epoch", "invariant(true"],
     withoutRisingBallots,
   ],
   // One peer has promised, and hears nothing of the epoch that began. The leader writes, is killed, and asks again.
@@ -167,17 +134,7 @@ const r5: Plant = {
 const r6: Plant = {
   name: "R6",
   what: "a deposed leader keeps its rounds, its queue and its lease",
-  variant: [
-    withoutChains,
-    replace<Machine>("#machines/peer/machine", (original, ran) => ({
-      peerMachine: rechart(original.peerMachine, (config) =>
-        changeState(config, "leading", (leading) => {
-          const exit = leading.exit?.map((action) => (action === "resign" ? () => ran() : action)) ?? [];
-          return { ...leading, exit };
-        }),
-      ),
-    })),
-  ],
+  edits: [...withoutChains, ["machines/peer/leading.ts", '"resign"', "() => ran()"]],
   // One follower misses the commits and stands for election. The leader promises it; the other follower hears nothing of that,
   // and goes on to acknowledge what the leader still has in its queue, behind reads that wait for an epoch check.
   run: scripted({
@@ -217,19 +174,10 @@ const r15Exclusive: Plant = {
   // The R15 plants run without leases, because a lease promise also prevents a second promise.
   name: "R15 exclusive",
   what: "a peer promises one epoch to several candidates",
-  variant: [
-    replace<Guards>("#machines/peer/guards", (original, ran) => ({
-      isRepeatedPromise: () => false,
-      mayPromise: (context, event) => {
-        if (event.epoch !== context.promised.epoch) return original.mayPromise(context, event);
-        ran();
-        return !original.isBoundByLease(context, event.from);
-      },
-    })),
-    replace<Context>("#machines/peer/context", (original) => ({
-      promise: (context, event) =>
-        original.promise({ ...context, promised: { ...context.promised, epoch: event.epoch - 1 } }, event),
-    })),
+  edits: [
+    [guards, "export function isRepeatedPromise(", "export const isRepeatedPromise = () => false; function unused("],
+    [guards, "event.epoch > context.promised.epoch", "($& || (event.epoch === context.promised.epoch && ran(true)))"],
+    [context, "invariant(event.epoch > context.promised.epoch", "invariant(true"],
   ],
   // All stand for election at the start. One peer does not hear of the first candidate, and asks for the same epoch later.
   run: scripted({ seconds: 3, settings: { leaseMs: 0, electionJitterMs: 250 } }),
@@ -252,16 +200,12 @@ const r15Exclusive: Plant = {
 const r15Durable: Plant = {
   name: "R15 durable",
   what: "a promise is kept in memory only: what is saved is the epoch of the last commit",
-  variant: [
-    replace<OutboxModule>("#services/runtime/outbox", (original, ran) => ({
-      Outbox: class extends original.Outbox {
-        override saveRecord(label: string, record: PeerRecord): void {
-          ran();
-          const { fact } = record;
-          super.saveRecord(label, { ...record, promised: { epoch: fact.epoch, candidate: fact.leader } });
-        }
-      },
-    })),
+  edits: [
+    [
+      outbox,
+      "records.set(label, record)",
+      "records.set(label, ran({ ...record, promised: { epoch: record.fact.epoch, candidate: record.fact.leader } }))",
+    ],
   ],
   // A peer is killed right after it has accepted an epoch, and finds another candidate when it is back.
   run: scripted({ seconds: 3, settings: { leaseMs: 0, electionJitterMs: 50 } }),

@@ -1,43 +1,27 @@
 /** What is damaged or lost, and whom a peer's trust comes from: PROTOCOL R16, R21, P6, P8, P9, P10, P18. */
 import type { Message } from "#machines/protocol/messages";
-import type { Storage } from "#machines/protocol/ports";
 import type { SimulationResult } from "#simulation/run";
-import type { Result } from "#services/consensus/leader/results";
-import type { LeaderPorts } from "#services/consensus/leader/leader-ports";
-import type { Operation } from "#services/consensus/leader/operation";
-import type { NodeDeps } from "#services/node/types";
-import { replace, type Plant } from "../plant.ts";
-import { copyOf, firstSeeds, isOf, isReply, restartAccepter, scripted, withCommits } from "../script.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { copyOf, isOf, isReply, restartAccepter, scripted, withCommits } from "../script.ts";
+import { responding, withTrustingGate } from "./shared-edits.ts";
 
-type Context = typeof import("#machines/peer/context");
-type Effects = typeof import("#machines/peer/effects");
-type Guards = typeof import("#machines/peer/guards");
-type GateModule = typeof import("#services/consensus/gate");
-type Leader = typeof import("#services/consensus/leader/leader");
-type NodeModule = typeof import("#services/node/node");
-type ObjectCodec = typeof import("#services/storage/objects/object-codec");
-type IndexModule = typeof import("#services/storage/index/ensemble-index");
+const effects = "machines/peer/effects.ts";
+const guards = "machines/peer/guards.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 
 // --------------------------------------------------------------------------------------------------------------- trust
 
 const r21Others: Plant = {
   name: "R21 others",
   what: "a follower that is not trusted copies a quorum of others instead of its leader",
-  variant: [
-    replace<Effects>("#machines/peer/effects", (original, ran) => ({
-      exchangeParams: (context, sync) => {
-        const params = original.exchangeParams(context, sync);
-        if (sync || context.trusted) return params;
-        ran();
-        const { fact, self, leader } = context;
-        return { ...params, views: fact.views.map((view) => view.filter((peer) => peer !== self && peer !== leader)) };
-      },
-    })),
-    replace<Guards>("#machines/peer/guards", (original) => ({
-      exchangeRefusal: (context, event) => original.exchangeRefusal(context, event, context.trusted),
-    })),
+  edits: [
+    [
+      effects,
+      "[[leader]]",
+      "trusted ? $& : ran(fact.views.map((view) => view.filter((peer) => peer !== context.self && peer !== leader)))",
+    ],
+    [guards, "return serves ?", "return context.trusted ?"],
   ],
   // One stores what nobody but the leader has yet, and loses it; it copies two of three that have not. One of them stores it
   // then, and that one and the leader go. Whatever is written to a key later would hide it.
@@ -76,14 +60,7 @@ const r21Others: Plant = {
 const r21Later: Plant = {
   name: "R21 later",
   what: "a member's data counts in a sync although the member has lost its trust since the request",
-  variant: [
-    replace<GateModule>("#services/consensus/gate", (original, ran) => ({
-      gateOf: (before, snapshot) => {
-        if (!snapshot.context.trusted) ran();
-        return { ...original.gateOf(before, snapshot), trusted: true };
-      },
-    })),
-  ],
+  edits: [withTrustingGate],
   // One follower was cut off while others wrote. The leader goes, the first leads, and asks the other for its tree, slowly; in the
   // meantime that one is restarted without its objects.
   run: scripted({ seconds: 10 }),
@@ -115,15 +92,7 @@ const r21Later: Plant = {
 const r16Leads: Plant = {
   name: "R16 leads",
   what: "a follower copies a leader that has not synced",
-  variant: [
-    replace<Guards>("#machines/peer/guards", (original, ran) => ({
-      exchangeRefusal: (context, event, serves) => {
-        if (event.sync || serves) return original.exchangeRefusal(context, event, serves);
-        ran();
-        return original.exchangeRefusal(context, event, context.leader === context.self);
-      },
-    })),
-  ],
+  edits: [[guards, "return serves ?", "return serves || ran(leader === context.self) ?"]],
   // One follower was cut off while others wrote; of the other nothing is left. They come together in the moment in which the
   // leader goes: the one that was behind gives the empty one its trust, and syncs with it.
   run: scripted({ seconds: 10, settings: { exchangeTimeoutMs: 150 } }),
@@ -147,26 +116,10 @@ const r16Leads: Plant = {
 const p6: Plant = {
   name: "P6",
   what: "an applied create or update is reported as failed if the leader finds its copy damaged after the quorum",
-  variant: [
-    replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
-      KvLeader: class extends original.KvLeader {
-        readonly #ports: LeaderPorts;
-        constructor(ports: LeaderPorts) {
-          super(ports);
-          this.#ports = ports;
-        }
-        override submit(operation: Operation): void {
-          const { op, key } = operation.request;
-          const answer = (given: Result): void => {
-            const compares = op === "create" || op === "update";
-            const isLost = compares && given.code === "ok" && this.#ports.objects.read(key).kind === "damaged";
-            if (isLost) ran();
-            operation.respond(isLost ? { ...given, code: "PRECONDITION_FAILED", version: "" } : given);
-          };
-          super.submit({ ...operation, respond: answer });
-        }
-      },
-    })),
+  edits: [
+    responding(`const isApplied = ["create", "update"].includes(op) && result.code === "ok";
+      const isLost = isApplied && this.#ports.objects.read(key).kind === "damaged";
+      respond(isLost ? ran({ ...result, code: "PRECONDITION_FAILED", version: "" }) : result);`),
   ],
   // The leader's disk spoils what it writes.
   run: scripted({ seconds: 6, keys: 12, writes: ["create", "update", "delete"] }),
@@ -191,15 +144,7 @@ function isDead({ history }: SimulationResult, fromMs: number, untilMs: number):
 const p8: Plant = {
   name: "P8",
   what: "every restart is untrusted",
-  variant: [
-    replace<Context>("#machines/peer/context", (original, ran) => ({
-      load: (context, event) => {
-        const isFirst = event.record.promised.epoch === 0;
-        if (!isFirst) ran();
-        return { ...original.load(context, event), trusted: isFirst };
-      },
-    })),
-  ],
+  edits: [["machines/peer/context.ts", "restartWaitMs: waitMs,", "$& trusted: promised.epoch === 0 || ran(false),"]],
   // One of three is down; the other two are restarted, one after the other.
   run: scripted({ seconds: 8, settings: { electionJitterMs: 200 } }),
   script: (script) =>
@@ -221,16 +166,7 @@ const p8: Plant = {
 const p9: Plant = {
   name: "P9",
   what: "a start does not build the inner pages from the entries below",
-  variant: [
-    replace<IndexModule>("#services/storage/index/ensemble-index", (original, ran) => ({
-      EnsembleIndex: class extends original.EnsembleIndex {
-        override loaded(): boolean {
-          ran();
-          return true;
-        }
-      },
-    })),
-  ],
+  edits: [["services/storage/index/ensemble-index.ts", "loaded(): boolean {", "$& return ran(true);"]],
   // One follower was cut off while others wrote. The leader goes, and the first one syncs with the other, which has just restarted.
   run: scripted({ seconds: 10 }),
   script: (script) =>
@@ -250,17 +186,7 @@ const p9: Plant = {
 const p10: Plant = {
   name: "P10",
   what: "an object is accepted without comparing its ballot and content with the tree",
-  variant: [
-    replace<ObjectCodec>("#services/storage/objects/object-codec", (original, ran) => ({
-      verifyObject: (ensemble, entry, record, readValue, decode) => {
-        const read = original.verifyObject(ensemble, entry, record, readValue, decode);
-        const decoded = record && original.decodeVerified(ensemble, entry.key, record, readValue);
-        if (read.kind === "found" || decoded?.ok !== true) return read;
-        ran();
-        return { kind: "found", object: decoded.value };
-      },
-    })),
-  ],
+  edits: [["services/storage/objects/object-codec.ts", "sameHash(object.hash, entry.hash)", "$& || ran(true)"]],
   // One follower is cut off while others write. The other one's objects are rolled back, and its leader goes.
   run: scripted({ seconds: 10 }),
   script: (script) =>
@@ -277,46 +203,14 @@ const p10: Plant = {
   judge: "linearizability",
 };
 
-/** Nodes with a damaged save file. */
-const damagedSaves = new Set<string>();
-
 const p18: Plant = {
   name: "P18",
   what: "a damaged metadata file is treated as empty",
-  variant: [
-    replace<NodeModule>("#services/node/node", (original, ran) => ({
-      createNode: (deps: NodeDeps) => {
-        const { storage, name } = deps;
-        if (!damagedSaves.delete(name)) return original.createNode(deps);
-        const written = new Set<string>();
-        const record: Storage["record"] = (label) => {
-          if (written.has(label)) return storage.record(label);
-          ran();
-          return undefined;
-        };
-        const persist: Storage["persist"] = (batch) => {
-          for (const label of batch.records.keys()) written.add(label);
-          return storage.persist(batch);
-        };
-        const emptied = new Proxy(storage, {
-          get: (target, property) => {
-            if (property === "record") return record;
-            if (property === "persist") return persist;
-            const value: unknown = Reflect.get(target, property, target);
-            return typeof value === "function" ? value.bind(target) : value;
-          },
-        });
-        return original.createNode({ ...deps, storage: emptied });
-      },
-    })),
-  ],
+  edits: [["services/consensus/peer-host.ts", "storage.record(", "takeMark(this.#recordLabel) ? ran() : $&"]],
   // Without the plant one damaged copy of four changes nothing, and a start with none that verifies is refused. A peer is killed right
   // after it has accepted an epoch, and finds another candidate when it is back.
   run: scripted({ seconds: 3, settings: { leaseMs: 0, electionJitterMs: 50 } }),
-  script: (script) => {
-    damagedSaves.clear();
-    restartAccepter(script, (accepter) => damagedSaves.add(accepter));
-  },
+  script: (script) => restartAccepter(script, (accepter) => script.marks.add(`demo/${accepter}`)),
   seeds,
   judge: "oneLeader",
 };

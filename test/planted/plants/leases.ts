@@ -1,31 +1,19 @@
 /** Who may answer reads alone, and until when: PROTOCOL R11, R19, P4, P5. */
-import type { Clock } from "#machines/protocol/ports";
-import type { RoundResult } from "#services/consensus/leader/quorum-rounds";
-import { readInstant } from "#services/runtime/instant";
-import { replace, type Plant } from "../plant.ts";
-import { firstSeeds, isReply, readers, type Script, scripted, withCommits } from "../script.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { isReply, readers, type Script, scripted, withCommits } from "../script.ts";
 
-type Guards = typeof import("#machines/peer/guards");
-type Context = typeof import("#machines/peer/context");
-type LeaseModule = typeof import("#services/consensus/lease/lease");
-type Waits = typeof import("#services/node/restart-wait");
-type Records = typeof import("#services/cluster/identity/node-record");
-type Checks = typeof import("#services/consensus/leader/epoch-checks");
+const checks = "services/consensus/leader/epoch-checks.ts";
+const guards = "machines/peer/guards.ts";
+const lease = "services/consensus/lease/lease.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 
 const r11: Plant = {
   name: "R11",
   what: "a peer votes for a candidate despite its lease promise",
-  variant: [
-    replace<Guards>("#machines/peer/guards", (original, ran) => ({
-      mayPromise: (context, event) => {
-        const may = original.mayPromise({ ...context, leasePromise: null }, event);
-        if (may && original.isBoundByLease(context, event.from)) ran();
-        return may;
-      },
-      mayPrepare: () => true,
-    })),
+  edits: [
+    [guards, "!isBoundByLease(context, event.from)", "($& || ran(true))"],
+    [guards, "context.trusted && !isBoundByLease(context, context.self)", "true"],
   ],
   // The leader is cut off. One follower is restarted late enough to find the other without a fresh leader, and early enough
   // for the lease to hold: the longest that the settings allow.
@@ -43,14 +31,7 @@ const r11: Plant = {
 const p5: Plant = {
   name: "P5",
   what: "a restarted peer forgets the lease that it granted",
-  variant: [
-    replace<Context>("#machines/peer/context", (original, ran) => ({
-      load: (context, event) => {
-        ran();
-        return { ...original.load(context, event), leasePromise: null };
-      },
-    })),
-  ],
+  edits: [["machines/peer/context.ts", "leasePromise: waitMs > 0", "leasePromise: ran(false)"]],
   // One follower has not heard the leader for long. The other acknowledged a commit just now, and is restarted.
   run: scripted({ ...readers(9), settings: { leaseMs: 440, quorumTimeoutMs: 1000 } }),
   script: withCommits((script) =>
@@ -67,7 +48,7 @@ const p5: Plant = {
 };
 
 /** One follower has not heard the leader for long. The other has just granted a lease, and `restart` takes it down and up again. */
-function restartsGrantor(restart: (script: Script, name: string) => void, before?: typeof restart): Plant["script"] {
+function restartsGrantor(restart: (script: Script, name: string) => void, before?: typeof restart) {
   return withCommits((script) =>
     script.repeat(1500, 3600, 2, ({ leader, others: [restarted = "", behind = ""] }) => {
       before?.(script, restarted);
@@ -85,14 +66,7 @@ function restartsGrantor(restart: (script: Script, name: string) => void, before
 const r11Stop: Plant = {
   name: "R11 stop",
   what: "a clean stop records that its leases have ended, without waiting for them",
-  variant: [
-    replace<Waits>("#services/node/restart-wait", (_, ran) => ({
-      outlastLeases: async () => {
-        ran();
-        return true;
-      },
-    })),
-  ],
+  edits: [["services/node/restart-wait.ts", "if (waitMs === 0 ||", "return ran(true); $&"]],
   run: scripted({ ...readers(9), settings: { leaseMs: 440, quorumTimeoutMs: 1000 } }),
   script: restartsGrantor((script, name) => script.restartCleanly(name)),
   seeds,
@@ -102,23 +76,7 @@ const r11Stop: Plant = {
 const r11Mark: Plant = {
   name: "R11 mark",
   what: "the record of a clean stop survives the next start and a crash",
-  variant: [
-    replace<Records>("#services/cluster/identity/node-record", (original, ran) => {
-      const marked = new Set<string>();
-      return {
-        NodeRecord: class extends original.NodeRecord {
-          override saveOutlastedLeases(boot: string): void {
-            marked.add(this.instance);
-            super.saveOutlastedLeases(boot);
-          }
-          override get hasOutlastedLeases(): boolean {
-            ran();
-            return marked.has(this.instance);
-          }
-        },
-      };
-    }),
-  ],
+  edits: [["services/cluster/identity/node-record.ts", "starts.at(-1)?.boot === outlastedBy", "ran(true)"]],
   run: scripted({ ...readers(9), settings: { leaseMs: 440, quorumTimeoutMs: 1000 } }),
   script: restartsGrantor(
     (script, name) => script.restart(name, 5),
@@ -131,25 +89,7 @@ const r11Mark: Plant = {
 const r19Lease: Plant = {
   name: "R19 lease",
   what: "a lease stays valid until it is released",
-  variant: [
-    replace<LeaseModule>("#services/consensus/lease/lease", (original, ran) => ({
-      Lease: class extends original.Lease {
-        #held = false;
-        override renew(...args: Parameters<InstanceType<LeaseModule["Lease"]>["renew"]>): number {
-          this.#held = true;
-          return super.renew(...args);
-        }
-        override release(): void {
-          this.#held = false;
-          super.release();
-        }
-        override isValid(): boolean {
-          if (this.#held && !super.isValid()) ran();
-          return this.#held;
-        }
-      },
-    })),
-  ],
+  edits: [[lease, "elapsedMs(this.#clock, this.#sent) < this.#durationMs", "($& || ran(true))"]],
   run: scripted({ ...readers(6), settings: { quorumTimeoutMs: 1000 } }),
   script: (script) => script.repeat(1500, 2000, 2, ({ leader }) => script.isolate(leader)),
   seeds,
@@ -159,28 +99,7 @@ const r19Lease: Plant = {
 const r19Check: Plant = {
   name: "R19 check",
   what: "a read is answered by an epoch check that had begun before it arrived",
-  variant: [
-    replace<Checks>("#services/consensus/leader/epoch-checks", (original, ran) => ({
-      EpochChecks: class extends original.EpochChecks {
-        /** Who joined the check under way; null when none is. */
-        #joined: ((end: RoundResult) => void)[] | null = null;
-        override request(waiter: (end: RoundResult) => void): void {
-          if (this.#joined !== null) {
-            ran();
-            this.#joined.push(waiter);
-            return;
-          }
-          this.#joined = [];
-          super.request((end) => {
-            const joined = this.#joined ?? [];
-            this.#joined = null;
-            waiter(end);
-            for (const other of joined) other(end);
-          });
-        }
-      },
-    })),
-  ],
+  edits: [[checks, "this.#finish(waiters, end);", "$& this.#finish(this.#waiting.splice(0).map(ran), end);"]],
   // The answers to a check wait until others lead.
   run: scripted({
     ...readers(6),
@@ -205,21 +124,7 @@ const r19Check: Plant = {
 const p4: Plant = {
   name: "P4",
   what: "the lease runs from the moment its confirmation is processed",
-  variant: [
-    replace<LeaseModule>("#services/consensus/lease/lease", (original, ran) => ({
-      Lease: class extends original.Lease {
-        readonly #clock: Clock;
-        constructor(clock: Clock) {
-          super(clock);
-          this.#clock = clock;
-        }
-        override renew(_sent: unknown, grantedMs: number, clockDrift: number): number {
-          ran();
-          return super.renew(readInstant(this.#clock), grantedMs, clockDrift);
-        }
-      },
-    })),
-  ],
+  edits: [[lease, "const left =", "sent = ran({ now: this.#clock.now(), wall: this.#clock.wall() }); $&"]],
   // The answers to a commit wait until others lead: as after a pause of the leader.
   run: scripted({
     ...readers(6),

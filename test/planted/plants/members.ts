@@ -1,13 +1,9 @@
 /** Changes of members: PROTOCOL R12, R14. */
 import type { Message } from "#machines/protocol/messages";
-import { replace, type Plant } from "../plant.ts";
-import { firstSeeds, isOf, isReply, scripted, type Roles, type Script } from "../script.ts";
+import { type Edit, type Plant, seedsFrom } from "../plant.ts";
+import { isOf, isReply, scripted, type Roles, type Script } from "../script.ts";
 
-type Guards = typeof import("#machines/peer/guards");
-type Members = typeof import("#machines/peer/members");
-type Views = typeof import("#machines/protocol/consensus/views");
-
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 const five = { nodes: 5, members: 3 };
 const newcomers = ["n4", "n5"];
 
@@ -47,23 +43,18 @@ function leaveOneBehind(script: Script): void {
   script.at(3500, () => script.heal());
 }
 
+/** A member of the new view also counts as having copied its leader under this condition. */
+const copiedIf = (condition: string): Edit => [
+  "machines/peer/members.ts",
+  "export function isNewViewReady(context: PeerContext): boolean {",
+  `const real = hasCopied; $& const hasCopied = (_, peer) => real(context, peer) || (${condition} && ran(true));`,
+];
+
 const r12: Plant = {
   // The new view has one member. With more members, a new leader would still read the missed write.
   name: "R12",
   what: "the new view stands alone once the joint views are committed, without waiting for copies",
-  variant: [
-    replace<Members>("#machines/peer/members", (original, ran) => ({
-      isNewViewReady: (context) => {
-        const copied = Object.fromEntries((context.fact.views[0] ?? []).map((peer) => [peer, context.fact.seq]));
-        const is = original.isNewViewReady({
-          ...context,
-          leadership: { ...context.leadership, synced: true, copied },
-        });
-        if (is && !original.isNewViewReady(context)) ran();
-        return is;
-      },
-    })),
-  ],
+  edits: [copiedIf("true")],
   run: scripted({ seconds: 6 }),
   script: leaveOneBehind,
   seeds,
@@ -73,20 +64,9 @@ const r12: Plant = {
 const r12Early: Plant = {
   name: "R12 early",
   what: "a copy counts although it began before its member accepted the joint views",
-  variant: [
-    replace<Members>("#machines/peer/members", (original, ran) => ({
-      isNewViewReady: (context) => {
-        const { fact, leadership } = context;
-        const counted = Object.entries(leadership.copied).map(([peer, seq]) => [peer, seq > 0 ? fact.seq : 0] as const);
-        const is = original.isNewViewReady({
-          ...context,
-          leadership: { ...leadership, copied: Object.fromEntries(counted) },
-        });
-        if (is && !original.isNewViewReady(context)) ran();
-        return is;
-      },
-    })),
-    replace<Guards>("#machines/peer/guards", () => ({ mustCopyAgain: () => false })),
+  edits: [
+    copiedIf("getOrZero(context.leadership.copied, peer) > 0"),
+    ["machines/peer/guards.ts", "return isTooEarly ||", "return false &&"],
   ],
   run: scripted({ seconds: 6 }),
   script: leaveOneBehind,
@@ -94,18 +74,16 @@ const r12Early: Plant = {
   judge: "linearizability",
 };
 
+const writingTo = (part: string): Edit => [
+  "machines/protocol/consensus/views.ts",
+  "isUncommitted ? fact.pending.views : fact.views",
+  `($&).length > 1 ? ran($&).${part} : $&`,
+];
+
 const r14: Plant = {
   name: "R14",
   what: "while views are joint, writes count in the new one only",
-  variant: [
-    replace<Views>("#machines/protocol/consensus/views", (original, ran) => ({
-      dataViews: (fact, committedSeq) => {
-        const views = original.dataViews(fact, committedSeq);
-        if (views.length > 1) ran();
-        return views.slice(0, 1);
-      },
-    })),
-  ],
+  edits: [writingTo("slice(0, 1)")],
   // The views stay joint, because the newcomers cannot copy the leader again. What it writes reaches them alone; then it goes, and who
   // comes after it reads the old view.
   run: scripted({ seconds: 6, ...five, settings: { quorumTimeoutMs: 2000 } }),
@@ -130,15 +108,7 @@ const r14: Plant = {
 const r14Old: Plant = {
   name: "R14 old",
   what: "while views are joint, writes count in the old one only",
-  variant: [
-    replace<Views>("#machines/protocol/consensus/views", (original, ran) => ({
-      dataViews: (fact, committedSeq) => {
-        const views = original.dataViews(fact, committedSeq);
-        if (views.length > 1) ran();
-        return views.slice(-1);
-      },
-    })),
-  ],
+  edits: [writingTo("slice(-1)")],
   // The newcomers have copied the leader, which does not hear of it for a while. What it writes meanwhile does not reach them. Then
   // the new view stands alone, and the leader goes.
   run: scripted({ seconds: 6, ...five, settings: { quorumTimeoutMs: 2000 } }),

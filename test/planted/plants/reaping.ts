@@ -1,18 +1,12 @@
 /** Tombstones that are reaped too early: PROTOCOL R10, R23, P21. */
 import type { Message } from "#machines/protocol/messages";
 import { ensembleName } from "#simulation/cluster";
-import type { Gate } from "#services/consensus/gate";
-import type { ReaperPorts } from "#services/consensus/leader/reaper";
-import type { RoundTask } from "#services/consensus/leader/quorum-rounds";
-import { replace, type Plant } from "../plant.ts";
-import { copyOf, firstSeeds, isOf, isReply, scripted, type Roles, type Script, withCommits } from "../script.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { copyOf, isOf, isReply, scripted, type Roles, type Script, withCommits } from "../script.ts";
 
-type Effects = typeof import("#machines/peer/effects");
-type Guards = typeof import("#machines/peer/guards");
-type Replica = typeof import("#services/consensus/follower");
-type ReaperModule = typeof import("#services/consensus/leader/reaper");
+const reaper = "services/consensus/leader/reaper.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 
 /** Keys come and go, and rest for a while before somebody else leads. */
 const comingAndGoing = {
@@ -25,19 +19,10 @@ const comingAndGoing = {
 const r23: Plant = {
   name: "R23",
   what: "tombstones of the present epoch are reaped without a floor",
-  variant: [
-    replace<ReaperModule>("#services/consensus/leader/reaper", (original, ran) => ({
-      Reaper: class extends original.Reaper {
-        constructor(ports: ReaperPorts) {
-          const reaped = (count: number): void => {
-            ran();
-            ports.reaped(count);
-          };
-          // The shorter tick makes the reaper act before the late frames arrive.
-          super({ ...ports, epoch: ports.epoch + 1, tickMs: () => ports.tickMs() / 5, reaped });
-        }
-      },
-    })),
+  edits: [
+    [reaper, "reaped(reaping.length);", "$& ran();"],
+    // The shorter tick makes the reaper act before the late frames arrive.
+    [reaper, "#ports = ports;", "#ports = { ...ports, epoch: ports.epoch + 1, tickMs: () => ports.tickMs() / 5 };"],
   ],
   // Values reach one follower of a new leader late, when their tombstones have been reaped already; then that leader is cut off.
   run: scripted({
@@ -95,19 +80,7 @@ function deleteWithout(
 const r10Away: Plant = {
   name: "R10 away",
   what: "a tombstone is reaped while a member is offline",
-  variant: [
-    replace<ReaperModule>("#services/consensus/leader/reaper", (original, ran) => ({
-      Reaper: class extends original.Reaper {
-        constructor(ports: ReaperPorts) {
-          const start = (task: RoundTask): number => {
-            ran();
-            return ports.rounds.start({ ...task, electorate: { ...task.electorate, required: "quorum" } });
-          };
-          super({ ...ports, rounds: { start } as unknown as ReaperPorts["rounds"] });
-        }
-      },
-    })),
-  ],
+  edits: [["services/consensus/leader/reap-check.ts", 'required: "all"', 'required: ran("quorum")']],
   run: scripted({
     seconds: 11,
     ...comingAndGoing,
@@ -130,21 +103,10 @@ const r10Away: Plant = {
 const r10Exactly: Plant = {
   name: "R10 exactly",
   what: "a tombstone is reaped although a member holds something else",
-  variant: [
-    replace<ReaperModule>("#services/consensus/leader/reaper", (original, ran) => ({
-      heldOf: (objects, tombstones) => {
-        const held = original.heldOf(objects, tombstones);
-        if (held.length < tombstones.length) ran();
-        return tombstones.map(({ key }) => key);
-      },
-    })),
+  edits: [
+    [reaper, "=> holdsExactly(objects, key, ballot)", "$& || ran(true)"],
     // After a copy of its leader a member holds exactly that tombstone: either condition stands behind the other.
-    replace<Replica>("#services/consensus/follower", (original) => ({
-      checkReap: (ports, message) => {
-        const gate = (): Gate => ({ ...ports.gate(), exchanging: false });
-        original.checkReap({ ...ports, gate }, message);
-      },
-    })),
+    ["services/consensus/follower.ts", "(isCopying(ports) || !gate.trusted ?", "(!gate.trusted ?"],
   ],
   // Cut off, a leader deletes at its own disk only, and leads again; it reaps what nobody else has ever seen. Then others lead.
   run: scripted({
@@ -180,14 +142,7 @@ const r10Exactly: Plant = {
 const p21: Plant = {
   name: "P21",
   what: "a follower that is not trusted keeps what its leader does not have",
-  variant: [
-    replace<Effects>("#machines/peer/effects", (original, ran) => ({
-      exchangeParams: (context, sync) => {
-        if (!context.trusted) ran();
-        return { ...original.exchangeParams(context, sync), trusted: true };
-      },
-    })),
-  ],
+  edits: [["machines/peer/effects.ts", "joined: fact.joined, trusted", "$&: trusted || ran(true)"]],
   // Values are deleted and reaped; one member's disk is then restored from a copy that still has them.
   run: scripted({
     seconds: 11,
@@ -218,15 +173,7 @@ const p21: Plant = {
 export const p13: Plant = {
   name: "P13",
   what: "a member that was removed and added again trusts what it had before",
-  variant: [
-    replace<Guards>("#machines/peer/guards", (original, ran) => ({
-      isTrustedBy: (context, newer) => {
-        if (context.trusted && !original.isTrustedBy(context, newer)) ran();
-        return context.trusted;
-      },
-      isUntrusted: ({ trusted }) => !trusted,
-    })),
-  ],
+  edits: [["machines/peer/guards.ts", "sameBallot(known, reported)", "$& || ran(true)"]],
   // One member is removed while it is down. Keys are deleted and reaped; then it is a member again, and the others go.
   run: scripted({
     seconds: 8,

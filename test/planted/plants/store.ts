@@ -2,31 +2,19 @@
  * The rules of the store's compactions, checkpoints and starts (docs/internals/STORAGE.md). Each plant has the number of
  * the protocol's rule or fault that rests on it.
  */
-import type { Database } from "#services/storage/database/database";
-import type { RowSink } from "#services/storage/index/ensemble-index";
-import { hasFlag, removedFlag } from "#services/storage/index/row";
-import type { Row } from "#services/storage/index/rows";
-import type { ChainPosition, LogPlace } from "#services/storage/log/frame";
-import type { RecordPlace } from "#services/storage/objects/object-codec";
-import { checkpointName } from "#services/storage/snapshot/checkpoint";
-import type { Cut } from "#services/storage/snapshot/stored-index";
-import type { WriterPorts } from "#services/storage/writer";
 import { ensembleName, type LogLine } from "#simulation/cluster";
 import type { SimulatedDisk } from "#simulation/disk";
 import { chunksIn, rowsIn } from "#simulation/stored-rows";
 import { storedObject } from "#test/support/stored";
-import { replace, type Plant } from "../plant.ts";
-import { firstSeeds, scripted, type Script } from "../script.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { scripted, type Script } from "../script.ts";
 import { loseMemory } from "./syncs.ts";
 
-type IndexModule = typeof import("#services/storage/index/ensemble-index");
-type Recovery = typeof import("#services/storage/recovery");
-type StoredIndexModule = typeof import("#services/storage/snapshot/stored-index");
-type Stripes = typeof import("#services/storage/snapshot/stripes");
-type UsageModule = typeof import("#services/storage/index/usage");
-type WriterModule = typeof import("#services/storage/writer");
+const index = "services/storage/index/ensemble-index.ts";
+const recovery = "services/storage/recovery.ts";
+const storedIndex = "services/storage/snapshot/stored-index.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 
 /** Gives all stores log files of about ten objects, checkpoints that overlap with writes, and syncs of this mean length. */
 function useSmallFiles(script: Script, meanSyncUs: number): void {
@@ -52,16 +40,7 @@ function logged(run: Plant["run"]): Plant["run"] {
 const r18Compaction: Plant = {
   name: "R18 compaction",
   what: "a compaction moves a record without checking that it is still the current one",
-  variant: [
-    replace<IndexModule>("#services/storage/index/ensemble-index", (original, ran) => ({
-      EnsembleIndex: class extends original.EnsembleIndex {
-        override isAt(row: Row, place: RecordPlace): boolean {
-          if (!super.isAt(row, place)) ran();
-          return true;
-        }
-      },
-    })),
-  ],
+  edits: [[index, "isAt(row: Row,", "isAt(row, place) { return this.#isAt(row, place) || ran(true); } #$&"]],
   // Keys are written while a compaction reads their old records.
   run: scripted({ seconds: 3, nodes: 1, keys: 60, readers: 60, readEveryMs: 100, writers: 6, writeEveryMs: 15 }),
   script: (script) => useSmallFiles(script, 2000),
@@ -72,22 +51,7 @@ const r18Compaction: Plant = {
 const r7Checkpoint: Plant = {
   name: "R7 checkpoint",
   what: "a log file is removed before the checkpoint that no longer needs it is durable",
-  variant: [
-    replace<WriterModule>("#services/storage/writer", (original, ran) => ({
-      Writer: class extends original.Writer {
-        constructor(ports: WriterPorts, position: ChainPosition) {
-          super(ports, position);
-          const { stored, log: files, contents } = ports;
-          const cut = stored.cut.bind(stored);
-          stored.cut = (at) => {
-            for (const file of files.sizes.keys())
-              if (!contents.usage.files.has(file)) void files.remove(file).then(ran);
-            return cut(at);
-          };
-        }
-      },
-    })),
-  ],
+  edits: [["services/storage/writer.ts", "const cut =", "for (const file of unused) log.remove(file).then(ran); $&"]],
   // The power fails just after a file was removed.
   run: scripted({ seconds: 8, nodes: 1, keys: 8, readers: 8, writers: 6, writeEveryMs: 40 }),
   script: (script) => {
@@ -113,15 +77,8 @@ const objectBytes = 150;
 const r7Live: Plant = {
   name: "R7 live",
   what: "a log file is removed while it has one live record",
-  variant: [
-    replace<UsageModule>("#services/storage/index/usage", (original, ran) => ({
-      StoreUsage: class extends original.StoreUsage {
-        override add(file: number, bytes: number): void {
-          super.add(file, bytes);
-          if (bytes < 0 && (this.files.get(file) ?? 0) <= objectBytes && this.files.delete(file)) ran();
-        }
-      },
-    })),
+  edits: [
+    ["services/storage/index/usage.ts", "live === 0", `$& || (bytes < 0 && live <= ${objectBytes} && ran(true))`],
   ],
   run: scripted({ seconds: 1, keys: 12, readers: 12 }),
   script: (script) => useSmallFiles(script, 100),
@@ -134,21 +91,13 @@ const r7Live: Plant = {
 const r7Deltas: Plant = {
   name: "R7 deltas",
   what: "a snapshot drops the deltas that were written since its first slice",
-  variant: [
-    replace<StoredIndexModule>("#services/storage/snapshot/stored-index", (original, ran) => ({
-      StoredIndex: class extends original.StoredIndex {
-        #firstDelta = 0;
-        override cut(position: ChainPosition & LogPlace): Cut {
-          const cut = super.cut(position);
-          if (cut.checkpoint === undefined) return cut;
-          const { delta } = cut.checkpoint;
-          if (cut.replacedBytes !== undefined) this.#firstDelta = delta.end;
-          if (this.#firstDelta <= delta.first) return cut;
-          ran();
-          return { ...cut, checkpoint: { ...cut.checkpoint, delta: { ...delta, first: this.#firstDelta } } };
-        }
-      },
-    })),
+  edits: [
+    [
+      storedIndex,
+      "return { chunks, checkpoint, replacedBytes };",
+      `if (replacedBytes !== undefined) this.first = checkpoint.delta.end;
+      if (this.first > checkpoint?.delta.first) checkpoint.delta = ran({ ...checkpoint.delta, first: this.first }); $&`,
+    ],
   ],
   // There are so many keys that a snapshot has several slices. Followers restart all the time.
   run: scripted({ seconds: 3, keys: 300, readers: 0, writers: 6, writeEveryMs: 15 }),
@@ -163,15 +112,7 @@ const r7Deltas: Plant = {
 const p21Delta: Plant = {
   name: "P21 delta",
   what: "the removal of a key is left out of its delta",
-  variant: [
-    replace<IndexModule>("#services/storage/index/ensemble-index", (original, ran) => ({
-      EnsembleIndex: class extends original.EnsembleIndex {
-        override takeChanges(sink: RowSink): void {
-          super.takeChanges((view, at) => (hasFlag(view, at, removedFlag) ? ran() : sink(view, at)));
-        }
-      },
-    })),
-  ],
+  edits: [[index, "for (const key of this.#removed) {", "$& ran(); continue;"]],
   // Keys are deleted, and the next leader reaps their tombstones. Then a follower restarts.
   run: scripted({
     seconds: 4,
@@ -192,15 +133,7 @@ const p21Delta: Plant = {
 const p9Index: Plant = {
   name: "P9 index",
   what: "a damaged shard of the stored index is never written again",
-  variant: [
-    replace<StoredIndexModule>("#services/storage/snapshot/stored-index", (original, ran) => ({
-      StoredIndex: class extends original.StoredIndex {
-        override renew(): void {
-          ran();
-        }
-      },
-    })),
-  ],
+  edits: [[storedIndex, "renew(): void {", "$& return ran();"]],
   // Nobody writes any more, so no snapshot is due. A shard of a follower rots, and that node restarts three times.
   run: logged(scripted({ seconds: 3, everyMs: 9000, quiet: { put: [0, 9000], get: [0, 0] } })),
   script: (script) =>
@@ -221,15 +154,7 @@ const p9Index: Plant = {
 const p18Sum: Plant = {
   name: "P18 sum",
   what: "a start ignores that an index does not have the sum of its tree",
-  variant: [
-    replace<Recovery>("#services/storage/recovery", (original, ran) => ({
-      recover: async (source, isThorough) => {
-        const recovered = await original.recover(source, isThorough);
-        if (recovered.problems.size > 0) ran();
-        return { ...recovered, problems: new Map() };
-      },
-    })),
-  ],
+  edits: [[recovery, "const isLoaded =", "if (problems.size > 0) ran(problems.clear()); $&"]],
   run: scripted({ seconds: 10 }),
   script: (script) => script.repeat(1500, 2800, 3, loseMemory(script)),
   seeds,
@@ -252,16 +177,7 @@ function movesFinder(disk: SimulatedDisk): () => Buffer | undefined {
 const p18Chunk: Plant = {
   name: "P18 chunk",
   what: "a start takes a lost chunk for an empty one",
-  variant: [
-    replace<Stripes>("#services/storage/snapshot/stripes", (original, ran) => ({
-      readStripe: (db: Pick<Database, "get">, name: Buffer) => {
-        const stripe = original.readStripe(db, name);
-        if (stripe !== undefined || name.equals(checkpointName)) return stripe;
-        ran();
-        return { content: Buffer.alloc(0), isRestored: false };
-      },
-    })),
-  ],
+  edits: [[recovery, "readStripe(contents.db, name)", "$& ?? ran({ content: Buffer.alloc(0), isRestored: false })"]],
   // The lost chunk has only the new places of objects, so the sum of the tree is right without it.
   run: logged(scripted({ seconds: 6, nodes: 1, keys: 60, readers: 0, writers: 2, writeEveryMs: 20 })),
   script: (script) => {

@@ -1,31 +1,17 @@
 /** What a new leader must have before it serves: PROTOCOL R16, R20, R21. */
-import { hasPromisesUnderNewestFact, isBoundByLease } from "#machines/peer/guards";
-import { changeState, rechart, replace, type Plant } from "../plant.ts";
-import { firstSeeds, isOf, isReply, readers, scripted, type Roles, type Script, withCommits } from "../script.ts";
-import { withoutAssertions } from "./assertions.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { isOf, isReply, readers, scripted, type Roles, type Script, withCommits } from "../script.ts";
+import { withoutAssertions, withTrustingGate } from "./shared-edits.ts";
 
-type Guards = typeof import("#machines/peer/guards");
-type Machine = typeof import("#machines/peer/machine");
-type GateModule = typeof import("#services/consensus/gate");
-type Steps = typeof import("#machines/exchange/steps");
+const guards = "machines/peer/guards.ts";
+const setup = "machines/peer/setup.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 
 const r16: Plant = {
   name: "R16",
   what: "a new leader serves before it has synced",
-  variant: [
-    replace<Machine>("#machines/peer/machine", (original, ran) => ({
-      peerMachine: rechart(original.peerMachine, (config) =>
-        changeState(config, "leading", (leading) => {
-          const tree = leading.states?.["tree"];
-          const ready = { ...tree?.states?.["ready"], entry: [() => ran()] };
-          const states = { ...tree?.states, ready };
-          return { ...leading, states: { ...leading.states, tree: { ...tree, initial: "ready", states } } };
-        }),
-      ),
-    })),
-  ],
+  edits: [["machines/peer/leading.ts", 'initial: "syncing",', 'initial: "ready", entry: () => ran(),']],
   // One follower was cut off while others wrote; it comes back in the moment in which the leader goes.
   run: scripted({ seconds: 10 }),
   script: (script) =>
@@ -45,16 +31,14 @@ const r16: Plant = {
 const r20: Plant = {
   name: "R20",
   what: "a leader's sync counts peers that are not in its epoch",
-  variant: [
-    replace<Guards>("#machines/peer/guards", (original, ran) => ({
-      exchangeRefusal: (context, event, serves) => {
-        const refusal = original.exchangeRefusal(context, event, serves);
-        if (refusal !== "epoch" || event.epoch < context.promised.epoch) return refusal;
-        ran();
-        return original.isTrustedBy(context, event) ? null : "untrusted";
-      },
-    })),
-    replace<Steps>("#machines/exchange/steps", () => ({ isRefusal: (_, { body }) => body.kind !== "exchanging" })),
+  edits: [
+    [
+      guards,
+      "if (event.epoch !== promised.epoch)",
+      'if (event.epoch > promised.epoch) return ran(isTrustedBy(context, event) ? null : "untrusted"); $&',
+    ],
+    [guards, "promised.candidate !== event.from && leader !== event.from", "$& && ran(false)"],
+    ["machines/exchange/steps.ts", '"exchanging" || reply.epoch !== input.epoch', '"exchanging"'],
   ],
   // Five peers. Two lose sight of the leader; one of them is promised by a third, which has stored what the leader writes. The
   // fourth has not, is still in the old epoch, and is what the new leader syncs with.
@@ -106,17 +90,14 @@ export function loseMemory(script: Script): (roles: Roles) => void {
 const r21: Plant = {
   name: "R21",
   what: "a new leader reads members that are not trusted",
-  variant: [
-    replace<Guards>("#machines/peer/guards", (original, ran) => ({
-      exchangeRefusal: (context, event, serves) => {
-        if (event.sync && !context.trusted) ran();
-        return original.exchangeRefusal({ ...context, trusted: true }, event, serves);
-      },
-    })),
+  edits: [
+    [
+      guards,
+      "isTrustedBy(context, event)",
+      "isTrustedBy({ ...context, trusted: context.trusted || ran(true) }, event)",
+    ],
     // Each answer says again whether the member is trusted.
-    replace<GateModule>("#services/consensus/gate", (original) => ({
-      gateOf: (before, snapshot) => ({ ...original.gateOf(before, snapshot), trusted: true }),
-    })),
+    withTrustingGate,
   ],
   // One follower was cut off while others wrote. It comes back in the moment in which the leader goes and the other one is
   // restarted without its objects.
@@ -129,20 +110,11 @@ const r21: Plant = {
 const r21Leads: Plant = {
   name: "R21 leads",
   what: "a member that is not trusted leads",
-  variant: [
+  edits: [
     withoutAssertions,
-    replace<Machine>("#machines/peer/machine", (original, ran) => ({
-      peerMachine: original.peerMachine.provide({
-        guards: {
-          hasLostTrust: () => false,
-          mayPrepare: ({ context }) => !isBoundByLease(context, context.self),
-          mayLead: ({ context, event }) => {
-            if (!context.trusted) ran();
-            return event.type === "quorumMet" && hasPromisesUnderNewestFact(context, event.replies);
-          },
-        },
-      }),
-    })),
+    [setup, "guard.isUntrusted(context, event.replies)", "false"],
+    [guards, "context.trusted && !isBoundByLease(", "!isBoundByLease("],
+    [setup, "guard.isTrustedBy(context, guard.promisedFact(context, event.replies))", "($& || ran(true))"],
   ],
   // One follower was cut off while others wrote. It comes back in the moment in which the leader goes and the other one is
   // restarted without its objects.

@@ -2,22 +2,17 @@
 import { commitRecordKey } from "#machines/protocol/operations/commit";
 import type { Message } from "#machines/protocol/messages";
 import type { Settings } from "#machines/protocol/settings";
-import type { LeaderPorts } from "#services/consensus/leader/leader-ports";
-import type { Operation } from "#services/consensus/leader/operation";
-import { readResult } from "#services/consensus/leader/results";
-import type { CommitRecordPorts, PendingCommit } from "#services/features/transactions/commit-record";
 import { bankPrefix } from "#simulation/workloads/bank/books";
 import type { SimulateOptions } from "#simulation/run";
-import { replace, type Plant } from "../plant.ts";
-import { firstSeeds, scripted, type Script } from "../script.ts";
+import { type Plant, seedsFrom } from "../plant.ts";
+import { scripted, type Script } from "../script.ts";
+import { onSubmit } from "./shared-edits.ts";
 
-type CommitFormats = typeof import("#machines/protocol/operations/commit");
-type Leader = typeof import("#services/consensus/leader/leader");
-type CommitRecord = typeof import("#services/features/transactions/commit-record");
-type Recovery = typeof import("#services/features/transactions/recovery");
-type ClientWatch = typeof import("#services/features/watches/client/watch");
+const formats = "machines/protocol/operations/commit.ts";
+const record = "services/features/transactions/commit-record.ts";
+const watch = "services/features/watches/client/watch.ts";
 
-const seeds = firstSeeds(8);
+const seeds = seedsFrom(1, 8);
 
 function bank(
   seconds: number,
@@ -42,16 +37,7 @@ function crashBeforeKeys(script: Script): void {
 const x1Recover: Plant = {
   name: "X1 recover",
   what: "a new leader serves without completing the commits in its record",
-  variant: [
-    replace<Recovery>("#services/features/transactions/recovery", (original, ran) => ({
-      Recovery: class extends original.Recovery {
-        override refusal(): null {
-          ran();
-          return null;
-        }
-      },
-    })),
-  ],
+  edits: [["services/features/transactions/recovery.ts", " refusal(): Result | null {", "$& return ran(null);"]],
   run: bank(2),
   script: crashBeforeKeys,
   seeds,
@@ -61,14 +47,7 @@ const x1Recover: Plant = {
 const x1Record: Plant = {
   name: "X1 record",
   what: "the commit record omits its last write",
-  variant: [
-    replace<CommitFormats>("#machines/protocol/operations/commit", (original, ran) => ({
-      encodeCommitRecord(writes) {
-        ran();
-        return original.encodeCommitRecord(writes.slice(0, -1));
-      },
-    })),
-  ],
+  edits: [[formats, "(writes: readonly RecordedWrite[]): Uint8Array {", "$& writes = ran(writes.slice(0, -1));"]],
   run: bank(2),
   script: crashBeforeKeys,
   seeds,
@@ -78,18 +57,13 @@ const x1Record: Plant = {
 const x2: Plant = {
   name: "X2",
   what: "a commit checks only the keys that it writes, which allows write skew",
-  variant: [
-    replace<CommitFormats>("#machines/protocol/operations/commit", (original, ran) => ({
-      decodeCommit(bytes) {
-        const commit = original.decodeCommit(bytes);
-        if (commit === null || commit.writes.length === 0) return commit;
-        ran();
-        // The other checks move to a key that is always absent, so that the indexes in a refusal stay right.
-        const isWritten = (key: string) => commit.writes.some((write) => write.key === key);
-        const checks = commit.checks.map((check) => (isWritten(check.key) ? check : { key: "none", version: "" }));
-        return { ...commit, checks };
-      },
-    })),
+  edits: [
+    // The other checks move to a key that is always absent, so that the indexes in a refusal stay right.
+    [
+      formats,
+      "pairs.map(([key, version]) =>",
+      '$& writes.length > 0 && ran(writes.every((write) => write.key !== key)) ? { key: "none", version: "" } :',
+    ],
   ],
   run: bank(1, 9),
   // Slow disks make commits overlap.
@@ -104,18 +78,14 @@ const x2: Plant = {
 const x4Refusal: Plant = {
   name: "X4 refusal",
   what: "a leader that steps down reports a commit in doubt as not applied",
-  variant: [
-    replace<CommitRecord>("#services/features/transactions/commit-record", (original, ran) => ({
-      CommitRecord: class extends original.CommitRecord {
-        override add(commit: PendingCommit): void {
-          const respond: PendingCommit["respond"] = (result) => {
-            if (result.code === "UNKNOWN_OUTCOME") ran();
-            commit.respond(result.code === "UNKNOWN_OUTCOME" ? { ...result, code: "UNAVAILABLE" } : result);
-          };
-          super.add({ ...commit, respond });
-        }
-      },
-    })),
+  edits: [
+    [
+      record,
+      "add(commit: PendingCommit): void {",
+      `$& const { respond } = commit;
+      const refused = (result) => (result.code === "UNKNOWN_OUTCOME" ? ran({ ...result, code: "UNAVAILABLE" }) : result);
+      commit = { ...commit, respond: (result) => respond(refused(result)) };`,
+    ],
   ],
   run: bank(3, 4, { quorumTimeoutMs: 150 }),
   // The followers store a record, but the leader receives nothing more from them, and steps down.
@@ -132,24 +102,8 @@ const x4Refusal: Plant = {
 const x4Settle: Plant = {
   name: "X4 settle",
   what: "`settle` does not wait for a commit in doubt that holds its key",
-  variant: [
-    replace<Leader>("#services/consensus/leader/leader", (original, ran) => ({
-      KvLeader: class extends original.KvLeader {
-        readonly #objects: LeaderPorts["objects"];
-
-        constructor(ports: LeaderPorts) {
-          super(ports);
-          this.#objects = ports.objects;
-        }
-
-        override submit(operation: Operation): void {
-          if (operation.request.op !== "settle") return super.submit(operation);
-          ran();
-          const read = this.#objects.read(operation.request.key);
-          return operation.respond(readResult(read.kind === "found" ? read.object : null));
-        }
-      },
-    })),
+  edits: [
+    onSubmit('if (op === "settle") return respond(ran(readResult(this.#ports.objects.read(key).object ?? null)));'),
   ],
   run: bank(2),
   // Records arrive after their clients have given up.
@@ -164,19 +118,13 @@ const x4Settle: Plant = {
 const x5Watch: Plant = {
   name: "X5 watch",
   what: "the leader publishes the first write of a commit to the watchers before the others",
-  variant: [
-    replace<CommitRecord>("#services/features/transactions/commit-record", (original, ran) => ({
-      CommitRecord: class extends original.CommitRecord {
-        constructor(ports: CommitRecordPorts) {
-          const publish: CommitRecordPorts["publish"] = (objects) => {
-            ran();
-            ports.publish(objects.slice(0, 1));
-            ports.clock.setTimer(() => ports.publish(objects.slice(1)), 10);
-          };
-          super({ ...ports, publish });
-        }
-      },
-    })),
+  edits: [
+    [
+      record,
+      "this.#ports.publish(objects);",
+      `{ this.#ports.publish(ran(objects.slice(0, 1)));
+      this.#ports.clock.setTimer(() => this.#ports.publish(objects.slice(1)), 10); }`,
+    ],
   ],
   run: bank(1),
   seeds,
@@ -186,21 +134,13 @@ const x5Watch: Plant = {
 const x5Mirror: Plant = {
   name: "X5 mirror",
   what: "a synced mirror applies each change as it arrives",
-  variant: [
-    replace<ClientWatch>("#services/features/watches/client/watch", (original, ran) => ({
-      OpenWatch: class<T> extends original.OpenWatch<T> {
-        override async *[Symbol.asyncIterator]() {
-          let isSynced = false;
-          for await (const event of super[Symbol.asyncIterator]()) {
-            yield event;
-            isSynced = event.type === "synced" || (isSynced && event.type !== "reset");
-            if (!isSynced) continue;
-            ran();
-            this.onConsistent?.();
-          }
-        }
-      },
-    })),
+  edits: [
+    [
+      watch,
+      "yield event;",
+      `{ $& this.isSynced = event.type === "synced" || (this.isSynced && event.type !== "reset");
+      if (this.isSynced) ran(this.onConsistent?.()); }`,
+    ],
   ],
   run: bank(1),
   seeds,

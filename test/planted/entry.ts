@@ -1,2 +1,0 @@
-/** What the bundled simulator exports. */
-export { simulate } from "#simulation/run";

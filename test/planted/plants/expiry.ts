@@ -1,0 +1,21 @@
+/** Breaches of both bounds of a TTL (T1, T4). */
+import { alone, type Edit, type Plant, seedsFrom } from "../plant.ts";
+
+const clock = "services/features/expiry/expiry-clock.ts";
+const search = { run: alone("expiry"), seeds: seedsFrom(1, 60), isFirst: true };
+
+function plant(end: "early" | "late", what: string, edits: Edit[]): Plant {
+  return { name: `expiry ${end}`, what, edits, ...search, judge: new RegExp(`ms ${end}$`) };
+}
+
+export const unstoredClock = plant("late", "a leader hands over without storing the clock", [
+  ["services/features/expiry/expiries.ts", "handOver(): void {", "$& return;"],
+]);
+
+export const expiry: readonly Plant[] = [
+  plant("late", "a new leader starts each TTL again", [[clock, "stamp === undefined ||", "true ||"]]),
+  unstoredClock,
+  plant("late", "a leader does not store the clock while it leads", [[clock, "const isDue =", "return; $&"]]),
+  plant("late", "a leader takes every TTL for a long one", [[clock, "shortestTtlMs / 100", "86_400_000 / 100"]]),
+  plant("early", "a leader counts 50 ms that have not passed", [[clock, "this.#origin.atMs + (stamp", "-50 + $&"]]),
+];
