@@ -45,11 +45,22 @@ function tableOf(title: string, schema: Schema): string {
     : [`| ${title} | Type | Meaning |`, "|---|---|---|", ...rows].join("\n");
 }
 
+/** A call that has all fields of `put`, and its reply, lists only its further fields. */
+function fieldsOf(name: (typeof callNames)[number]): string {
+  const { request, reply } = callSchemas[name];
+  const [requestTable, replyTable] = [tableOf("Request", request), tableOf("Reply", reply)];
+  const rowsOfPut = rowsOf(callSchemas.put.request);
+  const lines = requestTable.split("\n");
+  const extendsPut =
+    rowsOfPut.every((row) => lines.includes(row)) && replyTable === tableOf("Reply", callSchemas.put.reply);
+  if (name === "put" || !extendsPut) return `${requestTable}\n\n${replyTable}`;
+  const likePut = "The request and the reply have the fields of [`put`](#put).";
+  if (rowsOf(request).length === rowsOfPut.length) return likePut;
+  return `${likePut} The request also has:\n\n${lines.filter((line) => !rowsOfPut.includes(line)).join("\n")}`;
+}
+
 function page(): string {
-  const calls = callNames.map((name) => {
-    const { summary, request, reply } = callSchemas[name];
-    return `## ${name}\n\n${summary}\n\n${tableOf("Request", request)}\n\n${tableOf("Reply", reply)}`;
-  });
+  const calls = callNames.map((name) => `## ${name}\n\n${callSchemas[name].summary}\n\n${fieldsOf(name)}`);
   const numbers = Object.entries(statuses).map(([code, status]) => `${status} for \`${code}\``);
   return `# Calls of the gateway
 
