@@ -249,7 +249,6 @@ export class PeerHost {
     );
     this.#leaseActor.start();
     this.#actor.start();
-    this.#stepped();
   }
 
   /** Stops the peer at once. Running operations end as in a crash, but their clients get a response. */

@@ -2,6 +2,7 @@
  * The follower's side of node heartbeats. For one other node, it tracks the local followers whose leaders run there and whose commit messages are
  * replaced by that node's heartbeats. The ensembles are hashed into buckets with one checksum each (commit-sums.ts).
  */
+import { invariant } from "#common/errors";
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import { beatBuckets } from "#machines/protocol/messages";
 import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./commit-sums.ts";
@@ -81,6 +82,7 @@ export class FollowedEnsembles {
     this.#lost.delete(entry);
     this.#joining.delete(entry);
     const left = (this.#leaders.get(entry.leader) ?? 0) - 1;
+    invariant(left >= 0, "R22: each followed ensemble is counted for its leader");
     if (left > 0) this.#leaders.set(entry.leader, left);
     else this.#leaders.delete(entry.leader);
   }

@@ -1,4 +1,5 @@
 /** Asks all members which tombstones they hold (PROTOCOL R10). A long list takes several rounds, which run at once. */
+import { invariant } from "#common/errors";
 import type { Ballot } from "#machines/protocol/consensus/ballot";
 import type { Electorate } from "#machines/protocol/consensus/quorum";
 import type { PeerId } from "#machines/protocol/identifiers";
@@ -51,6 +52,7 @@ export function checkMembers(
   isPatient: boolean,
   then: (checked: Checked) => void,
 ): void {
+  invariant(tombstones.length > 0, "R10: a check has a round, whose end lets the reaper go on");
   const parts = inMessages(tombstones);
   const held: Tombstone[] = [];
   const silent = new Set<PeerId>();

@@ -5,6 +5,7 @@
  * older object that could bring the key back (decision 0015). For a tombstone of this epoch, every member must also store a reap floor that covers
  * it. Nothing is removed during a membership change. A member that misses the `reap` message keeps its tombstone, which is harmless.
  */
+import { invariant } from "#common/errors";
 import { sameBallot, type Ballot } from "#machines/protocol/consensus/ballot";
 import type { PeerId } from "#machines/protocol/identifiers";
 import type { TimerHandle } from "#machines/protocol/ports";
@@ -93,6 +94,7 @@ export class Reaper {
 
   #pause(ticks: number): void {
     if (this.#isStopped) return;
+    invariant(this.#timer === null, "R10: the reaper works on one page at a time");
     this.#isIdle = false;
     this.#timer = this.#ports.clock.setTimer(() => {
       this.#timer = null;

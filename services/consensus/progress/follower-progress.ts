@@ -4,6 +4,7 @@
  * Puts are identified by their request ids, which rise within an epoch. A put is _open_ while it may be on its way, and
  * _missed_ once it was refused, skipped or lost. Missed puts are only counted, because an exchange finds their keys.
  */
+import { invariant } from "#common/errors";
 import type { FollowerLag } from "#machines/protocol/consensus/lag";
 import type { PeerId } from "#machines/protocol/identifiers";
 import { InFlight } from "../../runtime/in-flight.ts";
@@ -60,6 +61,7 @@ export class FollowerProgress {
     if (put === undefined) return;
     this.#open.delete(req);
     this.backlog.bytes -= putOverheadBytes + put.bytes;
+    invariant(this.backlog.bytes >= 0, "R28: a put leaves the backlog once");
     if (!isStored) this.missed(req, put);
   }
 

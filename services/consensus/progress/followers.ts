@@ -5,6 +5,7 @@
  * that the check's reply has overtaken were lost. The next check names the newest of them, and the follower runs an
  * exchange (missed-writes.ts). Sending the puts again would not do, because the reap floor refuses old ones (R23).
  */
+import { invariant } from "#common/errors";
 import type { FollowerLag } from "#machines/protocol/consensus/lag";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { type NodeName, nodeOf, type PeerId } from "#machines/protocol/identifiers";
@@ -45,6 +46,7 @@ export class Followers {
 
   /** Records a put for a follower. @returns whether to send it. */
   admit(to: PeerId, req: number, object: StoredObject): boolean {
+    invariant(req < this.#ports.peekReq(), "R28: the id of a reply tells a put from a check");
     const follower = this.#progressOf(to);
     if (follower.backlog.bytes >= maxBacklogBytes) {
       this.skipped(to, req, object);
