@@ -4,11 +4,12 @@ import type { ExchangeAsk } from "#machines/exchange/types";
 import type { ExchangeParams } from "#machines/peer/types";
 import type { ReplyBody } from "#machines/protocol/messages";
 import { treeHeight } from "#machines/protocol/consensus/tree";
-import { ExchangeRunner, firstReqOf } from "#services/consensus/exchange-runner";
+import { ExchangeRunner, type ExchangeRunnerPorts, firstReqOf } from "#services/consensus/exchange-runner";
 import { PeerObjects } from "#services/consensus/objects";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeStorage, indexOf, objectOf, quietOutbox } from "../runtime/fakes.ts";
+import { placeholderOf } from "#services/consensus/placeholder";
 
 let clock: VirtualClock;
 let storage: FakeStorage;
@@ -16,6 +17,7 @@ let objects: PeerObjects;
 let asks: ExchangeAsk[];
 let ends: string[];
 let runner: ExchangeRunner;
+let ports: ExchangeRunnerPorts;
 
 beforeEach(() => {
   clock = new VirtualClock();
@@ -25,27 +27,25 @@ beforeEach(() => {
   ends = [];
   const outbox = quietOutbox(storage, clock);
   objects = new PeerObjects("demo", storage, outbox);
-  runner = new ExchangeRunner(
-    {
-      self: "a",
-      ensemble: "demo",
-      label: "demo/a",
-      clock,
-      objects,
-      tracer: new Tracer({ node: "a", boot: "1", clock, publish: () => undefined }),
-      copiedEpoch: () => 0,
-      timeoutMs: () => 3000,
-      maxReplyBytes: () => 500_000,
-      ask: (ask) => void asks.push(ask),
-      whenDurable: (callback) => outbox.whenDurable(callback),
-      complete: ({ job }) => void ends.push(`complete:${job}`),
-      failed: (job, reason) => void ends.push(`failed:${job}:${reason}`),
-      damagedKeys: new Set(),
-      damaged: (reason) => void ends.push(`damaged:${reason}`),
-      crashed: (error) => void ends.push(`crashed:${String(error)}`),
-    },
-    1000,
-  );
+  ports = {
+    self: "a",
+    ensemble: "demo",
+    label: "demo/a",
+    clock,
+    objects,
+    tracer: new Tracer({ node: "a", boot: "1", clock, publish: () => undefined }),
+    copiedEpoch: () => 0,
+    timeoutMs: () => 3000,
+    maxReplyBytes: () => 500_000,
+    ask: (ask) => void asks.push(ask),
+    whenDurable: (callback) => outbox.whenDurable(callback),
+    complete: ({ job }) => void ends.push(`complete:${job}`),
+    failed: (job, reason) => void ends.push(`failed:${job}:${reason}`),
+    damagedKeys: new Set(),
+    damaged: (reason) => void ends.push(`damaged:${reason}`),
+    crashed: (error) => void ends.push(`crashed:${String(error)}`),
+  };
+  runner = new ExchangeRunner(ports, 1000);
 });
 
 const params = (job = 1): ExchangeParams => ({
@@ -209,5 +209,135 @@ describe("an exchange", () => {
     for (const count of [1, 2 ** 17, 2 ** 18, 2 ** 18 + 1, 10 ** 9])
       expect(firstReqOf(1000, count)).toBeLessThanOrEqual(1000 + 2 ** 42 - 2 ** 24);
     expect(firstReqOf(1000, 1)).not.toBe(firstReqOf(1000, 2));
+  });
+});
+
+const sends = (...sent: ReturnType<typeof objectOf>[]) =>
+  reply({ kind: "objects", trusted: true, objects: sent, missing: [] });
+
+describe("a new leader that cannot complete its sync", () => {
+  it.each<[ReplyBody, string | undefined]>([
+    [{ kind: "objects", trusted: true, objects: [], missing: ["k"] }, "b"],
+    [{ kind: "nack", reason: "state" }, undefined],
+  ])("after %j hands over to %s (R26)", async (body, holder) => {
+    const failed = vi.spyOn(ports, "failed");
+    await begin();
+    await page(objectOf("k", 5, 4));
+    await reply(body);
+    expect([failed.mock.calls.map((call) => call[2]), runner.isRunning, clock.armed]).toEqual([[holder], false, 0]);
+  });
+});
+
+describe("a follower's copy", () => {
+  const theirs = objectOf("k", 5, 4);
+  const copying = async (own?: typeof theirs, isDamaged = false) => {
+    if (own !== undefined) objects.write(own);
+    await clock.settle();
+    if (isDamaged) for (const keys of [storage.damaged, ports.damagedKeys]) keys.add("k");
+    runner.start({ ...params(), sync: false, trusted: false, views: [["b"]] });
+    await reply({ kind: "exchanging", copiedEpoch: 6, reapFloor: 3, nextReq: 77 });
+  };
+
+  it.each([
+    [5, 9, false, false],
+    [6, 3, false, false],
+    [6, 4, false, true],
+    [5, 9, true, false],
+    [6, 4, true, true],
+  ])(
+    "of a leader with the floor 6.3 that lacks its object %i.%i (damaged: %s) keeps that: %s (R23, P21)",
+    async (epoch, seq, isDamaged, isKept) => {
+      const complete = vi.spyOn(ports, "complete");
+      await copying(objectOf("k", epoch, seq), isDamaged);
+      await page();
+      expect([complete.mock.calls, storage.objects.has("k"), ports.damagedKeys.size]).toMatchObject([
+        [[{ job: 1 }, 6, 77]],
+        isKept,
+        0,
+      ]);
+    },
+  );
+
+  it("keeps a surplus key that is written again after the comparison", async () => {
+    await copying(objectOf("surplus", 5, 1));
+    await page(theirs);
+    objects.write(objectOf("surplus", 6, 9));
+    await sends(theirs);
+    await page(theirs);
+    expect([ends, [...storage.objects.keys()]]).toEqual([["complete:1"], ["surplus", "k"]]);
+  });
+
+  it.each([
+    [5, 4, true],
+    [5, 9, true],
+    [5, 9, false],
+  ])("replaces its object %i.%i (damaged: %s) by the leader's 5.4", async (epoch, seq, isDamaged) => {
+    const { repaired, fetched } = Object.assign(ports, { repaired: vi.fn(), fetched: vi.fn() });
+    await copying(objectOf("k", epoch, seq), isDamaged);
+    await page(theirs);
+    await sends(theirs);
+    expect([objects.read("k"), ports.damagedKeys.size, repaired.mock.calls.length, fetched.mock.calls]).toEqual([
+      { kind: "found", object: theirs },
+      0,
+      Number(isDamaged),
+      [[[theirs]]],
+    ]);
+  });
+
+  it.each([
+    [4, "damaged", "failed:1:object k was damaged again"],
+    [5, "found", "complete:1"],
+  ])("mends its damaged write 6.5 with no older one: after 6.%i it is %s", async (seq, kind, end) => {
+    const sent = objectOf("k", 6, seq);
+    await copying(objectOf("k", 6, 5), true);
+    await page(sent);
+    await sends(sent);
+    await page(sent);
+    expect([objects.read("k").kind, ends]).toEqual([kind, [end]]);
+  });
+
+  it.each([
+    ["nothing", undefined, true, "damaged", 4, "complete:1"],
+    ["the same content", { ...theirs, ballot: { epoch: 5, seq: 1 } }, true, "found", 4, "complete:1"],
+    [
+      "an older value that a repair may need",
+      objectOf("k", 5, 1),
+      true,
+      "found",
+      1,
+      "failed:1:the leader has lost an object",
+    ],
+    ["an older value as a new member", objectOf("k", 5, 1), false, "damaged", 4, "complete:1"],
+  ])("takes the placeholder of a lost object, of which it has %s (R26)", async (_, own, isSource, kind, seq, end) => {
+    const { fetched } = Object.assign(ports, { isRepairSource: () => isSource, fetched: vi.fn() });
+    await copying(own);
+    await page(theirs);
+    await sends(placeholderOf(theirs));
+    await page(theirs);
+    expect([objects.read("k").kind, storage.objects.get("k")?.ballot.seq, ends]).toEqual([kind, seq, [end]]);
+    expect([ports.damagedKeys.has("k"), fetched.mock.calls]).toEqual([kind === "damaged", []]);
+  });
+
+  it.each([
+    ["stays damaged", theirs],
+    ["is written meanwhile", objectOf("k", 6, 9)],
+  ])("keeps a key that both have lost, and that %s", async (_, kept) => {
+    await copying(theirs, true);
+    await page(theirs);
+    if (kept !== theirs) objects.write(kept);
+    await sends(placeholderOf(theirs));
+    await page(theirs);
+    expect([ends, storage.objects.get("k")]).toEqual([["complete:1"], kept]);
+  });
+
+  it.each([true, false])("is not complete without room for its objects (it may begin: %s)", async (mayBegin) => {
+    Object.assign(ports, {
+      room: { beginExchange: () => mayBegin, admitsFetched: () => false, endExchange: () => false },
+    });
+    await copying();
+    await page(theirs);
+    await sends(theirs);
+    await page(theirs);
+    expect([ends, storage.objects.size, asks.length > 0]).toEqual([[expect.stringContaining("no room")], 0, mayBegin]);
   });
 });

@@ -6,6 +6,7 @@ import type { StoredObject } from "#machines/protocol/consensus/object";
 import { makeSettings, type Settings } from "#machines/protocol/settings";
 import { ByteBudget } from "#services/runtime/byte-budget";
 import { nodeFeatures } from "#services/node/features";
+import type { LeaderContext, LeaderFeatures } from "#services/consensus/feature-interfaces";
 import type { Result } from "#services/consensus/leader/results";
 import { KvLeader } from "#services/consensus/leader/leader";
 import type { Tombstone } from "#services/consensus/leader/reaper";
@@ -45,6 +46,11 @@ export class LeaderHarness {
   readonly higher: number[] = [];
   /** Members that have not taken the views in force. */
   readonly unaware = new Set<PeerId>();
+  readonly budget = new ByteBudget(this.clock, () => this.budgetBytes);
+  budgetBytes = Infinity;
+  /** The two sides of the boundary between the leader and its features. */
+  context!: LeaderContext;
+  features!: LeaderFeatures;
   leaseLost = 0;
   isSettled = false;
   usesFloor = false;
@@ -77,12 +83,16 @@ export class LeaderHarness {
       clock,
       objects,
       lease: this.lease,
-      budget: new ByteBudget(clock),
+      budget: this.budget,
       modifiers: this.modifiers,
       uses: (feature) => (feature === "write-chains" ? this.usesChains : this.usesFloor),
       settings: () => this.settings,
       timeouts: () => this.settings,
-      createFeatures: (context) => features.lead(context, leaderEpoch - 1),
+      createFeatures: (context) => {
+        this.context = context;
+        this.features = features.lead(context, leaderEpoch - 1);
+        return this.features;
+      },
       chart: {
         knowsViews: (member) => !this.unaware.has(member),
         isCopied: () => false,

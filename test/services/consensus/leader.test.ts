@@ -2,6 +2,8 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { objectOf } from "../runtime/fakes.ts";
 import { LeaderHarness, leaderEpoch } from "./leader-harness.ts";
+import { decodeReapFloor, reapFloorKey } from "#machines/protocol/consensus/reap-floor";
+import { maxReadMs, ReadBudget } from "#services/storage/log/read-budget";
 
 let x: LeaderHarness;
 beforeEach(() => {
@@ -449,4 +451,115 @@ describe("an epoch that is over", () => {
     await x.put("k3");
     expect(x.leaseLost).toBe(1);
   });
+});
+
+describe("an operation that needs room in the replication budget", () => {
+  const waiting = async (op: "get" | "put") => {
+    x.objects.write(objectOf("old", leaderEpoch - 1, 1));
+    x.budgetBytes = 1;
+    x.submit("put", "first");
+    x.submit(op, "old", { timeoutMs: 200 });
+    await x.clock.settle();
+    expect(seqs("put")).toEqual([1, 1]);
+  };
+
+  it.each(["get", "put"] as const)("waits for it, as a %s of an old object does", async (op) => {
+    await waiting(op);
+    await x.ack();
+    await x.ack();
+    await x.clock.advance(200);
+    expect([x.said(), x.budget.isExhausted]).toEqual([["put:ok", `${op}:ok`], false]);
+  });
+
+  it.each(["get", "put"] as const)("is refused before its timeout: %s", async (op) => {
+    await waiting(op);
+    await x.clock.advance(150);
+    expect(x.said()).toEqual([`${op}:UNAVAILABLE`]);
+  });
+
+  it.each(["stop", "drain"] as const)("is refused at a %s, and the budget comes back exactly once", async (end) => {
+    await waiting("put");
+    x.leader[end](() => undefined);
+    expect(x.said()[0]).toBe("put:UNAVAILABLE");
+    x.leader.stop();
+    expect([x.budget.charge(0), x.clock.armed]).toEqual([0, 0]);
+  });
+});
+
+describe("a read of a slow disk", () => {
+  /** Uses up the read budget. @returns the function that begins the next turn. */
+  const exhaust = () => {
+    let [nowMs, renew] = [0, (): void => undefined];
+    const pacing = new ReadBudget({ now: () => (nowMs += maxReadMs), defer: (turn) => (renew = turn) });
+    Object.assign(x.storage, { pacing, delaysRead: () => pacing.isExhausted });
+    pacing.spend(() => undefined);
+    return renew;
+  };
+
+  it("waits for the next turn, in which only a hold goes on past its deadline", async () => {
+    const [nextTurn, held] = [exhaust(), vi.fn()];
+    x.submit("get", "late", { timeoutMs: 10 });
+    x.submit("get");
+    x.context.hold("held", 0, held);
+    await x.clock.advance(10);
+    expect(x.said()).toEqual([]);
+    nextTurn();
+    expect([x.said(), held.mock.calls[0]?.[0]]).toEqual([["get:UNAVAILABLE", "get:absent"], { object: null }]);
+  });
+
+  it.each(["stop", "drain"] as const)("is refused at a %s, also if a feature was still preparing it", (end) => {
+    exhaust();
+    const prepare = vi.spyOn(x.features.operations, "prepare").mockImplementation(() => undefined);
+    x.submit("get");
+    x.submit("holders", "other");
+    x.leader[end](() => undefined);
+    for (const [operation, then] of prepare.mock.calls) then(operation);
+    expect(x.said()).toEqual(["get:UNAVAILABLE", "holders:UNAVAILABLE"]);
+  });
+});
+
+describe("a feature", () => {
+  it("learns that a key is new, unless it writes that key itself", async () => {
+    const began = vi.spyOn(x.features.writes, "began");
+    const { hold, writer } = x.context;
+    await x.put();
+    await x.put();
+    hold("held", Infinity, () => writer.replicate(writer.reserve("held", null), () => undefined));
+    expect(began.mock.calls.map(([, isNewKey]) => isNewKey)).toEqual([true, false, false]);
+  });
+
+  it.each([true, false])("has its write repeated until a quorum (%s) or the end of the epoch", async (hasQuorum) => {
+    const { hold, writer, replication } = x.context;
+    const done = vi.fn();
+    hold("k", Infinity, () => undefined);
+    const object = writer.reserve("k", Uint8Array.of(1));
+    expect(replication.isSettled(object)).toBe(false);
+    writer.replicate(object, done);
+    await x.clock.advance(4000);
+    await (hasQuorum ? x.ack() : x.leader.stop());
+    expect([done.mock.calls, replication.isSettled(object), x.last("put").req]).toEqual([[[hasQuorum]], hasQuorum, 2]);
+  });
+
+  it.each(["stop", "drain"] as const)("can neither hold nor read a key after a %s (R6)", (end) => {
+    const answers: unknown[] = [];
+    x.leader[end](() => undefined);
+    x.context.hold("k", Infinity, (held) => answers.push(held));
+    x.context.submit({ key: "other" }, (result) => answers.push(result));
+    expect(answers).toMatchObject([{ failed: { code: "UNAVAILABLE" } }, { code: "UNAVAILABLE" }]);
+  });
+});
+
+it("the reap floor stays below a write without a quorum, which is then sent again (R1, R23)", async () => {
+  x.usesFloor = true;
+  x.submit("delete");
+  await x.ack();
+  x.submit("put", "doubtful", { timeoutMs: 50 });
+  await x.put("later");
+  await x.clock.advance(100);
+  [x.isSettled, x.sent.length] = [true, 0];
+  await x.clock.advance(100);
+  expect([decodeReapFloor(x.storage.objects.get(reapFloorKey)?.value ?? null), seqs("put")]).toEqual([
+    { epoch: leaderEpoch, seq: 1 },
+    [2, 2, 4, 4],
+  ]);
 });

@@ -406,3 +406,44 @@ it("counts the damaged objects that it finds at its start", async () => {
   await x.clock.settle();
   expect(x.metrics.damages).toBe(2);
 });
+
+describe("what it tells its node", () => {
+  it.each([
+    [["a"], "ready"],
+    [members, "repairing"],
+  ])("the leader of %j with a damaged object is %s", async (view, readiness) => {
+    const { host, storage } = await new HostHarness({ fact: initialFact(view) }).leading();
+    storage.damaged.add("k");
+    host.objectsDamaged(["k"]);
+    expect([host.readiness, host.damagedKeys]).toEqual([readiness, 1]);
+    storage.damaged.clear();
+    expect(host.damagedKeys).toBe(readiness === "ready" ? 0 : 1);
+  });
+
+  it("a peer is setting up from its start, and has lost data only once it has checked it", async () => {
+    const { host, clock } = new HostHarness({ trusted: false });
+    expect([host.gate.state, host.statusWithSize().hasLostData]).toEqual(["setup", undefined]);
+    await clock.settle();
+    expect([host.statusWithSize().hasLostData, host.isEstablished, host.stepDown("test")]).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+
+  it("a leader that drains does not serve, and a change of members ends with the peer", async () => {
+    const { host } = await new HostHarness().leading();
+    const codes: string[] = [];
+    const change = () => host.updateMembers([{ op: "add", peer: "d" }], ({ code }) => codes.push(code));
+    change();
+    expect([host.isEstablished, host.stepDown("test"), host.status().serving, host.readiness]).toEqual([
+      true,
+      true,
+      false,
+      "leaderless",
+    ]);
+    host.stop();
+    change();
+    expect(codes).toEqual(["UNKNOWN_OUTCOME", "redirect"]);
+  });
+});

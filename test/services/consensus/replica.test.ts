@@ -5,7 +5,15 @@ import type { StoredObject } from "#machines/protocol/consensus/object";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
 import { treeHeight } from "#machines/protocol/consensus/tree";
 import type { Gate } from "#services/consensus/gate";
-import { checkEpoch, checkReap, reap, replicate, showTree, type FollowerPorts } from "#services/consensus/follower";
+import {
+  checkEpoch,
+  checkReap,
+  type FollowerPorts,
+  reap,
+  reapLate,
+  replicate,
+  showTree,
+} from "#services/consensus/follower";
 import { answerFetch } from "#services/consensus/transfer/fetch-reply";
 import { PeerObjects } from "#services/consensus/objects";
 import { segmentOf } from "#services/storage/tree/shape";
@@ -321,5 +329,42 @@ describe("reaping (R10)", () => {
     run();
     await clock.settle();
     expect(storage.objects.size).toBe(3);
+  });
+});
+
+describe("a put that cannot be stored now (R28)", () => {
+  it.each([
+    [{ isBackedUp: () => true }, undefined],
+    [{ room: { admitsPut: () => false } }, { kind: "nack", reason: "storage" }],
+  ])("is noted as missed, and not acknowledged (%#)", (obstacle, answer) => {
+    const { missed } = Object.assign(ports, obstacle, { missed: vi.fn(() => 3) });
+    expect([put(objectOf("k", 6, 1)), ports.objects.leaf("k").kind]).toEqual([answer, "absent"]);
+    for (const rest of [{}, { missedReq: 5 }]) checkEpoch(ports, { ...header, type: "checkEpoch", epoch: 6, ...rest });
+    expect([missed.mock.calls, replies.slice(-2)]).toEqual([
+      [
+        [6, 7],
+        [6, 5],
+      ],
+      [{ kind: "ok" }, { kind: "ok", copiedReq: 3 }],
+    ]);
+  });
+});
+
+describe("an order to reap that arrives during an exchange (R10)", () => {
+  it.each([
+    [{ exchanging: true }, false, "found"],
+    [{ exchanging: true }, true, "absent"],
+    [{}, false, "absent"],
+    [{ epoch: 7 }, false, "found"],
+  ])("waits; with %j (out of room: %s) the tombstone is then %s", (later, awaitsRoom, kind) => {
+    const tombstone = objectOf("k", 6, 1, null);
+    const { lateReaps } = Object.assign(ports, { lateReaps: [] });
+    put(tombstone);
+    gate = { ...following, exchanging: true };
+    for (let n = 0; n < 200; n += 1) reap(ports, { ...header, type: "reap", epoch: 6, tombstones: [tombstone] });
+    expect(lateReaps).toHaveLength(128);
+    gate = { ...following, ...later };
+    reapLate({ ...ports, awaitsRoom: () => awaitsRoom });
+    expect(ports.objects.leaf("k").kind).toBe(kind);
   });
 });

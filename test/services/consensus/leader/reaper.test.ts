@@ -114,3 +114,22 @@ it("asks again, ever more rarely, for a tombstone that a member lacks", async ()
   reaper.stop();
   expect(clock.armed).toBe(0);
 });
+
+it("removes nothing once it is stopped, as by a leader that drains", async () => {
+  const { reaper, confirm, isKept } = await asking();
+  reaper.stop();
+  confirm();
+  expect(isKept()).toBe(true);
+});
+
+it.each(["stop", "change of members"])("asks nobody after a %s during the write of the floor", async (cause) => {
+  const { reaper, state, clock, confirm, raiseFloor } = await asking();
+  raiseFloor.mockImplementation((done) => {
+    if (cause === "stop") reaper.stop();
+    else Object.assign(state, { electorate: null });
+    done();
+  });
+  confirm(4);
+  await clock.advance(50);
+  expect([state.req, raiseFloor.mock.calls.length, clock.armed]).toEqual([1, 2, cause === "stop" ? 0 : 1]);
+});
