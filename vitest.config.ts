@@ -2,7 +2,6 @@ import { availableParallelism } from "node:os";
 import { type Alias, defaultServerConditions, type Plugin } from "vite";
 import { defineConfig, type UserWorkspaceConfig } from "vitest/config";
 import type { InlineConfig } from "vitest/node";
-import { job, mutationPlugin } from "./test/mutation/plugin.ts";
 import { LongestFirst } from "./test/support/sequencer.ts";
 import { isFull, shortRunFlags } from "./test/support/short-run.ts";
 
@@ -174,18 +173,6 @@ const tiers = [
   project({ ...endToEndTier, name: "slow e2e", include: [endToEnd], exclude: endToEndSample }),
 ];
 
-/** `npm run test:mutants` has one project, so that files of all tiers run in the order that it asks for. */
-const mutationProject = {
-  ...project({
-    ...endToEndTier,
-    name: "mutation",
-    experimental: { fsModuleCache: true },
-    include: ["test/**/*.test.ts"],
-    setupFiles: job?.probes === undefined ? [] : ["test/mutation/record-reach.ts"],
-  }),
-  plugins: [mutationPlugin],
-};
-
 export default defineConfig({
   resolve: { conditions },
   ssr: { resolve: { conditions } },
@@ -194,6 +181,6 @@ export default defineConfig({
     maxWorkers: availableParallelism() + 1,
     sequence: { sequencer: LongestFirst },
     reporters: ["default", "./test/support/skip-reporter.ts"],
-    projects: job === undefined ? tiers : [mutationProject],
+    projects: tiers,
   },
 });

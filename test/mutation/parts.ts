@@ -1,4 +1,4 @@
-/** The parts that protect data, and the tests that run against their mutants. Each entry is a file or a folder. */
+/** The parts that protect data, and their nearest tests. Each entry is the start of a path. */
 export const parts: Readonly<Record<string, { readonly sources: string[]; readonly tests: string[] }>> = {
   store: {
     sources: ["services/storage"],
@@ -7,7 +7,6 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
       "test/services/consensus/cold-disk.test.ts",
       "test/services/runtime/reopened-store.test.ts",
       "test/releases/migration",
-      "test/processes/directory-lock",
       "test/cli/verify",
     ],
   },
@@ -29,7 +28,7 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
 
   actors: {
     sources: ["actors"],
-    tests: ["test/actors"],
+    tests: ["test/actors", "test/limits/actors"],
   },
 
   gateway: {
@@ -54,7 +53,7 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
 
   core: {
     sources: ["services/consensus", "machines/peer", "machines/exchange", "machines/protocol/consensus"],
-    tests: ["test/services/consensus", "test/machines"],
+    tests: ["test/services/consensus", "test/machines", "test/generated", "test/scenarios", "test/services/node"],
   },
 
   locks: {
@@ -63,5 +62,5 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
   },
 };
 
-/** The parts from which `--by-seeds` draws by default. */
-export const simulatedParts = ["core", "store", "locks", "placement", "actors", "gateway"];
+/** The weights in a sample. `rest` is all other parts together. */
+export const weights: Readonly<Record<string, number>> = { core: 2, locks: 1, store: 1, actors: 1, rest: 1 };

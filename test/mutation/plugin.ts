@@ -10,10 +10,8 @@ import { applyEdits, type Edit } from "./sites.ts";
 export interface Job {
   /** The edits of each source file. */
   readonly edits: Readonly<Record<string, readonly Edit[]>>;
-  /** The test files, in the order in which they run. */
-  readonly order: readonly string[];
-  /** With probes: their number, and the file to which each test file appends those that it has reached. */
-  readonly probes?: { readonly count: number; readonly file: string };
+  /** The test files in the order in which they run, each with the numbers of the tests to run. */
+  readonly tests: Readonly<Record<string, readonly number[] | "all">>;
 }
 
 const path = process.env["QUORATE_MUTATION"];

@@ -9,18 +9,21 @@ export interface Edit {
   readonly text: string;
 }
 
+/** An expression whose value a run without mutants passes to a probe of setup.ts. */
+interface Probe {
+  readonly kind: "reached" | "truthy" | "left" | "right";
+  readonly start: number;
+  readonly end: number;
+}
+
 export interface Mutant {
   /** `FILE:LINE:COLUMN:OPERATOR`. */
   readonly id: string;
   readonly file: string;
-  readonly line: number;
   readonly edit: Edit;
   /** The code before and after the change, each on one line. */
   readonly change: string;
-  /**
-   * The statement or the body of an arrow function that contains the change. A probe there tells which tests reach it.
-   */
-  readonly around: { readonly start: number; readonly end: number; readonly isStatement: boolean };
+  readonly probes: readonly Probe[];
 }
 
 interface Node {
@@ -32,7 +35,6 @@ interface Node {
   readonly left?: Node;
   readonly right?: Node;
   readonly test?: Node;
-  readonly body?: Node;
   readonly argument?: Node;
   readonly expression?: Node;
   readonly callee?: Node;
@@ -75,6 +77,15 @@ function changesOf(node: Node, source: string): [string, string][] {
   return [["call", ";"], ...unawaited];
 }
 
+/** A condition that becomes false matters only where it was true, and a bound only where both sides are equal. */
+function probesOf(node: Node): Probe[] {
+  const probe = (kind: Probe["kind"], { start, end }: Node): Probe => ({ kind, start, end });
+  const { test, left, right, operator = "", expression } = node;
+  if (test) return [probe("truthy", test)];
+  if (left && right && /^[<>]/.test(operator)) return [probe("left", left), probe("right", right)];
+  return [probe("reached", expression ?? node)];
+}
+
 /** An assertion holds, so removing it changes nothing. A template is the wording of a message. */
 const isLeftOut = (node: Node): boolean =>
   node.type === "TemplateLiteral" || (node.expression?.callee ?? node.callee)?.name === "invariant";
@@ -91,26 +102,21 @@ export function mutantsOf(file: string, source = readFileSync(file, "utf8")): Mu
   const { program, errors } = parseSync(file, source);
   if (errors.length > 0) throw new Error(`${file}: ${errors[0]?.message}`);
   const mutants: Mutant[] = [];
-  const visit = (node: Node, parent: Node | undefined, outer: Mutant["around"] | undefined): void => {
+  const visit = (node: Node, isBelowCode: boolean): void => {
     if (isLeftOut(node)) return;
     const { type, start, end } = node;
-    const isStatement = type.endsWith("Statement");
-    const isProbed = isStatement
-      ? parent?.type !== "LabeledStatement"
-      : parent?.type === "ArrowFunctionExpression" && parent.body === node;
-    const around = isProbed ? { start, end, isStatement } : outer;
-    for (const [operator, text] of around === undefined ? [] : changesOf(node, source)) {
+    const isCode = isBelowCode || type.endsWith("Statement") || type === "ArrowFunctionExpression";
+    for (const [operator, text] of isCode ? changesOf(node, source) : []) {
       const at = (node.left ?? node.callee?.property)?.end ?? node.test?.start ?? start;
       const lines = source.slice(0, at).split("\n");
       const id = `${file}:${lines.length}:${(lines.at(-1)?.length ?? 0) + 1}:${operator}`;
       const change = describeChange(source.slice(start, end), text);
-      if (around !== undefined)
-        mutants.push({ id, file, line: lines.length, edit: { start, end, text }, change, around });
+      mutants.push({ id, file, edit: { start, end, text }, change, probes: probesOf(node) });
     }
     for (const child of Object.values(node).flat() as (Node | null | undefined)[])
-      if (typeof child?.type === "string") visit(child, node, around);
+      if (typeof child?.type === "string") visit(child, isCode);
   };
-  visit(program as unknown as Node, undefined, undefined);
+  visit(program as unknown as Node, false);
   return mutants;
 }
 
@@ -124,31 +130,17 @@ export function applyEdits(source: string, edits: readonly Edit[]): string {
   return result + source.slice(at);
 }
 
-/** The edits that make the code around `mutants[n]` set `reached[n]`, where `reached` is a global array. */
-export function probesOf(mutants: readonly (readonly [number, Mutant])[]): Edit[] {
-  const places = new Map<string, { around: Mutant["around"]; marks: string[] }>();
-  for (const [index, { around }] of mutants) {
-    const key = `${around.start}-${around.end}`;
-    const place = places.get(key) ?? { around, marks: [] };
-    place.marks.push(`globalThis.quorateReached[${index}]=1`);
-    places.set(key, place);
-  }
-  // Of two places that start or end together, the outer one opens first and closes last.
-  const outerFirst = [...places.values()].toSorted(
-    (a, b) => a.around.start - b.around.start || b.around.end - a.around.end,
-  );
-  const insert = (at: number, text: string): Edit => ({ start: at, end: at, text });
-  return [
-    ...outerFirst.toReversed().map(({ around }) => insert(around.end, around.isStatement ? "}" : ")")),
-    ...outerFirst.map(({ around, marks }) =>
-      insert(around.start, around.isStatement ? `{${marks.join(",")};` : `(${marks.join(",")},`),
-    ),
-  ];
-}
-
-/** The probes of all mutants, by file. */
+/** Returns the edits of each file that insert the probes. A probe reports the index of its mutant. */
 export function probeEdits(mutants: readonly Mutant[]): Record<string, Edit[]> {
-  const numbered = [...mutants.entries()];
-  const files = [...new Set(mutants.map(({ file }) => file))];
-  return Object.fromEntries(files.map((file) => [file, probesOf(numbered.filter(([, one]) => one.file === file))]));
+  const insert = (at: number, text: string): Edit => ({ start: at, end: at, text });
+  const outerFirst = mutants
+    .flatMap(({ file, probes }, index) => probes.map((probe) => ({ ...probe, file, index })))
+    .toSorted((a, b) => b.end - a.end);
+  const edits: Record<string, Edit[]> = {};
+  for (const { file, kind, index, start, end } of outerFirst) {
+    // A call that throws has been reached too, so that probe runs before its expression.
+    const open = kind === "reached" ? `(quorateProbes.reached(${index}),` : `quorateProbes.${kind}(${index},`;
+    (edits[file] ??= []).push(insert(start, `${open}(`), insert(end, "))"));
+  }
+  return edits;
 }

@@ -1,9 +1,8 @@
 /** Starts the longest test files first, so that none of them runs alone at the end. A fresh clone has no recorded durations. */
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { job } from "../mutation/plugin.ts";
 
-/** In descending order of duration within each project. A run against a mutant has an order of its own. */
-const longest = job?.order ?? [
+/** In descending order of duration within each project. */
+const longest = [
   "test/procedures/nodes.e2e.test.ts",
   "test/cli/up.e2e.test.ts",
   "test/procedures/backups.e2e.test.ts",
