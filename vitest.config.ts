@@ -17,7 +17,8 @@ const simulation = "test/**/*.sim.test.ts";
 const endToEnd = "test/**/*.e2e.test.ts";
 
 /** `npm test` runs these files of the two slow tiers: seeds, planted bugs, the three jobs, a failover, and the gateway. */
-const simulationSample = ["test/simulation/seeds.sim.test.ts", "test/planted/sample.sim.test.ts"];
+const simulationSample = ["test/simulation/seeds.sim.test.ts"];
+const plantedSample = ["test/planted/sample.sim.test.ts"];
 const endToEndSample = [
   "test/cli/readme.e2e.test.ts",
   "test/visualizer/example.e2e.test.ts",
@@ -146,13 +147,15 @@ const usersXstate: Plugin = {
 const tiers = [
   project({ ...endToEndTier, name: "quick e2e", include: endToEndSample }),
   project({ ...plainTier, name: "quick plain", ...quickFiles }),
+  // esbuild bundles the plants in a process, which the plain tier refuses.
+  project({ ...simulationTier, name: "quick planted", include: plantedSample }),
   project({ ...plainTier, name: "slow plain", include: longPlain }),
   project({ ...plainTier, name: "slow plain isolated", include: isolatedPlain, isolate: true }),
   project({
     ...simulationTier,
     name: "slow sim",
     include: [simulation],
-    exclude: [...simulationSample, ...isolatedSimulation],
+    exclude: [...simulationSample, ...plantedSample, ...isolatedSimulation],
   }),
   project({ ...simulationTier, name: "slow isolated", include: isolatedSimulation, isolate: true }),
   // Quorate's own charts run on the other end of the range in "dependencies".
