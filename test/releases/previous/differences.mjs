@@ -8,6 +8,12 @@
  * - "speed": the test fails only on a slow machine. It may pass, and is excused only if its error matches `when`.
  */
 export const differences = [
+  ...["ring command", "actors list"].map((command) => ({
+    file: "test/cli/help-examples.e2e.test.ts",
+    test: `the examples of quorate ${command} run`,
+    kind: "wording",
+    reason: "The help has a new example, whose vnode command or index the old test does not set up.",
+  })),
   ...["GATEWAY.md", "gateway.asyncapi.json"].map((page) => ({
     file: "test/gateway/reference.test.ts",
     test: `docs/reference/${page} is up to date`,
