@@ -73,7 +73,9 @@ function select(tree, paths) {
 
 const usage = "usage: node test/releases/previous/run.mjs [FOLDERS OR FILES] [--release COMMIT]";
 const { values, positionals } = readArguments(usage, { release: { type: "string", default: releases.at(-1) } });
-const tree = realpathSync(mkdtempSync(join(tmpdir(), "quorate-previous-")));
+// vitest cuts the tree's length off its own path, and takes the modules below the rest, such as /dist, for its own.
+const prefix = join(tmpdir(), "quorate-previous-").padEnd(join(root, "node_modules/vitest/dist").length, "-");
+const tree = realpathSync(mkdtempSync(prefix));
 try {
   assemble(tree, values.release);
   const reporters = ["--reporter=default", `--reporter=${join(import.meta.dirname, "reporter.mjs")}`];
