@@ -283,7 +283,6 @@ export class OpenSession implements Session {
   }
 
   #abortSignal(): void {
-    if (this.signal.aborted) return;
     const why = `the session ${this.id} of ensemble ${this.ensemble} has ended: its locks are lost`;
     const cause = this.#refusal;
     this.#controller.abort(
