@@ -1,9 +1,12 @@
-/** Records and jobs that a test writes itself, for the parts of durable actors that need no machine. */
+/** Records and jobs that a test writes itself, and the parts of durable actors without a worker. */
 import { type ActorRecord, type Child, type Job, newRecord } from "#actors/storage/actor-record";
 import { Call } from "#actors/storage/call";
 import { type ActorStore, Records } from "#actors/storage/records";
 import { systemRandom } from "#api/wiring/system-ports";
 import { VirtualClock } from "#test/support/virtual-clock";
+import type { AnyStateMachine } from "xstate";
+import { Runtime } from "#actors/runtime";
+import type { Code } from "#actors/step/code";
 
 const event = { type: "PING" };
 
@@ -42,4 +45,18 @@ export function kindIn(store: ActorStore, name = `made${(kinds += 1)}`) {
   const save = (family: Record<string, ActorRecord>) =>
     Promise.all(Object.entries(family).map(([address, record]) => records.update(address, call, () => ({ record }))));
   return { name, clock, records, call, save };
+}
+
+/** Like `kindIn`, with the runtime of a machine. `said` gets its errors and warnings. */
+export function runtimeIn(store: ActorStore, machine: AnyStateMachine, code: Partial<Code> = {}) {
+  const kind = kindIn(store);
+  const said: string[] = [];
+  const say = (what: unknown): void => void said.push(String(what));
+  const runtime = new Runtime({ machine, version: 1, keepMs: 1000, migrate: undefined, ...code }, kind.records, {
+    error: say,
+    warn: say,
+    log: say,
+  });
+  const read = async (address = "a") => (await kind.records.read(address, kind.call)) as ActorRecord;
+  return { ...kind, runtime, said, read };
 }

@@ -1,11 +1,12 @@
 /** The calls of docs/reference/GATEWAY.md for keys, commits, counters and actors, beside a Node.js client. */
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { assign, createMachine } from "xstate";
 import { durable } from "#api/actors";
 import type { Dispatcher } from "#gateway/dispatcher";
 import type { EnsembleClient } from "#services/types/public-types";
 import { storeOf, useTestCluster } from "#test/support/test-cluster";
 import { type Ask, askDirectly, dispatcherOf, type Json } from "./support.ts";
+import { Records } from "#actors/storage/records";
 
 const cluster = useTestCluster("demo");
 let gateway: Dispatcher;
@@ -228,4 +229,13 @@ it("never acts as the nodes (G2)", async () => {
 
 it("an unknown ensemble has the code of the client", async () => {
   expect(await ask("get", { ensemble: "other", key: "a" })).toEqual(refusal("NO_SUCH_ENSEMBLE"));
+});
+
+it("a user stays one writer of each kind of actor, for up to 64 kinds", async () => {
+  const drawName = vi.spyOn(Records.prototype, "drawName");
+  const get = (kind: number) => askDirectly(gateway, "demo", "many")("actor-get", { name: `kind${kind}`, id: "a" });
+  await Promise.all(Array.from({ length: 64 }, (_, kind) => get(kind)));
+  const writers: number[] = [];
+  for (const kind of [0, 1, 64, 0]) await get(kind).then(() => writers.push(drawName.mock.calls.length));
+  expect(writers).toEqual([64, 64, 65, 66]);
 });

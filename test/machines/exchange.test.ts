@@ -250,3 +250,12 @@ describe("how it fails", () => {
     expect(x.read).toHaveLength(1);
   });
 });
+
+it("an exchange counts each answer and its bytes once", () => {
+  const x = make();
+  x.ready("b");
+  x.verified();
+  x.descend("b");
+  x.segments("b", [{ entries: [leaf("key")] }]);
+  expect(x.context()).toMatchObject({ answers: treeHeight + 1, bytes: 18 * treeHeight + 57 });
+});

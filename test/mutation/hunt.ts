@@ -1,4 +1,5 @@
 /** Chooses the tests for one mutant, and runs them until one fails. */
+import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import type { Candidate } from "./draw.ts";
 import type { Job } from "./plugin.ts";
@@ -18,9 +19,13 @@ const cpuMsOf = (tests: readonly Reach[]): number => tests.reduce((sum, { cpuMs 
 
 /** Returns the nearest and quickest tests that fit into the time, and at least one. */
 function choose({ file, nearestTests }: Candidate, reaching: readonly Reach[], budgetMs: number): Reach[] {
+  const isDirect = (test: string): boolean =>
+    basename(test, ".test.ts") === basename(file, ".ts") ||
+    readFileSync(test, "utf8").includes(`"#${file.slice(0, -3)}"`);
+  const direct = [...new Set(reaching.map((test) => test.file))].filter(isDirect);
   const costOf = (test: Reach): number => {
     if (!nearestTests.some((start) => test.file.startsWith(start))) return 10 * (test.cpuMs + loadMs);
-    return basename(test.file, ".test.ts") === basename(file, ".ts") ? test.cpuMs / 10 : test.cpuMs + loadMs;
+    return direct.includes(test.file) ? test.cpuMs / 10 : test.cpuMs + loadMs;
   };
   const chosen: Reach[] = [];
   let spentMs = 0;

@@ -11,7 +11,7 @@ const usage = `npm run test:mutants -- [OPTIONS]
   --count N         the size of the sample (default: 60)
   --except SEED:N   leaves out the mutants of that sample
   --match REGEXP    only mutants whose id matches: all of them, unless --count is given
-  --tests PATH      these test files, instead of the nearest ones of the plain tier; can be repeated
+  --tests PATH      these test files, instead of the nearest ones of test/mutation/parts.ts; can be repeated
   --seconds N       the CPU time of the tests that are chosen for each mutant (default: 20)
   --journal FILE    keeps the results; the same command then continues a draw that was stopped
 The exit code is 1 unless every mutant is caught.`;

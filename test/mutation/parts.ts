@@ -1,4 +1,7 @@
-/** The parts that protect data, and their nearest tests. Each entry is the start of a path. */
+/**
+ * The parts that protect data, and their nearest tests. Each entry is the start of a path. A test file of the slow
+ * tiers counts only if an entry is its whole path.
+ */
 export const parts: Readonly<Record<string, { readonly sources: string[]; readonly tests: string[] }>> = {
   store: {
     sources: ["services/storage"],
@@ -33,22 +36,27 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
 
   gateway: {
     sources: ["gateway"],
-    tests: ["test/gateway"],
+    tests: ["test/gateway", "test/limits/gateway", "test/gateway/service.e2e.test.ts"],
   },
 
   placement: {
     sources: ["services/cluster/placement", "machines/protocol/cluster/planner.ts", "services/node/obsolete-copies.ts"],
-    tests: ["test/services/cluster", "test/machines/planner", "test/services/node/members"],
+    tests: ["test/services/cluster", "test/machines/planner", "test/services/node/members", "test/cli/placement"],
   },
 
   keyspaces: {
     sources: ["services/client/keyspace"],
-    tests: ["test/services/client/keyspace"],
+    tests: ["test/services/client/keyspace", "test/cli/keyspaces", "test/limits/keyspaces"],
   },
 
   import: {
     sources: ["services/transfer", "api/nats-kv"],
-    tests: ["test/services/transfer", "test/api/nats-kv", "test/cli/import-export"],
+    tests: [
+      "test/services/transfer",
+      "test/api/nats-kv",
+      "test/api/nats-kv/bucket-connection.e2e.test.ts",
+      "test/cli/import-export",
+    ],
   },
 
   core: {

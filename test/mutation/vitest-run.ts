@@ -44,7 +44,7 @@ export async function runVitest(job: Job, { testMs, cpuSeconds }: Limits): Promi
   ];
   const flags = ["--reporter=json", `--outputFile=${report}`, `--testTimeout=${testMs}`, `--hookTimeout=${testMs}`];
   const child = spawn("sh", ["-c", `ulimit -t ${cpuSeconds} && exec "$@"`, "sh", ...command, ...flags], {
-    env: { ...process.env, QUORATE_MUTATION: jobFile, TMPDIR: folder, NODE_EXTRA_CA_CERTS: "" },
+    env: { ...process.env, QUORATE_MUTATION: jobFile, TMPDIR: folder, NODE_ENV: "test", NODE_EXTRA_CA_CERTS: "" },
     stdio: "ignore",
   });
   const abandon = (): void => {

@@ -6,6 +6,7 @@ import { type ActorStore, type Decide, ofJob, recordOf } from "#actors/storage/r
 import { QuorateError } from "#common/errors";
 import { codeOf, storeOf, useTestCluster } from "#test/support/test-cluster";
 import { action, failing, kindIn, promise, recordWith, stored, timer } from "../made-records.ts";
+import { Call } from "#actors/storage/call";
 
 const cluster = useTestCluster("actors");
 let store: ActorStore;
@@ -169,4 +170,41 @@ describe("a receipt", () => {
     await forgetReceipts(records, "a", call);
     expect(await exists(successor())).toBe(false);
   });
+});
+
+/** A store whose commits get no answer, and that cannot settle them. */
+function silentKind(code: QuorateError["code"]) {
+  const counts = { commits: 0, settles: 0 };
+  const fail = (name: keyof typeof counts, error: QuorateError["code"]) =>
+    Promise.reject(new QuorateError(++counts[name] > 50 ? "CLOSED" : error, "no answer"));
+  const atomic = () => Object.assign(store.atomic(), { commit: () => fail("commits", "UNKNOWN_OUTCOME") });
+  const { records, clock } = kindIn({
+    ...store,
+    atomic,
+    get: async () => undefined,
+    settle: () => fail("settles", code),
+  });
+  return { clock, counts, start: (call: Call) => codeOf(records.update("a", call, () => ({ record: recordWith() }))) };
+}
+
+it.each([
+  ["UNAVAILABLE", { timeoutMs: 100 }, 5, "UNKNOWN_OUTCOME"],
+  ["UNAVAILABLE", {}, 1, "UNKNOWN_OUTCOME"],
+  ["FORBIDDEN", { timeoutMs: 100 }, 1, "UNKNOWN_OUTCOME"],
+  ["CANCELLED", {}, 1, "CANCELLED"],
+] as const)(
+  "after %s, a call with %j asks %i times for the outcome of its commit",
+  async (code, options, settles, outcome) => {
+    const { clock, counts, start } = silentKind(code);
+    const ended = start(new Call(clock, options));
+    await clock.advance(100);
+    expect([counts, await ended]).toEqual([{ commits: 1, settles }, outcome]);
+  },
+);
+
+it("begins no second commit of an actor while the first is in doubt, even out of turn", async () => {
+  const { clock, counts, start } = silentKind("UNAVAILABLE");
+  const ends = [start(new Call(clock, { timeoutMs: 100 })), start(new Call(clock, { timeoutMs: 50 }).outOfTurn())];
+  await clock.advance(100);
+  expect([counts.commits, await Promise.all(ends)]).toEqual([1, ["UNKNOWN_OUTCOME", "PRECONDITION_FAILED"]]);
 });

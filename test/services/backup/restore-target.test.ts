@@ -11,6 +11,7 @@ import type { EnsembleClient, QuorateClient } from "#services/types/public-types
 import { clientOf, contentsOf, useOneNode } from "./clients.ts";
 import { recordingJob } from "./jobs.ts";
 import { Steps } from "./steps.ts";
+import { placementFeature } from "#machines/protocol/cluster/placement";
 
 const cluster = useOneNode("a");
 const sha256 = "ab".repeat(32);
@@ -181,4 +182,17 @@ describe("the creation of an ensemble", () => {
     creating(...errors);
     await expect(targetsOf().begin(saved("a", false))).rejects.toBe(errors[index]);
   });
+});
+
+it.each([
+  [[], { replicas: 1 }],
+  [[placementFeature], { members: ["n1"] }],
+])("with the features %j held back, a placed ensemble is created with %j", async (heldBack, placement) => {
+  const status = await client.status();
+  vi.spyOn(client, "status").mockResolvedValue({ ...status, heldBack });
+  const create = vi.spyOn(client.admin, "createEnsemble").mockRejectedValue(new Error("created"));
+  const [job, targets] = [recordingJob({ clock }), saved("placed", false)];
+  Object.assign(targets[0]?.sources[0] ?? {}, { replicas: 1 });
+  await expect(targetsOf({ job }).begin(targets)).rejects.toThrow("created");
+  expect([create.mock.calls[0]?.[1], job.warnings.length]).toMatchObject([placement, heldBack.length]);
 });

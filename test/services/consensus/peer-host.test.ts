@@ -27,6 +27,7 @@ class HostHarness {
   readonly crashes: unknown[] = [];
   readonly metrics = { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 };
   removals = 0;
+  linkMs = 0;
   settings: Settings;
 
   constructor(
@@ -62,7 +63,7 @@ class HostHarness {
       }),
       createFeatures: nodeFeatures(tracer),
       backlogs: new Map(),
-      link: { extensionMs: () => 0 },
+      link: { extensionMs: () => this.linkMs },
       budget: new ByteBudget(this.clock),
       modifiers: new Map(),
       uses: () => true,
@@ -445,5 +446,25 @@ describe("what it tells its node", () => {
     host.stop();
     change();
     expect(codes).toEqual(["UNKNOWN_OUTCOME", "redirect"]);
+  });
+});
+
+describe("a full link", () => {
+  it.each(["leading", "following"] as const)("extends the timeout that would end the state %s", async (state) => {
+    const lasted: number[] = [];
+    for (const linkMs of [0, 1000]) {
+      const peer = await new HostHarness()[state]();
+      peer.linkMs = linkMs;
+      while (peer.state === state && peer.clock.now() < 9000) await peer.clock.advance(50);
+      lasted.push(peer.clock.now() - linkMs);
+    }
+    expect(lasted[1]).toBe(lasted[0]);
+  });
+
+  it("delays no commit message", async () => {
+    const peer = await new HostHarness().leading();
+    peer.linkMs = 1000;
+    await peer.clock.advance(2 * peer.settings.tickMs);
+    expect(peer.sent().map(({ type }) => type)).toContain("commit");
   });
 });

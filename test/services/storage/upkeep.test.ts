@@ -311,3 +311,15 @@ describe("a nearly full disk", () => {
     ]);
   });
 });
+
+it("frees the rows of removed keys, also if they are too few for a new snapshot", async () => {
+  const { put, remove, writer, contents, upkeep, idle } = await upkeepRig();
+  await put(many(300));
+  await remove(...Object.keys(many(290)));
+  await writer.checkpoint();
+  const { rows } = contents.of("a");
+  expect(rows.freedBytes).toBeGreaterThan(0);
+  upkeep.shrink();
+  await idle();
+  expect([rows.count, rows.freedBytes]).toEqual([10, 0]);
+});

@@ -63,3 +63,13 @@ it("names a backup, and a file that cannot be read", async () => {
     message: expect.stringMatching(/^f cannot be read: ENOENT/),
   });
 });
+
+it("a file is not taken for empty because its first chunk is blank", async () => {
+  const { push } = ReadStream.prototype;
+  vi.spyOn(ReadStream.prototype, "push").mockImplementationOnce(function (this: ReadStream, chunk: Buffer) {
+    setImmediate(() => push.call(this, chunk.subarray(1024)));
+    this.unshift(chunk.subarray(0, 1024));
+    return true;
+  });
+  expect(await read(" ".repeat(1024) + record, "jsonl")).toEqual({ values: { k: 1 }, said: [] });
+});

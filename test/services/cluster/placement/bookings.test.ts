@@ -18,4 +18,11 @@ it("moves whose copies have not begun book their bytes on the target together", 
     layout.moveOf({ ensemble: name, add: target.name, remove: null, reason: "missing" }),
   );
   expect(layout.after(moves).nodes.find(({ name }) => name === target.name)?.disk?.freeBytes).toBe(400);
+  // The survey has already booked a copy that runs, and one that is complete is on the disk.
+  Object.assign(layout, { copies: [{ ensemble: ensembles[0]?.name, node: target.name, remainingBytes: 100 }] });
+  Object.assign(ensembles[1]!, { members: [target.name] });
+  const layouts = [layout.after(moves), layout.after([], moves)];
+  expect(layouts.map(({ nodes }) => nodes.find(({ name }) => name === target.name)?.disk?.freeBytes)).toEqual([
+    1000, 1100,
+  ]);
 });

@@ -78,3 +78,20 @@ it("drops a request for the next, and repeats that only to silent members", asyn
   await clock.advance(100);
   expect(sent.map(({ to }) => to.join(""))).toEqual(["b", "bc", "c"]);
 });
+
+it.each([
+  ["a slow reply", objectsOf("w"), true],
+  ["no reply", null, true],
+  ["a slow refusal", { kind: "nack", reason: "state" }, false],
+] as const)("after %s, asks for fewer keys only if the link may be full", async (_, body, isCut) => {
+  const { clock, sent, request, reply, parts } = fetching("w");
+  reply(0, objectsOf("w"));
+  for (let round = 0; round < 4; round += 1) {
+    request({ type: "fetch", keys: ["w"] });
+    await clock.advance(3000);
+    if (body !== null) reply(0, body);
+  }
+  sent.length = 0;
+  request({ type: "fetch", keys: "stuvwxyz".split("") });
+  expect(parts().join("").length < 8).toBe(isCut);
+});

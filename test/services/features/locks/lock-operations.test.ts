@@ -375,3 +375,15 @@ it("treats only an addition without an id as one that needs no space and may sha
   leader.maxBytes = record.length;
   expect([decide(0, record).result.code, decide(1, record).result.code]).toEqual(["ok", "UNAVAILABLE"]);
 });
+
+it("forgets a free lock, and after a recovery keeps a new holder's session beside a void grant", () => {
+  const leader = new Leader();
+  leader.acquire("a", { weight: 1 });
+  const next = new Leader(5 + 2 ** 20, leader.storage);
+  next.acquire("b", { weight: 1 });
+  const last = new Leader(6 + 2 ** 20, leader.storage);
+  expect([last.renewHeld("a"), last.renewHeld("b")]).toMatchObject(["LOCK_LOST", { isHeld: true }]);
+  last.acquire("c");
+  for (const id of "abc") last.release(id);
+  expect([last.guard("b")(), last.operations.report()]).toMatchObject(["LOCK_LOST", { held: 0, locks: [] }]);
+});

@@ -27,10 +27,11 @@ export function scriptedLeader() {
   const call = ({ op, value }: Command, _: unknown, read: (response: object) => unknown) =>
     new Promise<object>((resolve, reject) => {
       const body = (fromJsonBytes(value) ?? {}) as { do?: string; ttlMs?: number };
-      const settle: OpenRequest["settle"] = (answer) =>
-        typeof answer === "string"
-          ? reject(new QuorateError(answer, "refused"))
-          : resolve({ code: "ok", epoch: leader.epoch, value: toJsonBytes({ granted: [], ...answer }) });
+      const settle: OpenRequest["settle"] = (answer) => {
+        if (answer === "TIMEOUT") reject(new QuorateError(answer, "no answer"));
+        else if (typeof answer === "string") resolve({ code: answer, message: "refused", value: null });
+        else resolve({ code: "ok", epoch: leader.epoch, value: toJsonBytes({ granted: [], ...answer }) });
+      };
       open.push({ kind: body.do ?? (body.ttlMs === 0 ? "end" : op), body, settle });
     }).then(read);
   let draws = 0;
