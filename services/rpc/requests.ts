@@ -47,6 +47,8 @@ const maxNodeTimeAgeMs = 10_000;
 /** The minimum time without a response after which the client searches for a newer leader. */
 const minSilenceMs = 300;
 const maxUrgentSilenceMs = 1000;
+/** Behind a full link, which its copies cross too, a silent write holds the window this much longer than two usual writes. */
+const lostAfterMs = 2000;
 /** How long a write still waits for the old leader's response after a newer leader was found. */
 const supersededGraceMs = 100;
 /** A refused write is sent again only if two round trips and this time remain. Later its outcome could be unknown. */
@@ -477,28 +479,22 @@ export class Requests {
 
   #onLeaderFound(operation: ClientOperation, leader: KnownLeader): void {
     if (operation.done) return;
-    // The search has come through the link after these requests, so they are lost, or wait at their node.
-    // A write behind a full link still counts, because its copies have to cross that link too.
-    for (const { frames, charge } of operation.open) {
-      const queue = this.#queueOf(frames.node);
-      if (!operation.isWrite) queue.release(charge);
-      else if (!queue.window.hasMetQueue) queue.passed(charge);
-    }
     if (this.#heldCount > 0) this.#schedule();
-    if (!operation.isWrite || operation.open.length === 0) {
-      this.#enqueue(operation);
-      return;
+    // The search has come through the link after the open requests, so they are lost, or wait at their node.
+    const write = operation.isWrite ? operation.open[0] : undefined;
+    if (write === undefined) {
+      for (const { frames, charge } of operation.open) this.#queueOf(frames.node).release(charge);
+      return this.#enqueue(operation);
     }
     const { clock, deadlines } = this.#ports;
-    for (const attempt of operation.open) {
-      if (attempt.leader.epoch >= leader.epoch) continue;
-      const what = `${attempt.leader.node} did not answer, and ${leader.node} has taken over`;
-      operation.retryTimer = deadlines.set(clock.now() + supersededGraceMs, () =>
-        this.#fail(operation, callErrors.unknown(operation.command, what)),
-      );
-      return;
-    }
-    this.#armSilenceTimer(operation);
+    const queue = this.#queueOf(write.frames.node);
+    const isLost = clock.now() - write.frames.sentAt.now > lostAfterMs + 2 * this.#writeTime.expectedMs;
+    if (isLost || !queue.window.hasMetQueue) queue.passed(write.charge);
+    if (write.leader.epoch >= leader.epoch) return this.#armSilenceTimer(operation);
+    const what = `${write.leader.node} did not answer, and ${leader.node} has taken over`;
+    operation.retryTimer = deadlines.set(clock.now() + supersededGraceMs, () =>
+      this.#fail(operation, callErrors.unknown(operation.command, what)),
+    );
   }
 
   #onNoSuchEnsemble(operation: ClientOperation, error: QuorateError): void {
