@@ -9,6 +9,7 @@ import {
   isCarried,
   isCopiedByAll,
   isCopiedByQuorum,
+  isGrant,
   isStable,
   noteGrant,
 } from "#machines/peer/members";
@@ -144,4 +145,17 @@ describe("a leader", () => {
       [11, 10].map((removalNoticesLeft) => extraRecipients(knowing({ removedPeers: ["d"], removalNoticesLeft }))),
     ).toEqual([[], ["d"]]);
   });
+});
+
+it("only a grant of the leader's own epoch says what a follower holds", () => {
+  const granted = { kind: "granted", leaseMs: 300, seq: 9, copied: 9 } as const;
+  const replies = [
+    [5, granted],
+    [4, granted],
+    [6, granted],
+    [5, { kind: "ok" }],
+  ] as const;
+  expect(
+    replies.map(([epoch, body]) => isGrant(contextOf("a"), { type: "reply", from: "b", req: 1, epoch, body, at: 0 })),
+  ).toEqual([true, false, false, false]);
 });

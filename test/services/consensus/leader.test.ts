@@ -563,3 +563,14 @@ it("the reap floor stays below a write without a quorum, which is then sent agai
     [2, 2, 4, 4],
   ]);
 });
+
+it("a write whose turn comes just before its timeout is refused, and not left in doubt (R8)", async () => {
+  x.submit("put");
+  x.submit("put", "k", { timeoutMs: 40 });
+  await x.clock.advance(35);
+  await x.ack();
+  expect([x.said(), seqs("put")]).toEqual([
+    ["put:ok", "put:UNAVAILABLE"],
+    [1, 1],
+  ]);
+});

@@ -27,6 +27,8 @@ class HostHarness {
   readonly crashes: unknown[] = [];
   readonly metrics = { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 };
   removals = 0;
+  changes = 0;
+  readonly lines: string[] = [];
   linkMs = 0;
   settings: Settings;
 
@@ -76,7 +78,7 @@ class HostHarness {
       storage: this.storage,
       tracer,
       liveness: this.liveness,
-      log: { write: () => undefined },
+      log: { write: (_, line) => void this.lines.push(line) },
       metrics: this.metrics,
       distrusted: found.distrusted,
       firstReq: 1,
@@ -84,7 +86,7 @@ class HostHarness {
       maxReplyBytes: () => 100_000,
       settings: () => this.settings,
       crashed: (error) => void this.crashes.push(error),
-      changed: () => undefined,
+      changed: () => void (this.changes += 1),
       removed: () => void (this.removals += 1),
     });
     this.host.start();
@@ -467,4 +469,16 @@ describe("a full link", () => {
     await peer.clock.advance(2 * peer.settings.tickMs);
     expect(peer.sent().map(({ type }) => type)).toContain("commit");
   });
+});
+
+it("tells its node of the first damaged object, which changes its readiness", async () => {
+  const peer = await new HostHarness().leading();
+  peer.changes = 0;
+  expect(["x", "y"].map((key) => (peer.host.objectsDamaged([key]), peer.changes))).toEqual([1, 1]);
+});
+
+it("logs an exchange that has failed", async () => {
+  const peer = await new HostHarness({}, { exchangeTimeoutMs: 100 }).following();
+  await peer.clock.advance(100);
+  expect(peer.lines).toContain("exchange failed");
 });

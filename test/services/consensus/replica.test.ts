@@ -368,3 +368,9 @@ describe("an order to reap that arrives during an exchange (R10)", () => {
     expect(ports.objects.leaf("k").kind).toBe(kind);
   });
 });
+
+it("a repeated put is acknowledged even without room, because it writes nothing", () => {
+  put(objectOf("k", 6, 1));
+  Object.assign(ports, { room: { admitsPut: () => false } });
+  expect(put(objectOf("k", 6, 1))).toEqual({ kind: "stored", seq: 1 });
+});

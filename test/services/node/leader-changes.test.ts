@@ -17,3 +17,8 @@ it("ignores the cause of a previous leader that noticed its end only after the e
   const late = report("n1", { cause: "a leader has sent a newer state", lostAtMs: 900, electedAtMs: 900 });
   expect(mergeLeaderChanges([late, report("n2")])).toEqual([report("n2")]);
 });
+
+it("ignores the cause of a node that speaks of another leadership", () => {
+  const others = ["n1", "n3"].map((seenBy) => report(seenBy, { previous: "n3", cause: "the node stops" }));
+  expect(mergeLeaderChanges([...others, report("n2")])).toEqual([report("n2")]);
+});

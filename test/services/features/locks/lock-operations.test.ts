@@ -387,3 +387,9 @@ it("forgets a free lock, and after a recovery keeps a new holder's session besid
   for (const id of "abc") last.release(id);
   expect([last.guard("b")(), last.operations.report()]).toMatchObject(["LOCK_LOST", { held: 0, locks: [] }]);
 });
+
+it("reports at most 50 locks, and counts all", () => {
+  const leader = new Leader();
+  for (let n = 0; n < 52; n += 1) leader.acquire(`c${n}`, {}, lockKey("lock", `job${n}`));
+  expect(leader.operations.report()).toMatchObject({ held: 52, locks: { length: 50 } });
+});

@@ -147,3 +147,10 @@ it("the last 10,000 releases of a session are remembered, and those of its owner
     "c1",
   ]);
 });
+
+it("a closed session is over while another user has one of the same name", () => {
+  const { sessions, renew } = tableWith();
+  renew(3000, "bob");
+  for (const ttlMs of [3000, 0]) renew(ttlMs);
+  expect([sessions.isAlive("s", 3000, ann), sessions.get("s", ann)]).toEqual([false, undefined]);
+});
