@@ -3,6 +3,7 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { allMutants, type Candidate, filesOf, hashOf, sample } from "./draw.ts";
 import { hunt, type Verdict } from "./hunt.ts";
+import { isolatedTests } from "./parts.ts";
 import { probeEdits } from "./sites.ts";
 import { type Reach, runVitest } from "./vitest-run.ts";
 
@@ -52,7 +53,8 @@ function draw({ seed = "1", count, except, match }: Options): Candidate[] {
 
 function testFilesOf(mutants: readonly Candidate[], { tests }: Options): string[] {
   const starts = tests ?? [...new Set(mutants.flatMap(({ nearestTests }) => nearestTests))];
-  const files = filesOf(starts, ".test.ts").filter((file) => starts.includes(file) || !/\.(sim|e2e)\./.test(file));
+  const isPlain = (file: string): boolean => !/\.(sim|e2e)\./.test(file) && !isolatedTests.includes(file);
+  const files = filesOf(starts, ".test.ts").filter((file) => starts.includes(file) || isPlain(file));
   if (files.length === 0) throw new Error(`no test file of the plain tier matches ${starts.join(", ")}`);
   return files;
 }

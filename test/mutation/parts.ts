@@ -70,5 +70,8 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
   },
 };
 
+/** These files need a process of their own, which a run against a mutant does not give them. */
+export const isolatedTests = ["test/services/node/restarts.test.ts"];
+
 /** The weights in a sample. `rest` is all other parts together. */
 export const weights: Readonly<Record<string, number>> = { core: 2, locks: 1, store: 1, actors: 1, rest: 1 };

@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { compileFunction } from "node:vm";
 import type { Cluster } from "#simulation/cluster";
 import type { SimulateOptions, SimulationResult } from "#simulation/run";
-import { bundle } from "../mutation/seed-runner.ts";
+import { bundle } from "../mutation/bundle.ts";
 import { differsOnlyInBodies, merge, split } from "./merge.ts";
 import type { Edit, Plant } from "./plant.ts";
 import { plants, workloadPlants } from "./plants.ts";
