@@ -46,7 +46,13 @@ it.each([
   ["a new member", { isChanging: true }, true, 630, 0],
   ["a removed member", {}, true, 0, 270],
   ["a member from before a recovery", { epoch: 2 ** 20 }, true, 0, 0],
-])("%s with 240 of 800 bytes books, with an eighth more, what it will write or free", (_, leader, trusted, incoming, outgoingBytes) => {
-  const peers = [{ ensemble: "e", peer: "n2", epoch: 1, serving: false, trusted, views: [], size: sizeOf(240) }];
-  expect(surveyed({ peers }, leader)).toMatchObject({ disk: { freeBytes: disk.freeBytes - incoming }, outgoingBytes });
-});
+])(
+  "%s with 240 of 800 bytes books, with an eighth more, what it will write or free",
+  (_, leader, trusted, incoming, outgoingBytes) => {
+    const peers = [{ ensemble: "e", peer: "n2", epoch: 1, serving: false, trusted, views: [], size: sizeOf(240) }];
+    expect(surveyed({ peers }, leader)).toMatchObject({
+      disk: { freeBytes: disk.freeBytes - incoming },
+      outgoingBytes,
+    });
+  },
+);
