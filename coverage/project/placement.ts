@@ -1,10 +1,11 @@
 /** Chooses the folder and the name of a test file, so that the project's runner finds it. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import type { Runner } from "../emit/imports.ts";
 import { foldersAbove, projectOf } from "./folders.ts";
 import type { GenerateOptions } from "./job.ts";
 import { hasOwnModel, safeFileName } from "./load.ts";
+import { reserve, undoIfStopped } from "./provisional-files.ts";
 import type { Target } from "./targets.ts";
 import { listTests } from "./written.ts";
 import { nodesIn, parseFile } from "../infer/syntax.ts";
@@ -99,13 +100,6 @@ export function testPathOf(target: Target, all: readonly Target[], out: string |
   return own === undefined ? usual : out === true ? relative(".", own) : own;
 }
 
-/** Creates an empty file, and returns the function that removes it with the folders that it needed. */
-export function reserve(path: string): () => void {
-  const made = mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, "", { flag: "wx" });
-  return () => rmSync(made ?? path, { recursive: true, force: true });
-}
-
 /**
  * Lists the paths at which the runner would find the test file, the best first. Only the runner knows what its
  * configuration matches, so it is asked while an empty file lies at each candidate.
@@ -133,11 +127,16 @@ export async function pathsThatRun(
     .flatMap((folder) => [...endings].map((ending) => join(folder, stem + ending)))
     .filter((one) => !existsSync(one));
   const removals: (() => void)[] = [];
-  try {
-    for (const one of candidates) removals.push(reserve(one));
-    const found = await listTests(runner, resolve(path), dirname(target.path), timeout);
-    return candidates.filter((one) => found.has(realpathSync(one)));
-  } finally {
-    for (const remove of removals.toReversed()) remove();
-  }
+  const removeAll = (): void => {
+    for (const remove of removals.splice(0).toReversed()) remove();
+  };
+  return undoIfStopped(removeAll, async () => {
+    try {
+      for (const one of candidates) removals.push(reserve(one, true));
+      const found = await listTests(runner, resolve(path), dirname(target.path), timeout);
+      return candidates.filter((one) => found.has(realpathSync(one)));
+    } finally {
+      removeAll();
+    }
+  });
 }

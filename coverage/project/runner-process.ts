@@ -10,7 +10,7 @@ export interface Ended {
 }
 
 const isWindows = process.platform === "win32";
-const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+export const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** A worker in an endless loop outlives its runner, so all of the runner's processes are killed. */
 function killTree(pid: number | undefined): void {

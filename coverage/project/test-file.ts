@@ -8,7 +8,8 @@ import { UsageError } from "#common/coded-error";
 import { emit, type Plan, type Report, type Source, usualCriteria } from "../coverage.ts";
 import { coversChart, isOfEarlierRelease } from "./earlier-file.ts";
 import type { GenerateOptions, Job } from "./job.ts";
-import { importPath, importsFile, pathsThatRun, reserve, typedImportPath } from "./placement.ts";
+import { importPath, importsFile, pathsThatRun, typedImportPath } from "./placement.ts";
+import { reserve, undoIfStopped } from "./provisional-files.ts";
 import { withSkipped } from "./skipped.ts";
 import { type Outcome, runWritten } from "./written.ts";
 import { hasForeignTests, skippedIn } from "../emit/read-test-file.ts";
@@ -220,21 +221,29 @@ function wronglyFailed({ failed = [] }: Outcome, plan: Plan): readonly number[] 
 
 /** Writes and runs the file. If it is new and the runner does not find it, it gets a path that the runner finds. */
 async function write(job: Job, plan: Plan, path: string, forms: readonly Form[]): Promise<Outcome> {
-  const remove = existsSync(path) ? undefined : unblocked(() => reserve(path));
-  const outcome = await writeBestForm(job, plan, path, forms);
-  if (outcome.isUnseen !== true || remove === undefined) return outcome;
-  const { out } = job.options;
-  const [better] = await unblocked(() => pathsThatRun(job.target, path, job.options));
-  if (better === undefined) return outcome;
-  unblocked(remove);
-  if (typeof out === "string" && dirname(better) !== resolve(out))
-    return {
-      ...outcome,
-      message: `${outcome.message}, such as ${relative(".", dirname(better)) || "."}, or no folder`,
-    };
-  const moved = typeof out === "string" ? join(out, basename(better)) : relative(".", better);
-  unblocked(() => reserve(moved));
-  return writeBestForm(job, plan, moved, forms);
+  if (existsSync(path)) return writeBestForm(job, plan, path, forms);
+  let remove = (): void => undefined;
+  // The next run would keep the path of a leftover, even if the runner does not find it.
+  return undoIfStopped(
+    () => remove(),
+    async () => {
+      remove = unblocked(() => reserve(path));
+      const outcome = await writeBestForm(job, plan, path, forms);
+      if (outcome.isUnseen !== true) return outcome;
+      const { out } = job.options;
+      const [better] = await unblocked(() => pathsThatRun(job.target, path, job.options));
+      if (better === undefined) return outcome;
+      unblocked(remove);
+      if (typeof out === "string" && dirname(better) !== resolve(out))
+        return {
+          ...outcome,
+          message: `${outcome.message}, such as ${relative(".", dirname(better)) || "."}, or no folder`,
+        };
+      const moved = typeof out === "string" ? join(out, basename(better)) : relative(".", better);
+      remove = unblocked(() => reserve(moved));
+      return writeBestForm(job, plan, moved, forms);
+    },
+  );
 }
 
 /** Tries the forms until one passes. If none does, the file keeps the one in which most tests pass. */
