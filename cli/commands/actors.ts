@@ -45,7 +45,7 @@ import { parseJsonValue, showText, showValue, valueJson } from "#services/rpc/va
 import { type Store, storeNamed } from "#services/client/stores";
 import type { ChartDefinition } from "#visualizer/chart/definition";
 import { withUserCode } from "../charts/user-code.ts";
-import { oneOf, wholeNumber } from "../input/parse.ts";
+import { oneOf, onlyOnce, wholeNumber } from "../input/parse.ts";
 import { withEnsembleClient } from "../input/ensemble-hint.ts";
 import { type Connect, type TargetOptions, within, withTargetOptions } from "../input/target.ts";
 import { confirm, type ConfirmOptions, withYesFlag } from "../terminal/confirm.ts";
@@ -117,7 +117,7 @@ export function addActorsCommand(program: Command, terminal: Terminal, connect: 
   };
   const jobFlag = ["--job <number>", "only this job", wholeNumber(1, Number.MAX_SAFE_INTEGER)] as const;
   add("list [kind]", "list the actors of a kind, or else the kinds", list)
-    .option("--index <term>", "only those with this term of the index, without reading the others")
+    .option("--index <term>", "only those with this term of the index, without reading the others", onlyOnce)
     .option("--state <path>", "only those in this state, such as paid.packing")
     .option("--status <status>", "only those that are active, done or error", oneOf(["active", "done", "error"]))
     .option("--failing", "only those that have failed, or have a failing job or child")

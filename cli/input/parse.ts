@@ -14,6 +14,12 @@ export function wholeNumber(least: number, most: number): (text: string) => numb
   };
 }
 
+/** Refuses a repeated flag, of which the last value would otherwise win. */
+export function onlyOnce(text: string, earlier: string | undefined): string {
+  if (earlier !== undefined) throw new InvalidArgumentError("The option can be given only once.");
+  return text;
+}
+
 /** Milliseconds: a whole number, or a duration with units such as `1.5s`. */
 export function duration(leastMs: number, mostMs: number): (text: string) => number {
   const takes = `a duration such as 30s or 5m, or a whole number from ${leastMs} to ${mostMs} of milliseconds`;

@@ -216,5 +216,9 @@ it("list --index finds the actors with a term, and refuses a kind without an ind
   expect(await json("list", one.name, "--index", "in:")).toEqual([]);
   expect((await actors("get", one.name, "b")).out).toMatch(/^index +\["in:paid"\]/m);
   expect((await actors("list", one.name, "--index", "")).err).toContain("1 to 256 bytes");
+  expect(await actors("list", one.name, "--index", "a", "--index", "b")).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("only once"),
+  });
   expect((await actors("list", plain.name, "--index", "in:paid")).err).toContain("not indexed");
 });
