@@ -73,6 +73,14 @@ it("signals before it releases, and repeats the release until it is confirmed", 
   expect([release(), claim.isReleasedByHolder]).toEqual(["released", true]);
 });
 
+it("stops waiting for a release that is forbidden", async () => {
+  const { leader, claim } = await claiming();
+  await leader.answer("acquire", granted);
+  const release = outcomeOf(claim.release());
+  await leader.answer("release", "FORBIDDEN");
+  expect([release(), leader.unanswered()]).toEqual(["released", []]);
+});
+
 it("withdraws if it is forbidden, because an earlier request may have been granted", async () => {
   const { leader, claim } = await claiming();
   await leader.answer("acquire", "FORBIDDEN");
