@@ -14,6 +14,8 @@ const queueShare = 0.2;
 /** A window of `modestBytes` and two requests accepts a queue that is this much longer, which others or its own large values cause. */
 const modestFactor = 3;
 const modestBytes = 64 * 1024;
+/** A client of large values never sees the bare distance, so their time beyond this counts as a queue. */
+const maxDistanceMs = 1000;
 /** Nodes size their windows as for calls of this timeout, so that they leave most of the queue to the clients. */
 export const betweenNodesMs = 500;
 
@@ -45,7 +47,11 @@ export class CongestionWindow {
    */
   replied({ bytes, flightBytes }: Flight, durationMs: number, timeoutMs = Infinity, heldMs = 0): boolean {
     const linkMs = Math.max(1, durationMs - heldMs);
-    const fastestMs = (this.#fastestMs = Math.min(this.#fastestMs, linkMs));
+    const fastestMs = (this.#fastestMs = Math.min(
+      this.#fastestMs,
+      linkMs,
+      bytes > modestBytes ? maxDistanceMs : linkMs,
+    ));
     const queueMs = Math.min(maxQueueMs, queueShare * timeoutMs);
     const modestMs = (modestFactor + Math.min(1, bytes / firstBytes)) * queueMs;
     const modestGain = Math.min((modestBytes + 2 * bytes) / flightBytes, modestMs / linkMs);

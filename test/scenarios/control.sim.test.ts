@@ -26,6 +26,9 @@ test.each([
   ["its own", 8, 500_000, "all", 4, 20],
   ["another's", 150, 30_000, "all", 4, 20],
   ["another's", 20, 500_000, "all", 8, 20],
+  ["another's", 16, 500_000, "all", 4, 20],
+  ["another's", 16, 500_000, "all", 4, 80],
+  ["another's", 30, 300_000, "all", 4, 20],
   ["another's", 200, 30_000, "the followers'", 2, 20],
 ])(
   "a lock outlasts %s backlog of %i puts of %i bytes, with %s links at %d Mbit/s",

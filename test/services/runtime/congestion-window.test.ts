@@ -45,3 +45,9 @@ test("holds back a call with a short timeout only after it has met a queue", () 
   window.unanswered(100_000);
   expect([window.limitFor(2500), window.limitFor(2499)]).toEqual([25_000, 25_000]);
 });
+
+test("does not take the transfer time of a large value for the distance", () => {
+  const window = new CongestionWindow();
+  for (let n = 0; n < 10; n += 1) window.replied({ bytes: 500_000, flightBytes: 500_000 }, 3000);
+  expect(window.bytes).toBeLessThan(500_000);
+});

@@ -76,7 +76,7 @@ export class OpenSession implements Session {
   /** The ids of the claims whose grants have arrived. The next renewal acknowledges them, so that the leader stops resending them. */
   #knownGrants: string[] = [];
   #renewedAt: Instant | null = null;
-  #renewing: Promise<void> | null = null;
+  #renewing: { readonly done: Promise<void>; sharedUntilMs: number } | null = null;
   #hasResponse = false;
   #epoch = 0;
   /** The id of the ensemble that has answered the first renewal. */
@@ -151,10 +151,13 @@ export class OpenSession implements Session {
     this.#claims.get(id)?.granted(token);
   }
 
-  /** Renews the session. Concurrent calls share one request. */
+  /** Calls share a request, but not a slow one: two round trips would then have to fit into the session's lifetime. */
   renew(options: CallOptions = {}): Promise<void> {
-    this.#renewing ??= this.#renew(options).finally(() => (this.#renewing = null));
-    return this.#renewing;
+    const nowMs = this.#ports.clock.now();
+    if (this.#renewing !== null && nowMs < this.#renewing.sharedUntilMs) return this.#renewing.done;
+    const done: Promise<void> = this.#renew(options).finally(() => (renewing.sharedUntilMs = -Infinity));
+    const renewing = (this.#renewing = { done, sharedUntilMs: nowMs + this.ttlMs / 6 });
+    return done;
   }
 
   async #renew(options: CallOptions): Promise<void> {
@@ -163,7 +166,7 @@ export class OpenSession implements Session {
     const sentAt = readInstant(this.#ports.clock);
     const knownGrants = [...this.#knownGrants];
     // The request is repeated each second, so a long timeout does not delay the search for a new leader.
-    const call = { ...options, timeoutMs: options?.timeoutMs ?? Math.max(minSessionMs, this.ttlMs / 2) };
+    const call = { signal: this.signal, ...options, timeoutMs: options?.timeoutMs ?? this.ttlMs };
     // The response lists the user's rights. Check only the claims that exist now against that list, because a later claim may rely on a right that
     // was granted after the response was made.
     const claims = [...this.#claims.values()];
@@ -185,7 +188,8 @@ export class OpenSession implements Session {
     // A first request that has waited for the end of an outage would open a session that is about to expire.
     const minLeftMs = this.#hasResponse ? 0 : this.ttlMs / 2;
     this.#hasResponse = true;
-    if (leftMs <= minLeftMs) return;
+    const isOvertaken = this.#renewedAt !== null && sentAt.now < this.#renewedAt.now;
+    if (leftMs <= minLeftMs || isOvertaken) return;
     this.#renewedAt = sentAt;
     const reported = new Set(knownGrants);
     this.#knownGrants = this.#knownGrants.filter((id) => !reported.has(id));

@@ -42,6 +42,8 @@ export function scriptedLeader() {
     epoch: 5,
     ports: { clock, random, locator, requests: { call }, timeoutMs: 5000 } as unknown as SessionPorts,
     unanswered: (): string[] => open.map(({ kind }) => kind),
+    /** Lets the later requests overtake the earlier ones. */
+    reverse: (): void => void open.reverse(),
     /** Answers the oldest request of a kind, or fails it with a code. @returns what the request has said. */
     async answer(kind: string, answer: object | QuorateError["code"] = {}): Promise<OpenRequest["body"]> {
       await clock.settle();

@@ -39,6 +39,19 @@ it("counts its lifetime from the sending of a renewal, less the drift", async ()
   expect([session.isAlive, session.signal.aborted, heard]).toEqual([false, true, ["ended"]]);
 });
 
+it("shares a recent renewal, and ignores the response to one that was overtaken", async () => {
+  const { leader, clock, session } = await opened();
+  for (const ms of [0, 100, 900]) {
+    await clock.advance(ms);
+    outcomeOf(session.renew());
+  }
+  expect(leader.unanswered()).toEqual(["renew", "renew"]);
+  leader.reverse();
+  for (const kind of leader.unanswered()) await leader.answer(kind);
+  await clock.advance(validMs - 1);
+  expect(session.isAlive).toBe(true);
+});
+
 it.each(["before", "during"])("is not revived if the machine has slept %s a renewal", async (when) => {
   const { leader, clock, session } = await opened();
   await clock.advance(2000);
