@@ -133,11 +133,6 @@ export class Requests {
     this.#inbox = ports.inbox ?? "client";
   }
 
-  /** The number of requests in flight, for tests and status. */
-  get inFlight(): number {
-    return this.#open.size;
-  }
-
   /**
    * Executes a command at the leader of its ensemble.
    * @param result converts the leader's response. If it throws, the call rejects.

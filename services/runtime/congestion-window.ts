@@ -47,11 +47,8 @@ export class CongestionWindow {
    */
   replied({ bytes, flightBytes }: Flight, durationMs: number, timeoutMs = Infinity, heldMs = 0): boolean {
     const linkMs = Math.max(1, durationMs - heldMs);
-    const fastestMs = (this.#fastestMs = Math.min(
-      this.#fastestMs,
-      linkMs,
-      bytes > modestBytes ? maxDistanceMs : linkMs,
-    ));
+    if (bytes > modestBytes) this.#fastestMs = Math.min(this.#fastestMs, maxDistanceMs);
+    const fastestMs = (this.#fastestMs = Math.min(this.#fastestMs, linkMs));
     const queueMs = Math.min(maxQueueMs, queueShare * timeoutMs);
     const modestMs = (modestFactor + Math.min(1, bytes / firstBytes)) * queueMs;
     const modestGain = Math.min((modestBytes + 2 * bytes) / flightBytes, modestMs / linkMs);

@@ -124,11 +124,6 @@ export class RingRequests {
     this.#coordinators = new Coordinators(ports.clock);
   }
 
-  /** The number of pending calls, for tests and status. */
-  get inFlight(): number {
-    return this.#pending.size;
-  }
-
   /** @throws (rejects) QuorateError SPLIT_CLUSTER, CLOSED, CANCELLED. */
   request(
     command: RingCommand,
