@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { planHandovers } from "#machines/protocol/cluster/leader-planner";
 import { placementWarnings } from "#machines/protocol/cluster/obstacles";
-import { chooseMembers, planMoves, type PlanEnsemble, type PlanNode } from "#machines/protocol/cluster/planner";
+import { chooseMembers, isShort, planMoves, type PlanEnsemble, type PlanNode } from "#machines/protocol/cluster/planner";
 import { applyMoves, ensemble, layoutOf, loadsOf, node, withFree } from "./planner-model.ts";
 
 const abc = ["a", "b", "c"];
@@ -163,4 +163,9 @@ test.each<[string, PlanNode[], Partial<PlanEnsemble>, RegExp]>([
 ])("the warnings name %s", (_, nodes, parts, expected) => {
   const warnings = placementWarnings(layoutOf(nodes, many(1, parts)), []);
   expect(warnings.map(({ kind, message }) => `${kind} ${message}`).join("\n")).toMatch(expected);
+});
+
+test("a node is short of memory with less than a quarter of it free", () => {
+  const nodes = [249, 250].map((freeBytes) => node("a", { memory: { freeBytes, capacityBytes: 1000 } }));
+  expect(nodes.map(isShort)).toEqual([true, false]);
 });

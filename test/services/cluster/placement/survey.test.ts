@@ -56,3 +56,29 @@ it.each([
     });
   },
 );
+
+it.each([
+  [800, true, undefined],
+  [200_000, true, ["n2"]],
+  [200_000, false, undefined],
+])(
+  "a replaced disk must refill %i bytes of an ensemble with isPlaced %s, which evicts %j",
+  (bytes, isPlaced, evicted) => {
+    const members = ["n1", "n2"];
+    const peer = {
+      ensemble: "e",
+      peer: "n1",
+      epoch: 1,
+      serving: true,
+      trusted: true,
+      views: [members],
+      size: sizeOf(bytes),
+    };
+    const replies = new Map([
+      ["n1", { node: "n1", peers: [peer] }],
+      ["n2", { node: "n2", peers: [], placement: { repair: { disk } } }],
+    ]);
+    const layout = { nodes: [{ name: "n2", condition: "steady" }], ensembles: [{ name: "e", members, isPlaced }] };
+    expect(applySurvey(layout as never, replies as never, (id) => id === "n2").ensembles[0]?.evicted).toEqual(evicted);
+  },
+);

@@ -36,7 +36,7 @@ function start() {
       isLate: ({ deadline }) => clock.now() >= deadline,
       admit: (bytes) => (world.admitted.push(bytes), world.shortage),
       admitKey: () => null,
-      omitsTombstone: () => false,
+      omitsTombstone: (key) => key === "absent",
       respondConfirmed: (operation, result) => ((world.confirmations += 1), operation.respond(result)),
     },
     expiry: {
@@ -207,4 +207,14 @@ describe("contenders (X7)", () => {
     await leader.endRounds();
     expect([ended, ask(), leader.heldKeys]).toEqual([passed, passed, []]);
   });
+});
+
+it("passes on the failure of a commit from which a deletion was omitted", async () => {
+  const { leader, send } = start();
+  send({ writes: [put("first"), put("second")] });
+  await leader.endRounds();
+  const responses = send({ writes: [{ key: "absent", value: null }, put("a"), put("new")] });
+  await leader.clock.settle();
+  leader.endRound(commitRecordKey, false);
+  expect(responses).toEqual([["UNKNOWN_OUTCOME", expect.any(String)]]);
 });
