@@ -159,6 +159,14 @@ it("a stopping gateway answers what it has taken, and leaves the application's c
   expect(connection.isClosed()).toBe(false);
 });
 
+it("a stopping gateway leaves its queue group first, so that it has no request to refuse", async () => {
+  const connection = await connectNats({ servers: nats.url });
+  onTestFinished(() => connection.close());
+  const stopping = (await start({ connection })).stop();
+  await expect(connection.request("quorate.demo.api.any.get", "{}", patience)).rejects.toThrow(/no responders/);
+  await stopping;
+});
+
 const untilOpenCalls = (gateway: Gateway, count: number): Promise<void> =>
   vi.waitFor(async () => expect(await gateway.metrics()).toContain(`quorate_gateway_open_calls ${count}\n`), patience);
 const claim = { ttlMs: 3_600_000, waitMs: 300_000 };

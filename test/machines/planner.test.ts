@@ -2,7 +2,13 @@
 import { describe, expect, test } from "vitest";
 import { planHandovers } from "#machines/protocol/cluster/leader-planner";
 import { placementWarnings } from "#machines/protocol/cluster/obstacles";
-import { chooseMembers, isShort, planMoves, type PlanEnsemble, type PlanNode } from "#machines/protocol/cluster/planner";
+import {
+  chooseMembers,
+  isShort,
+  planMoves,
+  type PlanEnsemble,
+  type PlanNode,
+} from "#machines/protocol/cluster/planner";
 import { applyMoves, ensemble, layoutOf, loadsOf, node, withFree } from "./planner-model.ts";
 
 const abc = ["a", "b", "c"];
