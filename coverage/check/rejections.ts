@@ -1,5 +1,5 @@
 /** Decides from a promise's source whether it can be rejected. */
-import { types } from "node:util";
+import { TextDecoder, TextEncoder, types } from "node:util";
 import { dateAt } from "../freeze.ts";
 import { type Reference, referencesOf } from "../infer/closures.ts";
 import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../infer/syntax.ts";
