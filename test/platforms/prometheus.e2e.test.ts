@@ -1,8 +1,9 @@
 /** The dashboard and the alerts of deploy/ on a real Prometheus, which scrapes real nodes at its default interval. */
 import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { connect } from "#api/quorate";
+import { connect, startNode } from "#api/quorate";
 import { unpackPackages } from "#cli/up/debian-packages";
 import { freePort } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
@@ -26,15 +27,36 @@ async function startNodes() {
   const client = await connect({ cluster: "shop", servers: nats.url, timeoutMs: 60_000 });
   onTestFinished(() => client.close());
   await client.admin.ensureEnsemble("orders", { replicas: 3 });
-  return { targets, store: client.ensemble("orders") };
+  return { targets, store: client.ensemble("orders"), ring: client.ring("carts"), servers: nats.url };
+}
+
+/** Only embedded nodes have own commands, so a second cluster gives their metrics. */
+async function startEmbedded(servers: string) {
+  const cluster = { cluster: "limits", servers };
+  const own = { name: "e1", members: ["e1"], dataDir: join(cwd, "e1"), vnodeCommands: { attempt: () => true } };
+  const node = await startNode({ ...cluster, ...own, logLevel: "silent" });
+  onTestFinished(() => node.stop());
+  const port = await freePort();
+  const server = createServer((_, response) => {
+    response.setHeader("content-type", "text/plain; version=0.0.4");
+    void node.metrics().then((text) => response.end(text));
+  }).listen(port, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  const client = await connect({ ...cluster, timeoutMs: 60_000 });
+  onTestFinished(() => client.close());
+  return { target: `127.0.0.1:${port}`, ring: client.ring("limits") };
 }
 
 it("each query of the dashboard, and each metric of an alert, has data", async () => {
   const bin = await fromConda(cwd, "prometheus");
-  const { targets, store } = await startNodes();
+  const { targets, store, ring, servers } = await startNodes();
+  const embedded = await startEmbedded(servers);
   const config = {
     rule_files: [join(root, "deploy/prometheus-alerts.yaml")],
-    scrape_configs: [{ job_name: "quorate", static_configs: [{ targets }] }],
+    scrape_configs: [
+      { job_name: "quorate", static_configs: [{ targets }] },
+      { job_name: "embedded", static_configs: [{ targets: [embedded.target] }] },
+    ],
   };
   writeFileSync(join(cwd, "prometheus.yml"), JSON.stringify(config));
   const address = `127.0.0.1:${await freePort()}`;
@@ -49,6 +71,9 @@ it("each query of the dashboard, and each metric of an alert, has data", async (
   const withoutData = async () => {
     await store.put("key", 1);
     await store.get("key");
+    await ring.put("key", 1);
+    await ring.get("key");
+    await embedded.ring.command("key", "attempt", null);
     const answers = await Promise.all(queries.map((query) => ask(`query?query=${encodeURIComponent(query)}`)));
     return queries.filter((_, at) => !answers[at].result.some(({ value }) => Number.isFinite(Number(value[1]))));
   };
