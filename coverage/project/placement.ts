@@ -1,5 +1,5 @@
 /** Chooses the folder and the name of a test file, so that the project's runner finds it. */
-import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import type { Runner } from "../emit/imports.ts";
 import { foldersAbove, projectOf } from "./folders.ts";
@@ -139,4 +139,13 @@ export async function pathsThatRun(
       removeAll();
     }
   });
+}
+
+/** Lists the empty files with the name of this test, which `pathsThatRun` leaves behind if its process is killed. */
+export function leftoversOf(target: Target, path: string): string[] {
+  const stem = basename(path).replace(testEnding, "");
+  return testsBelow(rootOf(target))
+    .filter((one) => basename(one).replace(testEnding, "") === stem)
+    .filter((one) => statSync(one, { throwIfNoEntry: false })?.size === 0)
+    .map((one) => relative(".", one));
 }

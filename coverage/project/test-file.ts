@@ -8,7 +8,7 @@ import { UsageError } from "#common/coded-error";
 import { emit, type Plan, type Report, type Source, usualCriteria } from "../coverage.ts";
 import { coversChart, isOfEarlierRelease } from "./earlier-file.ts";
 import type { GenerateOptions, Job } from "./job.ts";
-import { importPath, importsFile, pathsThatRun, typedImportPath } from "./placement.ts";
+import { importPath, importsFile, leftoversOf, pathsThatRun, typedImportPath } from "./placement.ts";
 import { reserve, undoIfStopped } from "./provisional-files.ts";
 import { withSkipped } from "./skipped.ts";
 import { type Outcome, runWritten } from "./written.ts";
@@ -53,6 +53,7 @@ export function readExisting(job: Job): string | null {
   const { target, path, options } = job;
   if (path === null || !existsSync(path)) return null;
   const old = readFileSync(path, "utf8");
+  if (old === "") warnOfLeftovers(job, path);
   if (!isOfEarlierRelease(old) && !/^\/\/ Written by `?quorate /m.test(old))
     throw new UsageError(`${path} was not written by this command: move it, or choose another --out`);
   // A model takes over the tests of its machine, but two machines with one name are a mistake.
@@ -65,6 +66,13 @@ export function readExisting(job: Job): string | null {
   if (options.check !== true && options.force !== true && (isEdited(old) ?? hasForeignTests(old)))
     throw new UsageError(`${path} was edited by hand: ${editAdvice}`);
   return old;
+}
+
+function warnOfLeftovers({ target, note }: Job, path: string): void {
+  const leftovers = leftoversOf(target, path);
+  if (leftovers.length === 0) return;
+  const files = [...new Set([path, ...leftovers])].map(shellWord).join(" ");
+  note(`warning: some test files are empty. A run that was killed leaves them. Delete these, and try again: ${files}`);
 }
 
 const editAdvice = "move your own tests into another file, and write it again with --force";
@@ -166,6 +174,7 @@ export async function writeTests(job: Job, plan: Plan, old: string | null): Prom
     note(`note: ${path} had no checksum, so any edits by hand are replaced`);
   const outcome = await skipFailing(job, await write(job, plan, path, forms), plan);
   if (outcome.isUnseen === true && !existsSync(outcome.path)) return resultOf(outcome);
+  if (outcome.isUnseen === true) warnOfLeftovers(job, outcome.path);
   const final = readFileSync(outcome.path, "utf8");
   const isCurrent =
     old !== null &&

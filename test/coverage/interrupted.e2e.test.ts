@@ -1,7 +1,7 @@
 /** A command that is stopped while it looks for the place of a new test leaves only the user's files. */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
@@ -41,4 +41,26 @@ it.each([
   const added = readdirSync(dir).filter((name) => name !== "node_modules" && !(name in files));
   expect(added).toEqual(own.length === 0 ? [] : ["tests"]);
   expect(added.flatMap((folder) => readdirSync(join(dir, folder)).map((name) => `${folder}/${name}`))).toEqual(own);
+});
+
+it.each([
+  { left: ["tests/door.coverage.spec.js", "door.coverage.test.ts"], out: ["test"] },
+  { left: ["door.coverage.test.mjs"], out: [] },
+])("names the empty files $left, as SIGKILL leaves them", async ({ left, out }) => {
+  const dir = await makeProject();
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  mkdirSync(join(dir, "tests"));
+  writeFileSync(join(dir, "package.json"), '{ "type": "module" }');
+  writeFileSync(join(dir, "door.mjs"), chart);
+  writeFileSync(join(dir, "vitest.config.mjs"), 'export default { test: { include: ["nowhere/*.js"] } };');
+  const args = [main, "coverage", "door.mjs", "--effort", "0.1", "--out", ...out];
+  const run = () => spawnSync(process.execPath, args, { cwd: dir, env: {}, encoding: "utf8" });
+  expect(run().stderr).not.toContain("killed");
+
+  for (const name of [...left, "tests/mine.test.js"]) writeFileSync(join(dir, name), "");
+  const { status, stderr } = run();
+  expect(stderr).toContain("A run that was killed");
+  for (const name of left) expect(stderr).toContain(name);
+  expect(stderr).not.toContain("mine");
+  expect(status).not.toBe(0);
 });
