@@ -33,6 +33,7 @@ export function wireMemory({ memoryLimitBytes = 0 }: Settings, log: Log): WiredM
   });
   if (memoryLimitBytes > 0) warnIfUnreachable(memorySpace, log);
   if (isDedicated) ownProcess.limitBytes = memorySpace.workingLimitBytes;
+  if (isDedicated) warnIfTight(memorySpace, log);
   if (!isShared) memorySpace.listen(collectorFor(memorySpace));
   const timer = setInterval(() => memorySpace.tick(), spaceTickMs).unref();
   return { memorySpace, stop: () => clearInterval(timer) };
@@ -46,6 +47,16 @@ function warnIfUnreachable({ limitBytes, reserveBytes }: MemorySpace, log: Log):
     "warn",
     `memoryLimitBytes is ${inMebibytes(limitBytes)}, but the machine or its cgroup allows only ${inMebibytes(allowedBytes)}, ` +
       "so the system can kill the node before it refuses new keys. Lower the setting, or leave it out",
+  );
+}
+
+/** On Node.js 24, bench/memory-trial.ts passes with 512 MiB, and not with 256 MiB. */
+function warnIfTight({ limitBytes }: MemorySpace, log: Log): void {
+  if (limitBytes >= 512 * 2 ** 20 || Number.parseInt(process.versions.node, 10) < 24) return;
+  log.write(
+    "warn",
+    `the memory limit is ${inMebibytes(limitBytes)}. On this Node.js, a full node can exceed so low a limit ` +
+      "while many keys are deleted. Give it 512 MiB or more",
   );
 }
 

@@ -12,17 +12,28 @@ const maxSpareBytes = 80 * 2 ** 20;
 /** Under a low memory limit, the garbage may take only this share of it. */
 const spareShare = 1 / 16;
 const smallLimitBytes = 384 * 2 ** 20;
+/** By itself, the young generation grows to 32 MiB on Node.js 20, and to 128 MiB on Node.js 24. */
+const youngShare = 1 / 12;
 const minPercent = 40;
 const largeFrameBytes = 32 * 1024;
 /** With 1 MiB, large puts were a tenth slower. */
 const maxGarbageBytes = 8 * 2 ** 20;
 
 export function tuneHeapGrowth(): void {
+  let youngFactor = 2;
   const tune = (): void => {
-    const spareBytes = Math.min(maxSpareBytes, spareShare * ownProcess.limitBytes);
-    // The young generation would grow to 32 MiB and more.
-    if (ownProcess.limitBytes < smallLimitBytes) setFlagsFromString("--semi-space-growth-factor=1");
-    const old = getHeapSpaceStatistics().find((space) => space.space_name === "old_space");
+    const { limitBytes } = ownProcess;
+    const spaces = getHeapSpaceStatistics();
+    const young = spaces.find((space) => space.space_name === "new_space");
+    // The young generation has two halves. `space_size` would leave out the pages that V8 has not committed yet.
+    const youngBytes = young === undefined ? 0 : 2 * (young.space_used_size + young.space_available_size);
+    // A running V8 ignores `--max-semi-space-size`, so only the factor can stop the growth.
+    const factor = limitBytes < smallLimitBytes || 2 * youngBytes > youngShare * limitBytes ? 1 : 2;
+    if (factor !== youngFactor) setFlagsFromString(`--semi-space-growth-factor=${factor}`);
+    youngFactor = factor;
+    limitDeadBuffers(limitBytes);
+    const spareBytes = Math.min(maxSpareBytes, spareShare * limitBytes);
+    const old = spaces.find((space) => space.space_name === "old_space");
     const percent = Math.round((100 * spareBytes) / (old?.space_used_size ?? spareBytes));
     setFlagsFromString(`--heap-growing-percent=${Math.max(minPercent, percent)}`);
   };
@@ -30,6 +41,16 @@ export function tuneHeapGrowth(): void {
   // modules.
   setInterval(tune, 1000).unref();
   freeSentFrames();
+}
+
+/**
+ * Makes V8 collect young buffers when they take a 32nd of a low limit, because `malloc` keeps their memory afterwards.
+ * V8 does so at four times this flag. Node.js 20 and 26 lack the flag, and would print an error for it.
+ */
+function limitDeadBuffers(limitBytes: number): void {
+  const mebibytes = Math.floor(limitBytes / 32 / 4 / 2 ** 20);
+  if (mebibytes < 16 && /^2[24]\./.test(process.versions.node))
+    setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${mebibytes}`);
 }
 
 /** Large frames leave large buffers, but few objects. By itself, V8 would collect them only after 30 MB and more. */

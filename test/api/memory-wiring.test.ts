@@ -1,6 +1,7 @@
 /** The gauge of a node's memory in a real process. */
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { wireMemory } from "#api/wiring/memory-wiring";
+import { ownProcess } from "#api/wiring/own-process";
 import { makeSettings } from "#machines/protocol/settings";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -13,5 +14,20 @@ it.each([
   vi.spyOn(process, "constrainedMemory").mockReturnValue(512 * 2 ** 20);
   const lines: string[] = [];
   wireMemory(makeSettings({ memoryLimitBytes }), { write: (_, text) => void lines.push(text) }).stop();
+  expect(lines).toEqual(expected);
+});
+
+it.each([
+  ["24.16.0", 256, [expect.stringContaining("Give it 512 MiB or more")]],
+  ["24.16.0", 512, []],
+  ["20.20.2", 256, []],
+])("warns if Node.js %s can outgrow a limit of %d MiB", (node, limit, expected) => {
+  const before = { ...ownProcess };
+  onTestFinished(() => void Object.assign(ownProcess, before));
+  ownProcess.isDedicated = true;
+  const versions = { ...process.versions, node };
+  vi.spyOn(process, "versions", "get").mockReturnValue(versions);
+  const lines: string[] = [];
+  wireMemory(makeSettings({ memoryLimitBytes: limit * 2 ** 20 }), { write: (_, text) => void lines.push(text) }).stop();
   expect(lines).toEqual(expected);
 });
