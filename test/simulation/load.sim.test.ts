@@ -44,6 +44,7 @@ it.each(Array.from({ length: sized(2, 60) }, (_, index) => index + 1))(
 
 it.each([
   [930_034, "a lagging winner's handover is lost"],
+  [976_396_305, "a lagging winner has copied a part before, over a narrow link"],
   [940_268, "a member catches up from a cold disk"],
   [940_146, "nodes lose their disks while they are leaving"],
 ])("seed %i breaks no rule, although %s", async (seed) => {

@@ -8,12 +8,16 @@ import { segmentOf } from "../../storage/tree/shape.ts";
 
 /** Fewer fetches say little, because the congestion window is still growing. */
 const minFetches = 3;
-/** A handover costs an election, which takes about as long as this many fetches. */
+/** A handover costs an election, which takes about as long as this many of the quickest fetch: its messages are small. */
 const electionFetches = 8;
 
 export class SyncPace {
   #source: PeerId | undefined;
   #sinceMs = 0;
+  /** An interrupted exchange may have copied the segments before this one. */
+  #firstSegment = 0;
+  #lastMs = 0;
+  #quickestMs = Infinity;
   #fetches = 0;
 
   /**
@@ -21,13 +25,18 @@ export class SyncPace {
    * @returns whether the rest would take longer than `limitMs`, and longer than a handover.
    */
   isTooSlow(source: PeerId, key: string, nowMs: number, limitMs: number): boolean {
-    if (source !== this.#source) {
+    const segment = segmentOf(key);
+    if (source === this.#source) this.#quickestMs = Math.min(this.#quickestMs, nowMs - this.#lastMs);
+    else {
       this.#source = source;
       this.#sinceMs = nowMs;
+      this.#firstSegment = segment;
+      this.#quickestMs = Infinity;
       this.#fetches = 0;
     }
+    this.#lastMs = nowMs;
     const done = this.#fetches++;
-    const leftToDone = segmentCount / (segmentOf(key) + 1) - 1;
-    return done >= minFetches && done * leftToDone > electionFetches && (nowMs - this.#sinceMs) * leftToDone > limitMs;
+    const leftMs = ((nowMs - this.#sinceMs) * (segmentCount - segment)) / Math.max(1, segment - this.#firstSegment);
+    return done >= minFetches && leftMs > Math.max(limitMs, electionFetches * this.#quickestMs);
   }
 }

@@ -9,18 +9,19 @@ function keyAt(percent: number): string {
 }
 
 it.each([
-  [1, 100, 3],
-  [50, 100, 9],
-  [50, 1500, 16],
-  [99, 0, -1],
-])(
-  "at %i percent, with a limit of %i ms, the first slow fetch from each source is number %i",
-  (percent, limitMs, first) => {
-    const [pace, key] = [new SyncPace(), keyAt(percent)];
-    let nowMs = 5000;
-    for (const source of "bc")
-      expect(Array.from({ length: 20 }, () => pace.isTooSlow(source, key, (nowMs += 100), limitMs)).indexOf(true)).toBe(
-        first,
-      );
-  },
-);
+  { copy: "has far to go", from: 0, step: 1, firstMs: 100, laterMs: 100, limitMs: 1500, slow: 3 },
+  { copy: "ends within the limit", from: 0, step: 5, firstMs: 50, laterMs: 50, limitMs: 1500, slow: -1 },
+  { copy: "ends sooner than an election", from: 0, step: 11, firstMs: 900, laterMs: 900, limitMs: 100, slow: -1 },
+  { copy: "fills a narrow link", from: 0, step: 11, firstMs: 50, laterMs: 450, limitMs: 1500, slow: 3 },
+  { copy: "continues an earlier one", from: 60, step: 1, firstMs: 100, laterMs: 100, limitMs: 1500, slow: 3 },
+])("if the copy $copy, the first slow fetch from each source is number $slow", (row) => {
+  const pace = new SyncPace();
+  let nowMs = 5000;
+  for (const source of "bc") {
+    const verdicts = Array.from({ length: 9 }, (_, n) => {
+      nowMs += n === 1 ? row.firstMs : row.laterMs;
+      return pace.isTooSlow(source, keyAt(row.from + n * row.step), nowMs, row.limitMs);
+    });
+    expect(verdicts.indexOf(true)).toBe(row.slow);
+  }
+});
