@@ -15,8 +15,18 @@ const timeoutMs = 2000;
 export function healthCommands(client: QuorateClient): Readonly<Record<string, CommandPort>> {
   let running: Promise<unknown> | undefined;
   const run = (): Promise<Json> =>
-    (running ??= healthView(client).finally(() => (running = undefined))) as Promise<Json>;
+    (running ??= confirmedView(client).finally(() => (running = undefined))) as Promise<Json>;
   return { [healthCommand]: { changes: false, args: [], run } };
+}
+
+/**
+ * A survey waits longer for a dead node than an election takes, so the other nodes' replies can describe an outage that
+ * has ended. Such an outage is shown only if a second survey finds it too.
+ */
+async function confirmedView(client: QuorateClient): Promise<HealthView> {
+  const view = await healthView(client);
+  const hasWaited = view.problems.some(({ kind }) => kind === "node-down");
+  return hasWaited && view.impact.tone === "bad" ? healthView(client) : view;
 }
 
 async function healthView(client: QuorateClient): Promise<HealthView> {
