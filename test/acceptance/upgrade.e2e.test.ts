@@ -29,7 +29,7 @@ const releases = process.env["QUORATE_RELEASES"];
 const otherBuilds =
   releases === undefined
     ? [root]
-    : ["b3d3653", "f145fb24", "996bc727", "19643699", "153b2fae"].map((name) => join(releases, name));
+    : ["b3d3653", "f145fb24", "996bc727", "19643699", "153b2fae", "580f914e"].map((name) => join(releases, name));
 
 function pathsOf(checkout: string) {
   const { bin, exports } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));

@@ -11,6 +11,7 @@ import {
   from030,
   from040,
   from050,
+  from060,
   fromFirst,
   monitoring,
   operations,
@@ -71,6 +72,10 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     "While releases are mixed": differences,
     "Roll back": { reference: "It leads to the procedures, which have tests." },
     "Programs and their files": differences,
+  },
+  [from060]: {
+    "From 0.6.0": rollingUpgrade,
+    "Corrected results": differences,
   },
   [from050]: {
     "From 0.5.0": rollingUpgrade,

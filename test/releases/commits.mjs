@@ -1,7 +1,7 @@
 /** The commits that are released, the oldest first. */
 import { execFileSync } from "node:child_process";
 
-export const releases = ["5ade1a5", "b3d3653", "f145fb24", "996bc727", "19643699", "153b2fae"];
+export const releases = ["5ade1a5", "b3d3653", "f145fb24", "996bc727", "19643699", "153b2fae", "580f914e"];
 
 /**
  * Returns the full hash of a commit.

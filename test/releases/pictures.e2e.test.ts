@@ -15,7 +15,7 @@ function check(out: string, flags: readonly string[], before = "", after = ""): 
 }
 
 describe.each([[[]], [["--overview"]], [["--format", "mermaid"]]])("draw --check %j", (flags) => {
-  it.each(["f145fb24", "996bc727", "19643699", "153b2fae"])(
+  it.each(["f145fb24", "996bc727", "19643699", "153b2fae", "580f914e"])(
     "accepts a picture of %s until a state or an event changes",
     async (release) => {
       const out = join(fixtures, "files", release, "pictures");

@@ -30,7 +30,7 @@ describe.skipIf(findNatsServer() === undefined)("the program", () => {
     await run(command);
   });
 
-  describe.each(["996bc727", "19643699", "153b2fae"])("of %s", (release) => {
+  describe.each(["996bc727", "19643699", "153b2fae", "580f914e"])("of %s", (release) => {
     it("runs", async () => {
       const { run } = await programOf(release);
       for (const phase of ["begin", "resume"]) await run(phase);

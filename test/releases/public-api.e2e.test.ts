@@ -19,12 +19,15 @@ it("has exactly the entries, exports, types, commands and flags of the committed
   expect(unlisted, 'these names are new: run "npm run api:update"').toEqual([]);
 });
 
-it.each(["f145fb24", "996bc727", "19643699", "153b2fae"])("has every name of %s in the committed list", (release) => {
-  const released = gunzipSync(readFileSync(join(fixtures, "files", release, "public-api.txt.gz")));
-  const [names, listed] = [released.toString().trim().split("\n"), new Set(listedNames())];
-  expect(names).toContain("entry quorate/testing");
-  expect(names.filter((name) => !listed.has(name))).toEqual([]);
-});
+it.each(["f145fb24", "996bc727", "19643699", "153b2fae", "580f914e"])(
+  "has every name of %s in the committed list",
+  (release) => {
+    const released = gunzipSync(readFileSync(join(fixtures, "files", release, "public-api.txt.gz")));
+    const [names, listed] = [released.toString().trim().split("\n"), new Set(listedNames())];
+    expect(names).toContain("entry quorate/testing");
+    expect(names.filter((name) => !listed.has(name))).toEqual([]);
+  },
+);
 
 it("takes undefined for each optional option under exactOptionalPropertyTypes, except for a guard", () => {
   type Input = { path: string; takesUndefined: boolean };

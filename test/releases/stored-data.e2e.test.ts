@@ -28,6 +28,8 @@ const releases = [
   { ...format5, release: "19643699", name: "killed" },
   { ...format5, release: "153b2fae" },
   { ...format5, release: "153b2fae", name: "killed" },
+  { ...format5, release: "580f914e" },
+  { ...format5, release: "580f914e", name: "killed" },
 ].map((one) => ({ name: "n1", ...one, inMain: new Map([...one.inRing, ["large", large], ...one.more]) }));
 
 async function listed(client: QuorateClient, ensemble: string) {
@@ -69,7 +71,7 @@ describe.each(releases)("the data directory $name of $release", ({ release, name
     const before = fingerprint(dir);
     const verified = await offline("verify", dir, "--json");
     expect(JSON.parse(verified.out)).toMatchObject({ sound: true, closedCleanly: name !== "killed", node: "n1" });
-    const err = ["format-5", "996bc727", "19643699", "153b2fae"].includes(release)
+    const err = ["format-5", "996bc727", "19643699", "153b2fae", "580f914e"].includes(release)
       ? expect.stringMatching(/^warning.*lacks the cluster's access rules\n$/)
       : "";
     expect(await offline("dump", dir, "--out", file)).toMatchObject({ code: 0, err });
@@ -88,6 +90,7 @@ it.each([
   ["996bc727", 3],
   ["19643699", 3],
   ["153b2fae", 3],
+  ["580f914e", 3],
 ])("the locks, the counter and the expiry of %s go on", async (release, permits) => {
   // A counter remembers an id for a day by the wall clock, so that clock is set back to before the fixtures were written.
   const backMs = Date.now() - Date.UTC(2026, 0);
@@ -128,7 +131,7 @@ it.each(["format-3", "format-5"])("a TTL of %s counts down through a restart, an
   expect(await leftOn((await startOn(dir)).client)).toBeLessThan(atFirst - 900);
 });
 
-it.each(["format-5", "996bc727", "19643699", "153b2fae"])(
+it.each(["format-5", "996bc727", "19643699", "153b2fae", "580f914e"])(
   "a node of %s that was killed has its access rules, the size of its semaphore, and its fencing tokens",
   async (release) => {
     const { client } = await startOn(copyOf(release, "killed"));
@@ -150,7 +153,7 @@ it.each(releases.slice(1).filter(({ name }) => name === "n1"))(
   },
 );
 
-it.each(["format-5", "996bc727", "19643699", "153b2fae"])(
+it.each(["format-5", "996bc727", "19643699", "153b2fae", "580f914e"])(
   "the backup file of %s with the ring and the access rules restores into a new cluster",
   async (release) => {
     const { client, quorate } = await startOn(scratch(), { isNew: true });

@@ -14,6 +14,7 @@ export interface ReleasedCharts {
 /** The newest release comes first. */
 export async function releasedCharts(): Promise<readonly ReleasedCharts[]> {
   const files = [
+    ["580f914e", await import("./580f914e.json", { with: { type: "json" } })],
     ["153b2fae", await import("./153b2fae.json", { with: { type: "json" } })],
     ["19643699", await import("./19643699.json", { with: { type: "json" } })],
     ["996bc727", await import("./996bc727.json", { with: { type: "json" } })],

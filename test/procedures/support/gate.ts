@@ -10,6 +10,7 @@ import {
   from030,
   from040,
   from050,
+  from060,
   fromFirst,
 } from "./pages.ts";
 
@@ -24,6 +25,7 @@ const pages: Readonly<Record<string, string>> = {
   from030,
   from040,
   from050,
+  from060,
   fromFirst,
 };
 
