@@ -11,13 +11,17 @@ import { findOpenTelemetry } from "./open-telemetry.ts";
 /** Opens a bus for the sender with this name and boot id. `user` defaults to the user of the connection options. A node passes `nodes`. */
 export type MakeBus = (name: string, boot: string, log: Log, user?: string) => Promise<Bus>;
 
-/** @throws QuorateError CONFIG, UNAVAILABLE. */
+/**
+ * @param idPrefix begins the client's name in traces.
+ * @throws QuorateError CONFIG, UNAVAILABLE.
+ */
 export async function assembleClient(
   options: ClientOptions,
   makeBus: MakeBus,
   clock: Clock = systemClock,
+  idPrefix: string = "c",
 ): Promise<ConnectedClient> {
-  const id = makeId("c", systemRandom);
+  const id = makeId(idPrefix, systemRandom);
   const boot = makeId("b", systemRandom);
   const log = logOf(options.log);
   const [bus, observe] = await Promise.all([makeBus(id, boot, log), findOpenTelemetry(options.cluster)]);

@@ -6,6 +6,12 @@
 /** A JSON value. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
+/**
+ * While an inspector watches, nodes trace all messages of a put of a key with this prefix, also under load. Each of
+ * these records has the key in `data.followed`.
+ */
+export const followedKeyPrefix = "sample/followed-";
+
 export interface TraceRecord {
   readonly node: string;
   /** The node's boot id. The triple (node, boot, n) identifies a record uniquely. */

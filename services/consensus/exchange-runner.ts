@@ -7,6 +7,7 @@ import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
 import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
+import { isInternalKey } from "#machines/protocol/operations/stored-key";
 import type { Clock, ReadResult } from "#machines/protocol/ports";
 import type { TreeAnswer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
@@ -86,6 +87,8 @@ interface ExchangeJob {
   isPartial: boolean;
   /** The leader's next request id when it agreed to this exchange, or 0. */
   offeredReq: number;
+  /** How many of the fetched objects hold a user's value. Tombstones and internal keys do not count. */
+  userKeys: number;
 }
 
 export class ExchangeRunner {
@@ -179,10 +182,11 @@ export class ExchangeRunner {
         sync: context.input.sync,
         epoch: context.input.epoch,
         pulled: context.pulled,
+        userKeys: running?.userKeys ?? 0,
         peers: [...context.peers],
       };
     });
-    running = { job, actor, unfollow, damagedKeys, isPartial: false, offeredReq: 0 };
+    running = { job, actor, unfollow, damagedKeys, isPartial: false, offeredReq: 0, userKeys: 0 };
     this.#running = running;
     actor.start();
   }
@@ -339,6 +343,8 @@ export class ExchangeRunner {
     }
     const intact = objects.filter((object) => !isPlaceholder(object));
     if (intact.length > 0) this.#ports.fetched?.(intact);
+    if (this.#running !== null)
+      this.#running.userKeys += intact.filter(({ key, value }) => value !== null && !isInternalKey(key)).length;
     const keys = objects.map((object) => object.key);
     return this.#ports.whenDurable(() => {
       if (isRunning()) this.#running?.actor.send({ type: "stored", keys });

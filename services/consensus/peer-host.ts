@@ -647,7 +647,7 @@ export class PeerHost {
   // ----------------------------------------------------------------------------------------------------------- effects
 
   #lead(context: PeerContext, epoch: number): void {
-    const { outbox, metrics, log } = this.#options;
+    const { outbox, metrics, log, tracer } = this.#options;
     const { promised, trusted } = context;
     invariant(this.#kv === null, "R6: the leader of the previous epoch has stopped");
     invariant(promised.epoch === epoch && promised.candidate === this.self, "R15: a leader has its own promise");
@@ -691,6 +691,8 @@ export class PeerHost {
         objectDamaged: (key, what) => this.#damage.foundByRead(key, what),
         repaired: () => void (metrics.repairs += 1),
         reaped: (count) => log.write("debug", "reaped tombstones", { peer: this.label, count }),
+        replicating: (key, req, electorate) => tracer.replicating(this.id, key, req, electorate),
+        voted: (req) => tracer.voted(this.id, req),
       },
       uses: (feature) => this.#options.uses(feature),
       settings: () => this.#options.settings(),

@@ -8,9 +8,11 @@ import { transitionsTaken } from "#common/xstate-internals";
 import type { Batch, Bus, Clock, Log, TimerHandle } from "#machines/protocol/ports";
 import type { ClientRequest, ClientResponse, PeerMessage, TraceBatch, TraceRequest } from "#machines/protocol/messages";
 import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
+import { bitOf, type Electorate } from "#machines/protocol/consensus/quorum";
 import { userKeyOf } from "#machines/protocol/operations/stored-key";
 import type { Json, TraceRecord } from "#machines/protocol/trace";
 import { transitionId } from "#machines/transition-id";
+import { FollowedPut } from "./followed-put.ts";
 
 export interface TracerOptions {
   readonly node: string;
@@ -75,6 +77,7 @@ export class Tracer {
   readonly #options: TracerOptions;
   readonly #watched = new Map<string, TracedActor>();
   readonly #reports = new Map<string, StatusSource>();
+  readonly #followed = new FollowedPut();
   #buffer: TraceRecord[] = [];
   #gap = 0;
   #n = 0;
@@ -156,25 +159,46 @@ export class Tracer {
     if (this.#timer === null) return;
     const isReply = type === "reply";
     if (isReply ? !dataPlaneReplies.has(message.body.kind) : !dataPlane.has(type)) return;
-    if (!this.#mayTraceMessage()) return;
+    const followed = this.#followed.keyOfMessage(message);
+    if (!this.#mayTraceMessage(followed)) return;
     const key = type === "put" ? { key: userKeyOf(message.object.key) } : {};
     const kind = isReply ? { body: message.body.kind } : {};
     const ensemble = ensembleNameOf(message.ensemble);
-    if ("req" in message) this.#traceMessage(type, { from, to, req: message.req, ensemble, ...key, ...kind });
+    if ("req" in message) this.#traceMessage(type, { from, to, req: message.req, ensemble, ...key, ...kind }, followed);
+  }
+
+  /** Traces the start of a leader's round for the followed put, with the members whose votes count. */
+  replicating(ensemble: string, key: string, req: number, electorate: Electorate): void {
+    if (this.#timer === null) return;
+    const followed = this.#followed.keyOfRound({ ensemble, req, key });
+    if (followed === undefined) return;
+    const { members } = electorate;
+    const views = electorate.views.map((mask) => members.filter((peer) => (mask & bitOf(members, peer)) !== 0));
+    this.#traceOwnStep("replicate", ensemble, { req, key, views }, followed);
+  }
+
+  /** Traces a leader's own vote for the followed put. */
+  voted(ensemble: string, req: number): void {
+    if (this.#timer === null) return;
+    const followed = this.#followed.keyOfVote(ensemble, req);
+    if (followed !== undefined) this.#traceOwnStep("fsync", ensemble, { req }, followed);
+  }
+
+  #traceOwnStep(event: string, ensemble: string, data: TraceRecord["data"], followed: string): void {
+    const { node } = this.#options;
+    if (this.#mayTraceMessage(followed))
+      this.#traceMessage(event, { from: node, to: node, ensemble: ensembleNameOf(ensemble), ...data }, followed);
   }
 
   /** Traces a client's request, and makes it the cause of later records. */
-  requested(client: string, { id, ensemble, op, key }: ClientRequest): void {
-    this.#setCause(client, id);
-    if (this.#mayTraceMessage())
-      this.#traceMessage("request", {
-        from: client,
-        to: this.#options.node,
-        req: id,
-        ensemble,
-        op,
-        key: userKeyOf(key),
-      });
+  requested(client: string, request: ClientRequest): void {
+    this.#setCause(client, request.id);
+    if (this.#timer === null) return;
+    const followed = this.#followed.keyOfRequest(client, request);
+    if (!this.#mayTraceMessage(followed)) return;
+    const { id, ensemble, op, key } = request;
+    const data = { from: client, to: this.#options.node, req: id, ensemble, op, key: userKeyOf(key) };
+    this.#traceMessage("request", data, followed);
   }
 
   /** Traces a message that vnodes handle without a chart. `data` is called only while an inspector watches. */
@@ -183,9 +207,11 @@ export class Tracer {
   }
 
   responded(client: string, { id, code }: ClientResponse): void {
-    if (!this.#mayTraceMessage()) return;
+    if (this.#timer === null) return;
+    const followed = this.#followed.keyOfResponse(client, id);
+    if (!this.#mayTraceMessage(followed)) return;
     this.#setCause(client, id);
-    this.#traceMessage("response", { from: this.#options.node, to: client, req: id, code });
+    this.#traceMessage("response", { from: this.#options.node, to: client, req: id, code }, followed);
     this.#setCause("", -1);
   }
 
@@ -230,16 +256,20 @@ export class Tracer {
     return this.#timer !== null && this.#options.clock.now() < this.#until;
   }
 
-  /** Whether to trace a message that no chart handles. Messages beyond the limit per second are only counted. */
-  #mayTraceMessage(): boolean {
+  /**
+   * Whether to trace a message that no chart handles. Messages beyond the limit per second are only counted. Followed
+   * puts have as much room again, which other calls cannot use up.
+   */
+  #mayTraceMessage(followed?: string): boolean {
     if (this.#timer === null) return false;
     this.#advanceSecond();
-    if (this.#tracedThisSecond < maxMessagesPerSecond) return this.#isWatched();
+    if (this.#tracedThisSecond < (followed === undefined ? 1 : 2) * maxMessagesPerSecond) return this.#isWatched();
     this.#skipped += 1;
     return false;
   }
 
-  #traceMessage(event: string, data: { readonly [key: string]: Json }): void {
+  #traceMessage(event: string, fields: TraceRecord["data"], followed?: string): void {
+    const data = followed === undefined ? fields : { followed, ...fields };
     this.#tracedThisSecond += 1;
     const untold = this.#skipped;
     this.#skipped = 0;

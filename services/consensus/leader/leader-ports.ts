@@ -15,6 +15,7 @@ import type { SpaceNeed } from "../space/leader-room.ts";
 import type { ModifierTable } from "./modifiers.ts";
 import type { Tombstone } from "./reaper.ts";
 import type { Result } from "./results.ts";
+import type { Electorate } from "#machines/protocol/consensus/quorum";
 
 export interface LeaderPorts {
   readonly self: PeerId;
@@ -96,6 +97,10 @@ export interface LeaderReports {
   /** The leader has fetched a sound copy of a damaged object. */
   repaired(): void;
   reaped(count: number): void;
+  /** The leader has opened the round `req`, which replicates a write. */
+  replicating?(key: string, req: number, electorate: Electorate): void;
+  /** The leader has fsynced the write of that round, and is about to count its own vote. */
+  voted?(req: number): void;
 }
 
 export function leaderMessages(

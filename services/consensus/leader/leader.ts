@@ -778,6 +778,7 @@ export class KvLeader {
       then(end);
     };
     const req = this.#rounds.start(new Replication(this.#replicationPorts, this.#electorate, object, deadline, ended));
+    this.#ports.reports.replicating?.(object.key, req, this.#electorate);
     this.#voteWhenDurable(req);
     return req;
   }
@@ -798,7 +799,10 @@ export class KvLeader {
     const reqs = [req];
     this.#pendingVotes = { batchId, reqs };
     this.#ports.turn.whenDurable(() => {
-      for (const one of reqs) if (!this.#stopped) this.#rounds.voteSelf(one);
+      for (const one of reqs) {
+        this.#ports.reports.voted?.(one);
+        if (!this.#stopped) this.#rounds.voteSelf(one);
+      }
     });
   }
 }
