@@ -2,11 +2,11 @@
  * Chooses the bus for the nodes of `quorate up`: a NATS server that the user names, one that `up` starts, or no NATS.
  */
 import { spawn } from "node:child_process";
-import { createServer } from "node:net";
 import { join, resolve } from "node:path";
 import type { ConnectionOptions } from "#services/types/public-types";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { findNatsServer, startNatsServer, type StartOptions } from "./nats-server.ts";
+import { isPortFree } from "./port-probe.ts";
 import { installCommand, ownProcessGroup } from "./platform.ts";
 import { hasCredentials } from "#api/wiring/nats-options";
 import { type Environment, isInlineConfiguration, natsTarget, readConfiguration } from "#api/wiring/nats-target";
@@ -104,21 +104,13 @@ function embedded(cluster: string, reporter: UpReporter): UpNetwork {
 /** The default port of clients. If it is in use, the server gets another free port. */
 const usualPort = 4222;
 
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
-  });
-}
-
 async function ownServer(
   program: Pick<StartOptions, "bin" | "script">,
   cluster: string,
   env: Environment,
   reporter: UpReporter,
 ): Promise<UpNetwork> {
-  const isUsualFree = await isFree(usualPort);
+  const isUsualFree = await isPortFree(usualPort);
   const server = await startNatsServer({ ...program, ...(isUsualFree && { port: usualPort }) });
   let stopping = false;
   const guard = spawn(process.execPath, [join(import.meta.dirname, "nats-watchdog.js"), String(server.pid)], {

@@ -2,11 +2,20 @@
 import { existsSync } from "node:fs";
 import { QuorateError } from "#common/errors";
 
-/** The command that installs a NATS server. @param hasApt whether this is Debian, Ubuntu or a relative. */
-export function installCommand(platform: NodeJS.Platform, hasApt: boolean = existsSync("/usr/bin/apt-get")): string {
+/**
+ * The command that installs a NATS server.
+ * @param hasApt whether this is Debian, Ubuntu or a relative.
+ * @param hasApk whether this is Alpine.
+ */
+export function installCommand(
+  platform: NodeJS.Platform,
+  hasApt: boolean = existsSync("/usr/bin/apt-get"),
+  hasApk: boolean = existsSync("/sbin/apk"),
+): string {
   if (platform === "darwin") return "brew install nats-server";
   if (platform === "win32") return "scoop install nats-server";
-  return hasApt ? "sudo apt-get install nats-server" : "go install github.com/nats-io/nats-server/v2@latest";
+  if (hasApt) return "sudo apt-get install nats-server";
+  return hasApk ? "apk add nats-server" : "go install github.com/nats-io/nats-server/v2@latest";
 }
 
 /** What `stopGracefully` and `sendSignal` need of a child process. */

@@ -14,7 +14,11 @@ it.each([
   ["linux", true, "sudo apt-get install nats-server"],
   ["linux", false, "go install github.com/nats-io/nats-server/v2@latest"],
 ] as const)("%s (apt: %s) has one command that installs a server", (platform, hasApt, command) => {
-  expect(installCommand(platform, hasApt)).toBe(command);
+  expect(installCommand(platform, hasApt, false)).toBe(command);
+});
+
+it("Alpine installs a server with apk", () => {
+  expect(installCommand("linux", false, true)).toBe("apk add nats-server");
 });
 
 it.each([
