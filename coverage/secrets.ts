@@ -13,6 +13,28 @@ export function noteVariables(variables: Iterable<readonly [string, string | und
   for (const [name, value = ""] of variables) ofFiles.set(name, value);
 }
 
+const publicNames = new Map<string, () => readonly string[]>();
+
+/**
+ * Adds names that stay whole although they contain a secret, as `passwordReset` does under `DB_PASSWORD=password`.
+ * `list` runs only once a secret has turned up in a text. It replaces an earlier list with the same `key`.
+ */
+export function noteNames(key: string, list: () => readonly string[]): void {
+  let names: readonly string[] | undefined;
+  publicNames.set(key, () => (names ??= [...new Set(list())]));
+}
+
+function maskOutsideNames(text: string, secret: string): string {
+  if (!text.includes(secret)) return text;
+  const names = [...publicNames.values()].flatMap((list) => list().filter((name) => name.includes(secret)));
+  const isInName = (at: number): boolean =>
+    names.some((name) => {
+      const start = text.lastIndexOf(name, at);
+      return start >= 0 && start + name.length >= at + secret.length;
+    });
+  return text.replaceAll(secret, (_, at: number) => (isInName(at) ? secret : "***"));
+}
+
 /** Lists the texts inside a value, including its keys. */
 function textsIn(value: unknown, withKeys: boolean, seen = new Set<unknown>()): string[] {
   if (typeof value === "symbol") return [value.description ?? ""];
@@ -65,9 +87,7 @@ export class Secrets {
   /** Copies a value with `***` in place of each secret. It enters arrays, maps, sets and plain objects. */
   masked<T>(value: T, copies = new Map<unknown, unknown>()): T {
     if (typeof value === "string")
-      return this.#texts
-        .reduce<string>((text, one) => text.replaceAll(one, "***"), value)
-        .replaceAll(urlCredentials, "***") as T;
+      return this.#texts.reduce<string>(maskOutsideNames, value).replaceAll(urlCredentials, "***") as T;
     if (typeof value !== "object" || value === null) return value;
     // The first entry ends the descent into a cycle.
     if (!copies.has(value)) copies.set(value, value).set(value, this.#copy(value, copies));

@@ -1,4 +1,5 @@
 /** Draws a machine as a document. `quorate draw` writes what this module returns. */
+import { withoutCommands } from "#common/ci-commands";
 import type { AnyStateMachine } from "xstate";
 import { QuorateError } from "#common/errors";
 import { checkMajorVersion, type MachineLike } from "#common/xstate-versions";
@@ -49,5 +50,6 @@ export async function drawWithLinks(
   if (format === "mermaid") return withChartHash(chartMermaid(definition, links), definition);
   const { layoutChart } = await import("#visualizer/chart/layout");
   const drawing = await layoutChart(definition, overview ? overviewOf(definition, false) : wholeView, "first-sound");
-  return withChartHash(chartSvg(drawing, { links }), definition);
+  // A picture may be printed in CI. Mermaid's own escapes already cover the commands of runners.
+  return withChartHash(withoutCommands(chartSvg(drawing, { links }), "xml"), definition);
 }

@@ -3,6 +3,7 @@
  * picture carries a hash of its chart for that. One without a hash is compared by the names that it shows.
  */
 import { createHash } from "node:crypto";
+import { withoutCommands } from "#common/ci-commands";
 import type { ChartDefinition } from "#visualizer/chart/definition";
 import { sharedPrefix } from "#visualizer/chart/mermaid";
 import { labelOf, outcomeOf } from "#visualizer/chart/wording";
@@ -58,7 +59,7 @@ function namesIn(picture: string, chart: ChartDefinition): string {
     if (outcome !== undefined) outcomes.set(one.label, outcome).set(labelOf(chart, one), outcome);
   }
   const names = Array.from(
-    isSvg(picture) ? svgNames(picture) : mermaidNames(picture),
+    isSvg(picture) ? svgNames(withoutCommands(picture, "xml")) : mermaidNames(picture),
     ([event, place]) => `${outcomes.get(event) ?? event}: ${place}`,
   );
   return JSON.stringify([...new Set(names)].sort());

@@ -1,10 +1,11 @@
 /** Prints what `quorate check` finds: as text, as JSON, and as annotations under GitHub Actions. */
 import { relative, resolve, sep } from "node:path";
+import { withoutCommands } from "#common/ci-commands";
 import { toCodedError } from "#common/coded-error";
 import { annotation, detailLines, headline } from "#coverage/check/describe";
 import type { Finding } from "#coverage/check/finding";
 import { counted } from "#coverage/emit/report";
-import { printable, withoutCommands } from "#coverage/emit/text-report";
+import { printable } from "#coverage/emit/text-report";
 import { checkMachine, loadForCheck, type MachineCheck, mayStartAsChild } from "#coverage/project/check";
 import { progressOfEach } from "#coverage/project/search";
 import { shellWord } from "#coverage/project/test-file";

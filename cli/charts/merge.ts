@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { withoutCommands } from "#common/ci-commands";
 import type { AnyStateMachine } from "xstate";
 import { UsageError } from "#common/coded-error";
 import { CoverageRecorder, type Recorded } from "#coverage/coverage";
@@ -41,9 +42,9 @@ export function reportMerged(options: MergeOptions, { machines, cells }: WantedC
       `no machine called ${Object.keys(machines).join(", ")} ran: there are ${recorder.names.join(", ")}`,
     );
   const line = `${files.length} processes and threads`;
-  if (options.report === "json") terminal.out(`${toJson({ machines: found, files: files.length })}\n`);
-  else if (options.report === "html") terminal.out(seenHtml(found, [line]));
-  else terminal.out(`${seenText(found)}${line}\n`);
+  if (options.report === "json") terminal.out(withoutCommands(`${toJson({ machines: found, files: files.length })}\n`));
+  else if (options.report === "html") terminal.out(withoutCommands(seenHtml(found, [line]), "xml"));
+  else terminal.out(withoutCommands(`${seenText(found)}${line}\n`));
 }
 
 const nothing = { states: {}, transitions: {}, cells: {} };

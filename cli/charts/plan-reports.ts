@@ -1,7 +1,8 @@
 /** Prints what `quorate coverage FILE...` has planned, in the format that `--report` names. */
+import { withoutCommands } from "#common/ci-commands";
 import { UsageError } from "#common/coded-error";
 import { type CoverageItem, type Report, toHtml, toJUnit, toText } from "#coverage/coverage";
-import { printable, withoutCommands } from "#coverage/emit/text-report";
+import { printable } from "#coverage/emit/text-report";
 import { firstModel, generateTests, isBinding, openProject, type Result } from "#coverage/project/generate";
 import type { GivenOptions } from "#coverage/project/job";
 import { chartDefinition } from "#visualizer/chart/definition";
@@ -30,7 +31,7 @@ export async function reportPlans(
     throw new UsageError(`${flag} needs one machine, and there are ${jobs.length}: name one as FILE#EXPORT`);
   }
   if (options.init === true && jobs[0] !== undefined) {
-    terminal.out(firstModel(jobs[0]));
+    terminal.out(withoutCommands(firstModel(jobs[0])));
     return project.faults;
   }
   const results: Result[] = [];
@@ -41,8 +42,8 @@ export async function reportPlans(
       terminal.err(`note: this report leaves out the child machine ${printable(result.report.machine)}\n`);
   });
   if (options.report === "text") return faults;
-  const escapes = /json|recording/.test(options.report) ? {} : { colon: "&#58;", bracket: "&#91;" };
-  terminal.out(withoutCommands(await formatReports(results, options, isSeveral), escapes));
+  const syntax = /json|recording/.test(options.report) ? "json" : "xml";
+  terminal.out(withoutCommands(await formatReports(results, options, isSeveral), syntax));
   return faults;
 }
 

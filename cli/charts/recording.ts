@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { withoutCommands } from "#common/ci-commands";
 import type { AnyStateMachine } from "xstate";
 import { UsageError } from "#common/coded-error";
 import { checkConformance, type ConformanceReport, CoverageRecorder } from "#coverage/coverage";
@@ -49,9 +50,10 @@ export async function reportRecordings(options: RecordingOptions, terminal: Term
   const steps = checks.reduce((sum, check) => sum + check.steps, 0);
   const gaps = checks.reduce((sum, check) => sum + check.gaps, 0);
   const line = `${steps} steps checked against the charts, ${gaps} gaps, ${faults.length} faults`;
-  if (options.report === "json") terminal.out(`${toJson({ machines: found, conformance: { steps, gaps, faults } })}\n`);
-  else if (options.report === "html") terminal.out(seenHtml(found, [line]));
-  else terminal.out(`${seenText(found)}${line}\n`);
+  if (options.report === "json")
+    terminal.out(withoutCommands(`${toJson({ machines: found, conformance: { steps, gaps, faults } })}\n`));
+  else if (options.report === "html") terminal.out(withoutCommands(seenHtml(found, [line]), "xml"));
+  else terminal.out(withoutCommands(`${seenText(found)}${line}\n`));
   const [first] = faults;
   if (first !== undefined) {
     const { node, actor, n, event } = first.record;

@@ -4,7 +4,7 @@ import { QuorateError } from "#common/errors";
 import { exitCodes, printError, type Terminal } from "../terminal/output.ts";
 import { watchForStalls } from "#coverage/project/watchdog";
 import { blocked } from "#coverage/side-effects/block";
-import { withoutCommands } from "#coverage/emit/text-report";
+import { withoutCommands } from "#common/ci-commands";
 import { withoutSecrets } from "#coverage/secrets";
 
 /** Whether the command has said why it ends the process. */

@@ -12,7 +12,7 @@ import { type ChartDefinition, chartDefinition } from "#visualizer/chart/definit
 import { visibleText } from "#visualizer/chart/text";
 import { type LoadedModel, loadModels, safeFileName } from "#coverage/project/load";
 import { isFolder, machineFiles } from "#coverage/project/targets";
-import { withBlockedUserCode } from "../charts/user-code.ts";
+import { fitForLogs, withBlockedUserCode } from "../charts/user-code.ts";
 import type { Terminal } from "../terminal/output.ts";
 import { withChildren } from "#coverage/project/child-models";
 import { childLinks } from "../charts/child-links.ts";
@@ -59,7 +59,9 @@ export function addDrawCommand(program: Command, terminal: Terminal): void {
     .option("--conditions <list>", "conditions of package imports, for TypeScript files", (text) => text.split(","))
     .option("--allow-side-effects", "let your code write files, start processes and reach the network")
     .addHelpText("after", examples)
-    .action((targets: readonly string[], flags: DrawFlags) => draw(targets, flags, terminal));
+    .action((targets: readonly string[], flags: DrawFlags) =>
+      draw(targets, flags, { ...terminal, err: (text) => terminal.err(fitForLogs(text)) }),
+    );
 }
 
 async function draw(targets: readonly string[], flags: DrawFlags, terminal: Terminal): Promise<void> {

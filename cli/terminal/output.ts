@@ -1,6 +1,7 @@
 /**
  * The output of the command line: results go to stdout, errors to stderr, and each kind of outcome has its exit code.
  */
+import { withoutCommands } from "#common/ci-commands";
 import { toCodedError } from "#common/coded-error";
 import { type ErrorCode, QuorateError } from "#common/errors";
 import { RingError } from "#services/ring/client/ring-error";
@@ -54,9 +55,10 @@ export function printError(terminal: Terminal, error: unknown, json: boolean, ar
     .filter((arg) => /\S\s*\n|\n\s*\S/.test(arg))
     .reduce((shown, arg) => shown.split(arg).join(arg.replaceAll("\n", "\\n")), message);
   const keys = error instanceof QuorateError ? error.keys : undefined;
-  terminal.err(
-    json ? `${toJson({ error: { code, message, keys, ...known } })}\n` : `error: ${escapeControls(text)} (${code})\n`,
-  );
+  const shown = json
+    ? toJson({ error: { code, message, keys, ...known } })
+    : `error: ${escapeControls(text)} (${code})`;
+  terminal.err(`${withoutCommands(shown)}\n`);
 }
 
 /** Converts any value to JSON. Bytes become base64, big integers become text, and maps and sets become arrays. */

@@ -1,4 +1,5 @@
 /** Formats a coverage report for a terminal. */
+import { withoutCommands } from "#common/ci-commands";
 import type { MutationReport } from "../mutate/mutate.ts";
 import { counted, listed, listedStubbed, stubbedShare, percent, type Report, scoreText, sizeOf } from "./report.ts";
 import { withNames } from "./transition-names.ts";
@@ -52,14 +53,6 @@ export function printable(text: string): string {
   return withoutCommands(
     text.replaceAll(/[\p{Cc}\u2028\u2029]/gu, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`),
   );
-}
-
-/**
- * GitHub's runner obeys a line that begins with `::`, and `##[` anywhere in a line. The escapes are those of JSON,
- * so a JSON text keeps its value.
- */
-export function withoutCommands(text: string, { colon = "\\u003a", bracket = "\\u005b" } = {}): string {
-  return text.replaceAll(/^((?:[^\S\n]|\u0085)*):(?=:)/gm, `$1${colon}`).replaceAll("##[", `##${bracket}`);
 }
 
 function sections(title: string, lines: readonly string[]): string[] {

@@ -48,7 +48,8 @@ import { isOfEarlierRelease } from "./earlier-file.ts";
 import { withoutLibraryFields } from "./library-objects.ts";
 import { openSource } from "./source-files.ts";
 import { unsetVariables } from "./unset-variables.ts";
-import { Secrets, withoutSecrets } from "../secrets.ts";
+import { namesOfPath } from "./public-names.ts";
+import { noteNames, Secrets, withoutSecrets } from "../secrets.ts";
 import { withoutSecretValues } from "./secret-values.ts";
 
 export interface Result {
@@ -83,6 +84,9 @@ export async function openProject(names: readonly string[], given: GivenOptions,
   const [first = "."] = names;
   const folder = resolve(isFolder(first) ? first : dirname(first));
   const options = { ...given, runner: given.runner ?? runnerAt(folder) };
+  noteNames("arguments", () =>
+    [...names, typeof given.out === "string" ? given.out : ".", ".coverage.test."].flatMap(namesOfPath),
+  );
   const timeZone = setupOf(options.runner, folder)?.timeZone;
   if (timeZone !== undefined) process.env["TZ"] = timeZone;
   adoptEnvironmentOf(options.runner);

@@ -1,6 +1,6 @@
 /** Finds the machine or the model in a user's file, as bundlers would load it. */
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { basename, dirname, extname, resolve } from "node:path";
+import { basename, dirname, extname, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import type { AnyStateMachine } from "xstate";
@@ -19,6 +19,8 @@ import { importModule, importWatched } from "./loader/modules.ts";
 import { checkXStateOf } from "./xstate-version.ts";
 import { watchBlocked, whileLoading } from "../side-effects/block.ts";
 import { BlockedCalls } from "./blocked-calls.ts";
+import { noteNames } from "../secrets.ts";
+import { namesInSource } from "./public-names.ts";
 import { unsetVariables } from "./unset-variables.ts";
 
 export interface LoadedModel {
@@ -139,6 +141,8 @@ async function loadFile(
   const at = target.lastIndexOf("#");
   const [file, wanted] = at > 0 ? [target.slice(0, at), target.slice(at + 1)] : [target, ""];
   const path = resolve(options.cwd, file);
+  // The errors of a load name its files too.
+  noteNames(target, () => namesInSource([path, ...options.files], []));
   if (!existsSync(path) || !statSync(path).isFile()) throw new UsageError(`there is no file ${file}`);
   if (!javascript.has(extname(path)) && !typescript.has(extname(path)))
     throw new UsageError(`${file} is neither JavaScript nor TypeScript (.js, .mjs, .cjs, .ts, .mts)`);
@@ -183,6 +187,12 @@ async function loadFile(
   ).catch((error: unknown) => {
     // The machine may have been in a replaced import.
     throw error instanceof UsageError ? new UsageError(error.message + replacedIn(replaced)) : error;
+  });
+  noteNames(target, () => {
+    const models = found.map(({ model }) => model);
+    const titles = found.flatMap(({ title = "" }) => (path.includes(title) ? title : []));
+    const names = namesInSource([...options.files], models);
+    return [...names, ...names.filter((name) => !name.endsWith(sep)).map(safeFileName), ...titles];
   });
   const needsSeed = seededFiles.has(path) || [...options.files].some((one) => seededFiles.has(basename(one)));
   const needs = { ...(needsBrowser ? { needsBrowser } : {}), ...(needsSeed ? { needsSeed } : {}) };

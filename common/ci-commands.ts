@@ -1,0 +1,15 @@
+/**
+ * Keeps printed text from becoming a command of a CI runner. GitHub's runner obeys a line that begins with `::`, and
+ * `##[` anywhere in a line. Azure Pipelines obeys `##vso[`, and TeamCity `##teamcity[`.
+ */
+
+const escapes = {
+  json: { colon: "\\u003a", bracket: "\\u005b" },
+  xml: { colon: "&#58;", bracket: "&#91;" },
+};
+
+/** Escapes one character of each command in the given syntax, so that a JSON or XML text keeps its value. */
+export function withoutCommands(text: string, syntax: keyof typeof escapes = "json"): string {
+  const { colon, bracket } = escapes[syntax];
+  return text.replaceAll(/^((?:[^\S\n]|\u0085)*):(?=:)/gm, `$1${colon}`).replaceAll(/(##[a-z]*)\[/gi, `$1${bracket}`);
+}
