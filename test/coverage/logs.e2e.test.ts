@@ -22,7 +22,7 @@ it("reports are the same if secrets are parts of names and paths", async () => {
   const reports = async (): Promise<object> => {
     const { text } = await quorate("coverage", "postgres/reset.js", "--json", ...out, ...brief);
     // The cuts are messages, in which the word "coverage" is no name.
-    const { cuts: _cuts, ...report } = JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text);
+    const report = { ...JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text), cuts: [] };
     return { report, check: withoutProgress((await quorate("check", "postgres", ...brief)).text) };
   };
   const plain = await reports();
