@@ -1,6 +1,6 @@
 /**
- * Slows down an actor that keeps returning to a date that has passed. Its timer gets a later deadline and no failure, so
- * it blocks no input, and earlier releases keep to the pause too.
+ * Reports an actor that keeps returning to a date that has passed. The loop is not slowed down, because it may be
+ * correct: its effects can make progress that the context does not show, as those of a batch job do.
  */
 import { createHash } from "node:crypto";
 import { QuorateError } from "#common/errors";
@@ -10,10 +10,9 @@ import { dateText } from "./at.ts";
 import { nameOf } from "../storage/drops.ts";
 import { describeActor } from "../errors.ts";
 import { type Address, parentOf } from "../storage/keys.ts";
-import { type ActorRecord, type DateLoop, type Job, type JobOf, pauseAfter } from "../storage/actor-record.ts";
+import type { ActorRecord, DateLoop, Job, JobOf } from "../storage/actor-record.ts";
 
 const maxFirings = 10;
-const backoff = { delayMs: 1000, maxDelayMs: 3_600_000 };
 /** A record counts the firings of this many timers, and forgets the one that has not fired for longest. */
 const maxLoops = 32;
 
@@ -59,20 +58,21 @@ function countFiring(record: ActorRecord, job: JobOf<"timer">, date: number): vo
   const former = loops.find((loop) => isOf(loop, job, record));
   const count = former?.print === print ? former.count + 1 : 1;
   const others = loops.filter((loop) => loop !== former && (loop.name !== name || loop.print === print));
-  record.loops = [...others.slice(1 - maxLoops), { name, date, print, count, seq, due: job.due }];
+  const loop: DateLoop = { name, date, print, count, seq, due: job.due };
+  if (former?.isReported === true) loop.isReported = true;
+  record.loops = [...others.slice(1 - maxLoops), loop];
 }
 
-/** Delays the timers after `lastSeq` that continue a loop, and returns a report for each. It follows a saved step. */
-export function slowLoops(record: ActorRecord, address: Address, lastSeq: number): QuorateError[] {
+/** Returns a report for each loop that a timer after `lastSeq` continues, but only once. It follows a saved step. */
+export function reportLoops(record: ActorRecord, address: Address, lastSeq: number): QuorateError[] {
   return (record.loops ?? []).flatMap((loop) => {
     const added = record.jobs.filter(({ seq }) => seq > lastSeq);
     if (added.some((job) => job.kind === "message" && parentOf(job.to) === address)) loop.hasSent = true;
-    const timers = added.filter((job) => isOf(loop, job, record));
-    if (timers.length === 0 || loop.count < maxFirings || loop.print !== contextPrint(record)) return [];
-    const pauseMs = pauseAfter(loop.count - maxFirings + 1, backoff);
-    for (const timer of timers) Object.assign(timer, { due: Math.ceil(record.at) + pauseMs });
+    if (loop.isReported === true || loop.count < maxFirings) return [];
+    if (!added.some((job) => isOf(loop, job, record)) || loop.print !== contextPrint(record)) return [];
+    loop.isReported = true;
     const what = `the timer ${formatArgument(loop.name)} of ${describeActor(address)}`;
-    const message = `${what} has fired ${loop.count} times in a row for the past date ${dateText(loop.date)}, with an unchanged context, so it now waits ${pauseMs} ms: move the date, or do not return to its state`;
+    const message = `${what} has fired ${loop.count} times in a row for the past date ${dateText(loop.date)}, with an unchanged context, and goes on. If that is a mistake, move the date or do not return to its state. If not, count the rounds in the context`;
     return new QuorateError("CONFIG", message);
   });
 }

@@ -24,7 +24,7 @@ import { formatArgument } from "#services/rpc/arguments";
 import { describeTimer, endUnknownTimers } from "./adapt-timers.ts";
 import { type ComputedDate, computedDates, stepTime } from "./at.ts";
 import { type Code, originOf } from "./code.ts";
-import { noteInput, slowLoops } from "./date-loops.ts";
+import { noteInput, reportLoops } from "./date-loops.ts";
 import { drop, dropOf, nameOf } from "../storage/drops.ts";
 import { endActor, stopChild } from "../storage/endings.ts";
 import { describeActor, hasCode, mismatch, notDurable, stepFailed, textOf } from "../errors.ts";
@@ -289,7 +289,7 @@ export class Step {
     this.history = { life: record.life, step: record.steps, at: this.now, event: this.#packEvent(event), value };
     this.save();
     placePastDates(record, lastSeq, causedAt, this.#pastDates);
-    const loops = slowLoops(record, this.address, lastSeq);
+    const loops = reportLoops(record, this.address, lastSeq);
     for (const error of [...loops, ...moved.find(this.address, this.snapshot, this.now, this.#dates)])
       this.#afterCommit.push(() => this.#around.report(error, this.address));
     return this;

@@ -83,6 +83,8 @@ export interface DateLoop {
   readonly due: number;
   /** The actor has sent a message to a child since then. */
   hasSent?: true;
+  /** The error callback has been told of this loop. */
+  isReported?: true;
 }
 
 type JobBody =

@@ -28,24 +28,38 @@ it.each([
   ["a timer without a delay", loopOf({ after: { 0: "waiting" } })],
   ["a flag that it resets", loopOf({ ...mailing, entry: assign({ n: 1 }), exit: assign({ n: 0 }) })],
   ["raise", loopOf(mailing, { entry: raise({ type: "RING" }, { delay: "past" }), on: { RING: "reminding" } })],
-])("a loop through %s is reported and slowed down, and takes events", async (_, machine) => {
+])("a loop through %s is reported once, goes on without a pause, and takes events", async (_, machine) => {
   const one = await started(cluster(), machine);
   const stop = one.work();
   await until(() => one.errors.length > 0);
-  await cluster().advance(1000);
-  await until(() => one.errors.length > 1);
-  expect(one.errors.slice(0, 2)).toMatchObject(
-    [/10 times .* 1970-01-01.* 1000 ms/, /11 times .* 2000 ms/].map((text) => ({
-      code: "CONFIG",
-      message: expect.stringMatching(text),
-    })),
-  );
+  const { steps } = await operatorOf(one).read();
   await until(async () => {
     const record = await operatorOf(one).read();
-    return record.jobs.some(({ due }) => due > record.at + 1000);
-  }).then(stop);
+    expect(record.jobs.filter(({ kind, due }) => kind === "timer" && due > record.at + 1)).toEqual([]);
+    return record.steps > steps + 10;
+  }).finally(stop);
+  expect(one.errors).toMatchObject([{ code: "CONFIG", message: expect.stringMatching(/10 times .* 1970-01-01/) }]);
   expect((await one.actors.send("a", { type: "APPROVE" })).value).toBe("approved");
   expect(await operatorOf(one).read()).not.toHaveProperty("loops");
+});
+
+it("a batch job whose progress is outside of its context comes to its end", async () => {
+  let left = 40;
+  const onDone = [
+    { guard: ({ event }: { event: { output: number } }) => event.output > 0, target: "waiting" },
+    "approved",
+  ];
+  const job = loopOf({ invoke: { src: "mail", onDone } });
+  const one = await started(cluster(), job.provide({ actors: { mail: fromPromise(async () => (left -= 1)) } }));
+  await one.actors.waitFor("a", ({ value }) => value === "approved").then(one.work());
+  expect(one.errors).toHaveLength(1);
+});
+
+it("an endless loop takes an event while a worker runs it", async () => {
+  const one = await started(cluster(), loopOf({ always: "waiting" }));
+  one.work();
+  await until(() => one.errors.length > 0);
+  expect((await one.actors.send("a", { type: "APPROVE" }, { timeoutMs: 60_000 })).value).toBe("approved");
 });
 
 it.each(["past", "next"])("a loop that counts its rounds is left alone, with the date %j", async (date) => {

@@ -64,10 +64,10 @@ it("an endless loop through new children with a past date does not hold the dead
   expect((await one.actors.send("a", { type: "LOOK" }, { timeoutMs: 60_000 })).value).toBe("expired");
 });
 
-it("the pause of a loop counts from its late step", async () => {
+it("an endless loop that begins in a late step lets an event pass, and is reported once", async () => {
   const states = { asleep: { after: { [day]: "loop" } }, loop: { after: { past: { target: "loop", reenter: true } } } };
   const one = await started(cluster(), machineOf({ initial: "asleep", states }, { delays }));
   await cluster().advance(4 * day);
-  await one.actors.send("a", { type: "LOOK" });
+  await one.actors.send("a", { type: "LOOK" }, { timeoutMs: 60_000 });
   expect(one.errors).toMatchObject([{ message: expect.stringContaining("10 times") }]);
 });
