@@ -113,6 +113,7 @@ export default {
   rules: {
     "layers/imports": "error",
     "layers/realms": "error",
+    "layers/signals": "error",
     "import/no-cycle": ["error", { ignoreTypes: false }],
     "import/no-default-export": "error",
     "import/no-self-import": "error",
@@ -183,6 +184,12 @@ export default {
       files: ["api/inspector-browser.ts", "cli/**", "bench/**", "scripts/**", "test/**"],
       excludeFiles: planted,
       rules: { "no-console": "off" },
+    },
+    {
+      // These folders get no signal from an application.
+      files: ["common/waits.ts", "{cli,simulation,visualizer,docs,test,bench}/**"],
+      excludeFiles: planted,
+      rules: { "layers/signals": "off" },
     },
     { files: oneRealmFiles, excludeFiles: planted, rules: { "layers/realms": "off" } },
     { files: ["test/**", "bench/**"], excludeFiles: planted, rules: { "max-lines-per-function": "off" } },

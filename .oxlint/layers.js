@@ -367,4 +367,17 @@ const realms = {
   }),
 };
 
-export default { meta: { name: "layers" }, rules: { imports, realms } };
+/** Polyfills and the jsdom of Jest 29 lack parts of `AbortSignal`, which common/waits.ts does without. */
+const signals = {
+  create: (context) => ({
+    CallExpression({ callee, arguments: [first] }) {
+      if (callee.type !== "MemberExpression") return;
+      const { name } = callee.property;
+      const isListener = name === "addEventListener" && first?.value === "abort";
+      if (isListener || name === "throwIfAborted" || (name === "any" && callee.object.name === "AbortSignal"))
+        context.report({ node: callee, message: `use common/waits.ts in place of ${name}` });
+    },
+  }),
+};
+
+export default { meta: { name: "layers" }, rules: { imports, realms, signals } };

@@ -1,4 +1,7 @@
-/** Waits for the first of a promise, a timer and a signal. */
+/**
+ * Waits for the first of a promise, a timer and a signal. The library listens to signals only through this module, which
+ * needs no more of one than polyfills and the jsdom of Jest 29 have: `aborted`, and adding and removing a listener.
+ */
 
 /** The part of the port `Clock` that a wait needs. */
 export interface Timers {
@@ -60,7 +63,12 @@ export function pause<T = void>(
 }
 
 /** Calls that share a signal also share one listener, because Node.js warns about more than ten listeners. */
-const callbacksBySignal = new WeakMap<AbortSignal, Set<() => void>>();
+const listeners = new WeakMap<AbortSignal, SharedListener>();
+
+interface SharedListener {
+  readonly callbacks: Set<() => void>;
+  readonly fire: () => void;
+}
 
 /**
  * Calls `callback` once when the signal aborts, or in a microtask if it has aborted already.
@@ -72,11 +80,8 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
     void Promise.resolve().then(callback);
     return () => undefined;
   }
-  const callbacks = callbacksBySignal.get(signal) ?? new Set();
-  if (callbacks.size === 0) {
-    callbacksBySignal.set(signal, callbacks);
-    signal.addEventListener("abort", fire, { once: true });
-  }
+  const { callbacks, fire } = listeners.get(signal) ?? newListener(signal);
+  if (callbacks.size === 0) signal.addEventListener("abort", fire);
   callbacks.add(callback);
   return () => {
     // Node.js never collects a signal of `AbortSignal.any` while it has a listener.
@@ -84,8 +89,31 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
   };
 }
 
-function fire(this: AbortSignal): void {
-  const callbacks = [...(callbacksBySignal.get(this) ?? [])];
-  callbacksBySignal.delete(this);
-  for (const callback of callbacks) callback();
+/** Each signal gets a function of its own, because a polyfill may neither pass itself as `this` nor know `once`. */
+function newListener(signal: AbortSignal): SharedListener {
+  const callbacks = new Set<() => void>();
+  const fire = (): void => {
+    listeners.delete(signal);
+    signal.removeEventListener("abort", fire);
+    for (const callback of [...callbacks]) callback();
+  };
+  const listener = { callbacks, fire };
+  listeners.set(signal, listener);
+  return listener;
+}
+
+/** Throws the reason of a signal that has aborted. */
+export function throwIfAborted(signal: AbortSignal): void {
+  if (signal.aborted) throw signal.reason as Error;
+}
+
+/**
+ * Aborts `controller` with the reason of the first of `signals` that aborts, and at once if one has already.
+ * @returns a function that ends the forwarding.
+ */
+export function forwardAbort(signals: readonly (AbortSignal | undefined)[], controller: AbortController): () => void {
+  const aborted = signals.find((signal) => signal?.aborted);
+  if (aborted !== undefined) controller.abort(aborted.reason);
+  const ends = signals.map((signal) => onAbort(signal, () => controller.abort(signal?.reason)));
+  return () => ends.forEach((end) => end());
 }

@@ -1,4 +1,5 @@
 /** Follows the record of one actor, for `waitFor`, `watch` and the gateway. */
+import { forwardAbort } from "#common/waits";
 import type { AnyMachineSnapshot } from "xstate";
 import { QuorateError } from "#common/errors";
 import type { Call } from "../storage/call.ts";
@@ -72,7 +73,8 @@ export async function* watchSnapshots(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<AnyMachineSnapshot> {
   const left = new AbortController();
-  const stopped = signal === undefined ? left.signal : AbortSignal.any([signal, left.signal]);
+  const stopped = left.signal;
+  const forgetSignal = forwardAbort([signal], left);
   const unread: ActorRecord[] = [];
   let wake: (() => void) | undefined;
   let hasEnded = false;
@@ -101,6 +103,7 @@ export async function* watchSnapshots(
       else await new Promise<void>((resolve) => (wake = resolve));
     }
   } finally {
+    forgetSignal();
     left.abort();
   }
 }

@@ -1,7 +1,7 @@
 /** Runs the user's code for one attempt of an effect, until it ends, times out or is aborted. */
 import type { AnyEventObject, AnyStateMachine } from "xstate";
 import { invariant, QuorateError } from "#common/errors";
-import { pause } from "#common/waits";
+import { onAbort, pause } from "#common/waits";
 import { isBuiltInAction, isPromiseLogic, logicNamed, withParent } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import { workerTimeoutMs } from "../storage/call.ts";
@@ -176,7 +176,7 @@ export class Attempt {
     return new Promise((resolve, reject) => {
       let watching: AbortController | undefined;
       const end = (): void => {
-        this.#givenUp.removeEventListener("abort", abort);
+        forgetSignal();
         clock.clearTimer(timer);
         cancelDeadline();
         watching?.abort();
@@ -199,7 +199,7 @@ export class Attempt {
         reject(error);
         controller.abort(error);
       });
-      this.#givenUp.addEventListener("abort", abort);
+      const forgetSignal = onAbort(this.#givenUp, abort);
       const running = {
         effect,
         owner: this.#runtime.effectOwner,

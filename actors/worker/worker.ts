@@ -1,5 +1,4 @@
 /** Carries out the statechart of a worker (machines/worker): its session, and its lanes of jobs. */
-import { setMaxListeners } from "node:events";
 import { type Actor, createActor } from "quorate-xstate";
 import { onAbort, pause } from "#common/waits";
 import type { TimerHandle } from "#machines/protocol/ports";
@@ -166,8 +165,7 @@ export class Worker {
     const options = { signal: this.#stopped.signal, timeoutMs: workerTimeoutMs, ...(ttlMs !== undefined && { ttlMs }) };
     const session = await this.#runtime.records.store.session(options);
     const givenUp = new AbortController();
-    setMaxListeners(0, givenUp.signal);
-    session.signal.addEventListener("abort", () => {
+    onAbort(session.signal, () => {
       givenUp.abort();
       onLost();
     });

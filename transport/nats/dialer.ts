@@ -1,5 +1,6 @@
 /** Finds a NATS server that accepts the login, and classifies the failures. */
 import type { Socket } from "node:net";
+import { onAbort } from "#common/waits";
 import { type Auth, type ConnectionOptions, errors } from "@nats-io/transport-node";
 import { QuorateError } from "#common/errors";
 import type { Clock, Random } from "#machines/protocol/ports";
@@ -147,11 +148,11 @@ export class Dialer {
     const { clock } = this.#options;
     const controller = new AbortController();
     const aborted = new Promise<never>((_, reject) =>
-      controller.signal.addEventListener("abort", () => reject(new Error(`timeout after ${this.#timeoutMs} ms`))),
+      onAbort(controller.signal, () => reject(new Error(`timeout after ${this.#timeoutMs} ms`))),
     );
     const abort = (): void => controller.abort();
     const timer = clock.setTimer(abort, this.#timeoutMs);
-    outer.addEventListener("abort", abort);
+    const forgetSignal = onAbort(outer, abort);
     try {
       return await Promise.race([aborted, work(controller.signal)]);
     } catch (error) {
@@ -159,7 +160,7 @@ export class Dialer {
       throw error;
     } finally {
       clock.clearTimer(timer);
-      outer.removeEventListener("abort", abort);
+      forgetSignal();
     }
   }
 }

@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import { readFile } from "node:fs/promises";
 import { connect, isIP, type OnReadOpts, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { onAbort, throwIfAborted } from "#common/waits";
 import type { ServerInfo } from "@nats-io/transport-node";
 import { tlsFiles } from "#common/tls-files";
 import { Inbound, maxLineBytes } from "./inbound.ts";
@@ -37,7 +38,7 @@ export async function openSocket(
   signal: AbortSignal,
 ): Promise<OpenSocket> {
   const options = await withFileContents(tls ?? {});
-  signal.throwIfAborted();
+  throwIfAborted(signal);
   const plain = guard((onread) => connect({ host: endpoint.host, port: endpoint.port, noDelay: true, onread }), signal);
   try {
     await nextEvent(plain.socket, "connect");
@@ -86,7 +87,7 @@ function guard(open: (onread: OnReadOpts) => Socket, signal: AbortSignal): Readi
   const socket: Socket = open(inbound.onread);
   // A TLS socket that wraps another one ignores `onread`.
   socket.on("data", (chunk: Buffer) => inbound.push(chunk));
-  signal.addEventListener("abort", () => socket.destroy());
+  onAbort(signal, () => socket.destroy());
   return { socket: socket.on("error", () => undefined), inbound };
 }
 

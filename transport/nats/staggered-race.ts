@@ -1,4 +1,5 @@
 /** Races attempts to connect with staggered starts, as in "Happy Eyeballs" (RFC 8305). A silent address delays the others only briefly. */
+import { onAbort } from "#common/waits";
 import type { Clock, TimerHandle } from "#machines/protocol/ports";
 
 /** How long an attempt runs alone before the next one starts. */
@@ -25,9 +26,10 @@ export function staggeredRace<T>(attempts: readonly Attempt<T>[], options: RaceO
     const timers = new Map<Attempt<T> | "next", TimerHandle>();
     const errors: unknown[] = [];
     let isOver = false;
+    let forgetSignal: (() => void) | undefined = undefined;
     const end = (): void => {
       isOver = true;
-      signal.removeEventListener("abort", fail);
+      forgetSignal?.();
       for (const timer of timers.values()) clock.clearTimer(timer);
       for (const controller of running) controller.abort();
     };
@@ -63,7 +65,7 @@ export function staggeredRace<T>(attempts: readonly Attempt<T>[], options: RaceO
       void run(attempt);
     };
     if (signal.aborted || attempts.length === 0) return fail();
-    signal.addEventListener("abort", fail);
+    forgetSignal = onAbort(signal, fail);
     startNext();
   });
 }

@@ -1,6 +1,6 @@
 /** `keyspace.mirror`: one mirror of each shard, shown as one. So it never shows a part of a commit either. */
 import { QuorateError } from "#common/errors";
-import { onAbort } from "#common/waits";
+import { onAbort, throwIfAborted } from "#common/waits";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Entry, Mirror } from "../../types/public-types.ts";
 import type { Shards } from "./directory.ts";
@@ -33,7 +33,7 @@ export async function mergedMirror<T>(
   };
   await Promise.all(shards.map((shard, at) => openPart(shard, at).catch(fail)));
   removeAbortListener();
-  ended.signal.throwIfAborted();
+  throwIfAborted(ended.signal);
   return {
     signal: ended.signal,
     get: (key) => (typeof key === "string" ? shardIn(parts, key).get(key) : undefined),

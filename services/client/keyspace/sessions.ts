@@ -2,6 +2,7 @@
  * The sessions that users open in keyspaces. Such a session has a _part_ in each shard that it uses: an ordinary session
  * with the same id. It ends as soon as one of its parts does.
  */
+import { forwardAbort, onAbort, throwIfAborted } from "#common/waits";
 import { invariant, QuorateError } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import type { Random } from "#machines/protocol/ports";
@@ -51,7 +52,7 @@ export class KeyspaceSession implements Session {
       await this.#openings.join(shard, { what, run, explain }, options);
     // A part that has ended names the cause itself, such as FORBIDDEN.
     const part = this.#parts.get(shard);
-    if (part?.signal.aborted !== true) this.signal.throwIfAborted();
+    if (part?.signal.aborted !== true) throwIfAborted(this.signal);
     invariant(part?.id === this.id, "a session has the same id in all its shards");
     return part;
   }
@@ -68,14 +69,18 @@ export class KeyspaceSession implements Session {
 
   async #open(shard: EnsembleName, call: CallOptions): Promise<Session> {
     const { sessions } = await this.#ports.locks.get();
-    const signal = AbortSignal.any([this.signal, call.signal as AbortSignal]);
-    const part = await sessions.open(shard, this.ttlMs, { ...call, signal }, this.id).catch((error: unknown) => {
-      throw this.signal.aborted ? this.signal.reason : error;
-    });
+    const opening = new AbortController();
+    const forgetSignals = forwardAbort([this.signal, call.signal], opening);
+    const part = await sessions
+      .open(shard, this.ttlMs, { ...call, signal: opening.signal }, this.id)
+      .finally(forgetSignals)
+      .catch((error: unknown) => {
+        throw this.signal.aborted ? this.signal.reason : error;
+      });
     this.#parts.set(shard, part);
     if (this.signal.aborted) await part.end();
     else if (part.signal.aborted) await this.#end(part.signal.reason);
-    else part.signal.addEventListener("abort", () => void this.#end(part.signal.reason), { once: true });
+    else onAbort(part.signal, () => void this.#end(part.signal.reason));
     return part;
   }
 
@@ -103,7 +108,7 @@ export class KeyspaceSessions {
     if (this.#isClosed) throw closed();
     const session = new KeyspaceSession(keyspace, ttlMs, this.#ports);
     this.#open.set(session.id, session);
-    session.signal.addEventListener("abort", () => void this.#open.delete(session.id), { once: true });
+    onAbort(session.signal, () => void this.#open.delete(session.id));
     return session;
   }
 

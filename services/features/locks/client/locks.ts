@@ -1,6 +1,6 @@
 /** Implements sessions, locks, elections, semaphores and counters on the client. calls.ts loads this module on first use. */
 import { QuorateError } from "#common/errors";
-import { pause } from "#common/waits";
+import { pause, throwIfAborted } from "#common/waits";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import {
   fromJsonBytes,
@@ -263,7 +263,7 @@ function checkSession(given: Session, ensemble: EnsembleName): OpenSession {
     throw invalid("the session is none of this ensemble: use the one that session() returned");
   if (given.refusal !== null) throw given.refusal;
   given.endIfOver();
-  given.signal.throwIfAborted();
+  throwIfAborted(given.signal);
   return given;
 }
 

@@ -5,6 +5,7 @@
  * The client measures a session's lifetime from the moment at which it sent the renewal. The session therefore ends on the client before the leader
  * may grant its locks to others.
  */
+import { onAbort, throwIfAborted } from "#common/waits";
 import type { Actor } from "xstate";
 import { parseShard } from "#machines/protocol/cluster/keyspace";
 import { sessionMachine } from "#machines/session/machine";
@@ -162,7 +163,7 @@ export class OpenSession implements Session {
 
   async #renew(options: CallOptions): Promise<void> {
     this.endIfOver();
-    this.signal.throwIfAborted();
+    throwIfAborted(this.signal);
     const sentAt = readInstant(this.#ports.clock);
     const knownGrants = [...this.#knownGrants];
     // The request is repeated each second, so a long timeout does not delay the search for a new leader.
@@ -349,7 +350,7 @@ export class Sessions {
     const opening = this.open(ensemble, ttlMs, { timeoutMs: ttlMs });
     this.#shared.set(owner, opening);
     const remove = (): void => void (this.#shared.get(owner) === opening && this.#shared.delete(owner));
-    opening.then((session) => session.signal.addEventListener("abort", remove, { once: true }), remove);
+    opening.then((session) => onAbort(session.signal, remove), remove);
     return opening;
   }
 
