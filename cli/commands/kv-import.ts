@@ -49,6 +49,7 @@ interface ImportOptions extends TargetOptions, ConfirmOptions {
 const help = `
 Nothing is written until the whole source has been read. If a key exists with another value, the import fails, unless it has
 --replace or --skip-existing. The output of etcdctl must have the values: run it without --keys-only and --count-only.
+The output of "consul kv export" needs --format consul.
 
 Examples:
   quorate kv import demo users.csv --dry-run
@@ -63,7 +64,7 @@ export function addKvImport(kv: Command, terminal: Terminal, connect: Connect): 
   const fromNats = new Option("--from-nats-kv <bucket>", "read a NATS KV bucket instead of a file");
   const command = kv
     .command("import")
-    .description("write the entries of a JSON, JSON Lines or CSV file, of etcd, or of a NATS KV bucket")
+    .description("write the entries of a JSON, JSON Lines or CSV file, of etcd or Consul, or of a NATS KV bucket")
     .argument("<ensemble>", "name of the ensemble")
     .argument("[file]", "the file; - or none is standard input")
     .option("--file <file>", "the same as the argument")
@@ -87,6 +88,7 @@ export function addKvImport(kv: Command, terminal: Terminal, connect: Connect): 
         throw new UsageError("an import has one source: a file, or --from-nats-kv");
       if (options.fromNatsKv === undefined)
         refuseFlags(command, ["sourceNats", "sourceConfig"], "without --from-nats-kv");
+      if (options.format === "consul") refuseFlags(command, ["keyField", "valueField"], "with --format consul");
       const path = file ?? options.file ?? "-";
       const counts = await withClient(connect, options, terminal.env, async (client) => {
         // A wrong name is reported before a long source is read.

@@ -6,7 +6,7 @@ import { isError } from "#common/realms";
 import { jsonEntries } from "./json-source.ts";
 import type { SourceEntry, SourceOptions } from "./source.ts";
 
-export const importFormats = ["json", "jsonl", "object", "csv", "etcd"] as const;
+export const importFormats = ["json", "jsonl", "object", "csv", "etcd", "consul"] as const;
 export type ImportFormat = (typeof importFormats)[number];
 
 /** The number of characters from which the format is recognized. */

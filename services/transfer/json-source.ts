@@ -1,16 +1,17 @@
 /**
  * Reads the entries of JSON input: records in an array or one after another, an object of keys and values, or the
- * output of `etcdctl get -w json`.
+ * output of `etcdctl get -w json` or `consul kv export`.
  */
 import { isUtf8 } from "node:buffer";
 import { formatArgument, invalid } from "../rpc/arguments.ts";
+import { consulEntry, resemblesConsul } from "./consul-source.ts";
 import { JsonCursor } from "./json-cursor.ts";
 import { JsonOutline } from "./json-outline.ts";
-import { entryOf, fieldNamed, type Layout, layoutOf, valueOf } from "./records.ts";
+import { entryOf, fieldNamed, type Fields, type Layout, layoutOf, valueOf } from "./records.ts";
 import { at, malformed, type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
 import { fromBase64, isRecord } from "./tagged-json.ts";
 
-export type JsonShape = "jsonl" | "object" | "etcd";
+export type JsonShape = "jsonl" | "object" | "etcd" | "consul";
 
 /** @param shape is recognized from the first value unless it is given. @throws MalformedText */
 export async function* jsonEntries(
@@ -21,6 +22,7 @@ export async function* jsonEntries(
   const cursor = new JsonCursor(options.name, chunks);
   const chosen = shape ?? (await shapeOf(cursor, options));
   if (chosen === "jsonl") yield* recordEntries(cursor, options);
+  else if (chosen === "consul") yield* convertRecords(cursor, options.name, (fields) => consulEntry(fields, options));
   else if (chosen === "object") yield* objectEntries(cursor, options);
   else while ((await cursor.peek()) !== "") yield* etcdEntries(cursor, options);
 }
@@ -43,22 +45,36 @@ async function shapeOf(cursor: JsonCursor, { keyField }: SourceOptions): Promise
 async function* recordEntries(cursor: JsonCursor, options: SourceOptions): AsyncGenerator<SourceEntry> {
   let known: { readonly names: string; readonly layout: Layout } | undefined;
   const etcd = new EtcdOutput(options);
-  const next = async (place: string): Promise<SourceEntry> => {
-    const fields = await cursor.record();
-    return at(options.name, place, () => {
-      if (!isRecord(fields)) throw invalid('an entry must be an object such as {"key":"a","value":1}');
-      if ("create_revision" in fields && options.keyField === undefined) return { place, ...etcd.entryOf(fields) };
-      const names = JSON.stringify(Object.keys(fields));
-      if (known?.names !== names) known = { names, layout: layoutOf(Object.keys(fields), options) };
-      return { place, ...entryOf(fields, known.layout, options, false) };
-    });
-  };
+  yield* convertRecords(cursor, options.name, (fields) => {
+    if ("create_revision" in fields && options.keyField === undefined) return etcd.entryOf(fields);
+    const names = JSON.stringify(Object.keys(fields));
+    if (known?.names !== names) {
+      known = { names, layout: layoutOf(Object.keys(fields), options) };
+      if (options.type !== "bytes" && resemblesConsul(fields))
+        options.warn(
+          `${options.name} looks like an export of Consul, whose values stay in base64 without --format consul`,
+        );
+    }
+    return entryOf(fields, known.layout, options, false);
+  });
+  etcd.end();
+}
+
+/** Reads records in arrays or one after another, and leaves out those for which `convert` returns undefined. */
+async function* convertRecords(
+  cursor: JsonCursor,
+  name: string,
+  convert: (fields: Fields) => Omit<SourceEntry, "place"> | undefined,
+): AsyncGenerator<SourceEntry> {
   for (let sign = await cursor.peek(); sign !== ""; sign = await cursor.peek()) {
-    if (sign === "[") for await (const place of cursor.items("[")) yield await next(place);
-    else yield await next(cursor.place);
+    for await (const place of sign === "[" ? cursor.items("[") : [cursor.place]) {
+      const fields = await cursor.record();
+      if (!isRecord(fields)) throw malformed(name, place, 'an entry must be an object such as {"key":"a","value":1}');
+      const entry = at(name, place, () => convert(fields));
+      if (entry !== undefined) yield { place, ...entry };
+    }
     await cursor.skip(",");
   }
-  etcd.end();
 }
 
 async function* objectEntries(cursor: JsonCursor, { name, type, warn }: SourceOptions): AsyncGenerator<SourceEntry> {

@@ -1,0 +1,35 @@
+/** Reads the output of `consul kv export`, and that of Consul's HTTP API, whose fields begin with a capital. */
+import { invalid } from "../rpc/arguments.ts";
+import type { Fields } from "./records.ts";
+import { type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
+import { fromBase64 } from "./tagged-json.ts";
+
+/** Returns undefined for a value that is missing or not base64. The HTTP API prints an empty one as null. */
+function bytesOf(fields: Fields): Buffer | undefined {
+  const value = "value" in fields ? fields["value"] : fields["Value"];
+  return fromBase64(value === null ? "" : value);
+}
+
+/** Other records can have these fields too, so the result is only good for a warning. */
+export function resemblesConsul(fields: Fields): boolean {
+  const flags = fields["flags"] ?? fields["Flags"];
+  return (typeof flags === "number" || typeof flags === "bigint") && bytesOf(fields) !== undefined;
+}
+
+/**
+ * @returns undefined for a folder under `--type json`. Consul's page makes a folder as a key without a value.
+ * @throws QuorateError INVALID_ARGUMENT
+ */
+export function consulEntry(fields: Fields, { type, warn }: SourceOptions): Omit<SourceEntry, "place"> | undefined {
+  const key = fields["key"] ?? fields["Key"];
+  const bytes = bytesOf(fields);
+  if (typeof key !== "string" || bytes === undefined)
+    throw invalid('an entry of Consul has a "key", and a "value" in base64; for other JSON, leave out --format');
+  if (fields["flags"] ?? fields["Flags"]) warn("some keys have flags in Consul, which are not imported");
+  if (fields["Session"]) warn("some keys are locked by a session in Consul, and are imported as plain entries");
+  if (type === "json" && bytes.length === 0 && key.endsWith("/")) {
+    warn("the folders of Consul have no JSON value, and are not imported");
+    return undefined;
+  }
+  return { key, value: valueOfBytes(bytes, type) };
+}

@@ -1,0 +1,62 @@
+/** The format `consul` of docs/reference/FORMATS.md. */
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { jsonEntries, type JsonShape } from "#services/transfer/json-source";
+import type { ValueType } from "#services/transfer/value-types";
+import { collect, listening, streamOf } from "./sources.ts";
+
+async function read(
+  records: unknown,
+  shape?: JsonShape,
+  type?: ValueType,
+): Promise<{ pairs: unknown[]; said: string }> {
+  const { options, said } = listening({ type });
+  const text = typeof records === "string" ? records : JSON.stringify(records, null, "\t");
+  const entries = await collect(jsonEntries(streamOf([text]), shape, options));
+  return { pairs: entries.map(({ key, value }) => [key, value]), said: said.join("\n") };
+}
+
+const base64 = (value: string | Buffer): string => Buffer.from(value).toString("base64");
+const exported = (key: string, value: string | Buffer): object => ({ key, flags: 0, value: base64(value) });
+const served: typeof exported = (Key, value) => ({ LockIndex: 0, Key, Flags: 0, Value: base64(value) || null });
+
+it.each([
+  ["the command", exported],
+  ["the HTTP API", served],
+])("the output of %s gives its texts and bytes, and a warning without the format", async (_, recordOf) => {
+  const text = fc.string({ unit: "grapheme" });
+  const bytes = fc.uint8Array().map((rest) => Buffer.from([0xff, ...rest]));
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.tuple(text, fc.oneof(text, bytes)), { minLength: 1 }), async (pairs) => {
+      const records = pairs.map(([key, value]) => recordOf(key, value));
+      expect(await read(records, "consul")).toEqual({ pairs, said: "" });
+      expect((await read(records)).said).toContain("--format consul");
+    }),
+    { examples: [[[["largest", "x".repeat(512 * 1024)]]]] },
+  );
+});
+
+it("parses JSON values, and names the folders and flags that it leaves out", async () => {
+  const text = `[{"key":"a/","flags":0,"value":""},{"key":"a/b","flags":3304740253564472344,"value":"${base64("[1]")}"}]`;
+  expect(await read(text, "consul", "json")).toEqual({
+    pairs: [["a/b", [1]]],
+    said: expect.stringMatching(/folders.*flags/s),
+  });
+});
+
+it.each([{ key: "a", value: "no base64!" }, { key: "a" }, { value: "" }])(
+  "refuses %j with its line",
+  async (record) => {
+    await expect(read([record], "consul")).rejects.toThrow(/line 2.*an entry of Consul/);
+  },
+);
+
+it.each([{ value: "abcd" }, { value: "abcd", flags: ["new"] }, { value: "a b!", flags: 1 }])(
+  "does not take a record with %j for one of Consul",
+  async (fields) => {
+    expect(await read([{ key: "a", ...fields }])).toEqual({
+      pairs: [["a", fields.value]],
+      said: expect.not.stringContaining("Consul"),
+    });
+  },
+);
