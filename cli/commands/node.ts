@@ -3,10 +3,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Gateway } from "#api/gateway";
 import { toCodedError } from "#common/coded-error";
+import { escapeControls } from "#common/control-characters";
 import { QuorateError } from "#common/errors";
 import type { Settings } from "#machines/protocol/settings";
 import { type JoinMode, enterCluster, untilReady } from "#services/node/join-cluster";
-import type { EnsembleConfig, NodeOptions, QuorateNode } from "#services/types/public-types";
+import type { ConnectionOptions, EnsembleConfig, NodeOptions, QuorateNode } from "#services/types/public-types";
 import { type Health, type Monitored, serveHealth } from "../node/health.ts";
 import { completeOptions } from "../node/config.ts";
 import { startLoggingGateway } from "../node/gateway.ts";
@@ -80,7 +81,7 @@ export function addNodeCommand(
       "Each option can also be a variable, like QUORATE_NAME=n1, or stand in the configuration file.\n",
   );
   command.action(() => {
-    completeOptions(command, terminal.env);
+    for (const warning of completeOptions(command, terminal.env)) terminal.err(`warning: ${escapeControls(warning)}\n`);
     return runNode(command.opts<NodeCommandOptions>(), terminal, start, parent);
   });
 }
@@ -122,7 +123,7 @@ async function serve(
   const nodeOptions: NodeOptions = {
     name: options.name,
     cluster: options.cluster,
-    ...connectionOf(options),
+    ...nodeConnectionOf(options),
     dataDir: options.data,
     ...(options.members === undefined ? {} : { members: options.members }),
     ...(options.zone === undefined ? {} : { zone: options.zone }),
@@ -158,6 +159,13 @@ async function serve(
   await ready;
 }
 
+/** Clients may share the node's configuration file, whose `user` is only for them. */
+function nodeConnectionOf(flags: NatsFlags): Omit<ConnectionOptions, "user"> {
+  const connection = { ...connectionOf(flags) };
+  delete connection.user;
+  return connection;
+}
+
 /** Starts the gateway of `--gateway`. If that fails, it stops the node. */
 async function gatewayBeside(
   node: QuorateNode,
@@ -166,7 +174,7 @@ async function gatewayBeside(
   stopped: Promise<void>,
 ): Promise<Gateway | undefined> {
   if (options.gateway !== true) return undefined;
-  const target = { cluster: options.cluster, ...connectionOf(options) };
+  const target = { cluster: options.cluster, ...nodeConnectionOf(options) };
   try {
     return await startWithNats(options.name, stopped, terminal, () =>
       startLoggingGateway(target, options.logLevel, terminal.env),

@@ -1,9 +1,12 @@
 /** Completes a node's options: the command line comes first, then the environment, then the configuration file. */
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Command, CommanderError, InvalidArgumentError } from "commander";
 import { UsageError } from "#common/coded-error";
 import { directoryOf, type Environment, isInlineConfiguration, readConfiguration } from "#api/wiring/nats-target";
 import { suggestionFor } from "#common/nearest-name";
+import { metadataFileNames } from "#services/storage/metadata/metadata-file";
+import { objectionTo } from "../input/places.ts";
 
 /** The options that say how a node enters its cluster. The first source that has one of them decides. */
 const entrances: readonly string[] = ["members", "join", "enable"];
@@ -13,8 +16,21 @@ const required = ["name", "cluster", "data"];
 /** The options that are not read under their usual variable names. docs/operations/ACCESS.md has those for NATS. */
 const ofNats: readonly string[] = ["nats", "config", "json"];
 
-/** @throws UsageError when something is missing, or has no use. */
-export function completeOptions(command: Command, env: Environment): void {
+/** The environment or a configuration file. */
+interface Source {
+  /** Returns the values for an option, each in the syntax of the command line. */
+  readonly textsFor: (name: string) => readonly string[];
+  /** Names an option in messages. */
+  readonly nameIn: (name: string) => string;
+  /** The directory in which a relative path begins, unless it is the current one. */
+  readonly directory?: string;
+}
+
+/**
+ * @returns the warnings.
+ * @throws UsageError when something is missing, invalid, or has no use.
+ */
+export function completeOptions(command: Command, env: Environment): string[] {
   const { config } = command.opts<{ readonly config?: string }>();
   const file = readConfiguration(config, env);
   const path = config ?? env["QUORATE_CONFIG"] ?? "";
@@ -23,14 +39,22 @@ export function completeOptions(command: Command, env: Environment): void {
   const inFile = {
     ...others,
     ...(file.cluster === undefined ? {} : { cluster: file.cluster }),
-    ...(typeof data === "string" ? { data: resolve(directoryOf(path), data) } : {}),
+    ...(typeof data === "string" ? { data } : {}),
   };
   const nameInFile = (name: string): string => `${name} in ${source}`;
+  const ofFile: Source = {
+    textsFor: (name) => textsOf(inFile[name as keyof typeof inFile], nameInFile(name)),
+    nameIn: nameInFile,
+    directory: directoryOf(path),
+  };
   // As in every command, the cluster of --config overrides the environment.
   if (config !== undefined)
-    take(command, (name) => (name === "cluster" ? textsOf(file.cluster, nameInFile(name)) : []), nameInFile);
-  take(command, (name) => textsIn(env[variableOf(name)], name), variableOf);
-  take(command, (name) => textsOf(inFile[name as keyof typeof inFile], nameInFile(name)), nameInFile);
+    take(command, {
+      ...ofFile,
+      textsFor: (name) => (name === "cluster" ? textsOf(file.cluster, nameInFile(name)) : []),
+    });
+  const ofEnvironment: Source = { textsFor: (name) => textsIn(env[variableOf(name)], name), nameIn: variableOf };
+  const warnings = [ofEnvironment, ofFile].flatMap((one) => take(command, one));
   const known = optionsOf(command).map((option) => option.attributeName());
   const unknown = Object.keys(others).find((name) => !known.includes(name));
   if (unknown !== undefined)
@@ -38,14 +62,16 @@ export function completeOptions(command: Command, env: Environment): void {
   const missing = required.find((name) => command.getOptionValue(name) === undefined);
   if (missing !== undefined)
     throw new UsageError(`the node needs --${missing}, or ${variableOf(missing)}, or a configuration file that has it`);
+  return warnings;
 }
 
 function optionsOf(command: Command): Command["options"] {
   return command.options.filter((option) => !ofNats.includes(option.attributeName()));
 }
 
-/** @param textsFor returns a source's values for an option, each in the syntax of the command line. */
-function take(command: Command, textsFor: (name: string) => readonly string[], nameIn: (name: string) => string): void {
+/** Sets the options that are still missing, with the parsers and checks of their flags. @returns the warnings. */
+function take(command: Command, { textsFor, nameIn, directory }: Source): string[] {
+  const warnings: string[] = [];
   const hasEntrance = entrances.some((name) => command.getOptionValue(name) !== undefined);
   const given = hasEntrance ? [] : entrances.filter((name) => textsFor(name).length > 0);
   if (given.length > 1) throw new UsageError(`${given.map(nameIn).join(" and ")} exclude each other`);
@@ -61,8 +87,24 @@ function take(command: Command, textsFor: (name: string) => readonly string[], n
       if (!(error instanceof CommanderError)) throw error;
       throw new UsageError(`${nameIn(name)}: ${error.message}`);
     }
-    if (value !== undefined) command.setOptionValueWithSource(name, value, "config");
+    if (value === undefined) continue;
+    const objection = objectionTo(option, value);
+    if (name === "data" && directory !== undefined) value = resolve(directory, value as string);
+    if (objection !== undefined) {
+      const problem = `${nameIn(name)} ${objection}`;
+      // Releases up to 0.6.0 accepted such a directory, and a node that has its data there must still start.
+      if (name !== "data" || !hasNodeData(value as string)) throw new UsageError(problem);
+      warnings.push(
+        `${problem}. The node starts only because its data is there already: name that directory, such as "."`,
+      );
+    }
+    command.setOptionValueWithSource(name, value, "config");
   }
+  return warnings;
+}
+
+function hasNodeData(directory: string): boolean {
+  return metadataFileNames.some((file) => existsSync(resolve(directory, file)));
 }
 
 /** Accepts only a value that means "on", because `QUORATE_ENABLE=0` must not create a cluster. */

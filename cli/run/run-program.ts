@@ -1,6 +1,7 @@
 /** Parses a command line, runs it, and turns every end into one exit code. */
 import { Command, CommanderError } from "commander";
 import { UsageError } from "#common/coded-error";
+import { objectionTo } from "../input/places.ts";
 import { redact } from "#common/secrets";
 import { escapeControls } from "#common/control-characters";
 import { formWithEnsemble } from "../input/ensemble-form.ts";
@@ -83,19 +84,10 @@ function excessHint(command: Command): string {
   return usesDefault ? `(To name an ensemble, use ${formWithEnsemble(command)})\n` : "";
 }
 
-/**
- * Refuses an empty path or address, which is what an unset shell variable gives: it would mean the current directory,
- * or every network interface. A credential in such a place would become the name of a file.
- */
 function checkArguments(command: Command): void {
   for (const option of command.options) {
-    const [, kind] = /<(file|dir|address|seed)/.exec(option.flags) ?? [];
-    const values = [command.getOptionValue(option.attributeName()) as unknown].flat();
-    const wanted = `${option.long} takes ${kind === "dir" ? "a directory" : kind === "address" ? "an address" : `a ${kind}`}`;
-    if (kind === undefined || option.long === "--config") continue;
-    if (values.includes("")) throw new UsageError(`${wanted}, not an empty text`);
-    if (values.some((value) => typeof value === "string" && redact(value) !== value))
-      throw new UsageError(`${wanted}, not credentials`);
+    const objection = objectionTo(option, command.getOptionValue(option.attributeName()));
+    if (objection !== undefined) throw new UsageError(`${option.long} ${objection}`);
   }
 }
 
