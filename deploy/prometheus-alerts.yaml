@@ -3,6 +3,14 @@
 groups:
   - name: quorate
     rules:
+      # A renamed job or namespace looks like a cluster that has vanished. This series is 0 while a cluster reports, and
+      # ends with 1 if one of its targets has just appeared under other labels.
+      - record: quorate:relabelled
+        expr: |
+          0 * group by (job, namespace) (quorate_ready)
+          or group by (job, namespace) (
+            max_over_time(quorate_ready[1h]) and on (instance) (quorate_ready unless quorate_ready offset 10m)
+          )
       # The first part finds targets that are down. A target counts as a node if it has been one within a week, or if
       # its job is named after Quorate. A former node has been removed if its cluster is complete without it.
       # The second part finds clusters with fewer targets than nodes. It counts, because a pod returns at a new address.
@@ -22,7 +30,7 @@ groups:
             ) > (
               count by (job, namespace) (quorate_ready or (up == 0 and max_over_time(quorate_ready[1w])))
               or 0 * count by (job, namespace) (max_over_time(quorate_ready[1d]))
-            )
+            ) unless last_over_time(quorate:relabelled[25h]) == 1
           )
         for: 5m
         labels: { severity: warning }
@@ -41,7 +49,7 @@ groups:
             quorate_ensembles_leading
             or (up == 0 and on (job, instance) max_over_time(quorate_ready[1w]))
             or 0 * max_over_time(quorate_ensembles_leading[1d])
-          ) == 0
+          ) == 0 unless last_over_time(quorate:relabelled[25h]) == 1
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -283,3 +283,92 @@ tests:
         eval_time: 12m
       - expr: *firing
         eval_time: 30m
+  - name: the job is renamed, between two changes of the address
+    interval: 1m
+    input_series:
+      - { series: 'up{job="old", instance="a"}', values: 1x10 stale }
+      - { series: 'quorate_ready{job="old", instance="a"}', values: 1x10 stale }
+      - { series: 'quorate_cluster_nodes{job="old", instance="a"}', values: 1x10 stale }
+      - { series: 'quorate_ensembles_leading{job="old", instance="a"}', values: 1x10 stale }
+      - { series: 'up{job="old", instance="b"}', values: _x11 1x19 stale }
+      - { series: 'quorate_ready{job="old", instance="b"}', values: _x11 1x19 stale }
+      - { series: 'quorate_cluster_nodes{job="old", instance="b"}', values: _x11 1x19 stale }
+      - { series: 'quorate_ensembles_leading{job="old", instance="b"}', values: _x11 1x19 stale }
+      - { series: 'up{job="new", instance="b"}', values: _x31 1x29 stale }
+      - { series: 'quorate_ready{job="new", instance="b"}', values: _x31 1x29 stale }
+      - { series: 'quorate_cluster_nodes{job="new", instance="b"}', values: _x31 1x29 stale }
+      - { series: 'quorate_ensembles_leading{job="new", instance="b"}', values: _x31 1x29 stale }
+      - { series: 'up{job="new", instance="c"}', values: _x61 1x1500 }
+      - { series: 'quorate_ready{job="new", instance="c"}', values: _x61 1x1500 }
+      - { series: 'quorate_cluster_nodes{job="new", instance="c"}', values: _x61 1x1500 }
+      - { series: 'quorate_ensembles_leading{job="new", instance="c"}', values: _x61 1x1500 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 33m
+      - expr: *firing
+        eval_time: 50m
+      - expr: *firing
+        eval_time: 3h
+      - expr: *firing
+        eval_time: 1472m
+      - expr: *firing
+        eval_time: 25h
+  - name: a restart of Prometheus adds a namespace, and the cluster vanishes later
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", instance="a"}', values: 1x30 }
+      - { series: 'quorate_ready{job="pods", instance="a"}', values: 1x30 }
+      - { series: 'quorate_cluster_nodes{job="pods", instance="a"}', values: 1x30 }
+      - { series: 'quorate_ensembles_leading{job="pods", instance="a"}', values: 1x30 }
+      - { series: 'up{job="pods", namespace="shop", instance="a"}', values: _x32 1x30 stale }
+      - { series: 'quorate_ready{job="pods", namespace="shop", instance="a"}', values: _x32 1x30 stale }
+      - { series: 'quorate_cluster_nodes{job="pods", namespace="shop", instance="a"}', values: _x32 1x30 stale }
+      - { series: 'quorate_ensembles_leading{job="pods", namespace="shop", instance="a"}', values: _x32 1x30 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 38m
+      - expr: *firing
+        eval_time: 60m
+      - expr: *firing
+        eval_time: 75m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+          - { labels: '{alertname="QuorateNoLeader"}', value: 1 }
+  - name: the job gets its name back, and the cluster vanishes later
+    interval: 1m
+    input_series:
+      - { series: 'up{job="old", instance="a"}', values: 1x20 stale _x19 1x30 stale }
+      - { series: 'quorate_ready{job="old", instance="a"}', values: 1x20 stale _x19 1x30 stale }
+      - { series: 'quorate_cluster_nodes{job="old", instance="a"}', values: 1x20 stale _x19 1x30 stale }
+      - { series: 'quorate_ensembles_leading{job="old", instance="a"}', values: 1x20 stale _x19 1x30 stale }
+      - { series: 'up{job="new", instance="a"}', values: _x21 1x19 stale }
+      - { series: 'quorate_ready{job="new", instance="a"}', values: _x21 1x19 stale }
+      - { series: 'quorate_cluster_nodes{job="new", instance="a"}', values: _x21 1x19 stale }
+      - { series: 'quorate_ensembles_leading{job="new", instance="a"}', values: _x21 1x19 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+      - expr: *firing
+        eval_time: 60m
+      - expr: *firing
+        eval_time: 90m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+          - { labels: '{alertname="QuorateNoLeader"}', value: 1 }
+  - name: one of two clusters with equal names of instances vanishes
+    interval: 1m
+    input_series:
+      - { series: 'up{job="shop", instance="n1"}', values: 1x10 stale }
+      - { series: 'quorate_ready{job="shop", instance="n1"}', values: 1x10 stale }
+      - { series: 'quorate_cluster_nodes{job="shop", instance="n1"}', values: 1x10 stale }
+      - { series: 'quorate_ensembles_leading{job="shop", instance="n1"}', values: 1x10 stale }
+      - { series: 'up{job="bank", instance="n1"}', values: 1x30 }
+      - { series: 'quorate_ready{job="bank", instance="n1"}', values: 1x30 }
+      - { series: 'quorate_cluster_nodes{job="bank", instance="n1"}', values: 1x30 }
+      - { series: 'quorate_ensembles_leading{job="bank", instance="n1"}', values: 1x30 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="QuorateNodeDown"}', value: 1 }
+          - { labels: '{alertname="QuorateNoLeader"}', value: 1 }

@@ -79,7 +79,7 @@ it("each query of the dashboard, and each metric of an alert, has data", async (
   };
   await expect.poll(withoutData, { interval: 2000, timeout: 400_000 }).toEqual([]);
   const loaded: { health: string; state: string }[] = (await ask("rules")).groups[0].rules;
-  expect(loaded).toHaveLength(rules.match(/- alert:/g)!.length);
+  expect(loaded).toHaveLength(rules.match(/- (alert|record):/g)!.length);
   expect(loaded.filter(({ health, state }) => health !== "ok" || state === "firing")).toEqual([]);
 });
 
