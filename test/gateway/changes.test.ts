@@ -152,7 +152,8 @@ it("names an entry that fits into no reply, and can go on after it (G6)", async 
 });
 
 it("refuses the cursor of another prefix, and that of a list", async () => {
-  const cursors = [await ask("changes", { prefix: "x" }), await ask("list", { prefix: "many/", limit: 1 })];
+  await fill("listed/", 2);
+  const cursors = [await ask("changes", { prefix: "x" }), await ask("list", { prefix: "listed/", limit: 1 })];
   for (const { cursor } of cursors)
-    expect((await ask("changes", { prefix: "many/", cursor })).error.code).toBe("INVALID_ARGUMENT");
+    expect((await ask("changes", { prefix: "listed/", cursor })).error.code).toBe("INVALID_ARGUMENT");
 });
