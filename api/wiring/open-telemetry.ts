@@ -10,9 +10,19 @@ const packageName = "@opentelemetry/api";
 
 let loaded: Api | undefined;
 
+/** Returns undefined unless the package loads and works. A load that has gone wrong can also give an empty module. */
 export async function loadOpenTelemetry(): Promise<Api | undefined> {
-  // oxlint-disable-next-line layers/imports -- see packageName
-  return (loaded = (await import(/* @vite-ignore */ packageName).catch(() => undefined)) as Api | undefined);
+  try {
+    // oxlint-disable-next-line layers/imports -- see packageName
+    const api = (await import(/* @vite-ignore */ packageName)) as Api;
+    // Only the errors of observers are ignored later, so the calls outside of them are tried here.
+    api.trace.getTracer("quorate");
+    hasTracerProvider(api);
+    loaded = api;
+  } catch {
+    loaded = undefined;
+  }
+  return loaded;
 }
 
 export function loadedOpenTelemetry(): Api | undefined {
@@ -48,12 +58,26 @@ function collectionOf(call: ObservedCall): string {
   return `ring:${typeof call.bucket === "string" ? call.bucket : call.bucket.atom}`;
 }
 
+/** The SDK keeps 2,000 series of a metric, and a bucket takes one for each of its operations and error codes. */
+const maxNamedBuckets = 64;
+/** All clients that report to one provider share its series. */
+const namedBuckets = new WeakMap<object, Set<string>>();
+
+/** A program may have a bucket for each user, but the attributes of metrics and the names of spans need few values. */
+function boundedCollectionOf(call: ObservedCall, provider: object): string {
+  const collection = collectionOf(call);
+  if (!("bucket" in call)) return collection;
+  const named = namedBuckets.get(provider) ?? new Set();
+  if (named.size < maxNamedBuckets) namedBuckets.set(provider, named.add(collection));
+  return named.has(collection) ? collection : "ring:_OTHER";
+}
+
 /** The cluster is the database of the conventions, and an ensemble or a bucket is a collection in it. */
-function attributesOf(cluster: string, call: ObservedCall): Record<string, string> {
+function attributesOf(cluster: string, call: ObservedCall, collection: string): Record<string, string> {
   return {
     "db.system.name": "quorate",
     "db.namespace": cluster,
-    "db.collection.name": collectionOf(call),
+    "db.collection.name": collection,
     "db.operation.name": call.op,
   };
 }
@@ -72,11 +96,12 @@ function timing({ metrics, createNoopMeter }: Api, cluster: string): Observe {
         meter === createNoopMeter() ? undefined : meter.createHistogram("db.client.operation.duration", options);
     }
     if (durations === undefined) return undefined;
+    const collection = boundedCollectionOf(command, provider);
     const beganMs = performance.now();
     return {
       sent: () => undefined,
       ended: (error) => {
-        const attributes = attributesOf(cluster, command);
+        const attributes = attributesOf(cluster, command, collection);
         if (error !== null) attributes["error.type"] = error.code;
         durations?.record((performance.now() - beganMs) / 1000, attributes);
       },
@@ -90,8 +115,9 @@ function tracing(api: Api, cluster: string): Observe {
   const tracer = trace.getTracer("quorate");
   return (command) => {
     if (!hasTracerProvider(api)) return undefined;
-    const attributes = attributesOf(cluster, command);
-    const span = tracer.startSpan(`${command.op} ${collectionOf(command)}`, { kind: SpanKind.CLIENT, attributes });
+    const attributes = attributesOf(cluster, command, collectionOf(command));
+    const name = `${command.op} ${boundedCollectionOf(command, trace.getTracerProvider())}`;
+    const span = tracer.startSpan(name, { kind: SpanKind.CLIENT, attributes });
     const inside = trace.setSpan(context.active(), span);
     let round = trace.getSpan(inside);
     const endRound = (): void => {

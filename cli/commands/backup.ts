@@ -1,7 +1,7 @@
 /** `quorate backup`, `restore` and `dump`: data as a file. */
-import { statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
+import { isRegularFile } from "#common/input/regular-files";
 import { type Command, InvalidArgumentError } from "commander";
 import { QuorateError } from "#common/errors";
 import { descriptorOf } from "#common/input/input-files";
@@ -133,6 +133,6 @@ async function runDump(dir: string, options: DumpOptions, terminal: Terminal): P
 /** Unless TMPDIR is set, the spool lies beside the backup, because the default temporary directory is often held in memory. */
 function spoolDirectoryFor(out: string, { TMPDIR = "" }: Terminal["env"]): string {
   if (TMPDIR !== "") return TMPDIR;
-  const isFile = descriptorOf(out, 1) === undefined && statSync(out, { throwIfNoEntry: false })?.isFile() !== false;
+  const isFile = descriptorOf(out, 1) === undefined && isRegularFile(out) !== false;
   return isFile ? dirname(out) : tmpdir();
 }

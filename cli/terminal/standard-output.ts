@@ -1,5 +1,6 @@
 /** Writes a command's standard output, and detects whether all of it was written. */
-import fs, { fstatSync, writeFileSync } from "node:fs";
+import { isRegularFile } from "#common/input/regular-files";
+import fs, { writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import process from "node:process";
 
@@ -8,7 +9,7 @@ export class StandardOutput {
   /**
    * Node.js ignores a short write to a file, which is what a disk gives as it fills up. So files are written directly.
    */
-  readonly #isFile = fstatSync(1).isFile();
+  readonly #isFile = isRegularFile(1);
   #failure: NodeJS.ErrnoException | undefined;
   #isWriting = false;
   #written: Promise<void> = Promise.resolve();

@@ -2,8 +2,9 @@
  * Reads the files that users name. Such a file may be a pipe, `-` for standard input, or `/dev/fd/N` of a process
  * substitution.
  */
-import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { closeSync, createReadStream, openSync, readSync } from "node:fs";
 import type { Readable } from "node:stream";
+import { isRegularFile } from "./regular-files.ts";
 import { encodingOf } from "./lines.ts";
 
 const standardStreams = new Map([
@@ -26,7 +27,7 @@ export function descriptorOf(path: string, dash: 0 | 1): number | undefined {
 
 /** Whether `path` can be read only once, or only by this process. A missing file is not such a stream. */
 export function isStream(path: string): boolean {
-  return descriptorOf(path, 0) !== undefined || statSync(path, { throwIfNoEntry: false })?.isFile() === false;
+  return descriptorOf(path, 0) !== undefined || isRegularFile(path) === false;
 }
 
 export function openInput(path: string): Readable {
@@ -57,7 +58,7 @@ export function readInput(path: string, maxBytes: number): Buffer {
   const fd = inherited ?? openSync(path, "r");
   try {
     const bytes = readToEnd(fd, maxBytes);
-    if (inherited !== undefined || !fstatSync(fd).isFile()) drained.set(path, bytes);
+    if (inherited !== undefined || !isRegularFile(fd)) drained.set(path, bytes);
     return bytes;
   } finally {
     if (inherited === undefined) closeSync(fd);

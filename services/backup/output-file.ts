@@ -6,6 +6,7 @@ import { createWriteStream, existsSync, fstatSync, fsyncSync, writeFileSync } fr
 import { open, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname, join, relative, sep } from "node:path";
 import type { Writable } from "node:stream";
+import { isRegularFile } from "#common/input/regular-files";
 import { QuorateError } from "#common/errors";
 import { isError } from "#common/realms";
 import { descriptorOf } from "#common/input/input-files";
@@ -19,7 +20,8 @@ export type Output = <T>(produce: (write: WriteText) => Promise<T>) => Promise<T
 /** Whether `path` is the pipe or file that standard output goes to. Then nothing else may be printed there. */
 export async function isStandardOutput(path: string): Promise<boolean> {
   if (descriptorOf(path, 1) === 1) return true;
-  const [named, own] = [await stat(path).catch(() => undefined), fstatSync(1)];
+  const named = await stat(path, { bigint: true }).catch(() => undefined);
+  const own = fstatSync(1, { bigint: true });
   return named?.isFIFO() === true && named.dev === own.dev && named.ino === own.ino;
 }
 
@@ -68,7 +70,7 @@ function unlessInStore(path: string): string {
 }
 
 async function toDescriptor<T>(fd: number, produce: (write: WriteText) => Promise<T>): Promise<T> {
-  if (fstatSync(fd).isFile()) {
+  if (isRegularFile(fd)) {
     const result = await produce(async (text) => writeFileSync(fd, text));
     fsyncSync(fd);
     return result;
