@@ -1208,7 +1208,19 @@ export interface ConnectedClient extends QuorateClient {
    * defaults of these calls.
    * @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION.
    */
-  ring<T = unknown>(bucket: RingTerm, options?: RingOptions): Ring<T>;
+  ring<T = unknown, Loose = never>(
+    bucket: RingTerm,
+    options?: RingOptions,
+  ): Ring<T> | (Ring<T> & [Loose][Loose extends unknown ? 0 : never]);
+  // A program of 0.5.0 may pass a `QuorateClient` where the result of `connect` is expected, and may implement
+  // `RingClient` without `command` and `keys`. TypeScript compares overloaded methods with `any` for their type
+  // parameters, which makes this result `any`. In a call, `Loose` is `never`, and the result is exactly `Ring<T>`.
+  // The indexed tuple stands for `NoInfer<Loose>`, which TypeScript before 5.4 lacks.
+  /** This overload and `Loose` only let a `QuorateClient` be assigned to this type. Never pass `Loose`. */
+  ring<T = unknown, Loose = never>(
+    bucket: RingTerm,
+    options?: RingOptions,
+  ): Ring<T> | (Ring<T> & [Loose][Loose extends unknown ? 0 : never]);
 }
 
 /**
@@ -1468,7 +1480,8 @@ export interface QuorateClient {
    * defaults of these calls.
    * @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION.
    */
-  ring<T = unknown>(bucket: RingTerm, options?: RingOptions): RingClient<T>;
+  // oxlint-disable-next-line no-unused-vars -- a union with `ConnectedClient` is callable only with equal type parameters
+  ring<T = unknown, Loose = never>(bucket: RingTerm, options?: RingOptions): RingClient<T>;
   /**
    * Returns the sorted names of the ensembles that the responding nodes know, without the cluster's own root ensemble.
    * The shards of keyspaces are among them.
