@@ -2,6 +2,7 @@ import { availableParallelism } from "node:os";
 import { type Alias, defaultServerConditions, type Plugin } from "vite";
 import { defineConfig, type UserWorkspaceConfig } from "vitest/config";
 import type { InlineConfig } from "vitest/node";
+import { globOf, untrackedPaths } from "./scripts/untracked.mjs";
 import { LongestFirst } from "./test/support/sequencer.ts";
 import { isFull, shortRunFlags } from "./test/support/short-run.ts";
 
@@ -73,7 +74,13 @@ const withReleases = process.env["QUORATE_RELEASES"] === undefined ? ["test/proc
 /** The gate names the folders of the models that it need not run: see scripts/gate/models.mjs. */
 const unchangedModels = process.env["QUORATE_UNCHANGED_MODELS"]?.match(/\S+/g)?.map((folder) => `${folder}/**`) ?? [];
 
-const notNow = ["test/fixtures/**", ...measurements, ...releaseOnly, ...withReleases, ...unchangedModels];
+/** A visitor's scratch file must not fail `npm test`. Every other way to start vitest takes new files too. */
+const untracked = process.env["npm_lifecycle_event"] === "test" ? untrackedPaths() : [];
+const untrackedTests = untracked.filter((path) => /^test\/([^.]+|.+\.test\.ts)$/.test(path));
+if (untrackedTests.length > 0) process.stderr.write(`left out until "git add": ${untrackedTests.join(", ")}\n`);
+const scratch = untracked.map(globOf).flatMap((glob) => [glob, `${glob}/**`]);
+
+const notNow = [...scratch, "test/fixtures/**", ...measurements, ...releaseOnly, ...withReleases, ...unchangedModels];
 
 /** `node test/coverage/run-all.mjs`: the machines of every test file are counted. Otherwise nothing is loaded. */
 const recording = process.env["QUORATE_COVERAGE"] === undefined ? [] : ["test/support/record.ts"];
@@ -101,6 +108,7 @@ function project(test: InlineConfig, alias: Alias[] = []): UserWorkspaceConfig {
       // With this variable Node.js parses all root certificates at each start, which triples its start-up time. Only the
       // installers of test/platforms need them.
       env: { NODE_EXTRA_CA_CERTS: "", QUORATE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] ?? "" },
+      provide: { untracked },
       restoreMocks: true,
       tags: [{ name: "long", description: "The gate runs these tests at their full length." }],
       ...test,

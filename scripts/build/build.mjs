@@ -1,13 +1,15 @@
 /**
  * Builds dist/. With `--if-changed` it does nothing if no source differs from the last build, so `npm ci && npm start` builds once.
+ * That form also leaves out the untracked files that no source imports.
  *
  * Every tool is started with this Node.js and without a shell, which works on all systems. Messages go to stderr, because `npm pack --json` runs this too.
  */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
+import { untrackedPaths, withConfigExcluding } from "../untracked.mjs";
+import { binOf } from "./bins.mjs";
 
 const root = join(import.meta.dirname, "../..");
 const sources = [
@@ -37,23 +39,20 @@ const otherInputs = [
   "docs/reference/GENERATED_TESTS.md",
 ];
 const stamp = join(root, "dist/.sources");
+const isImplicit = process.argv.includes("--if-changed");
+const leftOut = isImplicit ? untrackedPaths().filter((path) => sources.includes(path.split("/")[0])) : [];
 
 function hashOfSources() {
   const inFolders = [...sources, "scripts/build"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, String(name))),
   );
-  const hash = createHash("sha256");
+  const hash = createHash("sha256").update(leftOut.join("\0"));
   for (const name of [...otherInputs, ...inFolders].toSorted((a, b) => (a < b ? -1 : 1))) {
     const path = join(root, name);
     if (statSync(path, { throwIfNoEntry: false })?.isFile() === true)
       hash.update(`${name}\0`).update(readFileSync(path));
   }
   return hash.digest("hex");
-}
-
-function binOf(name, command) {
-  const manifest = createRequire(import.meta.url).resolve(`${name}/package.json`);
-  return join(dirname(manifest), JSON.parse(readFileSync(manifest, "utf8")).bin[command]);
 }
 
 function node(...args) {
@@ -90,8 +89,9 @@ function removePrivateDeclarations() {
 
 async function build() {
   const vite = (config) => node(binOf("vite", "vite"), "build", "--config", config);
+  const tsc = (config) => node(binOf("typescript", "tsc"), "-p", config);
   clean();
-  await together(node(binOf("typescript", "tsc"), "-p", "tsconfig.build.json"), vite("visualizer/page/vite.config.ts"));
+  await together(withConfigExcluding("tsconfig.build.json", leftOut, tsc), vite("visualizer/page/vite.config.ts"));
   await node("scripts/build/compact.mjs", "dist");
   await together(
     node(
@@ -113,7 +113,7 @@ async function build() {
 
 const hash = hashOfSources();
 const isCurrent = existsSync(stamp) && readFileSync(stamp, "utf8") === hash;
-if (!isCurrent || !process.argv.includes("--if-changed")) {
+if (!isCurrent || !isImplicit) {
   process.stderr.write("building Quorate\n");
   try {
     await build();

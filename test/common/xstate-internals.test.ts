@@ -1,6 +1,7 @@
 /** Decision 0001: one module uses XState's internals, and they hold from the oldest to the newest supported version. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { describe, expect, it, vi } from "vitest";
+import { projectFilesIn } from "#test/support/project-files";
 import * as newest from "xstate";
 import * as oldestForTools from "xstate-5-13";
 import * as oldestForCharts from "xstate-oldest";
@@ -143,7 +144,7 @@ it("no other source names a private member of XState", () => {
     /\b(_(nodes|transitions|parent|relay|bookId|processingStatus|sendInspectionEvent)|actionExecutor|idMap|getTransitionData)\b/;
   const users = "actors api cli common coverage gateway machines services simulation visualizer"
     .split(" ")
-    .flatMap((layer) => readdirSync(layer, { recursive: true, encoding: "utf8" }).map((path) => `${layer}/${path}`))
+    .flatMap(projectFilesIn)
     .filter((path) => /\.tsx?$/.test(path) && privateName.test(readFileSync(path, "utf8")));
   expect(users).toEqual(["common/xstate-internals.ts"]);
 });

@@ -1,19 +1,18 @@
 /** Every page, section, rule, fault and decision that a source file or a test cites exists. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect, it } from "vitest";
+import { projectFilesIn } from "#test/support/project-files";
 
 const root = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
-const filesIn = (folder: string): string[] =>
-  readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((name) => join(folder, name));
 
 const folders = "api bench cli common coverage machines services simulation test transport visualizer".split(" ");
 const sources = folders
-  .flatMap(filesIn)
+  .flatMap(projectFilesIn)
   .filter((file) => /\.(?:tsx?|mjs)$/.test(file) && !/^test\/(?:fixtures|gates\/citations)/.test(file));
 const pages = new Map(
-  [...readdirSync(root), ...filesIn("docs")]
+  [...projectFilesIn("."), ...projectFilesIn("docs")]
     .filter((file) => file.endsWith(".md"))
     .map((file) => [basename(file, ".md"), read(file)]),
 );

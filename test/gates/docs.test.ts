@@ -1,7 +1,8 @@
 /** Pages that list what the code has are held to it. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { projectFilesIn } from "#test/support/project-files";
 import { errorCatalogue } from "#common/errors";
 import { defaultSettings, makeSettings, settingRelations } from "#machines/protocol/settings";
 
@@ -72,11 +73,9 @@ it.each(["docs/reference/SETTINGS.md", "docs/reference/CLI.md"])(
 
 it("no page tells the circumstances of a past run", () => {
   const diary = /load average|hypervisor withheld|during this run|on a busy host|has not been repeated/i;
-  const pages = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" }).filter((name) =>
-    name.endsWith(".md"),
-  );
+  const pages = projectFilesIn("docs").filter((name) => name.endsWith(".md"));
   expect(pages.length).toBeGreaterThan(20);
-  expect(pages.filter((name) => diary.test(read(join("docs", name))))).toEqual([]);
+  expect(pages.filter((name) => diary.test(read(name)))).toEqual([]);
 });
 
 it("docs/reference/API.md links the reference of every entry of the package", () => {

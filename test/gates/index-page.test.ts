@@ -1,7 +1,8 @@
 /** Every page is two steps from the README: one to the index, and one from there. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join, posix, sep } from "node:path";
+import { readFileSync } from "node:fs";
+import { join, posix } from "node:path";
 import { expect, it } from "vitest";
+import { projectFilesIn } from "#test/support/project-files";
 
 const root = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -9,10 +10,8 @@ const index = read("docs/README.md");
 
 /** The decisions and the generated API reference each have an index of their own. */
 const pages = [
-  ...readdirSync(root).filter((file) => file !== "README.md"),
-  ...readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" })
-    .map((file) => `docs/${file.replaceAll(sep, "/")}`)
-    .filter((file) => file !== "docs/README.md" && !/\/decisions\/\d|\/api\/[a-z]/.test(file)),
+  ...projectFilesIn(".").filter((file) => file !== "README.md"),
+  ...projectFilesIn("docs").filter((file) => file !== "docs/README.md" && !/\/decisions\/\d|\/api\/[a-z]/.test(file)),
 ].filter((file) => file.endsWith(".md"));
 
 function unlinkedIn(text: string): string[] {
@@ -29,7 +28,9 @@ it("the index links every page", () => {
 });
 
 it("the index of the decisions links each of them", () => {
-  const decisions = readdirSync(join(root, "docs/internals/decisions")).filter((file) => file !== "README.md");
+  const decisions = projectFilesIn("docs/internals/decisions")
+    .map((file) => posix.basename(file))
+    .filter((file) => file !== "README.md");
   const text = read("docs/internals/decisions/README.md");
   expect(decisions.filter((file) => !text.includes(`](${file})`))).toEqual([]);
 });

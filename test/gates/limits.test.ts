@@ -1,14 +1,15 @@
 /** Each row of docs/reference/LIMITS.md has a test in test/limits, which takes its figures and codes from that row. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { projectFilesIn } from "#test/support/project-files";
 import { limitsPage, rowsIn } from "../limits/rows.ts";
 
-const folder = join(import.meta.dirname, "../limits");
+const root = join(import.meta.dirname, "../..");
 /** The sources are searched, because some tests are defined only in the release run. */
-const tested = readdirSync(folder)
+const tested = projectFilesIn("test/limits")
   .filter((file) => file.endsWith(".test.ts"))
-  .flatMap((file) => [...readFileSync(join(folder, file), "utf8").matchAll(/^ *limit\("(.+)", async/gm)])
+  .flatMap((file) => [...readFileSync(join(root, file), "utf8").matchAll(/^ *limit\("(.+)", async/gm)])
   .map(([, start = ""]) => start);
 
 /** Returns the subjects that no test selects. A test selects the first row that begins with its text. */

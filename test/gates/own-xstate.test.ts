@@ -1,15 +1,14 @@
 /** docs/reference/GENERATED_TESTS.md, "Versions of XState": `xstate` may be any version 5, so the package takes only types from it. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { projectFilesIn } from "#test/support/project-files";
 
 const root = join(import.meta.dirname, "../..");
 const folders = "actors api cli common coverage gateway machines services simulation transport visualizer".split(" ");
 
 it("the sources run XState from the alias quorate-xstate", () => {
-  const files = folders.flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
-  );
+  const files = folders.flatMap(projectFilesIn);
   const importsValue = (file: string): boolean =>
     /^import (?!type )[^;]*"xstate["/]/m.test(readFileSync(join(root, file), "utf8"));
   expect(files.filter((file) => /\.tsx?$/.test(file) && importsValue(file))).toEqual([]);

@@ -1,7 +1,7 @@
 /** Each section of the operator's pages has a test in test/procedures, or a reason here why it needs none. */
-import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { projectFilesIn } from "#test/support/project-files";
 import { type Excuse, gapsIn, testedIn } from "#test/procedures/support/gate";
 import {
   backups,
@@ -117,9 +117,9 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   },
 };
 
-const sources = readdirSync(join(root, "test/procedures"), { recursive: true, encoding: "utf8" })
+const sources = projectFilesIn("test/procedures")
   .filter((file) => file.endsWith(".test.ts"))
-  .map((file) => readPage(join("test/procedures", file)));
+  .map((file) => readPage(file));
 
 function gapsOf(page: string, text = readPage(page)): string[] {
   const tested = sources.flatMap((source) => testedIn(source, page));

@@ -17,10 +17,12 @@ const readsTheManual = /\bdocs\b|\.md\b/;
 const read = (tree, file) => readFileSync(join(tree, file), "utf8");
 const withoutComments = (source) => source.replaceAll(/^ *(?:\/\/.*|\/\*(?:(?!\*\/)[^])*\*\/)\n/gm, "");
 
+const isFile = (tree, file) => statSync(join(tree, file), { throwIfNoEntry: false })?.isFile() === true;
+
 const filesIn = (tree) =>
   readdirSync(join(tree, "test"), { recursive: true, encoding: "utf8" })
     .map((name) => `test/${name.replaceAll("\\", "/")}`)
-    .filter((file) => statSync(join(tree, file)).isFile());
+    .filter((file) => isFile(tree, file));
 
 const entriesOf = (tree) =>
   Object.values(JSON.parse(read(tree, "package.json")).exports).map((entry) =>
@@ -39,7 +41,7 @@ function reachOf(tree, test) {
   for (const file of files)
     for (const name of importsOf(tree, file))
       if (name.startsWith("#")) modules.add(name);
-      else if (name.startsWith("test/") && existsSync(join(tree, name))) files.add(name);
+      else if (name.startsWith("test/") && isFile(tree, name)) files.add(name);
   return { files: [...files], modules: [...modules] };
 }
 
