@@ -59,7 +59,7 @@ async function followReadme(cwd: string): Promise<void> {
     } else output += await run(["sh", "-c", line], place);
   }
   await up.stop();
-  expect(output).toMatch(/^alice 70\nbob 130.*balance\D+70.*door.coverage.test.mjs: \d+ tests? passed/s);
+  expect(output).toMatch(/^alice 70\nbob 130.*balance\D+70.*door.coverage.test.\w+: \d+ tests? passed/s);
   expect(readFileSync(join(cwd, "door.svg"), "utf8")).toContain("unlock");
 }
 
@@ -82,10 +82,8 @@ it("the README's three jobs leave a clean clone, in which npm test passes beside
 });
 
 it("git ignores what the guides save and write, and no file of the project", async () => {
-  const blocks = projectFilesIn("docs/guides").flatMap(blocksOf);
-  const paths = blocks.flatMap(({ info, text }) =>
-    info === "sh" ? (text.match(/(?<=--out | > )[\w./-]+/g) ?? []) : info.split(" ").slice(1),
-  );
+  const guides = projectFilesIn("docs/guides").map(read).join("\n");
+  const paths = guides.match(/(?<=^```\w+ |quorate .*(?:--out|>) )\w[\w./-]*/gm) ?? [];
   expect(paths).toContain("docs/charts");
   const cwd = await cloneOf([".gitignore"]);
   for (const path of paths) save(cwd, path.includes(".") ? path : `${path}/written.txt`, "");
