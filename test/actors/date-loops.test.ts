@@ -37,7 +37,7 @@ it.each([
     const record = await operatorOf(one).read();
     expect(record.jobs.filter(({ kind, due }) => kind === "timer" && due > record.at + 1)).toEqual([]);
     return record.steps > steps + 10;
-  }).finally(stop);
+  }).then(stop);
   expect(one.errors).toMatchObject([{ code: "CONFIG", message: expect.stringMatching(/10 times .* 1970-01-01/) }]);
   expect((await one.actors.send("a", { type: "APPROVE" })).value).toBe("approved");
   expect(await operatorOf(one).read()).not.toHaveProperty("loops");

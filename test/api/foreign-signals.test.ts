@@ -47,7 +47,10 @@ it("a worker and the watch of an actor end with their signal", async () => {
   const { actors } = await started(cluster(), machineOf({}));
   const { signal, abort, listeners } = polyfill();
   const working = actors.work({ signal });
-  for await (const _ of actors.watch("a", { signal })) abort();
+  for await (const { status } of actors.watch("a", { signal })) {
+    expect(status).toBe("active");
+    abort();
+  }
   await working;
   expect(listeners()).toBe(0);
 });

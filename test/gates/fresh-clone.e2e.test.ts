@@ -73,6 +73,8 @@ it("the README's three jobs leave a clean clone, in which npm test passes beside
   const programs = ["try.ts", "app/x.js", "docs/examples/[é] {a,b}.ts", "scripts/$(x).mjs"];
   const tests = ["test/scratch.test.ts", "test/scratch/a.test.ts", "test/cli/scratch (1).test.ts"];
   for (const name of [...pages, ...programs, ...tests]) save(cwd, name, rubbish);
+  // The step `check` of the gate has linted the tracked files in the folders, which takes most of a minute.
+  save(cwd, ".eslintignore", tracked.filter((file) => file.includes("/")).join("\n"));
   const listers = tracked.filter(
     (file) => /^test\/gates\/[\w-]+\.test/.test(file) && /projectFilesIn|readdir/.test(read(file)),
   );

@@ -1,5 +1,4 @@
 /** Each section of the operator's pages has a test in test/procedures, or a reason here why it needs none. */
-import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { projectFilesIn } from "#test/support/project-files";
 import { type Excuse, gapsIn, testedIn } from "#test/procedures/support/gate";
@@ -17,7 +16,6 @@ import {
   operations,
   readPage,
   recovery,
-  root,
   sectionsIn,
   upgrading,
 } from "#test/procedures/support/pages";

@@ -1,4 +1,5 @@
 /** The row of docs/reference/LIMITS.md on OpenTelemetry. */
+/* oxlint-disable vitest/no-standalone-expect -- `limit` defines a test. */
 import { metrics } from "@opentelemetry/api";
 import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from "@opentelemetry/sdk-metrics";
 import { expect, onTestFinished } from "vitest";
