@@ -2,7 +2,16 @@
  * A visitor follows the README in a clone, leaves scratch files, and runs `npm test`. To save minutes, the clone borrows
  * this checkout's packages and build in place of `npm ci`, and vitest runs only the gates that list the repository.
  */
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { longTimeouts } from "#test/support/long-timeouts";
@@ -10,9 +19,9 @@ import { startTestNats } from "#test/support/nats-server";
 import { blocksOf } from "#test/support/printed";
 import { projectFilesIn } from "#test/support/project-files";
 import { git } from "../../scripts/gate/commands.mjs";
-import { read, root, run, start } from "../platforms/programs.ts";
-import { scratch } from "../releases/fixtures.ts";
+import { read, root, run, start, workspace } from "../platforms/programs.ts";
 
+const home = realpathSync(workspace());
 const tracked = git("ls-files", "-z")
   .split("\0")
   .filter((file) => file !== "" && existsSync(join(root, file)));
@@ -26,7 +35,7 @@ function save(cwd: string, name: string, text: string): void {
 
 /** The files come from the working tree, so that uncommitted changes are tested too. */
 async function cloneOf(files: readonly string[]): Promise<string> {
-  const cwd = join(realpathSync(scratch()), "my quorate");
+  const cwd = mkdtempSync(join(home, "my quorate "));
   for (const file of files) cpSync(join(root, file), join(cwd, file));
   await run(["sh", "-c", "git init -q && git add --force ."], { cwd });
   symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
@@ -42,7 +51,7 @@ async function followReadme(cwd: string): Promise<void> {
   const env = {
     NATS_URL: nats.url,
     QUORATE_SET: longTimeouts,
-    npm_config_cache: scratch(),
+    npm_config_cache: join(home, "npm"),
     npm_config_offline: "true",
   };
   const place = { cwd, env };
