@@ -8,6 +8,12 @@
  * - "speed": the test fails only on a slow machine. It may pass, and is excused only if its error matches `when`.
  */
 export const differences = [
+  ...["a promise", "a child", "a timer without a delay", "a flag that it resets", "raise"].map((way) => ({
+    file: "test/actors/date-loops.test.ts",
+    test: `a loop through ${way} is reported and slowed down, and takes events`,
+    kind: "wrong result",
+    reason: "The delay also stalled correct loops, so a loop is only reported.",
+  })),
   {
     file: "test/cli/program.test.ts",
     test: "cluster status > prints a table for people",
