@@ -1,7 +1,8 @@
 /** The guards of a peer's chart, on contexts that differ in one thing. */
 import { describe, expect, it } from "vitest";
 import { initialContext } from "#machines/peer/context";
-import { isHeartbeat, leaderIn, mayBeCarried, mustCopyAgain } from "#machines/peer/guards";
+import { exchangeParams } from "#machines/peer/effects";
+import { isHeartbeat, leaderIn, mayBeCarried, mayPrepare, mustCopyAgain } from "#machines/peer/guards";
 import {
   carriedMembers,
   extraRecipients,
@@ -158,4 +159,12 @@ it("only a grant of the leader's own epoch says what a follower holds", () => {
   expect(
     replies.map(([epoch, body]) => isGrant(contextOf("a"), { type: "reply", from: "b", req: 1, epoch, body, at: 0 })),
   ).toEqual([true, false, false, false]);
+});
+
+it("a new leader reads the old one of joint views (R14)", () => {
+  expect(exchangeParams(contextOf("a", { fact: joint }), true).views).toEqual(stable.views);
+});
+
+it.each([true, false])("a member stands for election only if it is trusted: %s (R21)", (trusted) => {
+  expect(mayPrepare(contextOf("b", { trusted }))).toBe(trusted);
 });

@@ -341,3 +341,45 @@ describe("a follower's copy", () => {
     expect([ends, storage.objects.size, asks.length > 0]).toEqual([[expect.stringContaining("no room")], 0, mayBegin]);
   });
 });
+
+describe("a new leader", () => {
+  it("takes no object from a member that has lost its trust meanwhile (R21)", async () => {
+    await begin();
+    await page(objectOf("k", 5, 4));
+    await reply({ kind: "objects", trusted: false, objects: [objectOf("k", 5, 4)], missing: [] });
+    expect(ends).toEqual([expect.stringMatching(/^failed/)]);
+    expect(storage.objects.size).toBe(0);
+  });
+
+  it("keeps its object against a higher ballot from before the epoch that it has copied (R24)", async () => {
+    runner = new ExchangeRunner({ ...ports, copiedEpoch: () => 5 }, 1000);
+    objects.write(objectOf("k", 3, 1));
+    await begin();
+    await page(objectOf("k", 4, 1));
+    expect(ends).toEqual(["complete:1"]);
+    expect(storage.objects.get("k")?.ballot.epoch).toBe(3);
+  });
+
+  it("hands over to a member that is far ahead, and repeats a failed handover twice (R29)", async () => {
+    const handovers = new Set<string>();
+    const failed: ExchangeRunnerPorts["failed"] = (job, _, successor) => {
+      handovers.add(`job ${job} to ${successor}`);
+      clock.defer(() => runner.cancel());
+    };
+    runner = new ExchangeRunner({ ...ports, failed }, 1000);
+    const theirs = Array.from({ length: 100 }, (_, n) => objectOf(`k${n}`, 5, n + 1));
+    for (const job of [1, 2, 3, 4]) {
+      runner.start(params(job));
+      await reply({ kind: "exchanging" });
+      while (runner.isRunning) {
+        await page(...theirs);
+        const { ask } = asks.at(-1)!;
+        const first = theirs.filter(({ key }) => ask.type === "fetch" && key === ask.keys[0]);
+        await clock.advance(100);
+        await reply({ kind: "objects", trusted: true, objects: first, missing: [] });
+      }
+    }
+    expect([...handovers]).toEqual(["job 1 to b", "job 2 to b", "job 3 to b"]);
+    expect(ends).toEqual(["complete:4"]);
+  });
+});

@@ -16,6 +16,7 @@ import {
 } from "#services/consensus/follower";
 import { answerFetch } from "#services/consensus/transfer/fetch-reply";
 import { PeerObjects } from "#services/consensus/objects";
+import { placeholderOf } from "#services/consensus/placeholder";
 import { segmentOf } from "#services/storage/tree/shape";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeStorage, objectOf, quietOutbox } from "../runtime/fakes.ts";
@@ -373,4 +374,23 @@ it("a repeated put is acknowledged even without room, because it writes nothing"
   put(objectOf("k", 6, 1));
   Object.assign(ports, { room: { admitsPut: () => false } });
   expect(put(objectOf("k", 6, 1))).toEqual({ kind: "stored", seq: 1 });
+});
+
+it("keeps its object when it refuses a lower ballot (R18)", async () => {
+  put(objectOf("k", 6, 4, "newer"));
+  put(objectOf("k", 6, 3, "older"));
+  await clock.settle();
+  expect(storage.objects.get("k")).toEqual(objectOf("k", 6, 4, "newer"));
+});
+
+it("answers the fetch of a damaged object with a placeholder only once the object is lost (R26)", () => {
+  const object = objectOf("k", 6, 4);
+  storage.objects.set("k", object);
+  storage.damaged.add("k");
+  for (const isLost of [false, true])
+    answerFetch({ ...ports, isLost: () => isLost }, { ...header, type: "fetch", epoch: 6, keys: ["k"] });
+  expect(replies).toMatchObject([
+    { objects: [], missing: ["k"] },
+    { objects: [placeholderOf(object)], missing: [] },
+  ]);
 });

@@ -393,3 +393,12 @@ it("reports at most 50 locks, and counts all", () => {
   for (let n = 0; n < 52; n += 1) leader.acquire(`c${n}`, {}, lockKey("lock", `job${n}`));
   expect(leader.operations.report()).toMatchObject({ held: 52, locks: { length: 50 } });
 });
+
+it("grants no lock to a session that was never opened, or that was renewed after its end (L1)", () => {
+  const leader = new Leader();
+  expect(leader.command(claimOf("unknown"))).toEqual({ state: "unknownSession" });
+  leader.renew("ended");
+  leader.renew("ended", { ttlMs: 0 });
+  expect(leader.acquire("ended")).toBe("unknownSession");
+  expect(leader.acquire("live")).toBe("granted");
+});
