@@ -118,7 +118,7 @@ function project(test: InlineConfig, alias: Alias[] = []): UserWorkspaceConfig {
 }
 
 /** The sample of simulations shares this project, because each project transforms and loads the sources again. */
-const quickFiles = { include: [plain, ...simulationSample], exclude: [...longPlain, ...isolatedPlain] };
+export const quickFiles = { include: [plain, ...simulationSample], exclude: [...longPlain, ...isolatedPlain] };
 const oldestXstateFiles = ["test/generated/**/*.test.ts", "test/services/consensus/heartbeats/liveness.test.ts"];
 
 /** These suites of an ensemble's calls run again on a keyspace: see test/support/on-keyspace.ts. */

@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { allMutants, type Candidate, filesOf, hashOf, sample } from "./draw.ts";
 import { hunt, type Verdict } from "./hunt.ts";
 import { isolatedTests } from "./parts.ts";
+import { breakRules } from "./rules/run.ts";
 import { probeEdits } from "./sites.ts";
 import { type Reach, runVitest } from "./vitest-run.ts";
 
@@ -15,6 +16,7 @@ const usage = `npm run test:mutants -- [OPTIONS]
   --tests PATH      these test files, instead of the nearest ones of test/mutation/parts.ts; can be repeated
   --seconds N       the CPU time of the tests that are chosen for each mutant (default: 20)
   --journal FILE    keeps the results; the same command then continues a draw that was stopped
+  --rules REGEXP    runs the listed breaks of these numbered rules instead of a sample, such as R12, "L.*" or ".*"
 The exit code is 1 unless every mutant is caught.`;
 
 /** This many test files share a run with probes, so a stopped draw loses little. */
@@ -30,7 +32,17 @@ interface Journal {
 
 function readOptions() {
   const [text, tests, help] = [{ type: "string" }, { type: "string", multiple: true }, { type: "boolean" }] as const;
-  const options = { seed: text, count: text, except: text, match: text, seconds: text, journal: text, tests, help };
+  const options = {
+    seed: text,
+    count: text,
+    except: text,
+    match: text,
+    seconds: text,
+    journal: text,
+    rules: text,
+    tests,
+    help,
+  };
   return parseArgs({ options }).values;
 }
 
@@ -74,6 +86,7 @@ function openJournal(path: string | undefined, hash: string): { journal: Journal
 }
 
 async function run(options: Options): Promise<boolean> {
+  if (options.rules !== undefined) return breakRules(options.rules);
   const seconds = wholeNumber("seconds", options.seconds ?? "20");
   const mutants = draw(options);
   const files = testFilesOf(mutants, options);

@@ -18,6 +18,8 @@ export interface Run {
   /** What has failed first. It has `at` only if a test has failed, and not by its timeout. */
   readonly failure: { readonly text: string; readonly at?: Reach | undefined } | undefined;
   readonly tests: readonly Reach[];
+  /** The errors of the failed tests, with their stacks. */
+  readonly errors: readonly string[];
 }
 
 /** A mutant may wait or loop for ever. The load of the machine does not count towards `cpuSeconds`. */
@@ -26,10 +28,18 @@ export interface Limits {
   readonly cpuSeconds: number;
 }
 
+interface TestResult {
+  readonly status: string;
+  readonly title: string;
+  readonly duration?: number;
+  readonly failureMessages: readonly string[];
+  readonly meta: { readonly reach?: Reach };
+}
+
 interface FileResult {
   readonly name: string;
   readonly status: string;
-  readonly assertionResults: readonly { status: string; title: string; duration?: number; meta: { reach?: Reach } }[];
+  readonly assertionResults: readonly TestResult[];
 }
 
 export async function runVitest(job: Job, { testMs, cpuSeconds }: Limits): Promise<Run> {
@@ -56,8 +66,10 @@ export async function runVitest(job: Job, { testMs, cpuSeconds }: Limits): Promi
   process.off("exit", abandon);
   const files = existsSync(report) ? (JSON.parse(readFileSync(report, "utf8")).testResults as FileResult[]) : [];
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-  const tests = files.flatMap((file) => file.assertionResults).flatMap(({ meta }) => meta.reach ?? []);
-  return { failure: code === 0 ? undefined : failureOf(files, testMs), tests };
+  const results = files.flatMap((file) => file.assertionResults);
+  const tests = results.flatMap(({ meta }) => meta.reach ?? []);
+  const errors = results.flatMap(({ failureMessages }) => failureMessages);
+  return { failure: code === 0 ? undefined : failureOf(files, testMs), tests, errors };
 }
 
 function failureOf(files: readonly FileResult[], testMs: number): Run["failure"] {

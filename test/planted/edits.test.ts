@@ -1,8 +1,8 @@
 /** Each plant still fits the sources. After a rewording, adapt its edit, and run its test with `-t`. */
 import { expect, it } from "vitest";
 import { split } from "./merge.ts";
+import { editedSources } from "./plant.ts";
 import { plants, workloadPlants } from "./plants.ts";
-import { editedSources } from "./simulator.ts";
 
 it.each([...plants, ...workloadPlants])("each edit of $name has one place, and parses: $what", ({ edits }) => {
   for (const text of editedSources(edits).values()) expect(split(text).join("")).toBe(text);

@@ -1,4 +1,5 @@
 /** A planted bug is an edit of the source, with the run that shows it: see docs/internals/decisions/0007. */
+import { readFileSync } from "node:fs";
 import type { Violation } from "#simulation/checkers/verdict";
 import type { SimulateOptions, SimulationResult } from "#simulation/run";
 import type { WorkloadName } from "#simulation/workloads/names";
@@ -9,6 +10,18 @@ import type { Script } from "./script.ts";
  * returns the value and proves that the bug was reached, and `takeMark(name)`, which removes one of `Script.marks`.
  */
 export type Edit = readonly [file: string, before: string, after: string];
+
+/** Returns the new text of each edited file. */
+export function editedSources(edits: readonly Edit[]): Map<string, string> {
+  const sources = new Map<string, string>();
+  for (const [file, before, after] of edits) {
+    const source = sources.get(file) ?? readFileSync(file, "utf8");
+    const count = source.split(before).length - 1;
+    if (count !== 1) throw new Error(`a plant needs this text once in ${file}, which has it ${count} times: ${before}`);
+    sources.set(file, source.replace(before, after));
+  }
+  return sources;
+}
 
 export interface Plant {
   /** The number of a rule, fault or guarantee, or the name of a workload. A second word names one part of it. */

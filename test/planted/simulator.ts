@@ -6,7 +6,7 @@ import type { Cluster } from "#simulation/cluster";
 import type { SimulateOptions, SimulationResult } from "#simulation/run";
 import { bundle } from "../mutation/bundle.ts";
 import { differsOnlyInBodies, merge, split } from "./merge.ts";
-import type { Edit, Plant } from "./plant.ts";
+import { type Edit, editedSources, type Plant } from "./plant.ts";
 import { plants, workloadPlants } from "./plants.ts";
 import { Script } from "./script.ts";
 
@@ -15,18 +15,6 @@ export type Simulate = (options: SimulateOptions, script?: Plant["script"]) => P
 const define = { "import.meta.url": JSON.stringify(import.meta.url) };
 const asFunction = { format: "cjs", sourcemap: false, define } as const;
 const toScript: Edit = ["simulation/run.ts", "for (const [name, settings] of", "onCluster(cluster); $&"];
-
-/** Returns the new text of each edited file. */
-export function editedSources(edits: readonly Edit[]): Map<string, string> {
-  const sources = new Map<string, string>();
-  for (const [file, before, after] of edits) {
-    const source = sources.get(file) ?? readFileSync(file, "utf8");
-    const count = source.split(before).length - 1;
-    if (count !== 1) throw new Error(`a plant needs this text once in ${file}, which has it ${count} times: ${before}`);
-    sources.set(file, source.replace(before, after));
-  }
-  return sources;
-}
 
 /** The bundle is compiled as a function, because Node.js never frees an imported module. */
 async function load(sources: Iterable<readonly [file: string, text: string]>) {

@@ -1,0 +1,177 @@
+/** The breaks of the invariants in docs/internals/ACTORS.md. */
+import type { Break } from "./break.ts";
+
+export const actors: readonly Break[] = [
+  {
+    rule: "A1",
+    what: "a step does not check the version of its record",
+    edit: ["actors/storage/records.ts", ".check(this.keys.actor(address), version)", ""],
+    test: "test/actors/storage/records.test.ts",
+  },
+  {
+    rule: "A1",
+    what: "a step that was not stored runs its actions",
+    edit: ["actors/storage/records.ts", "if (stored !== false) {", "if (stored === false) change.committed?.(); $&"],
+    test: "test/actors/invariants.test.ts",
+  },
+  {
+    rule: "A2",
+    what: "the calls of one process do not wait for each other",
+    edit: ["actors/storage/records.ts", "if (before !== undefined) await call.wait(before);", ""],
+    test: "test/actors/invariants.test.ts",
+  },
+  {
+    rule: "A2",
+    what: "an unknown outcome counts as a conflict",
+    edit: ["actors/storage/records.ts", "return found ?? false;", "return false;"],
+    test: "test/actors/storage/records.test.ts",
+  },
+  {
+    rule: "A2",
+    what: "a call overtakes a stored event from a fast clock",
+    edit: ["actors/runtime.ts", "earlier.seq <= (lastSeq ?? 0)", "false"],
+    test: "test/actors/stored-events.test.ts",
+  },
+  {
+    rule: "A3",
+    what: "a timer fires early",
+    edit: ["actors/storage/schedule.ts", "timer.due <= Math.min(time, now)", "timer.due <= time"],
+    test: "test/actors/storage/schedule.test.ts",
+  },
+  {
+    rule: "A3",
+    what: "a cancelled timer stays",
+    edit: ["actors/step/step.ts", "|| job.id !== id", "|| true"],
+    test: "test/actors/dates.test.ts",
+  },
+  {
+    rule: "A3",
+    what: "an event overtakes an overdue timer",
+    edit: ["actors/runtime.ts", "this.catchUp(step, sentAt, call)", "undefined"],
+    test: "test/actors/dates.test.ts",
+  },
+  {
+    rule: "A3",
+    what: "a timer overtakes the older jobs of its family",
+    edit: ["actors/family/family-order.ts", "!hasFamily(record)", "true"],
+    test: "test/actors/family/family-order.test.ts",
+  },
+  {
+    rule: "A4",
+    what: "a worker ignores the claim of another",
+    edit: ["actors/worker/effects.ts", "attempts !== undefined && (await", "false && (await"],
+    test: "test/actors/worker/effects.test.ts",
+  },
+  {
+    rule: "A4",
+    what: "named actions run in any order",
+    edit: ["actors/storage/schedule.ts", "job === action", 'job.kind === "action"'],
+    test: "test/actors/storage/schedule.test.ts",
+  },
+  {
+    rule: "A4",
+    what: "a promise is not aborted when its state is left",
+    edit: ["actors/worker/attempt.ts", "return onGone();", "return;"],
+    test: "test/actors/children.test.ts",
+  },
+  {
+    rule: "A5",
+    what: "a timer overtakes a failing result",
+    edit: ["actors/storage/schedule.ts", "timeOf(job) < timer.due", "false"],
+    test: "test/actors/storage/schedule.test.ts",
+  },
+  {
+    rule: "A5",
+    what: "a failing message blocks those to other actors",
+    edit: ["actors/storage/schedule.ts", "if (job.failure === undefined) break;", "break;"],
+    test: "test/actors/storage/schedule.test.ts",
+  },
+  {
+    rule: "A6",
+    what: "an inline action runs before its commit",
+    edit: [
+      "actors/step/step.ts",
+      "this.#afterCommit.push(() => this.#around.runInline(",
+      "void (this.#around.runInline(",
+    ],
+    test: "test/actors/invariants.test.ts",
+  },
+  {
+    rule: "A6",
+    what: "an inline action does not warn",
+    edit: ["actors/runtime.ts", "!this.#warnedActions.has(exec)", "false"],
+    test: "test/actors/invariants.test.ts",
+  },
+  {
+    rule: "A7",
+    what: "a message that is delivered again applies twice",
+    edit: ["actors/family/messages.ts", "return job.seq > heard;", "return true;"],
+    test: "test/actors/runtime.test.ts",
+  },
+  {
+    rule: "A7",
+    what: "a message overtakes a failing one to the same actor",
+    edit: ["actors/storage/schedule.ts", "|| blocked?.has(job.to) === true", ""],
+    test: "test/actors/storage/schedule.test.ts",
+  },
+  {
+    rule: "A7",
+    what: "a child is not told to stop",
+    edit: ["actors/storage/endings.ts", "if (child.isMachine) {", "$& return;"],
+    test: "test/actors/storage/endings.test.ts",
+  },
+  {
+    rule: "A8",
+    what: "a step that throws is stored",
+    edit: ["actors/step/step.ts", "throw stepFailed(this.address, stateText(this.#value), event.type, cause);", ""],
+    test: "test/actors/runtime.test.ts",
+  },
+  {
+    rule: "A8",
+    what: "a first step that throws is stored",
+    edit: ["actors/step/step.ts", 'if (snapshot.status === "error") throw snapshot.error;', ""],
+    test: "test/actors/bad-input.test.ts",
+  },
+  {
+    rule: "A9",
+    what: "older code opens a newer actor",
+    edit: ["actors/step/restore.ts", "record.version > version", "false"],
+    test: "test/actors/migrate.test.ts",
+  },
+  {
+    rule: "A9",
+    what: "a state with other substates passes without a migration",
+    edit: ["actors/step/restore.ts", "!isSame && !isMigrated", "false"],
+    test: "test/actors/step/restore.test.ts",
+  },
+  {
+    rule: "A10",
+    what: "a step adds any number of jobs",
+    edit: ["actors/step/step.ts", 'checkJobs(this.address, record, this.#jobsBefore, "event");', ""],
+    test: "test/actors/invariants.test.ts",
+  },
+  {
+    rule: "A10",
+    what: "the history has no limit",
+    edit: ["actors/storage/records.ts", "entry.step % historyLength", "entry.step"],
+    test: "test/actors/invariants.test.ts",
+  },
+  {
+    rule: "A10",
+    what: "an actor remembers every sender",
+    edit: ["actors/family/messages.ts", "others.length >= maxHeard", "false"],
+    test: "test/actors/runtime.test.ts",
+  },
+  {
+    rule: "A11",
+    what: "a commit does not write the index",
+    edit: ["actors/storage/records.ts", "record.terms ?? []", "[]"],
+    test: "test/actors/index.test.ts",
+  },
+  {
+    rule: "A11",
+    what: "a process without the index makes a step",
+    edit: ["actors/step/terms.ts", "throw new MissingIndexError(address, record);", "return;"],
+    test: "test/actors/index.test.ts",
+  },
+];

@@ -1,0 +1,29 @@
+/** The table fits the manual and the sources. After adapting a row, run `npm run test:mutants -- --rules RULE`. */
+import { existsSync, readFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { createFilter } from "vite";
+import { expect, it } from "vitest";
+import { quickFiles } from "../../../vitest.config.ts";
+import { editedSources } from "../../planted/plant.ts";
+import { breaks } from "./table.ts";
+
+const pages = ["docs/internals/PROTOCOL.md", "docs/reference/GUARANTEES.md", "docs/internals/ACTORS.md"];
+const isQuick = createFilter(quickFiles.include, quickFiles.exclude);
+
+/** These rules of availability have only plants. */
+const withoutBreak = ["R31", "R32"];
+
+it("has a break for each rule of the protocol, the locks, the watches and the actors", () => {
+  const rules = pages.flatMap((page) => readFileSync(page, "utf8").match(/(?<=^\| |^- \*\*)[RLWA]\d+\b/gm) ?? []);
+  expect([...new Set(breaks.map(({ rule }) => rule))]).toEqual(rules.filter((rule) => !withoutBreak.includes(rule)));
+});
+
+it.each(breaks)("the break of $rule has one place in the source, and a file of npm test: $what", ({ edit, test }) => {
+  const [file] = edit;
+  expect(editedSources([edit]).get(file)).not.toBe(readFileSync(file, "utf8"));
+  expect([existsSync(test), isQuick(resolve(test))]).toEqual([true, true]);
+});
+
+it("does not count a long file of the plain tier", () => {
+  expect(isQuick(resolve("test/actors/steps.test.ts"))).toBe(false);
+});

@@ -1,0 +1,101 @@
+/** The breaks of the rules in GUARANTEES.md, "Watches". */
+import type { Break } from "./break.ts";
+
+export const watches: readonly Break[] = [
+  {
+    rule: "W1",
+    what: "a write without a quorum is delivered",
+    edit: [
+      "services/consensus/leader/chain.ts",
+      "else ports.outcomeUnknown(key);",
+      "else ports.reachedQuorum(link.object, link.purpose);",
+    ],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+  {
+    rule: "W1",
+    what: "a version is delivered again, or after a later one",
+    edit: ["services/features/watches/client/watch.ts", "if (isOld) return true;", ""],
+    test: "test/services/features/lists/limits.test.ts",
+  },
+  {
+    rule: "W2",
+    what: "a lost change between two others goes unnoticed",
+    edit: ["services/features/watches/client/watch.ts", "|| count > this.#count + 1", ""],
+    test: "test/services/features/lists/cursors.test.ts",
+  },
+  {
+    rule: "W2",
+    what: "a lost last change goes unnoticed",
+    edit: ["services/features/watches/client/watch.ts", "|| this.#count < count;", ";"],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+  {
+    rule: "W2",
+    what: "a watch of every change skips values without a reset",
+    edit: ["services/features/watches/client/watch.ts", "|| (this.#keepsEveryChange && this.#isSynced)", ""],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+  {
+    rule: "W3",
+    what: "the queue of a slow reader has no limit",
+    edit: [
+      "services/features/watches/client/watch.ts",
+      "this.#queue.size >= maxQueued && !this.#queue.replaces(key)",
+      "false",
+    ],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+  {
+    rule: "W3",
+    what: "a leader keeps unsent changes without a limit",
+    edit: ["services/features/watches/fan-out.ts", "feed.bytes > maxUnsentBytes", "false"],
+    test: "test/services/features/watches/fan-out.test.ts",
+  },
+  {
+    rule: "W4",
+    what: "the cursor of a quiet watch stands still",
+    edit: [
+      "services/features/watches/client/watch.ts",
+      "if (this.#queue.size === 0 && !this.#isOver) this.#cursor = this.#nextCursor();",
+      "",
+    ],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+  {
+    rule: "W5",
+    what: "a watch does not ask a new leader for the last changes",
+    edit: ["services/features/watches/client/watch.ts", "await this.#inherit(renewal);", ""],
+    test: "test/services/features/lists/limits.test.ts",
+  },
+  {
+    rule: "W5",
+    what: "a new leader reports no change of its predecessor",
+    edit: ["services/features/watches/recent-writes.ts", "const newestOld =", "return []; $&"],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+  {
+    rule: "W6",
+    what: "watches reconnect without a random delay",
+    edit: ["services/features/watches/client/watch.ts", "this.#ports.random.below(maxJitterMs)", "0"],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+  {
+    rule: "W7",
+    what: "a leader keeps a silent watch",
+    edit: ["services/features/watches/watches.ts", "if (untilMs < now)", "if (false)"],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+  {
+    rule: "W8",
+    what: "a cursor passes the events that are still queued",
+    edit: ["services/features/watches/client/watch.ts", "this.#cursors.at(first.place)", "this.#nextCursor()"],
+    test: "test/services/features/lists/cursors.test.ts",
+  },
+  {
+    rule: "W8",
+    what: "a cursor has a position during a comparison",
+    edit: ["services/features/watches/client/watch.ts", "&& (this.#place?.position ?? 0) >= this.#comparedUpTo", ""],
+    test: "test/services/features/watches/rules.test.ts",
+  },
+];
