@@ -132,3 +132,17 @@ it.each([
   await run();
   expect([(await read()).value, said.length]).toEqual(["paid", count]);
 });
+
+it.each([
+  [["put", "synced"], false],
+  [["put", "synced", "delete"], true],
+])("after the events %j of its job's wake key, an attempt is aborted: %s (A4)", async (types, isAborted) => {
+  const watch = async function* (): AsyncGenerator<{ type: string }> {
+    for (const type of types) yield { type };
+  };
+  const { run, charge, clock } = await charging({ watch: watch as never });
+  // The attempt ends in an error, because a late result would be stored after the end of the test.
+  charge.mockImplementation(() => clock.advance(25).then(() => Promise.reject(new Error("declined"))));
+  await run();
+  expect(charge.mock.calls[0]?.[0].signal.aborted).toBe(isAborted);
+});

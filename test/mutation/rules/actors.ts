@@ -72,7 +72,7 @@ export const actors: readonly Break[] = [
     rule: "A4",
     what: "a promise is not aborted when its state is left",
     edit: ["actors/worker/attempt.ts", "return onGone();", "return;"],
-    test: "test/actors/children.test.ts",
+    test: "test/actors/worker/effects.test.ts",
   },
   {
     rule: "A5",
