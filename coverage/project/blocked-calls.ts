@@ -4,10 +4,10 @@ import { framesIn } from "./user-frames.ts";
 
 /** Returns `file:line` of the innermost frame in the user's own files, or an empty string. */
 function placeIn(stack: string): string {
-  // The first frames are those of the block. Quorate's next frame has called the user's code.
+  // The first frames are those of the block and of other wrappers. Quorate's next frame has called the user's code.
   for (const { path, isOwn, isCopy, place } of framesIn(stack).slice(2)) {
     // The original of an instrumented copy makes the same call.
-    if (isCopy || (isOwn && !/(modules|block|source|background)\.[jt]s$/.test(path))) break;
+    if (isCopy || (isOwn && !/(modules|block|source|background|standard-output)\.[jt]s$/.test(path))) break;
     if (place !== undefined) return place;
   }
   return "";

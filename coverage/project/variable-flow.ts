@@ -1,17 +1,26 @@
 /**
  * Follows an environment variable through the declarations of a project, to tell whether a fault can depend on it. It
- * goes by names and ignores scopes, so in doubt a variable counts.
+ * does not tell the fields of an object apart, so in doubt a variable counts.
  */
-import { readFileSync } from "node:fs";
-import { chainsIn } from "../infer/closures.ts";
-import { attempt } from "../infer/recording-proxy.ts";
-import { childrenOf, nameOf, namesAlong, nodesIn, parseFile, parseFunction, type Syntax } from "../infer/syntax.ts";
+import { nodesOfFile } from "../infer/source-file.ts";
+import { childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../infer/syntax.ts";
+import {
+  Bindings,
+  type Identifier,
+  isFunction,
+  type Module,
+  requiredBy,
+  Scopes,
+  stemOf,
+  targetsOf,
+} from "./bindings.ts";
 import { scriptFile } from "./loader/assets.ts";
 
 /** A statement that runs while the files load, or while a factory makes the machine. */
 interface Definition {
+  /** The bindings that the statement declares or may change. */
   readonly names: readonly string[];
-  /** The names that it mentions anywhere, that it reads at once, and that it may call at once. */
+  /** The bindings that it mentions anywhere, that it reads at once, and that it may call at once. */
   readonly mentioned: readonly string[];
   readonly read: readonly string[];
   readonly called: readonly string[];
@@ -19,14 +28,10 @@ interface Definition {
 
 /** A definition with this name shapes a chart or a model. */
 const chart = "the chart";
-const makesChart = /^(createMachine|setup|provide|defineModel)$/;
 /** These functions keep the functions among their arguments for later. */
 const defers = /^(assign|enqueueActions|raise|sendTo|sendParent|emit|log|spawnChild|stopChild|cancel|and|or|not)$/;
 
 const calleeName = (node: Syntax): string => ("callee" in node ? (namesAlong(node.callee).at(-1) ?? "") : "");
-const hasChart = (node: Syntax): boolean => nodesIn(node).some((one) => makesChart.test(calleeName(one)));
-const moduleName = (path: string): string =>
-  `module ${/[^\\/]*$/.exec(path.replace(/([\\/]index)?(\.[cm]?[jt]sx?)?$/, ""))?.[0].replaceAll(/\W/g, "_")}`;
 
 /** Lists the children of a node without types, and without actors, which never run. */
 function partsOf(node: Syntax): Syntax[] {
@@ -44,90 +49,158 @@ function partsOf(node: Syntax): Syntax[] {
   return node.properties.filter((one) => !isInvoke || !/^(src|input)$/.test(keyOf(one)));
 }
 
-/**
- * Lists the variables that a node uses. A property or a string, which may name the environment's, begins with a dot.
- */
-function namesIn(node: Syntax, withFunctions = true): string[] {
-  const inner = (one: Syntax): string[] => namesIn(one, withFunctions);
+/** Returns the bindings that a node names by itself, or undefined if its parts have to be read. */
+type Resolve = (node: Syntax) => string[] | undefined;
+
+/** Lists the bindings that a node uses. A property or a string, which may name the environment's, begins with a dot. */
+function namesIn(node: Syntax, resolve: Resolve, withFunctions = true): string[] {
+  const inner = (one: Syntax): string[] => namesIn(one, resolve, withFunctions);
   if ("params" in node && !withFunctions) return [];
-  if (node.type === "Identifier") return [node.name];
+  const resolved = resolve(node);
+  if (resolved !== undefined) return resolved;
   if (node.type === "Literal") return [`.${nameOf(node)}`];
   if (node.type === "ObjectPattern")
     return nodesIn(node).flatMap((one) =>
       one.type === "Identifier" ? `.${one.name}` : one.type === "AssignmentPattern" ? inner(one.right) : [],
     );
-  if (node.type === "CallExpression" && calleeName(node) === "require")
-    return [moduleName(nameOf(node.arguments[0]) ?? "")];
   if (node.type !== "MemberExpression" || node.computed) return partsOf(node).flatMap(inner);
-  const property = nameOf(node.property) ?? "";
-  // esbuild turns an imported name into a property of its module.
-  const [, module] = /^import_(\w+?)\d*$/.exec(nameOf(node.object) ?? "") ?? [];
-  if (module !== undefined) return [property === "default" ? moduleName(module) : property];
-  return [...inner(node.object), `.${property}`];
+  return [...inner(node.object), `.${nameOf(node.property)}`];
 }
 
-function calledIn(node: Syntax): string[] {
-  if ("params" in node) return [];
-  const isEager = "callee" in node && !makesChart.test(calleeName(node)) && !defers.test(calleeName(node));
-  return isEager ? namesIn(node) : partsOf(node).flatMap(calledIn);
-}
+/** Reads the definitions of one file. */
+class DefinitionReader {
+  readonly #bindings: Bindings;
+  readonly #module: Module;
 
-/** Lists the variables that a statement declares or may change. */
-function definedBy(node: Syntax): string[] {
-  if ("id" in node && node.id) return chainsIn(node.id).flat();
-  if (node.type.endsWith("Pattern"))
-    return chainsIn(node)
-      .map(([name = ""]) => name)
-      .filter((name) => !(name in globalThis));
-  return nodesIn(node).flatMap((one) => {
-    if (one.type === "AssignmentExpression") return chainsIn(one.left).map(([name = ""]) => name);
-    if (one.type !== "CallExpression") return [];
-    const [root = ""] = namesAlong(
-      namesAlong(one.callee)[0] === "Object" ? (one.arguments[0] ?? one.callee) : one.callee,
+  constructor(bindings: Bindings, module: Module) {
+    this.#bindings = bindings;
+    this.#module = module;
+  }
+
+  definitionsIn(node: Syntax): Definition[] {
+    const inner = (one: Syntax): Definition[] => this.definitionsIn(one);
+    const { path } = this.#module;
+    if (node.type === "ImportDeclaration") return [];
+    if (node.type.startsWith("Export") && "source" in node && node.source) {
+      const passedOn = this.#bindings.imported(this.#module, { from: nameOf(node.source) ?? "", name: "*" });
+      return [{ names: [path], mentioned: passedOn, read: passedOn, called: [] }];
+    }
+    if (/^(Program|BlockStatement|VariableDeclaration|Export\w+)$/.test(node.type))
+      return childrenOf(node).flatMap(inner);
+    if (!this.#hasChart(node))
+      return [this.#definition([...this.#definedBy(node), path], node), ...this.#assignmentsIn(node)];
+    const factories = nodesIn(node).flatMap((one) =>
+      isFunction(one) && this.#hasChart(one) ? [...one.params, one.body] : [],
     );
-    return root in globalThis ? [] : root;
-  });
+    return [this.#definition([chart], node), ...factories.flatMap(inner)];
+  }
+
+  /** Lists the bindings of the named functions, each with the bindings of each of its parameters. */
+  signatures(): [binding: string, parameters: string[][]][] {
+    return nodesOfFile(this.#module.source).flatMap((node) => {
+      const isDefault = node.type === "ExportDefaultDeclaration";
+      const value = isDefault ? node.declaration : node.type === "VariableDeclarator" ? node.init : node;
+      if (!value || !isFunction(value)) return [];
+      const parameters = value.params.map((one) => this.#changedBy(one));
+      const names = isDefault ? [this.#module.path] : this.#changedBy("id" in node ? node.id : null);
+      return names.map((name): [string, string[][]] => [name, parameters]);
+    });
+  }
+
+  /** An argument defines a parameter, which a factory's chart or a returned guard can read. */
+  argumentsTo(signatures: ReadonlyMap<string, readonly string[][]>, node: Syntax): Definition[] {
+    if (isFunction(node) && !this.#hasChart(node)) return [];
+    const inner = partsOf(node).flatMap((one) => this.argumentsTo(signatures, one));
+    if (node.type !== "CallExpression") return inner;
+    const own = node.arguments.map((argument, at) => {
+      const names = this.#changedBy(node.callee).flatMap((name) => signatures.get(name)?.[at] ?? []);
+      return names.length === 0 ? [] : this.#definition(names, argument);
+    });
+    return [...own.flat(), ...inner];
+  }
+
+  readonly #resolve: Resolve = (node) => {
+    if (node.type === "Identifier") return this.#bindings.of(this.#module, node.name, node.start);
+    const from = requiredBy(node);
+    return from === undefined ? undefined : this.#bindings.imported(this.#module, { from, name: "*" });
+  };
+
+  #definition(names: readonly string[], node: Syntax): Definition {
+    const mentioned = namesIn(node, this.#resolve);
+    return { names, mentioned, read: namesIn(node, this.#resolve, false), called: this.#calledIn(node) };
+  }
+
+  #makesChart(node: Syntax): boolean {
+    if (node.type !== "CallExpression") return false;
+    const name = calleeName(node);
+    // Frameworks call their `provide` with a key and a value.
+    if (name === "provide") return node.callee.type === "MemberExpression" && node.arguments.length === 1;
+    if (name === "createMachine" || name === "defineModel") return true;
+    return this.#changedBy(node.callee).some(
+      (one) => /^xstate (setup|createMachine)$/.test(one) || (one === "xstate *" && name === "setup"),
+    );
+  }
+
+  #hasChart(node: Syntax): boolean {
+    return nodesIn(node).some((one) => this.#makesChart(one));
+  }
+
+  #calledIn(node: Syntax): string[] {
+    if ("params" in node) return [];
+    const isEager = "callee" in node && !this.#makesChart(node) && !defers.test(calleeName(node));
+    return isEager ? namesIn(node, this.#resolve) : partsOf(node).flatMap((one) => this.#calledIn(one));
+  }
+
+  #changedBy(target: Syntax | null | undefined): string[] {
+    return targetsOf(target).flatMap((one) => this.#resolve(one) ?? []);
+  }
+
+  /** A function can pass a value on through a variable outside of it. */
+  #assignmentsIn(node: Syntax): Definition[] {
+    const isOuter = ({ name, start }: Identifier): boolean => {
+      const { scope } = this.#module.scopes.find(name, start) ?? {};
+      return scope !== undefined && (scope.type === "Program" || scope.start < node.start);
+    };
+    const names = nodesIn(node)
+      .flatMap((one) => (one.type === "AssignmentExpression" ? targetsOf(one.left).filter(isOuter) : []))
+      .flatMap((one) => this.#changedBy(one));
+    if (names.length === 0) return [];
+    const definition = this.#definition(names, node);
+    return [{ ...definition, read: [...definition.read, ...this.#definedBy(node)] }];
+  }
+
+  #definedBy(node: Syntax): string[] {
+    if ("id" in node && node.id) return this.#changedBy(node.id);
+    if (node.type.endsWith("Pattern")) return this.#changedBy(node);
+    return nodesIn(node).flatMap((one) => {
+      if (one.type === "AssignmentExpression") return this.#changedBy(one.left);
+      if (one.type === "VariableDeclarator") return this.#changedBy(one.id);
+      if (one.type !== "CallExpression") return [];
+      const receiver = namesAlong(one.callee)[0] === "Object" ? one.arguments[0] : one.callee;
+      return this.#changedBy(receiver).filter((name) => !/^(global|xstate) /.test(name));
+    });
+  }
 }
 
-function definitionsIn(node: Syntax, module: string): Definition[] {
-  const inner = (one: Syntax): Definition[] => definitionsIn(one, module);
-  const alias = (name: string | undefined, of = ""): Definition => ({
-    names: [name ?? ""],
-    mentioned: [of],
-    read: [of],
-    called: [],
-  });
-  if (node.type === "ImportDeclaration")
-    return node.specifiers.map((one) =>
-      alias(
-        one.local.name,
-        one.type === "ImportSpecifier" ? nameOf(one.imported) : moduleName(String(node.source.value)),
-      ),
-    );
-  if (node.type === "ExportSpecifier") return [alias(nameOf(node.exported), nameOf(node.local))];
-  if (/^(Program|BlockStatement|VariableDeclaration|Export\w+)$/.test(node.type))
-    return childrenOf(node).flatMap(inner);
-  const own = { mentioned: namesIn(node), read: namesIn(node, false), called: calledIn(node) };
-  if (!hasChart(node)) return [{ ...own, names: [...definedBy(node), module] }];
-  const factories = nodesIn(node).flatMap((one) =>
-    /Function(Expression|Declaration)$/.test(one.type) && hasChart(one)
-      ? childrenOf(one).slice("id" in one && one.id ? 1 : 0)
-      : [],
-  );
-  return [{ ...own, names: [chart] }, ...factories.flatMap(inner)];
-}
+/** esbuild numbers a variable that has the name of another one. */
+const unnumbered = (name: string): string => name.replace(/\d+$/, "");
 
 export class VariableFlow {
+  readonly #bindings: Bindings;
   /** This is undefined if a file cannot be parsed. */
   readonly #definitions: readonly Definition[] | undefined;
+  readonly #used = new Map<Syntax, string[]>();
+  readonly #words = new Map<Syntax, ReadonlySet<string>>();
 
   constructor(files: readonly string[]) {
-    const parsed = files
-      .filter((file) => scriptFile.test(file))
-      .map((file) => ({ file, text: attempt(() => readFileSync(file, "utf8")) ?? "" }))
-      .map((one) => ({ ...one, tree: parseFile(one.text) }));
-    if (parsed.every(({ tree, text }) => tree !== null || !text.includes(".env")))
-      this.#definitions = parsed.flatMap(({ file, tree }) => (tree ? definitionsIn(tree, moduleName(file)) : []));
+    this.#bindings = new Bindings(files.filter((file) => scriptFile.test(file)));
+    const { modules } = this.#bindings;
+    if (modules.some(({ tree, source }) => tree === undefined && source.text.includes(".env"))) return;
+    const readers = modules.map((one) => ({ tree: one.tree, reader: new DefinitionReader(this.#bindings, one) }));
+    const signatures = new Map(readers.flatMap(({ reader }) => reader.signatures()));
+    this.#definitions = readers.flatMap(({ tree, reader }) =>
+      tree === undefined ? [] : [...reader.definitionsIn(tree), ...reader.argumentsTo(signatures, tree)],
+    );
   }
 
   /** Whether a variable has shaped the chart while it loaded, or whether one of the functions can read it. */
@@ -147,6 +220,66 @@ export class VariableFlow {
       ({ read, called }, names) => read.some((name) => names.has(name)) || called.some((name) => code.has(name)),
     );
     const trees = functions.flatMap((run) => parseFunction(run)?.tree ?? []);
-    return values.has(chart) || trees.some((tree) => namesIn(tree).some((name) => code.has(name)));
+    return values.has(chart) || trees.some((tree) => this.#usedBy(tree).some((name) => code.has(name)));
   }
+
+  /** Lists the bindings that a compiled function can read. It does not know its place, so each that fits counts. */
+  #usedBy(tree: Syntax): string[] {
+    const known = this.#used.get(tree);
+    if (known !== undefined) return known;
+    const bindings = this.#bindings;
+    const places = this.#placesOf(tree);
+    const own = new Scopes(tree);
+    const used = namesIn(tree, (node) => {
+      if (node.type === "Identifier") {
+        const names = own.find(node.name, node.start) ? [] : [...new Set([node.name, unnumbered(node.name)])];
+        return places.flatMap(({ module, at }) => names.flatMap((name) => bindings.of(module, name, at)));
+      }
+      const from = requiredBy(node);
+      if (from !== undefined) return places.flatMap(({ module }) => bindings.imported(module, { from, name: "*" }));
+      // esbuild turns an imported name into a property of its module.
+      const [variable = "", name = "", ...rest] = namesAlong(node);
+      if (!variable.startsWith("import_") || name === "" || rest.length > 0) return undefined;
+      return [...new Set(places.map(({ module }) => module))].flatMap((module) =>
+        specifiersFor(variable, module).flatMap((one) => bindings.imported(module, { from: one, name })),
+      );
+    });
+    this.#used.set(tree, used);
+    return used;
+  }
+
+  /** Finds the functions in the sources whose words differ least from those of a compiled function. */
+  #placesOf(tree: Syntax): { readonly module: Module; readonly at: number }[] {
+    const wanted = [...this.#wordsIn(tree)];
+    const places = this.#bindings.modules.flatMap((module) =>
+      nodesOfFile(module.source)
+        .filter(isFunction)
+        .map((node) => {
+          const words = this.#wordsIn(node);
+          return { module, at: node.start, shared: wanted.filter((word) => words.has(word)).length };
+        }),
+    );
+    const most = places.reduce((best, { shared }) => Math.max(best, shared), 0);
+    return places.filter(({ shared }) => shared === most);
+  }
+
+  /** Lists the names and literals of a function, without the imported names, which a compiler may have replaced. */
+  #wordsIn(root: Syntax): ReadonlySet<string> {
+    const wordsOf = (node: Syntax): string[] => {
+      if (node.type === "MemberExpression" && nameOf(node.object)?.startsWith("import_") === true) return [];
+      const name = nameOf(node);
+      return name === undefined ? childrenOf(node).flatMap(wordsOf) : [unnumbered(name)];
+    };
+    const words = this.#words.get(root) ?? new Set(wordsOf(root));
+    this.#words.set(root, words);
+    return words;
+  }
+}
+
+/** Lists the imports of a file after which esbuild can have named a variable. In doubt, those are all. */
+function specifiersFor(variable: string, { tree }: Module): string[] {
+  const statements = tree === undefined ? [] : childrenOf(tree);
+  const all = statements.flatMap((node) => (node.type === "ImportDeclaration" ? String(node.source.value) : []));
+  const named = all.filter((one) => unnumbered(`import_${stemOf(one)}`) === unnumbered(variable));
+  return named.length > 0 ? named : all;
 }
