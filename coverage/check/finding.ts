@@ -20,7 +20,8 @@ export type FindingKind =
   | "unknown-name"
   | "unhandled-event"
   | "overwritten-assignment"
-  | "idle-rule";
+  | "idle-rule"
+  | "never-taken";
 
 /** What a finding points to. The first of these parts that has a place in the source gives its file and line. */
 export interface Subject {

@@ -20,6 +20,7 @@ import { isOutgrown, sizeGap } from "./size.ts";
 import type { Arrival } from "./trail.ts";
 import { hasGuesses, outsideReads, sharedStubs, startsRace, untaken } from "./unseen.ts";
 import { IdleRules } from "../check/idle-rules.ts";
+import { NeverTaken } from "../check/never-taken.ts";
 import { type Reach, reachOf } from "../check/reach.ts";
 import { checkStuckStates } from "../check/stuck-states.ts";
 
@@ -40,6 +41,8 @@ export interface SearchResult {
   readonly rules: InvariantCheck;
   readonly faults: readonly Fault[];
   readonly reach: Reach;
+  /** The transitions of reached states that no step took. The report of `coverage` has its own list of those. */
+  readonly neverTaken: readonly Fault[];
 }
 
 /** The limits of an inferred model are meant for its coarse abstraction, and this search has none. */
@@ -79,6 +82,7 @@ class Checker {
   /** The ids of the transitions whose guard has passed. */
   readonly #passed = new Set<string>();
   readonly #idle: IdleRules;
+  readonly #neverTaken: NeverTaken;
   readonly #usesBefore = frozenUses();
   /** The work of the second phase. It waits, so that each state is first reached in its most convincing way. */
   readonly #postponed: (() => void)[] = [];
@@ -99,6 +103,7 @@ class Checker {
     this.#graph = new Graph({ ...model, abstract: [] }, []);
     this.#rules = listRules(model);
     this.#idle = new IdleRules(this.#rules);
+    this.#neverTaken = new NeverTaken(this.#graph.chart);
     this.moves = new Moves(this.#graph);
     this.frontier = new Frontier(this.#graph, model);
     this.judge = new Judge(this.#graph, options.file ?? { text: "" }, this.#isInferred);
@@ -172,7 +177,12 @@ class Checker {
     const idle = this.#rules
       .filter(({ name }) => !found.some(({ subject }) => subject.rule === name))
       .flatMap((rule) => this.#idle.faultsOf(rule, chart));
-    return { rules, faults: [...found, ...idle], reach: reachOf(chart, this.#visited, this.#passed) };
+    return {
+      rules,
+      faults: [...found, ...idle],
+      reach: reachOf(chart, this.#visited, this.#passed),
+      neverTaken: this.#neverTaken.faults(this.#visited, found),
+    };
   }
 
   #isOver(): boolean {
@@ -282,6 +292,7 @@ class Checker {
     for (const { transition, condition, value } of outcomes)
       if (value && condition === "") this.#passed.add(transition);
     this.#idle.observe(arrival);
+    this.#neverTaken.observe(arrival);
     if (error !== null && !isRejection(arrival))
       this.#firstFailure ??= `${visit.label || "the start"} (${reasonOf(arrival.step)})`;
     const failed = failedStep(chart, arrival);

@@ -3,7 +3,8 @@ import type { AnyStateNode } from "xstate";
 import { guardName, type TransitionInfo } from "../chart.ts";
 import { identifiersIn, syntaxOfGuard } from "../infer/functions.ts";
 import { literal } from "../values.ts";
-import type { Graph } from "./explore.ts";
+import { matches } from "./declared.ts";
+import type { FailedStep, Graph } from "./explore.ts";
 import { criterionOf, item } from "./items.ts";
 import type { Proofs } from "./proofs.ts";
 
@@ -83,7 +84,28 @@ export class Reasons {
     );
     if (blocking !== undefined)
       return open(`no payload found that makes the guard of ${blocking.id} false. ${this.#advice(blocking)}`);
-    return open(this.#undelivered(transition));
+    const inner = this.#takenInside(transition);
+    if (inner === undefined) return open(this.#undelivered(transition));
+    return open(`${inner.id} takes its event first${inner.guarded ? `. ${this.#advice(inner)}` : ""}`);
+  }
+
+  /** Finds a transition of a state inside that was taken for the same event, unless that event has thrown somewhere. */
+  #takenInside({ source, event }: TransitionInfo): TransitionInfo | undefined {
+    if (this.#failureOf(event) !== undefined) return undefined;
+    return this.#graph.chart.transitions.find(
+      (other) =>
+        other.source !== source &&
+        (source === "" || other.source.startsWith(`${source}.`)) &&
+        (event === "" ? other.event === "" : matches(other.event, event)) &&
+        this.#reached.has(item.transition(other.id)),
+    );
+  }
+
+  #failureOf(event: string): FailedStep | undefined {
+    const child = actorOf(event)?.id;
+    return [...this.#graph.failures.values()].find(({ input }) =>
+      child === undefined ? input === event || input.startsWith(`${event}:`) : input.startsWith(`${child}=`),
+    );
   }
 
   #undelivered(transition: TransitionInfo): string {
@@ -93,10 +115,7 @@ export class Reasons {
     if (event.startsWith("xstate.done.state.")) return "no path was found that finishes the states inside";
     if (this.#graph.model.internal?.includes(event) ?? false)
       return "only the machine itself raises its event, and it did not in that state";
-    const child = actorOf(event)?.id;
-    const failed = [...this.#graph.failures.values()].find(({ input }) =>
-      child === undefined ? input === event || input.startsWith(`${event}:`) : input.startsWith(`${child}=`),
-    );
+    const failed = this.#failureOf(event);
     const cause = failed === undefined ? "that takes it" : `that does not throw (${failed.message})`;
     return `no payload found ${cause}. ${this.#advice(transition)}`;
   }

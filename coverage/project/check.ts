@@ -154,7 +154,8 @@ export function searchMachine(loaded: UsedModel, options: SearchOptions): Search
   };
   try {
     checkStubbedStarts(model);
-    return { model, ...findFaults(model, given) };
+    const { faults, neverTaken, rules, reach } = findFaults(model, given);
+    return { model, faults: [...faults, ...neverTaken], rules, reach };
   } catch (error) {
     if (!(error instanceof MachineFailure)) throw error;
     const failure = [error.message, ...unsetVariables(loaded.path, loaded.files)].join(" Also, ");

@@ -125,7 +125,9 @@ function claimOf({ unreachable = {} }: AnyModel, { kind, subject }: Fault): stri
   const item = subject.transition === undefined ? `state ${subject.state}` : `transition ${subject.transition}`;
   const isNamed = (claim: string): boolean =>
     claim.endsWith("*") ? item.startsWith(claim.slice(0, -1)) : claim === item;
-  return kind === "unreachable" ? Object.entries(unreachable).find(([claim]) => isNamed(claim))?.[1] : undefined;
+  return kind === "unreachable" || kind === "never-taken"
+    ? Object.entries(unreachable).find(([claim]) => isNamed(claim))?.[1]
+    : undefined;
 }
 
 class Locator {
