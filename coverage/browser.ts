@@ -5,6 +5,7 @@
  */
 
 import { stored } from "./freeze.ts";
+import { ownCode } from "./infer/own-code.ts";
 import { proxyTarget } from "./infer/recording-proxy.ts";
 
 /** An inert stub. Every property access, call and construction returns the stub itself. */
@@ -30,14 +31,14 @@ function storage(prefix: string): object {
   const others = (): object =>
     Object.fromEntries(Object.entries(stored.items).filter(([key]) => !key.startsWith(prefix)));
   return {
-    getItem: (key: string) => stored.items[prefix + key] ?? null,
-    setItem,
-    key: (at: number) => keys()[at]?.slice(prefix.length) ?? null,
+    getItem: ownCode((key: string) => stored.items[prefix + key] ?? null),
+    setItem: ownCode(setItem),
+    key: ownCode((at: number) => keys()[at]?.slice(prefix.length) ?? null),
     get length() {
       return keys().length;
     },
     removeItem: (key: string) => setItem(key),
-    clear: () => void (stored.items = { ...others() }),
+    clear: ownCode(() => void (stored.items = { ...others() })),
   };
 }
 

@@ -120,11 +120,12 @@ export class Assertions {
   }
 
   #common(expect: Expectation): string[] {
-    const { status, output, tags } = expect;
+    const { status, output, tags, meta } = expect;
     const does = this.#does(expect);
     return [
       ...(status === "active" ? [] : [`status: ${literal(status)}`]),
       ...(tags === undefined ? [] : [`tags: ${literal(tags, "      ")}`]),
+      ...(meta === undefined ? [] : [`meta: ${this.#object(Object.entries(meta))}`]),
       ...(output === undefined ? [] : [`output: ${literal(writable(output), "      ", this.#options)}`]),
       ...(does.length === 0 ? [] : [`does: ${literal(does, "      ", this.#options)}`]),
     ];
@@ -156,6 +157,7 @@ export class Assertions {
   #countValuesOf(step: PlanStep): void {
     for (const [path, value] of this.#differences.get(step)?.changes ?? [])
       this.#count(writable(value), path.split(".").findLast(isVariableName) ?? "");
+    for (const meta of Object.values(step.expect.meta ?? {})) this.#count(writable(meta), "meta");
     for (const effect of this.#does(step.expect))
       if (Array.isArray(effect)) this.#count(effect[1], String(effect[0]).replace(/^start .*/s, "input"));
   }

@@ -3,6 +3,7 @@ import { isBuiltInGuard, type Resolve, withResolve } from "#common/xstate-intern
 import { replaceActions, type CollectArgs } from "../actions.ts";
 import { guardName, resolveGuard, type Chart } from "../chart.ts";
 import type { AnyFunction } from "./functions.ts";
+import { ownCode } from "./own-code.ts";
 import { attempt, isPlain } from "./recording-proxy.ts";
 
 interface ActionArgs {
@@ -91,7 +92,7 @@ function enqueuedBy(
     (name: string) =>
     (...given: unknown[]): number =>
       enqueued.push(name, name === "assign" ? resultOf({ assignment: given[0] }, args, undefined) : given);
-  const enqueue = new Proxy(add, { get: (_, name) => method(String(name)) });
+  const enqueue = new Proxy(add, { get: (_, name) => ownCode(method(String(name))) });
   const check = (guard: unknown): boolean => {
     const resolved = resolveGuard(guard, chart.machine) as AnyFunction | undefined;
     // The copy only reports the guard's comparisons. The result is XState's, or the stubbed one.
@@ -99,6 +100,6 @@ function enqueuedBy(
       attempt(() => copyOf(resolved)(args, isPlain(guard) ? guard["params"] : undefined));
     return args.check(guard);
   };
-  collect({ ...args, enqueue, check }, params);
+  collect({ ...args, enqueue, check: ownCode(check) }, params);
   return enqueued;
 }

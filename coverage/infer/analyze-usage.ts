@@ -77,6 +77,7 @@ const maxDeclared = { fields: 8, depth: 3 };
 
 /** Adds the required fields of a declared type. Of a large type, or one with only optional fields, two fields are enough. */
 function addDeclared(uses: Uses, path: string, type: Declared | undefined, depth: number): void {
+  if (type?.entry !== undefined) return addEntries(uses, path, type, depth);
   const fields = [...(type?.fields ?? [])].filter(([name, field]) => !name.includes(".") && field.type() !== undefined);
   const required = fields.filter(([, { isOptional }]) => !isOptional);
   const isWhole = depth < maxDeclared.depth && required.length > 0 && required.length <= maxDeclared.fields;
@@ -85,6 +86,20 @@ function addDeclared(uses: Uses, path: string, type: Declared | undefined, depth
   for (const [name, field] of isWhole && path.split(".").length <= maxDeclared.depth ? required : some) {
     useAt(uses, join(path, name));
     addDeclared(uses, join(path, name), field.type(), depth + 1);
+  }
+}
+
+/** Adds the entries of a declared table. Each gets the fields that the machine reads from any entry. */
+function addEntries(uses: Uses, path: string, { fields, entry }: Declared, depth: number): void {
+  if (path.split(".").length > maxDeclared.depth) return;
+  const all = [...(fields ?? [])].filter(([name]) => !name.includes("."));
+  const count = all.some(([, { isOptional }]) => isOptional) ? 2 : maxDeclared.fields;
+  const anyEntry = join(path, "*");
+  const reads = [...uses].filter(([known]) => `${known}.`.startsWith(`${anyEntry}.`));
+  for (const [name] of all.slice(0, count)) {
+    useAt(uses, join(path, name));
+    for (const [known, use] of reads) mergeUse(useAt(uses, join(path, name) + known.slice(anyEntry.length)), use);
+    addDeclared(uses, join(path, name), entry?.type(), depth);
   }
 }
 
@@ -244,8 +259,9 @@ export class UsageAnalysis {
         const rest = place === "" ? path : path.slice(place.length + 1);
         if (leaf === "" && rest === "") continue;
         const known = useAt(this.usesOf(type), rest === "" ? leaf : join(leaf, rest));
-        // The payload is spread over the existing context, so each of its top-level fields is optional.
-        if (place === "" && !rest.includes(".")) known.hints.add("optional");
+        // The payload is spread over the existing context, so a top-level field is optional unless its type requires it.
+        const isRequired = declaredAt(this.#declared.get(type), leaf)?.fields?.get(rest)?.isOptional === false;
+        if (place === "" && !rest.includes(".") && !isRequired) known.hints.add("optional");
         mergeUse(known, use);
       }
     }

@@ -11,6 +11,8 @@ export interface Declared {
   readonly values?: readonly unknown[];
   /** The fields of an object. The elements of a list are its field `*`. A field's type is read on demand, because it can be recursive. */
   readonly fields?: ReadonlyMap<string, Field>;
+  /** The type of each entry of a table: a `Record`, a mapped type or an index signature. */
+  readonly entry?: Field | undefined;
 }
 
 export interface Field {
@@ -62,7 +64,7 @@ function merged(members: readonly Declared[]): Declared | undefined {
     isOptional: first.fields?.get(name)?.isOptional ?? true,
     type: () => merged(alike.flatMap(({ fields }) => fields?.get(name)?.type() ?? [])),
   });
-  return { kind: first.kind, fields: new Map([...names].map((name) => [name, fieldOf(name)])) };
+  return { ...first, fields: new Map([...names].map((name) => [name, fieldOf(name)])) };
 }
 
 /** Finds the declaration of a type, through imports and re-exports. */
@@ -106,12 +108,11 @@ function membersOf(node: TypeNode | undefined, file: SourceFile, depth = 0): Dec
     case "TSArrayType":
       return listOf(one(node, "elementType"), file);
     case "TSTypeLiteral":
-      return [objectOf(fieldsOf(many(node, "members"), file))];
+      return [literalOf(many(node, "members"), file, depth)];
+    case "TSMappedType":
+      return [mapped(node, file, depth)];
     case "TSInterfaceDeclaration":
-      return intersection([
-        ...many(node, "extends").map(inner),
-        [objectOf(fieldsOf(many(node, "body", "body"), file))],
-      ]);
+      return intersection([...many(node, "extends").map(inner), [literalOf(many(node, "body", "body"), file, depth)]]);
     case "TSIndexedAccessType":
       return inner(one(node, "objectType")).flatMap(
         ({ fields }) => fields?.get(textOf(node, "indexType", "literal") || "*")?.type() ?? [],
@@ -122,6 +123,41 @@ function membersOf(node: TypeNode | undefined, file: SourceFile, depth = 0): Dec
     default:
       return one(node, "operator") === ("keyof" as never) ? [] : inner(one(node, "typeAnnotation"));
   }
+}
+
+/** Lists the keys that a type allows. Two made-up keys stand for a type that allows any. */
+function keysOf(node: TypeNode | undefined, file: SourceFile, depth: number): string[] {
+  const isKeyOf = node?.["operator"] === "keyof";
+  const members = membersOf(isKeyOf ? one(node, "typeAnnotation") : node, file, depth + 1);
+  const keys = members.flatMap(({ values = [], fields }) => (isKeyOf ? [...(fields?.keys() ?? [])] : values));
+  if (keys.length > 0) return keys.map(String);
+  return members[0]?.kind === "number" ? ["101", "102"] : ["first", "second"];
+}
+
+function tableOf(keys: readonly string[], value: TypeNode | undefined, file: SourceFile): Declared {
+  const entry: Field = { isOptional: false, type: () => merged(membersOf(value, file)) };
+  return { ...objectOf(keys.map((key) => [key, entry])), entry };
+}
+
+/** Reads `{ [Key in Keys]: Value }`, where the value can be `Other[Key]`. */
+function mapped(node: TypeNode, file: SourceFile, depth: number): Declared {
+  const keys = keysOf(one(node, "typeParameter", "constraint"), file, depth);
+  const value = one(node, "typeAnnotation");
+  const isLookup = value?.type === "TSIndexedAccessType" && one(value, "indexType")?.type === "TSTypeReference";
+  const source = isLookup ? merged(membersOf(one(value, "objectType"), file, depth + 1)) : tableOf(keys, value, file);
+  const modifier = node["optional"];
+  const fields = [...(source?.fields ?? [])]
+    .filter(([key]) => keys.includes(key))
+    .map(([key, field]) => [key, { ...field, isOptional: modifier ? modifier !== "-" : field.isOptional }] as const);
+  return { ...source, ...objectOf(fields) };
+}
+
+function literalOf(members: readonly TypeNode[], file: SourceFile, depth: number): Declared {
+  const fields = fieldsOf(members, file);
+  const index = members.find(({ type }) => type === "TSIndexSignature");
+  if (index === undefined || fields.length > 0) return objectOf(fields);
+  const [key] = many(index, "parameters");
+  return tableOf(keysOf(one(key, "typeAnnotation"), file, depth), one(index, "typeAnnotation"), file);
 }
 
 function listOf(element: TypeNode | undefined, file: SourceFile): Declared[] {
@@ -159,15 +195,18 @@ function referenced(node: TypeNode, file: SourceFile, depth: number): Declared[]
     return member ? constant(one(member, "initializer", "value")) : membersOf(declaration, home, depth + 1);
   }
   const [first, second] = argumentsOf(node);
+  if (name === "Record") return [tableOf(keysOf(first, file, depth), second, file)];
   if (name === "Date") return [{ kind: "date" }];
   if (name === "Array" || name === "ReadonlyArray") return listOf(first, file);
   if (!/^(Partial|Pick|Omit|Readonly|Required|NonNullable|Promise)$/.test(name)) return [];
   const keys = membersOf(second, file, depth + 1).flatMap(({ values = [] }) => values);
   const isKept = ([key]: readonly [string, Field]): boolean => keys.includes(key) === (name === "Pick");
   const changed = ([key, field]: readonly [string, Field]) =>
-    [key, { ...field, isOptional: field.isOptional || name === "Partial" }] as const;
+    [key, { ...field, isOptional: (field.isOptional && name !== "Required") || name === "Partial" }] as const;
   return membersOf(first, file, depth + 1).map((member) =>
-    member.kind === "object" ? objectOf([...(member.fields ?? [])].filter(isKept).map(changed)) : member,
+    member.kind === "object"
+      ? { ...member, ...objectOf([...(member.fields ?? [])].filter(isKept).map(changed)) }
+      : member,
   );
 }
 
@@ -175,7 +214,7 @@ function referenced(node: TypeNode, file: SourceFile, depth: number): Declared[]
 export function declaredAt(type: Declared | undefined, path: string): Declared | undefined {
   const names = path === "" ? [] : path.split(".");
   return names.reduce(
-    (at, name) => at?.fields?.get(at.kind === "list" && /^\d+$/.test(name) ? "*" : name)?.type(),
+    (at, name) => (at?.fields?.get(at.kind === "list" && /^\d+$/.test(name) ? "*" : name) ?? at?.entry)?.type(),
     type,
   );
 }

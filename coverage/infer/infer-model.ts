@@ -19,6 +19,7 @@ import { approach, byProgress, progressOf, type Progress } from "./approach.ts";
 import { Executor, routeTo, yearMs, type Executed, type FurtherRules, type Reached } from "./executor.ts";
 import { isPlaceholder, placeholderGuards } from "./functions.ts";
 import type { Action, Case } from "./inferred-cases.ts";
+import { mixedRoutes } from "./mixed-lists.ts";
 import { attempt } from "./recording-proxy.ts";
 import { project, relevantPaths } from "./relevant-context.ts";
 import { valueAt, type Sample } from "./samples.ts";
@@ -127,6 +128,8 @@ class Search {
   readonly #distances = new Map<string, number>();
   /** Actions that were seen to change each context field, by the field's name and then by the value that they assigned. */
   readonly #writers = new Map<string, Map<string, Action>>();
+  /** The steps that added coverage, and called `every` or `some`. */
+  readonly #quantified: Reached[] = [];
   readonly #counts = new Map<string, number>();
   /** The latest step that threw, by configuration and move. */
   readonly #failed = new Map<string, Reached>();
@@ -154,6 +157,7 @@ class Search {
     this.#executor = new Executor(machine, file, invariants, more);
     for (const id of this.#executor.invariants.keys()) this.#goals.set(id, [item.guard(id, "", false)]);
     const { chart, tracer } = this.#executor;
+    tracer.findsMixedLists = false;
     this.#isOutside = outsideTest(chart.machine, nodesAround(file));
     const proofs = new Proofs(chart);
     this.#stubs = placeholderGuards(chart);
@@ -179,7 +183,21 @@ class Search {
     this.#isVarying = true;
     this.#gains.push(...this.#routes.filter(({ error }) => error === null));
     this.#search();
+    this.#mixLists();
     return this.#result();
+  }
+
+  /** Looks for the lists that tell `every` from `some`. */
+  #mixLists(): void {
+    this.#executor.tracer.findsMixedLists = true;
+    this.#deadline = this.#executor.steps + idleSteps.base * this.#effort;
+    for (const reached of this.#quantified.toSorted((a, b) => a.depth - b.depth)) {
+      if (!this.#isOver()) this.#take(reached.parent, reached.action, false);
+      for (const actions of mixedRoutes(routeTo(reached))) {
+        if (this.#isOver()) return;
+        this.#replay(null, actions);
+      }
+    }
   }
 
   #search(): void {
@@ -311,7 +329,8 @@ class Search {
 
   /** Takes a step, and repeats it with the other results of the stubbed guards that it evaluated. Returns null if it is impossible. */
   #execute(from: Reached | null, action: Action, withStubs = true): Executed | null {
-    const { chart } = this.#executor;
+    const { chart, tracer } = this.#executor;
+    const { quantifiers } = tracer;
     const result = this.#executor.run(from, action);
     if (result === null) return null;
     const { reached, step, comparisons, guards } = result;
@@ -319,6 +338,7 @@ class Search {
     const gained = [...itemsOf(chart, null, null, step), ...effects].filter((id) => !this.#covered.has(id));
     for (const id of gained) this.#covered.add(id);
     if (gained.length > 0) this.#keep(reached);
+    if (gained.length > 0 && tracer.quantifiers > quantifiers) this.#quantified.push(reached);
     // Branches and changes of the context are many, so finding one earns fewer further steps than a transition does.
     const isMinor = gained.every((id) => /^(condition action|effects) /.test(id));
     if (gained.length > 0) this.#extend(isMinor ? minorShare : 1);

@@ -162,7 +162,9 @@ export class Cases {
     const written = new Map(
       [...one.samples].map(([path, sample]) => [
         path,
-        "from" in sample ? { value: new Expression(codeFor(sample.from)) } : sample,
+        "from" in sample
+          ? { value: new Expression(codeFor(sample.from)), ...(sample.isForFirst && { isForFirst: true as const }) }
+          : sample,
       ]),
     );
     return one.template.build(written, {});

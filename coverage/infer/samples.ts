@@ -13,7 +13,10 @@ export interface PayloadSlot {
 }
 
 /** The value of a payload field: a constant, or a copy of the context value at the path `from`. */
-export type Sample = { readonly value: unknown } | { readonly from: string };
+export type Sample = ({ readonly value: unknown } | { readonly from: string }) & {
+  /** Whether the value is only for the first element of a list. */
+  readonly isForFirst?: true;
+};
 
 export type Samples = ReadonlyMap<string, Sample>;
 
@@ -54,6 +57,7 @@ function kindOf({ path, use, inner }: PayloadShape, like: unknown, declared?: De
   const names = [...inner.keys()];
   if (names.some((one) => one === "()" || isBranch(one))) return "function";
   if (isTable(use)) return "list";
+  if (declared?.entry !== undefined) return "object";
   if (names.some((one) => /^(\*|\d\d?)$/.test(one)) || calls.some((call) => listCalls.test(call))) return "list";
   if (names.some((one) => dateCalls.test(one))) return "date";
   if (calls.some((call) => textCalls.test(call))) return "text";
@@ -208,7 +212,7 @@ export class Template {
   /** Builds a payload. Fields without a sample get their defaults. An optional field needs a sample at or below it, such as `name.`. */
   build(samples: Samples, context: unknown, shape = this.#shape, position = 0): unknown {
     const { path, inner } = shape;
-    const sample = samples.get(path);
+    const sample = position > 0 && samples.get(path)?.isForFirst ? undefined : samples.get(path);
     if (sample !== undefined && "from" in sample) return valueAt(context, sample.from);
     if (shape.use?.hints.has("optional") && ![...samples.keys()].some((one) => `${one}.`.startsWith(`${path}.`)))
       return undefined;

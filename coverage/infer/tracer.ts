@@ -10,6 +10,7 @@ import { isEqual } from "../values.ts";
 import { observeActions, type ActionRun } from "./action-runs.ts";
 import type { AnyFunction } from "./functions.ts";
 import { firstWins, instrument, type Hooks, type Instrumented } from "./instrument.ts";
+import { isUsersCode } from "./own-code.ts";
 import { attempt } from "./recording-proxy.ts";
 
 /** One executed comparison, truthiness test, call or lookup by key. */
@@ -45,6 +46,10 @@ export class Tracer {
   comparisons: Comparison[] = [];
   /** How often the branches of actions are checked. A check costs one more run of the action, so an exploration only samples them. */
   checks: "always" | "sampled" | "never" = "always";
+  /** Whether a list on which `every` and `some` disagree counts as a condition. */
+  findsMixedLists = true;
+  /** The number of calls of `every` and `some` so far. */
+  quantifiers = 0;
   readonly #chart: Chart;
   readonly #copies = new WeakMap<object, Instrumented | null>();
   /** The functions of each action, by the action's name in coverage items. */
@@ -263,7 +268,8 @@ export class Tracer {
       let result: unknown;
       try {
         result = Reflect.apply(copy?.run ?? callee, method === null ? undefined : receiver, args);
-        return result;
+        const isQuantifier = (method === "every" || method === "some") && Array.isArray(receiver);
+        return isQuantifier ? this.#quantify(site, receiver, method, args[0] as AnyFunction, result === true) : result;
       } finally {
         this.#depth -= Number(copy !== null);
         const operands = [...(method === null ? [] : [receiver]), ...args].filter((one) => typeof one !== "function");
@@ -277,8 +283,25 @@ export class Tracer {
     const copy = this.#depth < maxCallDepth ? this.#copy(callee) : null;
     if (copy === null || this.#sites === null) return copy;
     const { own, helpers } = this.#sites;
-    if (own.some((sites) => sites.has(site))) helpers.add(copy.sites);
+    if (!helpers.has(copy.sites) && own.some((sites) => sites.has(site)) && isUsersCode(callee))
+      helpers.add(copy.sites);
     return this.#hookCount < maxDeepHooks || helpers.has(copy.sites) ? copy : null;
+  }
+
+  /** Notes a call of `every` or `some` for which the other method has the other result. Returns the result to use. */
+  #quantify(site: string, list: readonly unknown[], method: string, test: AnyFunction, result: boolean): boolean {
+    this.quantifiers += 1;
+    if (!this.findsMixedLists || list.length < 2 || result === (method === "every")) return result;
+    const flipped = this.#flipped;
+    // The conditions of the elements that the real call skips must not count.
+    this.#flipped = "";
+    const other = attempt(() => (method === "every" ? list.some(test) : list.every(test)));
+    this.#flipped = flipped;
+    if (other !== !result) return result;
+    const condition = `${site} has a mixed list`;
+    if (this.#sites !== null) return this.#branch(site, condition, result) ? other : result;
+    if (flipped === null) this.#limits.set(condition, result);
+    return flipped === condition ? other : result;
   }
 
   /** `Math.min` and `Math.max` compare their arguments, and take one of two branches. */

@@ -4,7 +4,7 @@
  * A test repeatedly takes the shortest path to a step that covers a new item, until it reaches its length limit. The planner executes
  * each step on the concrete snapshot. If the result differs from the abstract graph, it plans again from the actual state.
  */
-import { leafPaths, type Decisions } from "../chart.ts";
+import { leafPaths, nodesBelow, type Decisions } from "../chart.ts";
 import { coverageOf, restricted, type Coverage } from "./cover.ts";
 import { Graph, type GraphEdge, type GraphNode, type GraphStart } from "./explore.ts";
 import type { Input } from "./inputs.ts";
@@ -27,6 +27,8 @@ export interface Expectation {
   readonly output?: unknown;
   /** The sorted tags of the active states, if the step changed them. */
   readonly tags?: readonly string[];
+  /** The `meta` of the states that the step made active, by their paths, if any has one. */
+  readonly meta?: Readonly<Record<string, unknown>>;
 }
 
 interface StepBase {
@@ -530,13 +532,25 @@ export function tagsOf(world: World | null): string[] {
   return [...((world?.snapshot.tags ?? []) as Iterable<string>)].sort();
 }
 
+/** Returns the `meta` of the states that are active in `world` and were not before, by their paths. */
+export function enteredMeta(before: World | null, { snapshot }: World): Record<string, unknown> {
+  const old: object = before?.snapshot.getMeta() ?? {};
+  const entered = Object.entries<unknown>(snapshot.getMeta()).filter(([id]) => !Object.hasOwn(old, id));
+  const nodes = entered.length === 0 ? [] : nodesBelow(snapshot.machine.root);
+  return Object.fromEntries(
+    entered.map(([id, meta]) => [nodes.find((node) => node.id === id)?.path.join(".") || "(root)", meta]),
+  );
+}
+
 export function expectationOf(model: AnyModel, before: World | null, step: Step): Expectation {
   const { world, effects } = step;
   const changes = changesBetween(before === null ? {} : observed(model, before), observed(model, world));
   const { value, status, output } = world.snapshot;
   const hasOutput = output !== undefined && before?.snapshot.status !== "done";
   const tags = isEqual(tagsOf(before), tagsOf(world)) ? {} : { tags: tagsOf(world) };
-  return { states: leafPaths(value), status, effects, changes, ...(hasOutput ? { output } : {}), ...tags };
+  const expectation = { states: leafPaths(value), status, effects, changes, ...(hasOutput ? { output } : {}), ...tags };
+  const meta = enteredMeta(before, world);
+  return Object.keys(meta).length === 0 ? expectation : { ...expectation, meta };
 }
 
 const maxNameLength = 90;

@@ -26,6 +26,8 @@ export function withoutLibraryFields(plan: Plan, files: readonly string[]): { pl
       return isMap(value) ? new Map([[anything, anything]]) : anything;
     }
     if (!isRecord(value) && !Array.isArray(value)) return value;
+    // An element of React, as in the `meta` of a state, holds its line in the source.
+    if (Object.hasOwn(value, "$$typeof")) return anything;
     const classes = isRecord(value) ? classesOf(value) : [];
     if (classes.some((name) => !own.has(name))) {
       const form = serializedFormOf(value);

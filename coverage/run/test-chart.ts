@@ -6,7 +6,7 @@ import { Checkpoint } from "../in-place.ts";
 import { inputOf } from "../plan/explore.ts";
 import { Inputs, type Input } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
-import { changesBetween, observed, tagsOf, withRemovals } from "../plan/plan.ts";
+import { changesBetween, enteredMeta, observed, tagsOf, withRemovals } from "../plan/plan.ts";
 import { anything, isMap, isSet, matches } from "../values.ts";
 import { firstMismatch } from "./changes.ts";
 import { knownPart, readFields, withoutAdded, type Fields, type Shape } from "./known-fields.ts";
@@ -29,10 +29,12 @@ export interface Seen {
   readonly output?: unknown;
   /** The tags of the active states, in any order. They are checked only if they are given. */
   readonly tags?: readonly string[] | undefined;
+  /** The `meta` of active states by their paths, with `(root)` for the machine's. Only the given states are checked. */
+  readonly meta?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** What a step must do. Whatever it leaves out must stay as it was. */
-export interface StepResult extends Pick<Seen, "does" | "status" | "output"> {
+export interface StepResult extends Pick<Seen, "does" | "status" | "output" | "meta"> {
   /** The leaf states that become active, given as paths or path suffixes. */
   readonly to?: string | readonly string[] | undefined;
   /** The new values of the context by path, such as `"players.1.score"`. A removed field has the value `undefined`. */
@@ -251,10 +253,12 @@ export class TestChart {
     this.#assert(withoutAdded(described, does, this.#added), does, "the actions");
   }
 
-  /** Asserts the output, and makes the current world the base of the next assertion. */
+  /** Asserts the output and the `meta`, and makes the current world the base of the next assertion. */
   #endAssertion(seen: Seen): void {
     const { output } = this.#world.snapshot;
     if ("output" in seen) this.#assert(withoutAdded(output, seen.output, this.#added), seen.output, "the output");
+    for (const [path, meta] of Object.entries(seen.meta ?? {}))
+      this.#assert(enteredMeta(null, this.#world)[path], meta, `the meta of ${path}`);
     this.#optional.clear();
     this.#effects = [];
     this.#lastChecked = this.#world;
