@@ -278,6 +278,9 @@ export function activePaths(value: unknown, above = ""): string[] {
   ]);
 }
 
+/** Whether a path is that of a state or of one inside it. */
+export const isWithin = (path: string, above: string): boolean => above === "" || `${path}.`.startsWith(`${above}.`);
+
 /** Returns a state's path after the paths of its ancestors: `a.b` gives `a` and `a.b`. */
 export function withAncestors(path: string): string[] {
   return path.split(".").map((_, at, keys) => keys.slice(0, at + 1).join("."));

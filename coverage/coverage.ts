@@ -48,6 +48,7 @@ export {
   type StepResult,
   type TestChart,
 } from "./run/test-chart.ts";
+export type { Difference } from "./run/difference.ts";
 export type { Fields } from "./run/known-fields.ts";
 export { machineIn } from "./infer/machine-factories.ts";
 export { fixLocale, seeded } from "./freeze.ts";

@@ -6,11 +6,11 @@ let isExact = true;
 
 export const isDeliveryExact = (): boolean => isExact;
 
-/** Runs `work` with the simpler delivery, to check such a file. No other planning may run meanwhile. */
-export async function withSimpleDelivery<T>(work: () => Promise<T>): Promise<T> {
+/** Runs `work` with the simpler delivery, to check such a file. */
+export function withSimpleDelivery<T>(work: () => T): T {
   isExact = false;
   try {
-    return await work();
+    return work();
   } finally {
     isExact = true;
   }

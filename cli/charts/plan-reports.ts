@@ -2,7 +2,7 @@
 import { withoutCommands } from "#common/ci-commands";
 import { UsageError } from "#common/coded-error";
 import { type CoverageItem, type Report, toHtml, toJUnit, toText } from "#coverage/coverage";
-import { printable } from "#coverage/emit/text-report";
+import { differenceLines, printable } from "#coverage/emit/text-report";
 import { firstModel, generateTests, isBinding, openProject, type Result } from "#coverage/project/generate";
 import type { GivenOptions } from "#coverage/project/job";
 import { chartDefinition } from "#visualizer/chart/definition";
@@ -37,6 +37,9 @@ export async function reportPlans(
   const results: Result[] = [];
   const faults = await generateTests(project, (result, prefix) => {
     results.push(result);
+    // The other formats have no place for the differences.
+    if (options.report !== "text" && options.report !== "json")
+      for (const line of differenceLines(result.report)) terminal.err(`${printable(line)}\n`);
     if (options.report === "text") terminal.out(prefix + toText(result.report));
     else if (results.length > 1 && options.report !== "json" && options.report !== "junit")
       terminal.err(`note: this report leaves out the child machine ${printable(result.report.machine)}\n`);

@@ -61,7 +61,7 @@ export function addCoverageCommand(program: Command, terminal: Terminal): void {
       new Option("--seed <n>", "break ties another way (default: 0, by name)").argParser(wholeNumber(0, 1_000_000_000)),
     )
     .option("--out [dir]", "write the tests into this directory, or where the runner finds them; valid tests are kept")
-    .option("--force", "overwrite a test file that was edited by hand")
+    .option("--force", "overwrite a test file that is current, or was edited by hand")
     .option("--allow-side-effects", "let your code write files, start processes and reach the network")
     .option("--strict", "written tests also check anonymous actions, and fail when the context gains a field")
     .addOption(effortOption())

@@ -1,5 +1,5 @@
 /** Lists the transitions that a search has never taken although it reached their state, with what took their event. */
-import { activePaths, type Chart, type TransitionInfo } from "../chart.ts";
+import { activePaths, type Chart, isWithin, type TransitionInfo } from "../chart.ts";
 import { describeTransition } from "../emit/transition-names.ts";
 import type { Arrival } from "../invariants/trail.ts";
 import { matches } from "../plan/declared.ts";
@@ -16,8 +16,6 @@ interface Sightings {
 
 const maxRivals = 3;
 const doubt = "a payload or a sequence that the search has not tried may take it";
-
-const isWithin = (path: string, above: string): boolean => above === "" || `${path}.`.startsWith(`${above}.`);
 
 export class NeverTaken {
   readonly #chart: Chart;

@@ -45,6 +45,17 @@ interface Constant {
 const writable = (value: unknown): unknown => loosened(value, isWritable);
 const idOf = (value: unknown): string => keyOf(value, { opaque: "name" });
 
+/** Lists the fields that the context has at any time in the tests. */
+export function fieldsOf({ graph, model, tests }: Plan): Fields {
+  const starts = graph.starts.flatMap(({ step: { world } }) => [world.snapshot.context, observed(model, world)]);
+  const shape: Shape = new Map(starts.flatMap((one) => Object.keys(one ?? {}).map((name) => [name, undefined])));
+  for (const { first, steps } of tests)
+    for (const { changes } of [first, ...steps.map(({ expect }) => expect)])
+      for (const [name, value] of Object.entries(changes))
+        shape.set(name, withFieldsOf(writable(value), shape.get(name)));
+  return writeFields(shape);
+}
+
 export class Assertions {
   readonly #plan: Plan;
   readonly #isStrict: boolean;
@@ -80,18 +91,6 @@ export class Assertions {
       }
     }
     this.#nameConstants(declared);
-  }
-
-  /** Lists the fields that the context has at any time in the tests. */
-  fields(): Fields {
-    const { graph, model, tests } = this.#plan;
-    const starts = graph.starts.flatMap(({ step: { world } }) => [world.snapshot.context, observed(model, world)]);
-    const shape: Shape = new Map(starts.flatMap((one) => Object.keys(one ?? {}).map((name) => [name, undefined])));
-    for (const { first, steps } of tests)
-      for (const { changes } of [first, ...steps.map(({ expect }) => expect)])
-        for (const [name, value] of Object.entries(changes))
-          shape.set(name, withFieldsOf(writable(value), shape.get(name)));
-    return writeFields(shape);
   }
 
   /** Prints the first argument of `TestChart.is`, and the properties of the second. */

@@ -7,7 +7,7 @@ import { startsOf } from "../plan/explore.ts";
 import { defaultCase } from "../plan/inputs.ts";
 import { type AnyModel, rulesOf } from "../model.ts";
 import type { Plan, PlanStep, PlanTest, Violation } from "../plan/plan.ts";
-import { Assertions } from "./assertions.ts";
+import { Assertions, fieldsOf } from "./assertions.ts";
 import { importedNames, importsOf, loadsInHook, type Runner, type Source } from "./imports.ts";
 import { sharePrefixes } from "./prefixes.ts";
 import { printable } from "./text-report.ts";
@@ -206,7 +206,7 @@ class TestWriter {
 
   #checks(): string {
     const { strict, allowSideEffects } = this.#options;
-    const checks = strict === true ? { strict } : { fields: this.#assertions.fields() };
+    const checks = strict === true ? { strict } : { fields: fieldsOf(this.#plan) };
     const isExact =
       this.#plan.tests.some((test) => test.needsExactDelivery) || writtenViolations(this.#plan).length > 0;
     if (isExact) Object.assign(checks, { exactDelivery: true });

@@ -6,15 +6,15 @@ import { times } from "../run/test-model.ts";
 type Call = Extract<Syntax, { type: "CallExpression" }>;
 
 /** Lists the calls in a node in the order in which they run. */
-function callsIn(root: Syntax | null | undefined): Call[] {
+export function callsIn(root: Syntax | null | undefined): Call[] {
   return nodesIn(root)
     .filter((node) => node.type === "CallExpression")
     .sort((a, b) => a.end - b.end);
 }
 
-const testsIn = (file: Syntax | null): Call[] =>
+export const testsIn = (file: Syntax | null): Call[] =>
   callsIn(file).filter(({ callee }) => /^(it|test)$/.test(namesAlong(callee)[0] ?? ""));
-const methodOf = ({ callee }: Call): string => namesAlong(callee).at(-1) ?? "";
+export const methodOf = ({ callee }: Call): string => namesAlong(callee).at(-1) ?? "";
 
 /** Returns the positions of the skipped tests among all tests of a generated file. */
 export function skippedIn(text: string): number[] {
@@ -36,6 +36,14 @@ export function hasForeignTests(text: string): boolean {
 export function isStandalone(text: string): boolean {
   return text.startsWith("// @ts-nocheck: written by quorate coverage, do not edit.");
 }
+
+/** Whether a release before 0.4.0 has written a file. */
+export function isOfEarlierRelease(text: string): boolean {
+  return /^\/\/ @ts-nocheck: written by /m.test(text);
+}
+
+/** Since 0.3.0, a file asserts each step in its own call, and has a step for each guard of the states that it reaches. */
+export const triesEveryGuard = (text: string): boolean => !isStandalone(text) && !/^\s*chart\.is\(/m.test(text);
 
 /** Returns the input sequence of each test in a generated file, for `PlanOptions.keep`. */
 export function readKept(text: string): KeptTest[] {

@@ -5,6 +5,7 @@ import type { CoverageItem, CriterionCoverage } from "../plan/cover.ts";
 import type { MutationReport } from "../mutate/mutate.ts";
 import type { Plan } from "../plan/plan.ts";
 import { describeTransition } from "./transition-names.ts";
+import type { Difference } from "../run/difference.ts";
 import type { RunResult } from "../run/run.ts";
 import { type InvariantReport, invariantReport } from "../invariants/describe.ts";
 import { stubbedItems } from "../plan/stubbed.ts";
@@ -60,6 +61,8 @@ export interface Report {
   readonly invariants?: InvariantReport;
   /** The faults that a short run of the search of `quorate check` has found. Only the command sets them. */
   readonly findings?: readonly Finding[];
+  /** How the chart differs from the test file that the command has found, with the losses first. */
+  readonly differences?: readonly Difference[];
 }
 
 /** @param parts `places` has the `file:line` of transitions, by their ids. */

@@ -42,6 +42,7 @@ export function toText(found: Report): string {
           `${found.written.path}: ${found.written.passed ? `${counted(found.written.tests, "test")} passed` : `FAILED: ${found.written.message}`}`,
         ]),
     ...(found.mutation === null ? [] : mutationLines(found.mutation)),
+    ...differenceLines(found),
   ];
   return `${lines.map(withNames(found.names)).map(printable).join("\n")}\n`;
 }
@@ -53,6 +54,17 @@ export function printable(text: string): string {
   return withoutCommands(
     text.replaceAll(/[\p{Cc}\u2028\u2029]/gu, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`),
   );
+}
+
+/** Lists all differences between the chart and its earlier tests, below a line that counts them. */
+export function differenceLines({ machine, differences = [] }: Report): string[] {
+  if (differences.length === 0) return [];
+  const kinds = differences.map(({ kind }) => kind);
+  const counts = [...new Set(kinds)].map((kind) => `${kinds.filter((one) => one === kind).length} ${kind}`);
+  return [
+    `${machine}: ${counts.join(", ")}`,
+    ...differences.map(({ kind, message }) => `  ${kind.padEnd(8)} ${message}`),
+  ];
 }
 
 function sections(title: string, lines: readonly string[]): string[] {

@@ -20,7 +20,7 @@ function triggerOf({ actors }: Chart, { event, definition }: TransitionInfo): st
 }
 
 /** An anonymous guard is named by the start of its body. */
-function guardOf(chart: Chart, { id, guardText }: TransitionInfo): string {
+export function guardOf(chart: Chart, { id, guardText }: TransitionInfo): string {
   if (guardText !== "inline guard" || guardName(chart.guardOf(id)) !== "") return guardText;
   const parsed = parseFunction(chart.guardOf(id));
   const body = parsed === null ? guardText : readable(parsed.text.slice(parsed.tree.body.start, parsed.tree.body.end));

@@ -46,8 +46,6 @@ export interface FurtherRules extends Omit<Rules, "invariants"> {
    * and without rules it ends when the guards are covered.
    */
   readonly isForFaults?: boolean | undefined;
-  /** Whether to find the payloads that 0.5.0 found, so that a test file of that release can be reproduced. */
-  readonly isEarlierSearch?: boolean | undefined;
   /** The values that no payload may contain. */
   readonly secrets?: Secrets | undefined;
 }

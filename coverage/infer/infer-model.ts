@@ -101,7 +101,6 @@ class Search {
   readonly #machine: AnyStateMachine;
   readonly #options: FindOptions;
   readonly #needsVariants: boolean;
-  readonly #isEarlierSearch: boolean;
   readonly #effort: number;
   readonly #executor: Executor;
   readonly #random = new RepeatableRandom(1);
@@ -151,7 +150,6 @@ class Search {
   ) {
     this.#machine = machine;
     this.#needsVariants = more?.isForFaults !== true || hasRules(more);
-    this.#isEarlierSearch = more?.isEarlierSearch === true;
     this.#options = options;
     this.#effort = options.effort ?? 1;
     this.#executor = new Executor(machine, file, invariants, more);
@@ -441,7 +439,7 @@ class Search {
     const repeats = new Map<string, number>();
     const all = made.filter(({ owner, site, result }) => {
       // The guards that one function makes from a table share their sites.
-      const key = `${this.#isEarlierSearch ? "" : owner} ${site} ${Boolean(result)}`;
+      const key = `${owner} ${site} ${Boolean(result)}`;
       const count = repeats.get(key) ?? 0;
       repeats.set(key, count + 1);
       return count < maxRepeats;
@@ -558,7 +556,7 @@ class Search {
 
   /** Names the class of errors for which an `instanceof` has tested in vain. */
   #missedClass({ operator, operands, result }: Comparison): string | undefined {
-    if (operator !== "instanceof" || result === true || this.#isEarlierSearch) return undefined;
+    if (operator !== "instanceof" || result === true) return undefined;
     return nameOfClass(operands[1], this.#machine);
   }
 

@@ -97,8 +97,7 @@ export function guessArguments(run: (...args: unknown[]) => unknown, count: numb
     const made = probe(() => run(...argsOf(samples)));
     let missed = Infinity;
     const options: FindOptions = { steps: trials.steps, onProgress: ({ taken, total }) => (missed = total - taken) };
-    // Written tests contain the arguments, so the search that chooses them must not change.
-    if (isMachine(made)) findModelIn({ text: "" }, made, options, undefined, { isEarlierSearch: true });
+    if (isMachine(made)) findModelIn({ text: "" }, made, options);
     return missed;
   };
   const plain = template.places.filter(({ kind, path }) => !/object|function/.test(kind) && !path.includes("()"));

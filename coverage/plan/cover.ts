@@ -106,6 +106,16 @@ export function restricted(coverage: Coverage, left: ReadonlySet<string>, reason
   return { ...coverage, items, criteria: coverage.criteria.map(({ criterion }) => sum(criterion, items)) };
 }
 
+/** Counts the states and transitions that an existing test file covers, in place of those that a new one would. */
+export function asCoveredBy(coverage: Coverage, covered: ReadonlySet<string>): Coverage {
+  const items = coverage.items.map((one) => {
+    if (!/^(states|transitions)$/.test(one.criterion) || one.unreachable || one.covered === covered.has(one.id))
+      return one;
+    return { ...one, covered: !one.covered, reason: one.covered ? "the file runs no test for it" : "" };
+  });
+  return { ...coverage, items, criteria: coverage.criteria.map(({ criterion }) => sum(criterion, items)) };
+}
+
 function sum(criterion: Criterion, items: readonly CoverageItem[]): CriterionCoverage {
   const own = items.filter((one) => one.criterion === criterion);
   const unreachable = own.filter((one) => one.unreachable).length;

@@ -38,7 +38,8 @@ function isTable(node: Syntax): boolean {
 
 const tablesIn = (node: Syntax): Syntax[] => (isTable(node) ? [node] : childrenOf(node).flatMap(tablesIn));
 
-class Content {
+/** The tables in those files that declare no chart. */
+export class Content {
   readonly texts = new Set<unknown>();
   /** The values that each field has in any row, as text. A value that is no literal is undefined. */
   readonly #fields = new Map<string | undefined, Set<string | undefined>>();
@@ -92,9 +93,8 @@ class Content {
   }
 }
 
-/** Returns a plan that expects no texts of the tables in those `files` that declare no chart. */
-export function withoutContent(plan: Plan, files: readonly string[]): { plan: Plan; notices: string[] } {
-  const content = new Content(files);
+/** Returns a plan that expects no texts of the content. */
+export function withoutContent(plan: Plan, content: Content): { plan: Plan; notices: string[] } {
   if (content.texts.size === 0) return { plan, notices: [] };
   const notices = new Set<string>();
   const shorter = withExpectedValues(plan, (value, place) => {

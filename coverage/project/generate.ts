@@ -37,14 +37,15 @@ import { attempt } from "../infer/recording-proxy.ts";
 import { findFaults } from "../check/faults.ts";
 import type { SearchResult } from "../invariants/check.ts";
 import { sizeGap } from "../invariants/size.ts";
-import { withSimpleDelivery } from "../delivery.ts";
+import { Content, withoutContent } from "./content.ts";
+import { asCoveredBy } from "../plan/cover.ts";
 import { findingsOf } from "./findings.ts";
 import { hasRules, unknownOptions } from "../model.ts";
 import { planCoverage } from "../plan/plan.ts";
 import { watchBlocked } from "../side-effects/block.ts";
 import { BlockedCalls } from "./blocked-calls.ts";
 import { untestedChildren, withChildren } from "./child-models.ts";
-import { isOfEarlierRelease } from "./earlier-file.ts";
+import { isOfEarlierRelease, skippedIn } from "../emit/read-test-file.ts";
 import { withoutLibraryFields } from "./library-objects.ts";
 import { openSource } from "./source-files.ts";
 import { unsetVariables } from "./unset-variables.ts";
@@ -140,7 +141,7 @@ export async function generateTests(
         continue;
       }
       const blocked = new BlockedCalls();
-      const result = await watchBlocked(blocked.add, () => coverAsWritten(job, blocked));
+      const result = await watchBlocked(blocked.add, () => cover(job, blocked));
       const child = job.target.parent === undefined ? "" : `${job.target.model.name}: `;
       faults.push(...result.faults.map((fault) => prefix + child + fault));
       onResult(result, prefix);
@@ -173,9 +174,9 @@ function isNewChild({ target, path, options }: Job, { jobs }: Project): boolean 
 }
 
 /** Returns the user's model or infers one, with the limits and criteria of the command. */
-function modelOf({ target, options: { effort = 1 }, progress, isEarlierSearch }: Job): Pick<Found, "model" | "routes"> {
+function modelOf({ target, options: { effort = 1 }, progress }: Job): Pick<Found, "model" | "routes"> {
   const { model, from } = target;
-  if (!from.isModel) return searchModel(target, { effort, progress, isEarlierSearch });
+  if (!from.isModel) return searchModel(target, { effort, progress });
   return {
     model: { ...withEffort(model, effort), cover: model.cover ?? [...usualCriteria, "conditions"] },
     routes: [],
@@ -214,6 +215,7 @@ async function planOf(job: Job, old: string | null): Promise<Planned> {
   const checked = searched && { invariants: searched.rules };
   // The timers that the machine's files have started may be due by now, and try side effects.
   await setTimeout(1);
+  const content = new Content(target.files);
   return reproduciblePlan(job, old, (earlier) => {
     const first = planCoverage(model, {
       ...(criterion === undefined ? {} : { cover: criterion }),
@@ -224,40 +226,12 @@ async function planOf(job: Job, old: string | null): Promise<Planned> {
       onProgress,
     });
     const own = withoutLibraryFields({ ...first, ...checked }, target.files);
-    const steady = steadyPlan(own.plan, again);
-    const safe = job.isEarlierSearch ? undefined : withoutSecretValues(steady.plan, new Secrets(target.text));
-    const notices = [...own.notices, ...steady.notices, ...(safe?.notices ?? [])];
-    return { plan: (safe ?? steady).plan, notices, search: () => searched ?? attempt(search) };
+    const short = withoutContent(own.plan, content);
+    const steady = steadyPlan(short.plan, again);
+    const safe = withoutSecretValues(steady.plan, new Secrets(target.text));
+    const notices = [...own.notices, ...short.notices, ...steady.notices, ...safe.notices];
+    return { plan: safe.plan, notices, search: () => searched ?? attempt(search) };
   });
-}
-
-/**
- * A file does not name the release that wrote it. So it is also current if the search of 0.5.0 gives its tests, with
- * the simpler delivery of 0.4.0 unless it asks for the exact one.
- */
-async function coverAsWritten(job: Job, blocked: BlockedCalls): Promise<Result> {
-  const today = await cover(job, blocked);
-  if (job.options.check !== true || today.faults.length === 0 || today.report.written?.passed === true) return today;
-  const old = readExisting(job);
-  if (old === null || today.plan.invariants?.violations.length) return today;
-  const coverEarlier = (): Promise<Result> => cover({ ...job, isEarlierSearch: true }, blocked);
-  const accepted = (result: Result, flaw: string): Result => {
-    job.note(`warning: ${job.path} ${flaw}: write it again without --check`);
-    const { invariants, findings = [] } = today.report;
-    return { ...result, report: { ...result.report, findings, ...(invariants && { invariants }) } };
-  };
-  const exact = await coverEarlier();
-  if (exact.faults.length === 0)
-    return accepted(
-      exact,
-      new Secrets(job.target.text).areIn(old) ? "contains a secret" : "has the payloads of an earlier release",
-    );
-  const isAffected =
-    [...exact.plan.graph.nodes.values()].some(({ world }) => world.needsExactDelivery) ||
-    exact.plan.tests.some((test) => test.needsExactDelivery);
-  if (!isAffected || old.includes("exactDelivery")) return today;
-  const simple = await withSimpleDelivery(coverEarlier);
-  return simple.faults.length > 0 ? today : accepted(simple, "leaves out events that XState delivers");
 }
 
 async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
@@ -266,8 +240,9 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
   const steady = await planOf(job, old);
   const { model } = steady.plan;
   const run = await runPlan(steady.plan);
-  const { written, faults, skipped = [] } = await writeTests(job, steady.plan, old);
-  const { plan, notices } = withoutSkipped(steady.plan, skipped);
+  const { written, faults, skipped = [], differences, covered } = await writeTests(job, steady.plan, old);
+  const coverage = covered ? asCoveredBy(steady.plan.coverage, covered) : steady.plan.coverage;
+  const { plan, notices } = withoutSkipped({ ...steady.plan, coverage }, skipped);
   const { transitions: places, states } = locateMachine(plan.graph.chart.machine, target.files, process.cwd(), target);
   const found = report(plan, {
     run,
@@ -279,6 +254,7 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
   const searchCuts = isComplete
     ? []
     : ["the search for payloads stopped when coverage no longer rose. --effort high searches longer"];
+  const hasSkips = skipped.length > 0 || (options.check === true && skippedIn(old ?? "").length > 0);
   const searched = steady.search();
   const all = {
     ...found,
@@ -298,9 +274,9 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
     ],
   };
   return {
-    report: withoutSecrets({ ...all, written }),
+    report: withoutSecrets({ ...all, written, ...(differences && { differences }) }),
     plan,
-    faults: [...verdicts(all, options, run.passed || skipped.length > 0), ...faults],
+    faults: [...verdicts(all, options, run.passed || hasSkips), ...faults],
   };
 }
 

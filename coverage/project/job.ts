@@ -11,7 +11,7 @@ export interface GenerateOptions {
   readonly out?: string | true;
   readonly check?: true;
   readonly strict?: true;
-  /** Overwrites a test file that was edited by hand. */
+  /** Overwrites a test file even if it is current, or was edited by hand. */
   readonly force?: true;
   readonly allowSideEffects?: true;
   readonly effort?: number;
@@ -38,8 +38,6 @@ export interface Job {
   readonly options: GenerateOptions;
   /** Receives one line of progress, or a notice. It may hold control characters of the user's names. */
   readonly note: (line: string) => void;
-  /** Whether to plan as 0.5.0 did, which solved fewer guards and compared secrets. Only `--check` does so. */
-  readonly isEarlierSearch?: true;
   readonly progress: Progress;
   /** Closes the servers that the user's files have opened. */
   readonly closeServers: () => void;

@@ -32,6 +32,8 @@ export interface LoadedModel {
   readonly from: Omit<Source, "path">;
   /** Says which arguments were guessed, if a factory has made the machine. */
   readonly notice?: string;
+  /** The exported function or class that has made the machine, if any. */
+  readonly factory?: unknown;
   /** The name for written files, if the machine has no id or its id comes from guessed arguments. */
   readonly title?: string;
   /** Names each import that was replaced by a stand-in, with the reason. */
@@ -69,7 +71,7 @@ interface Attempt {
   isCompiled: boolean;
 }
 type FactoryOptions = Pick<LoadOptions, "willRun" | "withEveryModel"> & { readonly path: string };
-type FoundModel = Pick<LoadedModel, "model" | "from" | "notice" | "title">;
+type FoundModel = Pick<LoadedModel, "model" | "from" | "notice" | "title" | "factory">;
 
 /**
  * The files that have read the clock or random numbers while loading. Node.js runs a module only once, so the set
@@ -365,7 +367,7 @@ async function pickMade(
     const make = (...args: unknown[]): unknown =>
       isClass ? Reflect.construct(value, args) : (value as (...all: unknown[]) => unknown)(...args);
     const first = await callFor(make, value.length, `${isClass ? "new " : ""}${called}`, options);
-    if (first?.machine !== undefined) return useFactory(first.machine, name, first, file);
+    if (first?.machine !== undefined) return { ...useFactory(first.machine, name, first, file), factory: value };
     // An object may make its machine only when it is asked to.
     const { result: object, code = "" } = first ?? {};
     const methods =
@@ -379,7 +381,7 @@ async function pickMade(
         `(${code}).${method}`,
         options,
       );
-      if (second?.machine !== undefined) return useFactory(second.machine, name, second, file);
+      if (second?.machine !== undefined) return { ...useFactory(second.machine, name, second, file), factory: value };
     }
   }
   const names = Object.keys(found).join(", ");

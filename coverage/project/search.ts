@@ -16,7 +16,6 @@ export interface SearchOptions {
   /** A factor on the search's step budget. Default 1. */
   readonly effort?: number | undefined;
   readonly isForFaults?: boolean;
-  readonly isEarlierSearch?: boolean | undefined;
   readonly isOver?: (() => boolean) | undefined;
   readonly progress?: Progress;
 }
@@ -29,7 +28,7 @@ export function homeOf({ model, path, files, from }: LoadedModel): string {
 
 export function searchModel(
   loaded: LoadedModel,
-  { effort = 1, progress, isOver, isForFaults, isEarlierSearch }: SearchOptions = {},
+  { effort = 1, progress, isOver, isForFaults }: SearchOptions = {},
 ): Found {
   const { model } = loaded;
   const options: FindOptions = {
@@ -41,8 +40,7 @@ export function searchModel(
   const found = findModelIn(openSource(homeOf(loaded)), model.machine, options, model.invariants, {
     ...rulesOf(model),
     isForFaults,
-    isEarlierSearch,
-    secrets: isForFaults === true || isEarlierSearch === true ? undefined : new Secrets(loaded.text),
+    secrets: isForFaults === true ? undefined : new Secrets(loaded.text),
   });
   return { ...found, model: { ...found.model, name: model.name } };
 }

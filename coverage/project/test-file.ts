@@ -5,14 +5,15 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { UsageError } from "#common/coded-error";
-import { emit, type Plan, type Report, type Source, usualCriteria } from "../coverage.ts";
-import { coversChart, isOfEarlierRelease } from "./earlier-file.ts";
+import { emit, type Plan, type Report, type Source } from "../coverage.ts";
+import { withUntested } from "../compare/untested.ts";
+import { someOf, type Standing, standingOf } from "./standing.ts";
 import type { GenerateOptions, Job } from "./job.ts";
 import { importPath, importsFile, leftoversOf, pathsThatRun, typedImportPath } from "./placement.ts";
 import { reserve, undoIfStopped } from "./provisional-files.ts";
 import { withSkipped } from "./skipped.ts";
 import { type Outcome, runWritten } from "./written.ts";
-import { hasForeignTests, skippedIn } from "../emit/read-test-file.ts";
+import { hasForeignTests, isOfEarlierRelease, skippedIn } from "../emit/read-test-file.ts";
 import { hasOwnModel } from "./load.ts";
 import { hasSameTests, isEdited, withChecksum } from "./meaning.ts";
 import { writtenTests, writtenViolations } from "../emit/emit.ts";
@@ -113,7 +114,7 @@ function textOf({ target, options, command }: Job, plan: Plan, path: string, for
     isTyped,
     ...(form === "commonJs" && { isCommonJs: true }),
   };
-  return emit(plan, { runner, strict, command, from, allowSideEffects });
+  return withUntested(emit(plan, { runner, strict, command, from, allowSideEffects }), plan);
 }
 
 /**
@@ -137,7 +138,7 @@ export function reproduciblePlan<T extends { readonly plan: Plan }>(
   return options.check === true || hasSameTests(text, textOf(job, planFrom(text).plan, path, form)) ? kept : fresh;
 }
 
-interface Written {
+interface Written extends Partial<Pick<Standing, "differences" | "covered">> {
   readonly written: Report["written"];
   readonly faults: string[];
   /** The positions of the file's skipped tests. */
@@ -159,14 +160,37 @@ function resultOf({ path, passed, tests, message, config }: Outcome, skipped: re
   };
 }
 
-/** Writes or checks the test file, and runs it unless it is stale. */
+/** Writes or checks the test file. A file that is current stays as it is. */
 export async function writeTests(job: Job, plan: Plan, old: string | null): Promise<Written> {
   const { path, command, options, note } = job;
   if (path === null) return { written: null, faults: [] };
   // The tests load the same file, so the ports on which it listens must be free again.
   job.closeServers();
-  if (options.check === true)
-    return old === null ? { written: null, faults: [`${path} is missing`] } : check(job, plan, path, old);
+  if (old === null)
+    return options.check === true ? { written: null, faults: [`${path} is missing`] } : replace(job, plan, path, old);
+  // The comparisons below ignore skips, so only the checksum shows that they are the command's own.
+  if (options.check === true && skippedIn(old).length > 0 && isEdited(old) === true)
+    return { written: null, faults: [`${path} was edited by hand, and skips tests: ${editAdvice}`] };
+  if (hasSameTests(old, textOf(job, plan, path, formsOf(job, old)[0]))) {
+    const same = options.check ? resultOf(await run(job, path), skippedIn(old)) : await replace(job, plan, path, old);
+    return { ...same, differences: [] };
+  }
+  const standing = await standingOf(job, plan, { path, text: old }, () => run(job, path));
+  const { differences, staleness, flaws, outcome } = standing;
+  if (options.check === true) return { ...check(job, path, old, standing), differences };
+  const isKept =
+    staleness === undefined &&
+    options.force !== true &&
+    isEdited(old) === false &&
+    otherFlagsOf(old, command) === undefined &&
+    flaws.length + skippedIn(old).length + writtenViolations(plan).length === 0;
+  if (!isKept || outcome?.passed !== true) return { ...(await replace(job, plan, path, old)), differences };
+  note(`${path} is up to date`);
+  return { ...check(job, path, old, standing), differences };
+}
+
+async function replace(job: Job, plan: Plan, path: string, old: string | null): Promise<Written> {
+  const { command, note } = job;
   const forms = formsOf(job, old);
   const otherFlags = otherFlagsOf(old, command);
   if (otherFlags !== undefined) note(`note: until now, ${path} ${otherFlags}`);
@@ -188,27 +212,28 @@ export async function writeTests(job: Job, plan: Plan, old: string | null): Prom
   return resultOf(outcome, skippedIn(final));
 }
 
-async function check(job: Job, plan: Plan, path: string, old: string): Promise<Written> {
-  const { target, command, options } = job;
+function check({ command, note }: Job, path: string, old: string, standing: Standing): Written {
+  const { staleness, flaws, reachable, outcome, covered } = standing;
   const refused = (reason: string): Written => ({ written: null, faults: [`${path} ${reason}`] });
-  // The comparison below ignores skips, so only the checksum shows that they are the command's own.
-  if (skippedIn(old).length > 0 && isEdited(old) === true)
-    return refused(`was edited by hand, and skips tests: ${editAdvice}`);
-  if (hasSameTests(old, textOf(job, plan, path, formsOf(job, old)[0])))
-    return resultOf(await run(job, path), skippedIn(old));
-  const { isModel } = target.from;
-  const given = isModel ? { ...plan.model, cover: target.model.cover ?? usualCriteria } : target.model;
-  if (isOfEarlierRelease(old) && coversChart(old, given, plan, !isModel, options.criterion)) {
-    if (!job.isLoadImpure()) return resultOf(await run(job, path));
-    job.note(
-      `warning: ${path} covers the chart, but was not run, because its imports have side effects. Write it again, or pass --allow-side-effects`,
-    );
-    return { written: null, faults: [] };
+  const otherFlags = isOfEarlierRelease(old) ? undefined : otherFlagsOf(old, command);
+  // The flags of the search choose the steps, and not what those assert.
+  const assertive = (text: string): string => text.replaceAll(/ --(effort|seed|max-steps) [\d.]+/g, "");
+  if (staleness !== undefined && isEdited(old) === true)
+    return refused(`is stale, or only edited by hand: ${editAdvice}`);
+  if (otherFlags !== undefined && (staleness ?? otherFlagsOf(assertive(old), assertive(command))) !== undefined)
+    return refused(`is stale, or it only ${otherFlags}. Check it with those flags`);
+  if (staleness !== undefined) {
+    const failing = outcome?.passed === false ? ", and it does not pass" : "";
+    return refused(`is stale: ${staleness}${failing}. If that is intended, write it again without --check`);
   }
-  if (isEdited(old) === true) return refused(`is stale, or only edited by hand: ${editAdvice}`);
-  const otherFlags = otherFlagsOf(old, command);
-  if (otherFlags !== undefined) return refused(`is stale, or it only ${otherFlags}. Check it with those flags`);
-  return refused("is stale: the chart or its model has changed. Write it again without --check");
+  for (const flaw of flaws) note(`warning: ${path} ${flaw}: write it again without --check`);
+  if (reachable.length > 0)
+    note(`note: the search now reaches ${someOf(reachable)}: write ${path} again with --force to test that too`);
+  if (outcome !== undefined) return { ...resultOf(outcome), covered };
+  note(
+    `warning: ${path} covers the chart, but was not run, because its imports have side effects. Write it again, or pass --allow-side-effects`,
+  );
+  return { written: null, faults: [] };
 }
 
 function run({ target, options }: Job, path: string): Promise<Outcome> {

@@ -1,13 +1,23 @@
 /** The runtime of generated tests. It runs a chart on virtual time, and completes invoked actors with the model's outcomes. */
 import { AssertionError } from "node:assert";
-import { inspect } from "node:util";
 import { leafPaths, readChart } from "../chart.ts";
+import { printable } from "../emit/text-report.ts";
+import { withoutSecrets } from "../secrets.ts";
 import { Checkpoint } from "../in-place.ts";
 import { inputOf } from "../plan/explore.ts";
 import { Inputs, type Input } from "../plan/inputs.ts";
 import type { AnyModel } from "../model.ts";
 import { changesBetween, enteredMeta, observed, tagsOf, withRemovals } from "../plan/plan.ts";
-import { anything, isMap, isSet, matches } from "../values.ts";
+import { anything, isMap, isSet, matches, quoted } from "../values.ts";
+import {
+  type Attempt,
+  brief,
+  type Comparison,
+  type Deviation,
+  deviationOf,
+  outcomeTrigger,
+  sentenceOf,
+} from "./difference.ts";
 import { firstMismatch } from "./changes.ts";
 import { knownPart, readFields, withoutAdded, type Fields, type Shape } from "./known-fields.ts";
 import { addedFields, isAnonymous, isNoise, without } from "./known-behaviour.ts";
@@ -61,6 +71,14 @@ export interface Checks {
   readonly exactDelivery?: boolean | undefined;
 }
 
+/** Lets the command take one step of a test from any world, and read what has happened. */
+export interface Transcript {
+  /** The world from which to go on. Without one, the test begins at the start. */
+  readonly from: World | undefined;
+  readonly steps: Step[];
+  deviation?: Deviation;
+}
+
 interface Engine {
   readonly stepper: Stepper;
   readonly inputs: Inputs;
@@ -69,7 +87,7 @@ interface Engine {
 const exactEngines = new WeakMap<AnyModel, Engine>();
 const simpleEngines = new WeakMap<AnyModel, Engine>();
 
-function engineOf(model: AnyModel, isExact: boolean): Engine {
+export function engineOf(model: AnyModel, isExact: boolean): Engine {
   const engines = isExact ? exactEngines : simpleEngines;
   let engine = engines.get(model);
   if (engine === undefined) {
@@ -112,8 +130,14 @@ export class TestChart {
   readonly #initialContext: unknown;
   /** The position of the test, for failure messages. */
   #position = "at the start";
+  #attempt: Attempt = { trigger: "the start", before: null };
+  /** The first step of `after` that no state has handled. It explains a later failure better than that one's own step. */
+  #unhandled: Attempt | undefined;
+  readonly #transcript: Transcript | undefined;
 
-  constructor(model: AnyModel, start: string, checks?: Checks) {
+  /** @hidden */
+  constructor(model: AnyModel, start: string, checks?: Checks, transcript?: Transcript) {
+    this.#transcript = transcript;
     this.#checks = checks?.strict === true ? undefined : checks;
     this.#run = (checks?.blockSideEffects ?? process.env[blockVariable] === "1") ? blocked : (work) => work();
     this.#shape = checks?.fields === undefined ? undefined : readFields(checks.fields);
@@ -123,7 +147,9 @@ export class TestChart {
     const input = inputOf(model, start);
     const step = this.#run(() => this.#engine.stepper.start(input, start));
     if (step.error !== null) throw new Error(`the chart does not start: ${step.error}`);
-    this.#world = this.#lastChecked = step.world;
+    this.#world = this.#lastChecked = transcript?.from ?? step.world;
+    if (transcript?.from === undefined) transcript?.steps.push(step);
+    this.#attempt.step = step;
     this.#lastStep = { before: null, step };
     this.#initialContext = step.world.snapshot.context;
     this.#effects = step.effects;
@@ -136,6 +162,8 @@ export class TestChart {
       if (ms === undefined || this.#engine.inputs.named(this.#world, step) !== undefined) this.send(step);
       else this.advance(Number(ms), guard);
       this.#effects = [];
+      const { taken, outcomes } = this.#lastStep.step;
+      if (ms === undefined && taken.length + outcomes.length === 0) this.#unhandled ??= this.#attempt;
     }
     this.#lastChecked = this.#world;
     return this;
@@ -143,11 +171,7 @@ export class TestChart {
 
   /** Sends an event: `CHANGE`, or `CHANGE:email` with the payload that the model calls `email`. Asserts `result`. */
   send(event: string, result?: StepResult): void {
-    const [type = "", payloadCase = ""] = event.split(/:(.*)/s);
-    this.#take(
-      this.#engine.inputs.named(this.#world, event) ?? { kind: "send", label: event, type, payloadCase },
-      event,
-    );
+    this.#send(event, { expected: result });
     this.#assertResult(result);
   }
 
@@ -155,7 +179,7 @@ export class TestChart {
   ignore(...events: readonly string[]): void {
     for (const event of events) {
       const before = this.#world;
-      this.send(event);
+      this.#send(event, { isIgnored: true });
       this.#assertUnchanged(before, `${event} is ignored`);
     }
   }
@@ -164,8 +188,12 @@ export class TestChart {
   settle(actor: string, outcome: string, result?: StepResult): void {
     const label = `${actor}=${outcome}`;
     const input = this.#engine.inputs.named(this.#world, label);
-    if (input === undefined)
-      throw new Error(`no actor "${actor}" with the outcome "${outcome}" runs in ${statesOf(this.#world).join(", ")}`);
+    const trigger = input ? this.#triggerOf(input) : outcomeTrigger(actor, outcome.replace(/\W.*/s, ""));
+    this.#attempt = { trigger, before: this.#world, expected: result };
+    if (input === undefined) {
+      const states = statesOf(this.#world).join(", ");
+      throw new Error(this.#explained(`no actor "${actor}" with the outcome "${outcome}" runs in ${states}`));
+    }
     this.#take(input, label);
     this.#assertResult(result);
   }
@@ -177,6 +205,7 @@ export class TestChart {
   advance(ms: number, guard: string | StepResult = "", result?: StepResult): void {
     if (typeof guard !== "string") return this.advance(ms, "", guard);
     const { stepper, inputs } = this.#engine;
+    this.#attempt = { trigger: `the timer of ${ms} ms`, before: this.#world, ms, expected: result };
     if (ms > 1) {
       const before = this.#world;
       this.#note(
@@ -193,6 +222,7 @@ export class TestChart {
   /** Asserts the active states, given as paths or path suffixes. Context fields that `now` does not list must be unchanged. */
   is(states: string | readonly string[], seen: Seen = {}): void {
     const { now = {}, context, tags } = seen;
+    this.#attempt.expected = { ...seen, to: states };
     const [old, current] = [this.#lastChecked, this.#world].map((world) => this.#known(this.#contextOf(world)));
     this.#assertStates(statesOf(this.#world), states);
     this.#assertEffects(seen);
@@ -264,14 +294,32 @@ export class TestChart {
     this.#lastChecked = this.#world;
   }
 
+  #send(label: string, more: Pick<Attempt, "expected" | "isIgnored">): void {
+    const [type = "", payloadCase = ""] = this.#engine.inputs.stubsOf(label).base.split(/:(.*)/s);
+    const input = this.#engine.inputs.named(this.#world, label);
+    // An event that the chart has lost can have a colon in its type.
+    const lost = Object.hasOwn(this.#model.events ?? {}, type) || payloadCase === "" ? type : `${type}:${payloadCase}`;
+    this.#attempt = { ...more, trigger: input ? this.#triggerOf(input) : quoted(lost), before: this.#world };
+    this.#take(input ?? { kind: "send", label, type, payloadCase }, label);
+  }
+
+  #triggerOf(input: Input): string {
+    if (input.kind !== "settle") return input.kind === "send" ? quoted(input.type) : "the timer";
+    const { child, outcome } = input;
+    return outcomeTrigger(this.#engine.stepper.chart.actors.get(child) ?? child, Object.keys(outcome).join());
+  }
+
   #take(input: Input, label: string): void {
     const taken = this.#run(() => this.#engine.inputs.take(this.#engine.stepper, this.#world, input));
-    if (taken === undefined) throw new Error(`the payload ${label} makes no sense in ${statesOf(this.#world).join()}`);
+    if (taken === undefined)
+      throw new Error(this.#explained(`the payload ${label} makes no sense in ${statesOf(this.#world).join()}`));
     this.#note(taken.step, label);
   }
 
   #note(step: Step, label: string): void {
-    if (step.error !== null) throw new Error(`${label} threw: ${messageOf(step.error)}`);
+    this.#attempt.step = step;
+    if (step.error !== null) throw new Error(this.#explained(`${label} threw: ${messageOf(step.error)}`));
+    this.#transcript?.steps.push(step);
     for (const one of step.mutated ?? [])
       if (this.#checks === undefined && (isMap(one) || isSet(one)))
         for (const [name, value] of Object.entries(this.#observed(this.#world)))
@@ -320,10 +368,17 @@ export class TestChart {
   }
 
   #fail(actual: unknown, expected: unknown, what: string): never {
-    const brief = (value: unknown): string =>
-      inspect(value, { breakLength: Infinity, compact: true, depth: 4 }).slice(0, 300);
-    const message = `${this.#position}: ${what}: not as expected. Expected ${brief(expected)}, found ${brief(actual)}`;
+    const values = `Expected ${brief(expected, 300)}, found ${brief(actual, 300)}`;
+    const details = `${this.#position}: ${what}: not as expected. ${values}`;
+    const message = this.#explained(details, { what, actual, expected });
     throw new AssertionError({ message, actual, expected, operator: "deepStrictEqual" });
+  }
+
+  /** Puts a line that says what the chart does differently above the details of a failure. */
+  #explained(details: string, failure?: Comparison): string {
+    const deviation = deviationOf(this.#engine.stepper.chart, this.#unhandled ?? this.#attempt, failure);
+    if (this.#transcript !== undefined) this.#transcript.deviation = deviation;
+    return [sentenceOf(deviation), details].map((line) => printable(withoutSecrets(line))).join("\n");
   }
 }
 

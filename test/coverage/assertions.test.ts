@@ -1,11 +1,12 @@
 /** What a generated file asserts, and how it reads. Each test runs the text of such a file against a changed machine. */
-import { runInNewContext, runInThisContext } from "node:vm";
+import { runInNewContext } from "node:vm";
 import { assign, createMachine, emit as emitEvent, log, type AnyStateMachine } from "xstate";
 import { describe, expect, it } from "vitest";
 import * as runtime from "#coverage/coverage";
 import { caseName } from "#coverage/emit/case-names";
 import { inlineNotices } from "#coverage/emit/inline-actions";
 import type { AnyModel } from "#coverage/model";
+import { failures } from "./failures.ts";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the machines are untyped, as in a JavaScript project
 type Loose = any;
@@ -17,22 +18,6 @@ const cover = ["states", "transitions", "guards", "effects"] as const;
 const planOf = (machine: AnyStateMachine, more: object = {}) =>
   steadyPlan(planTests(defineModel(machine, more) as AnyModel, { cover, maxSteps: 10 })).plan;
 const write = (machine: AnyStateMachine, more: object = {}): string => emit(planOf(machine, more), options);
-
-/** Returns the messages of the tests that fail. */
-function failures(text: string, machine: AnyStateMachine): string[] {
-  const messages: string[] = [];
-  const run = (_title: string, test: () => void): void => {
-    try {
-      test();
-    } catch (error) {
-      messages.push((error as Error).message);
-    }
-  };
-  const scope = { ...runtime, machine, describe: run, it: run };
-  const code = text.replaceAll(/^(import .*|const .* = await seeded.*)$/gm, "");
-  runInThisContext(`({ ${Object.keys(scope).join()} }) => {{\n${code}\n}}`)(scope);
-  return messages;
-}
 
 describe("tags", () => {
   const form = (tags: string[], rootTags: string[] = ["form"]) =>

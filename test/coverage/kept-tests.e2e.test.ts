@@ -155,7 +155,7 @@ describe("the tests of a chart", () => {
     const path = join(dir, "loose", `${runner.replace(":", "")}.test.mjs`);
     writeFileSync(path, readFileSync(join(dir, file), "utf8").replace('from "node:test"', `from "${runner}"`));
     expect((await runWritten(path, runner, dir)).message).toMatch(
-      /^the test "goes from \w+ [^"]*to success on [^"]*" fails after fetchStatus=done[^:]*: the states that become active: .*Expected \[ 'success' \], found \[ 'open' \]/,
+      /^the test "goes from \w+ [^"]*to success on [^"]*" fails with: the result of "fetchStatus" in checking goes to open; it went to success/,
     );
   });
 

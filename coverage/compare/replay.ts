@@ -1,0 +1,165 @@
+/**
+ * Replays a test file on the current chart. Unlike a test, it goes on behind a step that differs, from the state that
+ * the file expects. So one change neither hides another, nor is reported again for each step that follows it.
+ */
+import { type Chart, leafPaths, type TransitionInfo, withAncestors } from "../chart.ts";
+import { matches } from "../plan/declared.ts";
+import { item, itemsOf } from "../plan/items.ts";
+import { observed, type Plan } from "../plan/plan.ts";
+import { type Deviation, leadsTo, pathNamed, staysActive, targetsOf } from "../run/difference.ts";
+import { readFields } from "../run/known-fields.ts";
+import { engineOf, type StepResult, TestChart, type Transcript } from "../run/test-chart.ts";
+import { messageOf, type Stepper, type World } from "../world.ts";
+import { type Context, isIn, type Progress, resumed, withChanges, worldsOf } from "./resume.ts";
+import type { Script, ScriptStep } from "./script.ts";
+
+/** Where the file expects the machine to be. */
+interface Position extends Progress {
+  readonly leaves: readonly string[];
+  /** The world is undefined while the chart has no way into these states. */
+  readonly world: World | undefined;
+}
+
+const outset: Position = { leaves: [], world: undefined, context: {}, nowMs: 0, events: -1, timers: [] };
+
+const positionOf = (world: World): Position => ({
+  ...world,
+  leaves: leafPaths(world.snapshot.value),
+  context: world.snapshot.context as Context,
+  world,
+});
+
+const durationOf = (label: string): number => Number(/^([\d.]+) ms/.exec(label)?.[1] ?? Number.NaN);
+
+function perform(chart: TestChart, { label, call, expected, isWhole }: ScriptStep): void {
+  const [first, second = ""] = (call?.args ?? []) as [string, string?];
+  const result: StepResult | undefined = isWhole === true ? undefined : expected;
+  if (call === undefined) chart.after(label);
+  else if (call.method === "advance") chart.advance(Number(first), second, result);
+  else if (call.method === "settle") chart.settle(first, second, result);
+  else chart.send(first, result);
+}
+
+export class Replay {
+  readonly chart: Chart;
+  readonly deviations: Deviation[] = [];
+  /** The coverage items of the steps that pass in tests that are not skipped. */
+  readonly covered = new Set<string>();
+  /** The coverage items that the file knows, or that one of the deviations names. */
+  readonly known = new Set<string>();
+  /** The labels of the file's steps and starts. */
+  readonly labels = new Set<string>();
+  /** The observed contexts at the starts, and after the other steps. */
+  readonly contexts = { first: [] as Context[], later: [] as Context[] };
+  readonly #script: Script;
+  readonly #today: Plan;
+  readonly #stepper: Stepper;
+  #worlds: readonly World[] | undefined;
+
+  /** @param today the plan for the current chart, which knows the ways into its states */
+  constructor(script: Script, today: Plan) {
+    this.#script = script;
+    this.#today = today;
+    this.#stepper = engineOf(script.model, script.checks?.exactDelivery === true).stepper;
+    this.chart = this.#stepper.chart;
+    for (const start of script.starts.values()) {
+      const open = [{ step: start, from: outset }];
+      for (let next = open.pop(); next !== undefined; next = open.pop()) {
+        const from = this.#take(start.label, next.step, next.from);
+        for (const label of next.step.ignored) {
+          this.labels.add(label);
+          if (from.world !== undefined) this.#run(start.label, from, (chart) => chart.ignore(label));
+        }
+        for (const step of [...next.step.next.values()].toReversed()) open.push({ step, from });
+      }
+    }
+  }
+
+  #run(start: string, { world }: Position, work: (chart: TestChart) => void): Transcript {
+    const { model, checks } = this.#script;
+    const transcript: Transcript = { from: world, steps: [] };
+    try {
+      // The command's own flags decide whether side effects are blocked.
+      work(new TestChart(model, start, checks && { ...checks, blockSideEffects: false }, transcript));
+    } catch (error) {
+      const text = `fails: ${messageOf(error)}`;
+      transcript.deviation ??= { kind: "changed", trigger: "a test", states: [], aspect: text, text };
+      this.deviations.push(transcript.deviation);
+    }
+    for (const step of transcript.steps) {
+      for (const id of itemsOf(this.chart, null, null, step)) this.known.add(id);
+      this.contexts[world === undefined ? "first" : "later"].push(observed(model, step.world));
+    }
+    return transcript;
+  }
+
+  #take(start: string, step: ScriptStep, from: Position): Position {
+    const { label, expected, isWhole, isRun = from === outset } = step;
+    this.labels.add(label);
+    if (from.world === undefined && from !== outset) return this.#resume(step, from);
+    const { steps, deviation } = this.#run(start, from, (chart) => {
+      if (from !== outset) perform(chart, step);
+      if (isWhole === true) chart.is(expected?.to ?? [], expected);
+    });
+    const world = steps.at(-1)?.world;
+    if (deviation !== undefined || world === undefined) return this.#resume(step, from, world);
+    for (const one of isRun ? steps : []) for (const id of itemsOf(this.chart, null, null, one)) this.covered.add(id);
+    return positionOf(world);
+  }
+
+  /** Returns the position that a step should have led to. `actual` is where it has led, if it was possible. */
+  #resume({ label, expected }: ScriptStep, from: Position, actual?: World): Position {
+    const entered = targetsOf(expected, from.leaves).map((name) => pathNamed(this.chart, name, actual));
+    const leaves = [...from.leaves.filter((path) => staysActive(this.chart, path, entered)), ...entered];
+    const isThere = actual !== undefined && isIn(actual, leaves);
+    this.#worlds ??= worldsOf(this.#today, this.#stepper);
+    const world = [actual, from.world, ...this.#worlds].find((one) => one !== undefined && isIn(one, leaves));
+    this.#noteExpected(label, from, entered);
+    const progress = {
+      context: this.#contextAfter(from, expected?.context ?? expected?.now ?? {}, actual ?? world),
+      nowMs: from.nowMs + (durationOf(label) || 0),
+      events: from.events + Number(Object.keys(expected ?? {}).length > 0),
+      timers: isThere ? [] : from.timers,
+    };
+    return world === undefined ? { ...progress, leaves, world } : positionOf(resumed(world, progress));
+  }
+
+  /** The fields that the file does not know keep the values that the chart has given them. */
+  #contextAfter(from: Position, changes: Context, world: World | undefined): Context {
+    const { model, checks } = this.#script;
+    const actual = (world?.snapshot.context ?? from.context) as Context;
+    if (model.observe !== undefined) return actual;
+    const shape = checks?.fields && readFields(checks.fields);
+    const added = Object.entries(actual).filter(([name]) => from === outset || shape?.has(name) === false);
+    return withChanges({ ...from.context, ...Object.fromEntries(added) }, changes, actual);
+  }
+
+  /** Notes the states that a step can no longer enter, and the transitions that it presumably took, which are not new. */
+  #noteExpected(label: string, from: Position, entered: readonly string[]): void {
+    const { states, transitions } = this.chart;
+    for (const path of entered) {
+      const isReached = this.#today.tests.some(({ covers }) => covers.includes(item.state(path)));
+      const text = states.some((one) => one.path === path) ? "is no longer reached" : "no longer exists";
+      if (!isReached && !this.known.has(item.state(path)))
+        this.deviations.push({ kind: "lost", trigger: `the state ${path}`, states: [], aspect: "", text });
+    }
+    const active = ["", ...from.leaves.flatMap(withAncestors)];
+    const isGone = from.leaves.some((path) => !states.some((one) => one.path === path));
+    for (const one of transitions) {
+      const isOwn = active.includes(one.source) || (isGone && one.definition.source.type !== "atomic");
+      const isEventless = one.event === "" || one.event.startsWith("xstate.done.state.");
+      const isCandidate = isEventless ? entered.length > 0 : isOwn && this.#isCausedBy(one, label);
+      if (isCandidate && leadsTo(one, entered)) this.known.add(item.transition(one.id));
+    }
+  }
+
+  #isCausedBy({ event }: TransitionInfo, label: string): boolean {
+    if (event.startsWith("xstate.after.")) return !Number.isNaN(durationOf(label));
+    const [, kind, id] = /^xstate\.(done|error)\.actor\.(.*)$/s.exec(event) ?? [];
+    if (id !== undefined) return label.startsWith(`${this.chart.actors.get(id) ?? id}=${kind}`);
+    return (
+      label.startsWith(`${event}:`) ||
+      [label, label.replace(/(:| if | unless ).*/s, "")].some((type) => matches(event, type))
+    );
+  }
+}

@@ -1,0 +1,64 @@
+/** Builds the world that a failed step should have led to, so that the steps behind it can still be compared. */
+import { activePaths } from "../chart.ts";
+import { isPlain } from "../infer/recording-proxy.ts";
+import { valueAt } from "../infer/samples.ts";
+import type { Plan } from "../plan/plan.ts";
+import { repeat } from "../run/run.ts";
+import { isEqual, matches } from "../values.ts";
+import type { Stepper, World } from "../world.ts";
+
+export type Context = Readonly<Record<string, unknown>>;
+
+/** Returns an expected value, with the parts of `actual` that match it. Those keep their classes, and fill wildcards. */
+function concrete(expected: unknown, actual: unknown): unknown {
+  if (matches(actual, expected) || typeof expected === "symbol") return actual;
+  const inner = (part: unknown, key: PropertyKey): unknown => concrete(part, Reflect.get(Object(actual), key));
+  if (Array.isArray(expected)) return expected.map(inner);
+  if (!isPlain(expected)) return expected;
+  return Object.fromEntries(Object.entries(expected).map(([key, part]) => [key, inner(part, key)]));
+}
+
+function withValueAt(owner: unknown, [key, ...rest]: readonly string[], value: unknown): unknown {
+  if (key === undefined) return value;
+  const inner = withValueAt(Reflect.get(Object(owner), key), rest, value);
+  return Array.isArray(owner) ? Object.assign([...owner], { [key]: inner }) : { ...(owner as object), [key]: inner };
+}
+
+/** Applies the changes that a step lists to the context before it. */
+export function withChanges(before: Context, changes: Context, actual: Context): Context {
+  return Object.entries(changes).reduce((context, [path, value]) => {
+    const keys = Object.hasOwn(context, path) ? [path] : path.split(".");
+    return withValueAt(context, keys, concrete(value, valueAt(actual, path))) as Context;
+  }, before);
+}
+
+export function isIn(world: World, paths: readonly string[]): boolean {
+  const active = activePaths(world.snapshot.value);
+  return paths.every((path) => active.includes(path));
+}
+
+/** Takes the steps of a plan again, because a snapshot belongs to one copy of the machine. */
+export function worldsOf({ tests }: Plan, stepper: Stepper): World[] {
+  return tests.flatMap(({ input, start, steps }) => {
+    const first = stepper.start(input, start);
+    if (first.error !== null) return [];
+    let { world } = first;
+    return [world, ...steps.map((step) => (world = repeat(stepper, world, step).world))];
+  });
+}
+
+/** What a test has done so far, whichever world stands for it. */
+export interface Progress extends Pick<World, "nowMs" | "events" | "timers"> {
+  readonly context: Context;
+}
+
+/** Gives a world in the right states the context, the clock and the older timers of a test. */
+export function resumed(world: World, { context, nowMs, events, timers: older }: Progress): World {
+  const timers = world.timers.map((timer) => {
+    const running = older.find(
+      ({ id, event, dueMs }) => id === timer.id && isEqual(event, timer.event) && dueMs > nowMs,
+    );
+    return running ?? { ...timer, dueMs: timer.dueMs - world.nowMs + nowMs };
+  });
+  return { ...world, nowMs, events, timers, snapshot: { ...world.snapshot, context } };
+}

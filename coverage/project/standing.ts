@@ -1,0 +1,85 @@
+/** Decides whether an existing test file is current: its tests pass, and the chart has gained nothing that they lack. */
+import { compareTests } from "../compare/compare.ts";
+import { untestedIn } from "../compare/untested.ts";
+import { isOfEarlierRelease } from "../emit/read-test-file.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { Difference } from "../run/difference.ts";
+import { Secrets } from "../secrets.ts";
+import { messageOf } from "../world.ts";
+import type { Job } from "./job.ts";
+import { importsFile } from "./placement.ts";
+import type { Outcome } from "./written.ts";
+
+export interface Standing {
+  readonly differences: readonly Difference[];
+  /** Why the file is stale, as the end of a sentence. It is undefined for a file that is current or only fails. */
+  readonly staleness?: string | undefined;
+  /** What a regeneration would mend, although the file is current. */
+  readonly flaws: readonly string[];
+  /** The transitions that the file lists as untested, and that today's search reaches. */
+  readonly reachable: readonly string[];
+  /** The result of the file's tests, if they were run. */
+  readonly outcome?: Outcome | undefined;
+  /** The coverage items of the file, if its replay agrees with its run. */
+  readonly covered?: ReadonlySet<string> | undefined;
+}
+
+const maxNamed = 3;
+
+export const someOf = (names: readonly string[]): string =>
+  names.slice(0, maxNamed).join(", ") + (names.length > maxNamed ? ` and ${names.length - maxNamed} more` : "");
+
+function flawsOf({ target }: Job, { tests }: Plan, old: string): string[] {
+  const needsExactDelivery = tests.some((test) => test.needsExactDelivery);
+  return [
+    ...(new Secrets(target.text).areIn(old) ? ["contains a secret"] : []),
+    ...(needsExactDelivery && !old.includes("exactDelivery") ? ["leaves out events that XState delivers"] : []),
+  ];
+}
+
+/** A model that takes over from guessed payloads, or the reverse, needs another file. */
+function hasOtherSubject({ target }: Job, path: string, old: string): boolean {
+  if (isOfEarlierRelease(old)) return false;
+  const isInferred = /\btestModel\((?!\s*loaded\b)/.test(old);
+  return isInferred === target.from.isModel || !importsFile(old, target.path, path);
+}
+
+/** @param run runs the file with its test runner */
+export async function standingOf(
+  job: Job,
+  plan: Plan,
+  file: { readonly path: string; readonly text: string },
+  run: () => Promise<Outcome>,
+): Promise<Standing> {
+  const { target, options } = job;
+  const { path, text } = file;
+  const settings = { isInferred: !target.from.isModel, effort: options.effort ?? 1 };
+  const compared = await compareTests(text, target, plan, settings).catch(messageOf);
+  if (typeof compared === "string")
+    return { differences: [], flaws: [], reachable: [], staleness: `it cannot be replayed (${compared})` };
+  const { failing, gained, missed, covered } = compared;
+  const isListed = untestedIn(text) !== undefined;
+  const mayRun = !job.isLoadImpure() || /\bimportSource\([^]*?blockSideEffects/.test(text);
+  // The search may have changed the variables of the user's modules, so only a new process proves that a test fails.
+  const outcome = mayRun && (failing.length > 0 || gained.length === 0) ? await run() : undefined;
+  const differences = [...(outcome?.passed === true ? [] : failing), ...gained];
+  const [staleness] = [
+    ...(differences.length > 0 ? ["the chart or its model has changed"] : []),
+    ...(hasOtherSubject(job, path, text) ? ["it was written for another file or model"] : []),
+    ...(mayRun || isOfEarlierRelease(text) ? [] : ["its imports now have side effects"]),
+  ];
+  const isUnsure = missed.length > 0 && !isListed && !isOfEarlierRelease(text);
+  const flaws = [
+    ...flawsOf(job, plan, text),
+    ...(isUnsure ? [`has the payloads of an earlier release, and no test for ${someOf(missed)}`] : []),
+  ];
+  const isExact = failing.length === 0 && !isOfEarlierRelease(text);
+  return {
+    differences,
+    staleness,
+    flaws,
+    outcome,
+    reachable: isListed ? missed : [],
+    covered: isExact ? covered : undefined,
+  };
+}
