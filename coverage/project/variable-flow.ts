@@ -26,6 +26,12 @@ interface Definition {
   readonly called: readonly string[];
 }
 
+/** The binding of a function, with those of each of its parameters. */
+interface Signature {
+  readonly name: string;
+  readonly parameters: readonly (readonly string[])[];
+}
+
 /** A definition with this name shapes a chart or a model. */
 const chart = "the chart";
 /** These functions keep the functions among their arguments for later. */
@@ -95,28 +101,32 @@ class DefinitionReader {
     return [this.#definition([chart], node), ...factories.flatMap(inner)];
   }
 
-  /** Lists the bindings of the named functions, each with the bindings of each of its parameters. */
-  signatures(): [binding: string, parameters: string[][]][] {
+  signatures(): Signature[] {
     return nodesOfFile(this.#module.source).flatMap((node) => {
-      const isDefault = node.type === "ExportDefaultDeclaration";
-      const value = isDefault ? node.declaration : node.type === "VariableDeclarator" ? node.init : node;
-      if (!value || !isFunction(value)) return [];
-      const parameters = value.params.map((one) => this.#changedBy(one));
-      const names = isDefault ? [this.#module.path] : this.#changedBy("id" in node ? node.id : null);
-      return names.map((name): [string, string[][]] => [name, parameters]);
+      const isHolder = /^(ExportDefaultDeclaration|VariableDeclarator|Property\w*|MethodDefinition)$/.test(node.type);
+      const value = isHolder ? childrenOf(node).at(-1) : node;
+      if (value === undefined || !isFunction(value)) return [];
+      const id = "id" in node ? node.id : undefined;
+      const names = node.type === "ExportDefaultDeclaration" ? [this.#module.path] : this.#changedBy(id);
+      // The receiver of a method is unknown, so a factory counts wherever a method of its name is called.
+      const method = nameOf("key" in node ? node.key : id);
+      if (method !== undefined && this.#hasChart(value)) names.push(`.${method}`);
+      return names.map((name) => ({ name, parameters: value.params.map((one) => this.#changedBy(one)) }));
     });
   }
 
   /** An argument defines a parameter, which a factory's chart or a returned guard can read. */
-  argumentsTo(signatures: ReadonlyMap<string, readonly string[][]>, node: Syntax): Definition[] {
+  argumentsTo(signatures: readonly Signature[], node: Syntax): Definition[] {
     if (isFunction(node) && !this.#hasChart(node)) return [];
     const inner = partsOf(node).flatMap((one) => this.argumentsTo(signatures, one));
-    if (node.type !== "CallExpression") return inner;
-    const own = node.arguments.map((argument, at) => {
-      const names = this.#changedBy(node.callee).flatMap((name) => signatures.get(name)?.[at] ?? []);
-      return names.length === 0 ? [] : this.#definition(names, argument);
-    });
-    return [...own.flat(), ...inner];
+    if (node.type !== "CallExpression" && node.type !== "NewExpression") return inner;
+    const method = node.type === "NewExpression" ? "constructor" : calleeName(node);
+    const callees = [...this.#changedBy(node.callee), `.${method}`];
+    const called = signatures.filter(({ name }) => callees.includes(name));
+    const own = called.flatMap(({ parameters }) =>
+      node.arguments.map((argument, at) => this.#definition(parameters[at] ?? [], argument)),
+    );
+    return [...own, ...inner];
   }
 
   readonly #resolve: Resolve = (node) => {
@@ -197,7 +207,7 @@ export class VariableFlow {
     const { modules } = this.#bindings;
     if (modules.some(({ tree, source }) => tree === undefined && source.text.includes(".env"))) return;
     const readers = modules.map((one) => ({ tree: one.tree, reader: new DefinitionReader(this.#bindings, one) }));
-    const signatures = new Map(readers.flatMap(({ reader }) => reader.signatures()));
+    const signatures = readers.flatMap(({ reader }) => reader.signatures());
     this.#definitions = readers.flatMap(({ tree, reader }) =>
       tree === undefined ? [] : [...reader.definitionsIn(tree), ...reader.argumentsTo(signatures, tree)],
     );

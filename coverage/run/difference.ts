@@ -179,7 +179,9 @@ export function deviationOf(chart: Chart, attempt: Attempt, failure?: Comparison
   const delayMs = movedDelay(chart, attempt, targets);
   if (delayMs !== undefined) return as("changed", `now takes ${delayMs} ms`);
   if (failure === undefined || (before !== null && source === undefined)) {
-    if (step.outcomes.length > 0) return as("changed", `is now refused by a guard${past}`, `refused ${targets.join()}`);
+    const guarded = step.outcomes.flatMap(({ transition }) => chart.byId.get(transition) ?? []);
+    if (guarded.some((one) => leadsTo(one, targets)))
+      return as("changed", `is now refused by a guard${past}`, `refused ${targets.join()}`);
     return as("lost", `${ms === undefined ? "is now ignored" : "no longer fires"}${past}`, "lost");
   }
   const { what, actual } = failure;

@@ -371,7 +371,12 @@ export class TestChart {
     const values = `Expected ${brief(expected, 300)}, found ${brief(actual, 300)}`;
     const details = `${this.#position}: ${what}: not as expected. ${values}`;
     const message = this.#explained(details, { what, actual, expected });
-    throw new AssertionError({ message, actual, expected, operator: "deepStrictEqual" });
+    throw new AssertionError({
+      message,
+      actual: withoutSecrets(actual),
+      expected: withoutSecrets(expected),
+      operator: "deepStrictEqual",
+    });
   }
 
   /** Puts a line that says what the chart does differently above the details of a failure. */
