@@ -47,6 +47,8 @@ function formOf(value: unknown, path: string, type: Declared | undefined, usual:
   if (value === undefined || value === null) return "odd";
   if (declared === undefined) return usual === undefined || kindOf(usual) === kindOf(value) ? "plausible" : "odd";
   if (declared.kind !== kindOf(value) || declared.values?.includes(value) === false) return "wrong";
+  // The keys of a table may be ids that do not exist.
+  if (declared.entry !== undefined) return "plausible";
   return declared.values !== undefined || declared.kind === "flag" || declared.kind === "object"
     ? "certain"
     : "plausible";

@@ -3,12 +3,14 @@
  * the file expects. So one change neither hides another, nor is reported again for each step that follows it.
  */
 import { type Chart, leafPaths, type TransitionInfo, withAncestors } from "../chart.ts";
+import { fieldsOf } from "../emit/assertions.ts";
+import { inputOf } from "../plan/explore.ts";
 import { matches } from "../plan/declared.ts";
 import { item, itemsOf } from "../plan/items.ts";
 import { observed, type Plan } from "../plan/plan.ts";
 import { type Deviation, leadsTo, pathNamed, staysActive, targetsOf } from "../run/difference.ts";
 import { readFields } from "../run/known-fields.ts";
-import { engineOf, type StepResult, TestChart, type Transcript } from "../run/test-chart.ts";
+import { engineOf, type StepResult, TestChart, transcribed, type Transcript } from "../run/test-chart.ts";
 import { messageOf, type Stepper, type World } from "../world.ts";
 import { type Context, isIn, type Progress, resumed, withChanges, worldsOf } from "./resume.ts";
 import type { Script, ScriptStep } from "./script.ts";
@@ -40,6 +42,15 @@ function perform(chart: TestChart, { label, call, expected, isWhole }: ScriptSte
   else chart.send(first, result);
 }
 
+/** Removes some fields of the context from what a step expects. */
+function withoutFields(step: ScriptStep, names: readonly string[]): ScriptStep {
+  const { expected } = step;
+  const part = expected?.context === undefined ? "now" : "context";
+  if (names.length === 0 || expected?.[part] === undefined) return step;
+  const kept = Object.entries(expected[part]).filter(([path]) => !names.includes(path.split(".")[0] ?? ""));
+  return { ...step, expected: { ...expected, [part]: Object.fromEntries(kept) } };
+}
+
 export class Replay {
   readonly chart: Chart;
   readonly deviations: Deviation[] = [];
@@ -63,9 +74,10 @@ export class Replay {
     this.#stepper = engineOf(script.model, script.checks?.exactDelivery === true).stepper;
     this.chart = this.#stepper.chart;
     for (const start of script.starts.values()) {
+      const lost = this.#lostFields(start);
       const open = [{ step: start, from: outset }];
       for (let next = open.pop(); next !== undefined; next = open.pop()) {
-        const from = this.#take(start.label, next.step, next.from);
+        const from = this.#take(start.label, withoutFields(next.step, lost), next.from);
         for (const label of next.step.ignored) {
           this.labels.add(label);
           if (from.world !== undefined) this.#run(start.label, from, (chart) => chart.ignore(label));
@@ -75,12 +87,27 @@ export class Replay {
     }
   }
 
+  /** Notes the fields that the context no longer has, which would otherwise show in each step that has set them. */
+  #lostFields({ label, expected }: ScriptStep): string[] {
+    const { model } = this.#script;
+    const { world, error } = this.#stepper.start(inputOf(model, label), label);
+    if (error !== null) return [];
+    const kept = new Set([...readFields(fieldsOf(this.#today)).keys(), ...Object.keys(observed(model, world))]);
+    const lost = Object.keys(expected?.context ?? {}).filter((name) => !kept.has(name));
+    for (const name of lost) this.#noteLoss(`the field context.${name}`, "no longer exists");
+    return lost;
+  }
+
+  #noteLoss(subject: string, text: string): void {
+    this.deviations.push({ kind: "lost", trigger: subject, states: [], aspect: "", text });
+  }
+
   #run(start: string, { world }: Position, work: (chart: TestChart) => void): Transcript {
     const { model, checks } = this.#script;
     const transcript: Transcript = { from: world, steps: [] };
     try {
       // The command's own flags decide whether side effects are blocked.
-      work(new TestChart(model, start, checks && { ...checks, blockSideEffects: false }, transcript));
+      work(transcribed(new TestChart(model, start, checks && { ...checks, blockSideEffects: false }), transcript));
     } catch (error) {
       const text = `fails: ${messageOf(error)}`;
       transcript.deviation ??= { kind: "changed", trigger: "a test", states: [], aspect: text, text };
@@ -140,8 +167,7 @@ export class Replay {
     for (const path of entered) {
       const isReached = this.#today.tests.some(({ covers }) => covers.includes(item.state(path)));
       const text = states.some((one) => one.path === path) ? "is no longer reached" : "no longer exists";
-      if (!isReached && !this.known.has(item.state(path)))
-        this.deviations.push({ kind: "lost", trigger: `the state ${path}`, states: [], aspect: "", text });
+      if (!isReached && !this.known.has(item.state(path))) this.#noteLoss(`the state ${path}`, text);
     }
     const active = ["", ...from.leaves.flatMap(withAncestors)];
     const isGone = from.leaves.some((path) => !states.some((one) => one.path === path));

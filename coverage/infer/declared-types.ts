@@ -125,12 +125,12 @@ function membersOf(node: TypeNode | undefined, file: SourceFile, depth = 0): Dec
   }
 }
 
-/** Lists the keys that a type allows. Two made-up keys stand for a type that allows any. */
+/** Lists the keys that a type allows. Two made-up keys stand for a type that allows any, and an unknown one has none. */
 function keysOf(node: TypeNode | undefined, file: SourceFile, depth: number): string[] {
   const isKeyOf = node?.["operator"] === "keyof";
   const members = membersOf(isKeyOf ? one(node, "typeAnnotation") : node, file, depth + 1);
   const keys = members.flatMap(({ values = [], fields }) => (isKeyOf ? [...(fields?.keys() ?? [])] : values));
-  if (keys.length > 0) return keys.map(String);
+  if (keys.length > 0 || members.length === 0) return keys.map(String);
   return members[0]?.kind === "number" ? ["101", "102"] : ["first", "second"];
 }
 

@@ -107,6 +107,9 @@ export function startChartWith(checks: Checks): typeof startChart {
   return (model, start) => new TestChart(model, start ?? "", checks);
 }
 
+/** Connects a new chart to a transcript. A method would become a part of the public type. */
+export let transcribed: (chart: TestChart, transcript: Transcript) => TestChart;
+
 export class TestChart {
   readonly #model: AnyModel;
   readonly #engine: Engine;
@@ -133,11 +136,18 @@ export class TestChart {
   #attempt: Attempt = { trigger: "the start", before: null };
   /** The first step of `after` that no state has handled. It explains a later failure better than that one's own step. */
   #unhandled: Attempt | undefined;
-  readonly #transcript: Transcript | undefined;
+  #transcript: Transcript | undefined;
 
-  /** @hidden */
-  constructor(model: AnyModel, start: string, checks?: Checks, transcript?: Transcript) {
-    this.#transcript = transcript;
+  static {
+    transcribed = (chart, transcript) => {
+      chart.#transcript = transcript;
+      if (transcript.from === undefined) transcript.steps.push(chart.#lastStep.step);
+      else chart.#world = chart.#lastChecked = transcript.from;
+      return chart;
+    };
+  }
+
+  constructor(model: AnyModel, start: string, checks?: Checks) {
     this.#checks = checks?.strict === true ? undefined : checks;
     this.#run = (checks?.blockSideEffects ?? process.env[blockVariable] === "1") ? blocked : (work) => work();
     this.#shape = checks?.fields === undefined ? undefined : readFields(checks.fields);
@@ -147,8 +157,7 @@ export class TestChart {
     const input = inputOf(model, start);
     const step = this.#run(() => this.#engine.stepper.start(input, start));
     if (step.error !== null) throw new Error(`the chart does not start: ${step.error}`);
-    this.#world = this.#lastChecked = transcript?.from ?? step.world;
-    if (transcript?.from === undefined) transcript?.steps.push(step);
+    this.#world = this.#lastChecked = step.world;
     this.#attempt.step = step;
     this.#lastStep = { before: null, step };
     this.#initialContext = step.world.snapshot.context;

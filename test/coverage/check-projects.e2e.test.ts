@@ -108,7 +108,7 @@ it("passes --strict with a finding that is only listed, and says what it has rea
   expect(await check("listed.js", "--strict")).toEqual(
     ends(
       0,
-      /listed.js:3: possible ignored-config.*\n.*only listed.*\nreached 1 of 2 states.*--verbose.*\n.*btoa.* never passed\n1 machine/,
+      /listed.js:3: possible ignored-config.*\n.*only listed.*\n.*:4: possible never-taken.*\n.*only listed.*\nreached 1 of 2 states.*--verbose.*\n.*btoa.* never passed\n1 machine/,
     ),
   );
 });

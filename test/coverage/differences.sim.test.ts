@@ -70,6 +70,13 @@ describe("an edit", () => {
     expect(await differences(text, edited(checkout, [before, after]))).toEqual(lines);
   });
 
+  it("that renames a field is not repeated for each step that sets it", async () => {
+    expect(await differences(text, checkout.replaceAll("tries", "attempts"))).toEqual([
+      "lost the field context.tries no longer exists",
+      "new the field context.attempts",
+    ]);
+  });
+
   it("shows no secret, also where a long value is cut, and no command of a CI runner", async () => {
     vi.stubEnv("SHOP_TOKEN", "hidden".repeat(80));
     const config = edited(checkout, ["context.tries + 1", '"##[error]" + process.env.SHOP_TOKEN']);

@@ -1,7 +1,7 @@
 /** docs/reference/GENERATED_TESTS.md: guessed payloads let the tests notice an edit, and the report names what it sees. */
 import { expect, it } from "vitest";
 import { findFaults } from "#coverage/check/faults";
-import { defineModel, report } from "#coverage/coverage";
+import { defineModel, findModel, report } from "#coverage/coverage";
 import { edited, fileOf, machineOf, planOf } from "./chart-source.ts";
 import { failures } from "./failures.ts";
 
@@ -62,6 +62,15 @@ it.each([
 ])("%s has no condition", (action) => {
   const { items } = planOf(machineOf(`{ context: { n: 0 }, on: { go: { actions: ${action} } } }`)).coverage;
   expect(items.filter(({ criterion }) => criterion === "conditions")).toEqual([]);
+});
+
+it("a crash on a made-up key of a table is not confirmed", () => {
+  const text = 'const types = {} as { events: { type: "set"; flags: Record<string, boolean> } };';
+  const machine = machineOf(`{ context: { known: { dark: { name: "Dark" } } }, on: { set: { actions:
+    assign(({ context, event }) => ({ names: Object.keys(event.flags).map((key) => context.known[key].name) })) } } }`);
+  const { model } = findModel(machine, { effort: 0.1, source: text });
+  const { faults } = findFaults(model, { routes: [{ start: "", labels: [] }], file: { text } });
+  expect(faults).toMatchObject([{ kind: "crash", doubts: [expect.stringContaining("made up")] }]);
 });
 
 const hiding = (handler: string): string => `{ context: { n: 0 }, on: { "job.done": ".end" }, initial: "a",
