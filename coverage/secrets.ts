@@ -74,8 +74,10 @@ export class Secrets {
 
   /** @param source a text that is public anyway. A value that it contains, such as `postgres`, is no secret. */
   constructor(source = "") {
+    // The user's code may have replaced `process.env` by an object with other values than strings.
     const texts = [...ofFiles, ...Object.entries(process.env)]
-      .flatMap(([name, value = ""]) => (secretName.test(name) ? value : (urlPassword.exec(value)?.[1] ?? [])))
+      .map(([name, value]) => [name, textsIn(value, false).join("\n")] as const)
+      .flatMap(([name, value]) => (secretName.test(name) ? value : (urlPassword.exec(value)?.[1] ?? [])))
       .flatMap(formsOf);
     this.#texts = [...new Set(texts)].filter((text) => !source.includes(text)).sort((a, b) => b.length - a.length);
   }

@@ -102,6 +102,8 @@ function labelOf(method: string, [first, second]: readonly unknown[]): string {
 function readTests(file: Syntax, values: Values): Map<string, ScriptStep> {
   const starts = new Map<string, ScriptStep>();
   for (const test of testsIn(file)) {
+    // The test of a broken rule asserts none of its steps.
+    if (callsIn(test).some((call) => methodOf(call) === "holds")) continue;
     let at: ScriptStep | undefined;
     for (const call of callsIn(test)) {
       const method = methodOf(call);

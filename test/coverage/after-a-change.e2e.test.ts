@@ -76,6 +76,11 @@ it("imported content is not copied, but the choice of a row is tested", async ()
   expect(await node("quiz.coverage.test.mjs")).toEqual(ends(1, "context.row.id as 2; it was 1"));
 });
 
+it("a file may replace process.env", async () => {
+  save("env.js", "process.env = { ...process.env, KEY_BITS: 2048 }; export default createMachine({});");
+  expect(await quorate("check", "env.js")).toEqual(ends(0, "0 confirmed"));
+});
+
 it("each blocked write is named with its line", async () => {
   const calls = ['writeFileSync("a", "")', 'appendFileSync("a", "")', 'writeFile("a", "", () => {})'];
   save("loud.js", `import fs from "node:fs"; export default createMachine({});\nfs.${calls.join(";\nfs.")};`);
