@@ -161,7 +161,9 @@ export class Replay {
     return withChanges({ ...from.context, ...Object.fromEntries(added) }, changes, actual);
   }
 
-  /** Notes the states that a step can no longer enter, and the transitions that it presumably took, which are not new. */
+  /**
+   * Notes the states that a step can no longer enter, and the transitions that it presumably took, which are not new.
+   */
   #noteExpected(label: string, from: Position, entered: readonly string[]): void {
     const { states, transitions } = this.chart;
     for (const path of entered) {

@@ -9,7 +9,9 @@ import type { Stepper, World } from "../world.ts";
 
 export type Context = Readonly<Record<string, unknown>>;
 
-/** Returns an expected value, with the parts of `actual` that match it. Those keep their classes, and fill wildcards. */
+/**
+ * Returns an expected value, with the parts of `actual` that match it. Those keep their classes, and fill wildcards.
+ */
 function concrete(expected: unknown, actual: unknown): unknown {
   if (matches(actual, expected) || typeof expected === "symbol") return actual;
   const inner = (part: unknown, key: PropertyKey): unknown => concrete(part, Reflect.get(Object(actual), key));

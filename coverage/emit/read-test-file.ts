@@ -42,7 +42,9 @@ export function isOfEarlierRelease(text: string): boolean {
   return /^\/\/ @ts-nocheck: written by /m.test(text);
 }
 
-/** Since 0.3.0, a file asserts each step in its own call, and has a step for each guard of the states that it reaches. */
+/**
+ * Since 0.3.0, a file asserts each step in its own call, and has a step for each guard of the states that it reaches.
+ */
 export const triesEveryGuard = (text: string): boolean => !isStandalone(text) && !/^\s*chart\.is\(/m.test(text);
 
 /** Returns the input sequence of each test in a generated file, for `PlanOptions.keep`. */

@@ -259,7 +259,8 @@ export class UsageAnalysis {
         const rest = place === "" ? path : path.slice(place.length + 1);
         if (leaf === "" && rest === "") continue;
         const known = useAt(this.usesOf(type), rest === "" ? leaf : join(leaf, rest));
-        // The payload is spread over the existing context, so a top-level field is optional unless its type requires it.
+        // The payload is spread over the existing context, so a top-level field is optional unless its type requires
+        // it.
         const isRequired = declaredAt(this.#declared.get(type), leaf)?.fields?.get(rest)?.isOptional === false;
         if (place === "" && !rest.includes(".") && !isRequired) known.hints.add("optional");
         mergeUse(known, use);

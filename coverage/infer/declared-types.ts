@@ -125,7 +125,9 @@ function membersOf(node: TypeNode | undefined, file: SourceFile, depth = 0): Dec
   }
 }
 
-/** Lists the keys that a type allows. Two made-up keys stand for a type that allows any, and an unknown one has none. */
+/**
+ * Lists the keys that a type allows. Two made-up keys stand for a type that allows any, and an unknown one has none.
+ */
 function keysOf(node: TypeNode | undefined, file: SourceFile, depth: number): string[] {
   const isKeyOf = node?.["operator"] === "keyof";
   const members = membersOf(isKeyOf ? one(node, "typeAnnotation") : node, file, depth + 1);

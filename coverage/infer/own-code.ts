@@ -1,4 +1,6 @@
-/** Tells the functions that Quorate and XState hand to a machine from the user's, whose conditions alone are counted. */
+/**
+ * Tells the functions that Quorate and XState hand to a machine from the user's, whose conditions alone are counted.
+ */
 import { hasText } from "../values.ts";
 
 const marked = new WeakSet<object>();

@@ -1,4 +1,6 @@
-/** Decides whether an existing test file is current: its tests pass, and the chart has gained nothing that they lack. */
+/**
+ * Decides whether an existing test file is current: its tests pass, and the chart has gained nothing that they lack.
+ */
 import { compareTests } from "../compare/compare.ts";
 import { untestedIn } from "../compare/untested.ts";
 import { isOfEarlierRelease } from "../emit/read-test-file.ts";

@@ -13,7 +13,7 @@ export interface Difference {
   readonly message: string;
 }
 
-/** A difference in its parts, by which equal ones are merged. */
+/** A difference in its parts, by which equal ones are merged. @hidden */
 export interface Deviation extends Pick<Difference, "kind"> {
   /** What causes the step, such as `"cancel"`. */
   readonly trigger: string;
@@ -23,7 +23,7 @@ export interface Deviation extends Pick<Difference, "kind"> {
   readonly text: string;
 }
 
-/** A step of a test, as far as it has got. */
+/** A step of a test, as far as it has got. @hidden */
 export interface Attempt {
   readonly trigger: string;
   /** The world before the step, or null at the start. */
@@ -36,13 +36,14 @@ export interface Attempt {
   step?: Step | undefined;
 }
 
+/** The parts of an assertion that say what a step did. @hidden */
 export interface Expected {
   readonly to?: string | readonly string[] | undefined;
   readonly does?: readonly unknown[] | undefined;
   readonly now?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** A failed comparison. `what` is a phrase, such as `the actions` or `context.total`. */
+/** A failed comparison. `what` is a phrase, such as `the actions` or `context.total`. @hidden */
 export interface Comparison {
   readonly what: string;
   readonly actual: unknown;
@@ -74,7 +75,9 @@ export function targetsOf(expected: Expected | undefined, before: readonly strin
   return [expected?.to ?? []].flat().filter((name) => !before.some((path) => isNamed(path, name)));
 }
 
-/** Returns the path of a named state, or the name if the chart has lost that state. Of several, an active one counts. */
+/**
+ * Returns the path of a named state, or the name if the chart has lost that state. Of several, an active one counts.
+ */
 export function pathNamed({ states }: Chart, name: string, world?: World): string {
   const paths = [...activePaths(world?.snapshot.value), ...states.map(({ path }) => path)];
   return paths.includes(name) ? name : (paths.find((path) => isNamed(path, name)) ?? name);

@@ -71,7 +71,7 @@ export interface Checks {
   readonly exactDelivery?: boolean | undefined;
 }
 
-/** Lets the command take one step of a test from any world, and read what has happened. */
+/** Lets the command take one step of a test from any world, and read what has happened. @hidden */
 export interface Transcript {
   /** The world from which to go on. Without one, the test begins at the start. */
   readonly from: World | undefined;
@@ -134,7 +134,9 @@ export class TestChart {
   /** The position of the test, for failure messages. */
   #position = "at the start";
   #attempt: Attempt = { trigger: "the start", before: null };
-  /** The first step of `after` that no state has handled. It explains a later failure better than that one's own step. */
+  /**
+   * The first step of `after` that no state has handled. It explains a later failure better than that one's own step.
+   */
   #unhandled: Attempt | undefined;
   #transcript: Transcript | undefined;
 

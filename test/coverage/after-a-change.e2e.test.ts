@@ -1,4 +1,6 @@
-/** docs/reference/GENERATED_TESTS.md, "After a change": what the command says of an existing file, and when it keeps it. */
+/**
+ * docs/reference/GENERATED_TESTS.md, "After a change": what the command says of an existing file, and when it keeps it.
+ */
 import { expect, it } from "vitest";
 import { edited } from "./chart-source.ts";
 import { useProject } from "./project.ts";

@@ -18,4 +18,3 @@ export function failures(text: string, machine: AnyStateMachine): string[] {
   runInThisContext(`({ ${Object.keys(scope).join()} }) => {{\n${code}\n}}`)(scope);
   return messages;
 }
-

@@ -1,4 +1,6 @@
-/** docs/reference/GENERATED_TESTS.md: guessed payloads let the tests notice an edit, and the report names what it sees. */
+/**
+ * docs/reference/GENERATED_TESTS.md: guessed payloads let the tests notice an edit, and the report names what it sees.
+ */
 import { expect, it } from "vitest";
 import { findFaults } from "#coverage/check/faults";
 import { defineModel, findModel, report } from "#coverage/coverage";

@@ -1,4 +1,6 @@
-/** docs/reference/FINDINGS.md: an unset variable is a doubt only if it reaches the chart or a function of the sequence. */
+/**
+ * docs/reference/FINDINGS.md: an unset variable is a doubt only if it reaches the chart or a function of the sequence.
+ */
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

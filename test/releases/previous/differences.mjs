@@ -20,4 +20,28 @@ export const differences = [
     kind: "wording",
     reason: "The table has the version number.",
   },
+  {
+    file: "test/coverage/kept-tests.e2e.test.ts",
+    test: "the tests of a chart > explain a failure under node:test",
+    kind: "wording",
+    reason: "A failing test begins with a sentence about the change.",
+  },
+  {
+    file: "test/coverage/kept-tests.e2e.test.ts",
+    test: "the tests of a chart > explain a failure under vitest",
+    kind: "wording",
+    reason: "A failing test begins with a sentence about the change.",
+  },
+  {
+    file: "test/coverage/check-projects.e2e.test.ts",
+    test: "passes --strict with a finding that is only listed, and says what it has reached",
+    kind: "wording",
+    reason: "The report also lists the transition that is never taken.",
+  },
+  {
+    file: "test/docs/coverage.e2e.test.ts",
+    test: "docs/guides/COVERAGE.md: the example covers everything once it has payloads",
+    kind: "wording",
+    reason: "The file's header has a further comment, which lists the transitions without a test.",
+  },
 ];
