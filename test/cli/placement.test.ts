@@ -73,9 +73,16 @@ describe("another leader", () => {
   const { cluster, quorate } = useCommandLine("pinned");
 
   it("step-down hands over to the named node", async () => {
+    // The cluster would otherwise move the leaders of the new ensemble and the others to balance them.
+    await quorate("cluster pause");
     await createOrders(quorate);
     const to = (await cluster().leader("orders")) === "n1" ? "n2" : "n1";
-    expect((await quorate(`cluster step-down orders --to ${to}`)).out).toBe(`${to} leads orders\n`);
+    // A member of a new ensemble is refused as a successor until its leader knows it to be up to date.
+    const result = await vi.waitUntil(async () => {
+      const attempt = await quorate(`cluster step-down orders --to ${to}`);
+      return !attempt.err.includes("cannot lead orders now") && attempt;
+    }, patience);
+    expect(result).toEqual({ code: 0, out: `${to} leads orders\n`, err: "" });
     expect(await cluster().leader("orders")).toBe(to);
   });
 });
