@@ -79,5 +79,6 @@ async function command(args: string[], connect: Parameters<typeof runCli>[3]["co
   let [out, err] = ["", ""];
   const terminal = { out: (text: string) => void (out += text), err: (text: string) => void (err += text), env: {} };
   const code = await runCli(args, "0", terminal, { connect, startNode: refuse, up: refuse });
-  return { code, out, err };
+  // Only a slow machine prints the progress of a restore.
+  return { code, out, err: err.replaceAll(/^restoring: .*\n/gm, "") };
 }
