@@ -58,10 +58,12 @@ function namesIn(picture: string, chart: ChartDefinition): string {
     const outcome = outcomeOf(one.eventType);
     if (outcome !== undefined) outcomes.set(one.label, outcome).set(labelOf(chart, one), outcome);
   }
-  const names = Array.from(
-    isSvg(picture) ? svgNames(withoutCommands(picture, "xml")) : mermaidNames(picture),
-    ([event, place]) => `${outcomes.get(event) ?? event}: ${place}`,
-  );
+  const all = [...(isSvg(picture) ? svgNames(withoutCommands(picture, "xml")) : mermaidNames(picture))];
+  // Overviews without a hash have none of the root's arrows.
+  const isOverview = isSvg(picture) && !picture.includes('class="event"');
+  const names = all
+    .filter(([, place]) => !isOverview || !/^(data-edge="\*|any state → )/.test(place))
+    .map(([event, place]) => `${outcomes.get(event) ?? event}: ${place}`);
   return JSON.stringify([...new Set(names)].sort());
 }
 

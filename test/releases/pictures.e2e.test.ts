@@ -2,6 +2,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { createMachine } from "xstate";
+import { drawMachine } from "#api/inspection/draw-machine";
 import { judgePicture, withChartHash } from "#api/inspection/stored-picture";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { fixtures, installed, offline } from "./fixtures.ts";
@@ -49,4 +51,13 @@ it("the hash of a chart stays the same, and makes the picture of another rendere
   expect(judgePicture(stored, fresh, { ...chart, description: "other" })).toBe("outdated");
   for (const damaged of [stored.replace("old", "edited"), stored.slice(0, 8), ""])
     expect(judgePicture(damaged, fresh, chart)).toBe("outdated");
+});
+
+it("accepts an overview without a hash, which lacks the arrow from any state", async () => {
+  const config = { initial: "running", states: { running: {}, halted: {} } };
+  const machine = createMachine({ ...config, on: { halt: ".halted" } });
+  const stored = (await drawMachine(createMachine(config), { overview: true })).replace(/<!-- chart \w+ -->/, "");
+  const fresh = await drawMachine(machine, { overview: true });
+  expect(fresh).toContain("any state");
+  expect(judgePicture(stored, fresh, chartDefinition(machine))).toBe("sameNames");
 });

@@ -11,7 +11,7 @@ import { membersViewOf } from "./levels.ts";
 import { overviewOf, wholeView } from "./parts.ts";
 
 /** To be raised with every change of measures or options: drawings that were kept are made anew then. */
-const layoutVersion = 12;
+const layoutVersion = 13;
 
 const hashes = new WeakMap<ChartDefinition, string>();
 

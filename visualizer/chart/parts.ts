@@ -78,7 +78,11 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     parts.set(state.path, addPart(state.path, box, parent));
   }
   const hasEvents = view.hasLabels || view.hasEventNames === true;
-  const leaving = ways.filter(({ from, to }) => !isWithin(from, to) && (hasEvents || from !== ""));
+  // Without events, the root's arrows are left out, unless their target would then look unreachable.
+  const isEntered = (path: string): boolean =>
+    (parts.get(path)?.shape as Box | undefined)?.initial === true ||
+    ways.some(({ from, to }) => from !== "" && isWithin(to, path) && !isWithin(from, path));
+  const leaving = ways.filter(({ from, to }) => !isWithin(from, to) && (hasEvents || from !== "" || !isEntered(to)));
   const arrows = [...grouped(leaving, ({ from, to }) => `${from || "*"}->${to}`)];
   const likeness = ([id, same]: (typeof arrows)[number]): string => {
     const [{ from, to }] = same;
