@@ -181,7 +181,7 @@ export default {
       },
     },
     {
-      files: ["api/inspector-browser.ts", "cli/**", "bench/**", "scripts/**", "test/**"],
+      files: ["api/inspection/inspector-connection.ts", "cli/**", "bench/**", "scripts/**", "test/**"],
       excludeFiles: planted,
       rules: { "no-console": "off" },
     },

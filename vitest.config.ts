@@ -107,7 +107,12 @@ function project(test: InlineConfig, alias: Alias[] = []): UserWorkspaceConfig {
       execArgv: shortRunFlags,
       // With this variable Node.js parses all root certificates at each start, which triples its start-up time. Only the
       // installers of test/platforms need them.
-      env: { NODE_EXTRA_CA_CERTS: "", QUORATE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] ?? "" },
+      env: {
+        NODE_EXTRA_CA_CERTS: "",
+        QUORATE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] ?? "",
+        // No test may read or renew the developer's own key of `inspect --app`.
+        XDG_STATE_HOME: `${import.meta.dirname}/node_modules/.cache/test-state`,
+      },
       provide: { untracked },
       restoreMocks: true,
       tags: [{ name: "long", description: "The gate runs these tests at their full length." }],

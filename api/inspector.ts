@@ -31,6 +31,8 @@ interface SharedInspector {
   readonly inspector: Promise<Inspector>;
   readonly actors: InspectedActors;
   readonly subscriptions: Set<() => void>;
+  /** Sends the last steps to the open pages. They may say why the program ends. */
+  readonly flush: () => void;
 }
 
 /** The inspector that all inspections in this process share. The first call starts it. */
@@ -52,13 +54,15 @@ export async function inspectActor(
   options: InspectActorOptions = {},
 ): Promise<ActorInspection> {
   checkActor(actor);
-  const { inspector, actors, subscriptions } = (shared ??= open(options));
+  const { inspector, actors, subscriptions, flush } = (shared ??= open(options));
   const unsubscribe = actors.follow(actor, options);
   subscriptions.add(unsubscribe);
   const stop = async (): Promise<void> => {
     unsubscribe();
     if (!subscriptions.delete(unsubscribe) || subscriptions.size > 0) return;
     shared = null;
+    process.off("exit", flush);
+    flush();
     actors.close();
     await (await inspector.catch(() => null))?.close();
   };
@@ -72,6 +76,7 @@ export async function inspectActor(
 }
 
 function open({ host = "127.0.0.1", port = 7070 }: InspectActorOptions): SharedInspector {
+  let running: Inspector | undefined;
   let link: ReturnType<Inspector["connect"]> | undefined;
   const actors = new InspectedActors({
     isReady: () => link !== undefined,
@@ -80,8 +85,14 @@ function open({ host = "127.0.0.1", port = 7070 }: InspectActorOptions): SharedI
   const log = makeLog("warn", { part: "inspector" });
   const starting = startInspector({ ...forApplications, host, port, clock: systemClock, random: systemRandom, log });
   const inspector = starting.then((started) => {
+    running = started;
     link = started.connect((frame) => actors.send(frame));
     return started;
   });
-  return { inspector, actors, subscriptions: new Set() };
+  const flush = (): void => {
+    actors.flush();
+    running?.flush();
+  };
+  process.on("exit", flush);
+  return { inspector, actors, subscriptions: new Set(), flush };
 }

@@ -37,6 +37,8 @@ export interface ActorOptions {
 export interface FrameSink {
   /** Returns false while the connection accepts no frames. Records are then queued, and the oldest are dropped. */
   isReady(): boolean;
+  /** Returns true while there is no connection to wait for. The sink calls `flush` when it has one. */
+  isOffline?(): boolean;
   sendFrame(frame: ApplicationFrame, machine?: AnyStateMachine): void;
 }
 
@@ -55,6 +57,8 @@ interface ObservedActor {
   readonly mailbox: Delivery[];
   /** Whether a record has reported that the actor is done, has failed or was stopped. */
   hasEnded: boolean;
+  /** That record. */
+  ending?: TraceRecord | undefined;
   /** How many microsteps have taken a transition. */
   transitionCount: number;
 }
@@ -99,7 +103,7 @@ export class InspectedActors {
   readonly #sink: FrameSink;
   readonly #reader = new PlainReader(() => performance.now());
   readonly #named = new Map<string, ObservedActor>();
-  readonly #charts = new WeakMap<AnyStateMachine, Pick<ObservedActor, "machine" | "definition">>();
+  #charts = new WeakMap<AnyStateMachine, Pick<ObservedActor, "machine" | "definition">>();
   /** Actors with unfinished events. XState emits nothing when a transition throws, so their status is polled. */
   readonly #busy = new Set<ObservedActor>();
   readonly #newMachines = new Map<string, Parameters<FrameSink["sendFrame"]>>();
@@ -144,6 +148,7 @@ export class InspectedActors {
   flush(): void {
     this.#safely(() => this.#detectFailures());
     this.close();
+    if (this.#sink.isOffline?.() === true) return undefined;
     if (!this.#sink.isReady()) return this.#schedule();
     const records = [...this.#lastDropped.values(), ...this.#queue].sort((a, b) => a.n - b.n);
     const frames = [...this.#newMachines.values()];
@@ -153,6 +158,18 @@ export class InspectedActors {
     this.#queue = [];
     this.#gap = 0;
     return frames.forEach((frame) => this.#safely(() => this.#sink.sendFrame(...frame)));
+  }
+
+  /** Queues the chart and the state of every actor, for an inspector that knows none of them. */
+  announce(): void {
+    for (const observed of this.#named.values())
+      this.#safely(() => {
+        const { actor, machine: key, definition, ending } = observed;
+        this.#newMachines.set(key, [{ type: "machine", key, definition }]);
+        if (ending === undefined) this.#record(observed, "snapshot", actor.getSnapshot());
+        else if (!this.#queue.includes(ending)) this.#queue.push(ending);
+      });
+    this.#charts = new WeakMap();
   }
 
   /** Cancels the flush timer. Call it after the last actor has been unsubscribed. */
@@ -267,6 +284,7 @@ export class InspectedActors {
       transitions,
       effects: observed.effects.splice(0),
     });
+    observed.ending = observed.hasEnded ? this.#queue.at(-1) : undefined;
   }
 
   #add(

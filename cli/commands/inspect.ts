@@ -39,6 +39,7 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
         "counts",
       ]),
     )
+    .option("--new-key", "with --app: replace the key in the server address, which otherwise stays the same")
     .option("--counts <file>", "show the counts of coverage --counts as heat on the charts")
     .option("--controls", "let the page write keys and step leaders down")
     .option("--show-values", "show the values of keys, not only their length")
@@ -71,6 +72,7 @@ Prints the page's address, which carries its key. Ctrl-C ends it.
   command.action(async (file: string | undefined) => {
     if (inspect === undefined) throw new QuorateError("CONFIG", "this build cannot inspect");
     const options = command.opts<InspectOptions>();
+    if (options.app !== true) refuseFlags(command, ["newKey"], "without --app");
     if (file === undefined) refuseFlags(command, ["finding"], "without FILE");
     if (file === undefined)
       warnOfFlags(command, ["out", "runner", "conditions", "allowSideEffects"], "without FILE", terminal);

@@ -28,16 +28,22 @@ const maxCensuses = 8;
 const asJson = (value: unknown): Json => JSON.parse(valueJson(value)) as Json;
 const censusName = ({ ensemble }: CommandArgs, { keys }: Records): string => `${ensemble as string}/${keys.prefix}`;
 
-/** `close` ends the thread that lays charts out. */
-export function actorCommands(client: QuorateClient): { commands: Record<string, CommandPort>; close(): void } {
+const storeOf = (client: QuorateClient, { ensemble }: CommandArgs) => storeNamed(client, ensemble as string);
+
+async function openRecords(client: QuorateClient, args: CommandArgs): Promise<Records> {
+  const { kind } = args;
+  checkKindName(kind);
+  return new Records(await storeOf(client, args), kind, systemClock, systemRandom);
+}
+
+/** `poller` runs the commands that only read. `close` ends the thread that lays charts out. */
+export function actorCommands(
+  client: QuorateClient,
+  poller: QuorateClient = client,
+): { commands: Record<string, CommandPort>; close(): void } {
   const layouts = new LayoutThread(systemClock);
   const censuses = new Map<string, Census>();
-  const storeOf = ({ ensemble }: CommandArgs) => storeNamed(client, ensemble as string);
-  const recordsOf = async (args: CommandArgs): Promise<Records> => {
-    const { kind } = args;
-    checkKindName(kind);
-    return new Records(await storeOf(args), kind, systemClock, systemRandom);
-  };
+  const recordsOf = (args: CommandArgs): Promise<Records> => openRecords(poller, args);
   const reading = (
     args: readonly string[],
     read: (args: CommandArgs, call: Call) => Promise<unknown>,
@@ -51,7 +57,7 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
     change: (records: Records, address: string, call: Call, args: CommandArgs) => Promise<unknown>,
   ): CommandPort => ({
     ...reading(["kind", "id", ...args], async (given, call) => {
-      const records = await recordsOf(given);
+      const records = await openRecords(client, given);
       await change(records, checkedAddress(given["id"]), call, given);
       for (const [name, census] of censuses) if (name.startsWith(censusName(given, records))) census.hurry();
       return {};
@@ -64,11 +70,11 @@ export function actorCommands(client: QuorateClient): { commands: Record<string,
       changes: false,
       args: [],
       run: () =>
-        (search ??= failingActors(client)
+        (search ??= failingActors(poller)
           .then(asJson)
           .finally(() => (search = undefined))),
     },
-    "actors.kinds": reading([], async (args, call) => kindsIn(await storeOf(args), call)),
+    "actors.kinds": reading([], async (args, call) => kindsIn(await storeOf(poller, args), call)),
     "actors.chart": reading(["kind", "src"], async (args) => chartOf(await recordsOf(args), args)),
     "actors.layout": reading(["kind", "src", "view"], async (args) => {
       const view = readChartView(args["view"]);

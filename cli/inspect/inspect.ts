@@ -8,12 +8,14 @@ import { QuorateError } from "#common/errors";
 import type { Bus } from "#machines/protocol/ports";
 import type { QuorateClient } from "#services/types/public-types";
 import type { CommandPort } from "#visualizer/server/commands";
+import { pollerPrefix } from "#visualizer/cluster/sequence";
 import { type CountsFile, readCountsFile } from "#visualizer/history/counts-file";
 import { readRecording } from "#visualizer/history/recording";
-import { forApplications, type Inspector, startInspector } from "#visualizer/server/server";
+import { defaultPort, forApplications, type Inspector, startInspector } from "#visualizer/server/server";
 import { workbenchCommand } from "#visualizer/workbench/page-protocol";
 import { Workbench } from "#visualizer/workbench/workbench";
 import { actorCommands } from "./actor-commands.ts";
+import { applicationKey } from "./application-key.ts";
 import type { InspectOptions } from "./options.ts";
 import { healthCommands } from "./health-command.ts";
 import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
@@ -50,7 +52,10 @@ interface OpenedInspector {
   close(): Promise<void>;
 }
 
-async function openForApplications({ host, port }: InspectOptions): Promise<OpenedInspector> {
+async function openForApplications(
+  { host, port, newKey }: InspectOptions,
+  terminal: Terminal,
+): Promise<OpenedInspector> {
   const log = makeLog("warn", { part: "inspector" });
   const inspector = await startInspector({
     ...forApplications,
@@ -59,7 +64,10 @@ async function openForApplications({ host, port }: InspectOptions): Promise<Open
     clock: systemClock,
     random: systemRandom,
     log,
+    applicationKey: applicationKey(terminal, newKey === true),
   });
+  if (port === undefined && inspector.port !== defaultPort)
+    terminal.err(`warning: port ${defaultPort} is in use; name a --port, so that the server address stays the same\n`);
   return { inspector, close: () => inspector.close() };
 }
 
@@ -159,6 +167,7 @@ export interface OpenOptions {
   readonly port: number | undefined;
   readonly controls: boolean;
   readonly showValues: boolean;
+  readonly isEmbedded?: boolean;
   readonly counts?: CountsFile;
   /** Beside those for keys and leaders. */
   readonly commands?: Readonly<Record<string, CommandPort>>;
@@ -166,7 +175,7 @@ export interface OpenOptions {
   readonly undo: (() => Promise<void>)[];
 }
 
-/** The inspector with a bus and a client of its own. */
+/** The inspector with its own bus, a client for what a person asks for, and one for the page's polling. */
 export async function openInspector(options: OpenOptions): Promise<Inspector> {
   const { cluster, makeBus, undo } = options;
   const log = makeLog("warn", { cluster, part: "inspector" });
@@ -175,7 +184,9 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
   undo.push(() => bus.close());
   const client: QuorateClient = await assembleClient({ cluster }, makeBus);
   undo.push(() => client.close());
-  const actors = actorCommands(client);
+  const poller: QuorateClient = await assembleClient({ cluster }, makeBus, systemClock, pollerPrefix);
+  undo.push(() => poller.close());
+  const actors = actorCommands(client, poller);
   undo.push(async () => actors.close());
   const inspector = await startInspector({
     bus,
@@ -187,15 +198,16 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
     cluster,
     log,
     commands: {
-      ...healthCommands(client),
-      ...placementCommands(client),
-      ...kvCommands(client),
+      ...healthCommands(poller),
+      ...placementCommands(poller),
+      ...kvCommands(client, poller),
       ...actors.commands,
       ...stepDownCommand(bus, systemClock),
       ...options.commands,
     },
     controls: options.controls,
     showValues: options.showValues,
+    isEmbedded: options.isEmbedded === true,
     ...(options.counts === undefined ? {} : { counts: options.counts }),
   });
   undo.push(() => inspector.close());

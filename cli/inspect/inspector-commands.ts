@@ -37,7 +37,8 @@ function shown(entry: { readonly key: string; readonly value: unknown; readonly 
   return entry === undefined ? null : (JSON.parse(valueJson(entry)) as Json);
 }
 
-export function kvCommands(client: QuorateClient): CommandsByName {
+/** @param poller lists and watches the keys. */
+export function kvCommands(client: QuorateClient, poller: QuorateClient = client): CommandsByName {
   const of = (args: CommandArgs) => storeNamed(client, text(args, "ensemble"));
   const key = (args: CommandArgs): string => text(args, "key");
   const changing = (args: readonly string[], run: CommandPort["run"]): CommandPort => ({
@@ -54,7 +55,7 @@ export function kvCommands(client: QuorateClient): CommandsByName {
     "kv.list": {
       changes: false,
       args: ["ensemble", "prefix", "seen"],
-      run: async (args) => listOnChange(await of(args), args),
+      run: async (args) => listOnChange(await storeNamed(poller, text(args, "ensemble")), args),
     },
     "kv.put": changing(["value", "typed"], async (args) => shown(await (await of(args)).put(key(args), valueIn(args)))),
     "kv.create": changing(["value", "typed"], async (args) =>
@@ -157,7 +158,7 @@ export interface LocalControls {
   resume(node: string): void;
   kill(node: string): void;
   restart(node: string): Promise<void>;
-  /** `cut`: nodes on one side of a cut, all others on the other. */
+  /** `cut`: all nodes that are to be cut off. Those that are not yet cut off stay connected to each other. */
   faults(faults: NodeFaults): void;
 }
 

@@ -15,6 +15,7 @@ export interface InspectOptions extends NatsFlags {
   readonly host: string;
   readonly recording?: string;
   readonly app?: true;
+  readonly newKey?: true;
   readonly counts?: string;
   readonly controls?: true;
   readonly showValues?: true;

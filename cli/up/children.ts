@@ -46,9 +46,13 @@ const lockPauseMs = 200;
 
 const mainFile = join(import.meta.dirname, "../main.js");
 
-/** Resolves when the process has opened its store. @throws QuorateError with what the node says. */
-export async function startNodeProcess(plan: NodePlan): Promise<NodeProcess> {
-  const untilMs = performance.now() + lockTimeoutMs;
+/**
+ * Resolves when the process has opened its store.
+ * @param awaitsLock whether to wait for a directory that another process has locked.
+ * @throws QuorateError with what the node says.
+ */
+export async function startNodeProcess(plan: NodePlan, awaitsLock: boolean = true): Promise<NodeProcess> {
+  const untilMs = performance.now() + (awaitsLock ? lockTimeoutMs : 0);
   for (;;) {
     const node = spawnNode(plan);
     try {

@@ -3,6 +3,7 @@ import { existsSync, renameSync, rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { type ErrorCode, QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
+import { faultless, type Faults, faultsText, withCut } from "#visualizer/cluster/faults";
 import { commandFor, type NodePlan, type NodeProcess, startNodeProcess } from "./children.ts";
 import { type NodeFaults, noFaults, traceStartVariable } from "../node/fault-bus.ts";
 import type { LocalControls } from "../inspect/inspector-commands.ts";
@@ -43,7 +44,10 @@ export class NodeProcesses {
   readonly #stopping = new AbortController();
   readonly #paused = new Set<NodeProcess>();
   readonly #ended = new WeakSet<NodeProcess>();
-  #faults = noFaults;
+  /** The ended processes whose nodes somebody has started by hand. */
+  readonly #superseded = new WeakSet<NodeProcess>();
+  #network: Pick<Faults, "cuts" | "delayMs" | "dropPercent"> = faultless;
+  #onFaults: ((faults: Faults) => void) | undefined;
   #added: readonly string[];
 
   constructor(options: NodeProcessesOptions) {
@@ -57,9 +61,33 @@ export class NodeProcesses {
 
   /** Whether a node is down or paused, or the network has faults. The cluster's health shows that only after a timeout. */
   get hasFaults(): boolean {
-    const { cut, delayMs, dropPercent } = this.#faults;
-    const isOut = (node: NodeProcess): boolean => this.#isDown(node) || this.#paused.has(node);
-    return cut.length + delayMs + dropPercent + this.#starting.size > 0 || [...this.#running.values()].some(isOut);
+    return this.#starting.size > 0 || faultsText(this.#faults) !== "";
+  }
+
+  get #faults(): Faults {
+    const nodes = [...this.#running.values()];
+    const { cuts, delayMs, dropPercent } = this.#network;
+    return {
+      dead: nodes.filter((node) => this.#isDown(node) && !this.#superseded.has(node)).map(({ name }) => name),
+      paused: nodes.filter((node) => this.#paused.has(node) && !this.#isDown(node)).map(({ name }) => name),
+      cuts,
+      delayMs,
+      dropPercent,
+    };
+  }
+
+  /** Calls `listener` with the faults in force, now and whenever they may have changed. */
+  reportFaultsTo(listener: (faults: Faults) => void): void {
+    this.#onFaults = listener;
+    this.#applyFaults();
+  }
+
+  /** Cuts a node off from all others. Every other fault stays in force. */
+  isolate(name: string): void {
+    this.#find(name);
+    const others = this.#cutsWithout(name);
+    this.#network = { ...this.#network, cuts: [...others, [name]] };
+    this.#applyFaults();
   }
 
   /** A name that no node has had. The log of a removed node stays, and so keeps its name taken. */
@@ -107,6 +135,8 @@ export class NodeProcesses {
     await this.#starting.get(name)?.catch(() => undefined);
     const node = this.#running.get(name);
     this.#running.delete(name);
+    this.#network = { ...this.#network, cuts: this.#cutsWithout(name) };
+    this.#applyFaults();
     this.#setAdded(this.#added.filter((other) => other !== name));
     await node?.stop();
     erase(this.#options.planOf(name).dataDir);
@@ -115,16 +145,27 @@ export class NodeProcesses {
 
   /** Starts a node again with an empty directory. The caller has checked that `hasFaults` is false. */
   wipe(name: string): Promise<void> {
-    const { dataDir } = this.#find(name);
+    const { dataDir } = this.#findRunning(name);
     return this.#replace(name, () => erase(dataDir));
   }
 
   /** Ends the faults of the network, and brings back each node that is paused or down. */
   async heal(): Promise<void> {
     this.controls.faults(noFaults);
-    const nodes = [...this.#running.values()];
-    for (const node of nodes) if (this.#paused.has(node)) this.controls.resume(node.name);
-    await Promise.all(nodes.filter((node) => this.#isDown(node)).map(({ name }) => this.#replace(name)));
+    for (const name of this.#faults.paused) this.controls.resume(name);
+    const down = [...this.#running.values()].filter((node) => this.#isDown(node));
+    await Promise.all(down.map((node) => this.#bringBack(node)));
+  }
+
+  /** A locked directory means that the node runs already, in a process that somebody else has started. */
+  async #bringBack(node: NodeProcess): Promise<void> {
+    try {
+      await this.#replace(node.name);
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.code !== "LOCKED") throw error;
+      this.#superseded.add(node);
+      this.#applyFaults();
+    }
   }
 
   /** Turns on the restart of nodes that exit. */
@@ -142,26 +183,29 @@ export class NodeProcesses {
   get controls(): LocalControls {
     return {
       pause: (name) => {
-        this.#find(name).signal("SIGSTOP");
+        this.#findRunning(name).signal("SIGSTOP");
         this.#paused.add(this.#find(name));
+        this.#applyFaults();
       },
       resume: (name) => {
         this.#find(name).signal("SIGCONT");
         this.#paused.delete(this.#find(name));
+        this.#applyFaults();
       },
       kill: (name) => {
-        const node = this.#find(name);
+        const node = this.#findRunning(name);
         this.#killed.add(node);
         node.signal("SIGKILL");
+        this.#applyFaults();
       },
       restart: async (name) => {
         this.#find(name);
         await this.#replace(name);
       },
-      faults: (next) => {
-        for (const name of next.cut) this.#find(name);
-        this.#faults = next;
-        for (const node of this.#running.values()) this.#sendFaults(node);
+      faults: ({ cut, delayMs, dropPercent }) => {
+        for (const name of cut) this.#find(name);
+        this.#network = { cuts: withCut(this.#network.cuts, cut), delayMs, dropPercent };
+        this.#applyFaults();
       },
     };
   }
@@ -185,6 +229,20 @@ export class NodeProcesses {
     return node;
   }
 
+  #findRunning(name: string): NodeProcess {
+    const node = this.#find(name);
+    if (this.#isDown(node)) throw new QuorateError("UNAVAILABLE", `quorate up runs no process of ${name}`);
+    return node;
+  }
+
+  #cutsWithout(name: string): Faults["cuts"] {
+    const { cuts } = this.#network;
+    return withCut(
+      cuts,
+      cuts.flat().filter((other) => other !== name),
+    );
+  }
+
   #add(node: NodeProcess): void {
     const { network } = this.#options;
     this.#running.set(node.name, node);
@@ -192,11 +250,18 @@ export class NodeProcesses {
     void node.ended.then(() => {
       this.#ended.add(node);
       network.nodeEnded(node.pid);
+      this.#applyFaults();
     });
   }
 
-  #sendFaults(node: NodeProcess): void {
-    node.setFaults({ ...this.#faults, cut: otherSide([...this.#running.keys()], node.name, this.#faults) });
+  /** Tells the nodes and the listener of the faults in force. */
+  #applyFaults(): void {
+    if (this.#stopping.signal.aborted) return;
+    const { cuts, delayMs, dropPercent } = this.#network;
+    const names = [...this.#running.keys()];
+    for (const [name, node] of this.#running)
+      node.setFaults({ cut: cuts.flatMap((cut) => otherSide(names, name, { cut })), delayMs, dropPercent });
+    this.#onFaults?.(this.#faults);
   }
 
   /** Starts the node in a new process. Concurrent calls share one start. */
@@ -214,9 +279,11 @@ export class NodeProcesses {
     if (this.#stopping.signal.aborted) return;
     whileStopped?.();
     const plan = planOf(name);
-    const node = await startNodeProcess({ ...plan, environment: { ...plan.environment, [traceStartVariable]: "1" } });
+    const environment = { ...plan.environment, [traceStartVariable]: "1" };
+    // The earlier process has ended, so no lock is about to be released.
+    const node = await startNodeProcess({ ...plan, environment }, false);
     this.#add(node);
-    this.#sendFaults(node);
+    this.#applyFaults();
     this.#watch(node);
     changed(this.list);
     void node.ready.then(
@@ -251,7 +318,8 @@ export class NodeProcesses {
       return this.forget(name).catch((reason: unknown) =>
         reporter.progress(`${name} was removed, but its data remains: ${messageOf(reason)}`),
       );
-    const isLast = (): boolean => this.#killed.has(node) || (error !== undefined && lastErrors.has(error.code));
+    if (this.#killed.has(node)) return reporter.nodeKilled(node, how, commandFor(plan));
+    const isLast = (): boolean => error !== undefined && lastErrors.has(error.code);
     if (!isLast()) reporter.nodeEnded(node, how, commandFor(plan), true);
     while (!isLast()) {
       await this.#pause(name);

@@ -7,6 +7,7 @@ import type { CommandPort } from "#visualizer/server/commands";
 import { type CommandsByName, localCommands, text } from "../inspect/inspector-commands.ts";
 import type { NodeProcesses } from "./node-processes.ts";
 import { wipeObstacle } from "./wipe-obstacle.ts";
+import { followedPutCommand } from "./followed-put.ts";
 
 const sampleKeys = 200;
 const maxAddedNodes = 4;
@@ -23,6 +24,7 @@ function sampleCommands(client: QuorateClient): CommandsByName {
   // The random part keeps a sample from overwriting a user's key.
   const newKey = (): string => `sample/${makeId("s", systemRandom)}`;
   return {
+    "sample.put": followedPutCommand(client),
     "sample.keys": {
       changes: true,
       args: ["ensemble"],
@@ -73,6 +75,15 @@ function memberCommands(client: QuorateClient, processes: NodeProcesses): Comman
   return {
     "node.checkWipe": { changes: false, args: ["node"], run: (args) => checkWipe(text(args, "node")).then(() => ({})) },
     "node.added": { changes: false, args: [], run: async () => processes.added },
+    "node.cut": {
+      changes: true,
+      args: ["node"],
+      run: async (args) => {
+        processes.isolate(text(args, "node"));
+        return {};
+      },
+      note: (args) => `${text(args, "node")} was cut off`,
+    },
     "cluster.heal": {
       changes: true,
       args: [],

@@ -9,6 +9,8 @@ export interface UpReporter {
   readonly nodeReady: (node: UpNode) => void;
   /** @param command starts it again by hand. @param restarts whether `up` starts it again itself. */
   readonly nodeEnded: (node: UpNode, how: string, command: string, restarts: boolean) => void;
+  /** Reports a node that the page has killed, and that the page starts again. */
+  readonly nodeKilled: (node: UpNode, how: string, command: string) => void;
   readonly natsEnded: (how: string) => void;
   readonly inspector: (url: string) => void;
   readonly waiting: (names: readonly string[]) => void;
@@ -28,6 +30,7 @@ function plainReporter({ out, err }: Terminal): UpReporter {
     nodeReady: ({ name, pid, dataDir }) => line(name, "ready", `pid ${pid}`, dataDir),
     nodeEnded: ({ name }, how, command, restarts) =>
       err(`${name} ended (${how}); ${restarts ? "it is started again" : `start it again with: ${command}`}\n`),
+    nodeKilled: ({ name }, how) => err(`${name} ended (${how}); "Heal everything" on the page brings it back\n`),
     natsEnded: (how) =>
       err(`nats-server ended (${how}), and is not restarted; stop and start "quorate up", which keeps the data\n`),
     inspector: (url) => line("inspector", url),
@@ -48,6 +51,8 @@ function jsonReporter({ out }: Terminal): UpReporter {
     nodeReady: ({ name, pid, dataDir }) => event("node", { name, pid, dataDir, state: "ready" }),
     nodeEnded: ({ name, pid }, how, command, restarts) =>
       event("node", { name, pid, state: "ended", how, command, restarts }),
+    nodeKilled: ({ name, pid }, how, command) =>
+      event("node", { name, pid, state: "ended", how, command, restarts: false }),
     natsEnded: (how) => event("nats-ended", { how }),
     inspector: (url) => event("inspector", { url }),
     waiting: (names) => event("waiting", { nodes: names }),

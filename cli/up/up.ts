@@ -7,6 +7,7 @@ import { makeSettings, type Settings } from "#machines/protocol/settings";
 import type { QuorateClient } from "#services/types/public-types";
 import { openInspector } from "../inspect/inspect.ts";
 import type { CommandPort } from "#visualizer/server/commands";
+import type { Inspector } from "#visualizer/server/server";
 import { pageCommands } from "./page-commands.ts";
 import { startLoggingGateway } from "../node/gateway.ts";
 import type { Terminal } from "../terminal/output.ts";
@@ -94,8 +95,11 @@ async function bringUp(options: UpOptions, around: UpContext): Promise<void> {
     const gateway = await startLoggingGateway(target, options.logLevel, around.terminal.env);
     undo.push(() => gateway.stop());
   }
-  if (options.inspector)
-    inspector = await showInspector(options, plan.cluster, network, pageCommands(client, nodes.processes), undo);
+  if (options.inspector) {
+    const shown = await showInspector(options, plan.cluster, network, pageCommands(client, nodes.processes), undo);
+    nodes.processes?.reportFaultsTo(shown.setFaults);
+    inspector = shown.url;
+  }
   // up.json is removed before the first node stops, so that no command finds a cluster that is shutting down.
   undo.push(() => removeUpFile(directory));
   writeUpFile(directory, upFile(plan, network, nodes.list, inspector));
@@ -145,21 +149,21 @@ async function showInspector(
   network: UpNetwork,
   commands: Readonly<Record<string, CommandPort>>,
   undo: Undo,
-): Promise<string> {
+): Promise<Inspector> {
   const closing: (() => Promise<void>)[] = [];
   undo.push(async () => {
     for (const step of closing.toReversed()) await step();
   });
-  const { url } = await openInspector({
+  return openInspector({
     cluster,
     makeBus: network.makeBus,
     port: options.port,
     controls: options.controls !== false,
     showValues: options.showValues === true,
+    isEmbedded: network.url === null,
     commands,
     undo: closing,
   });
-  return url;
 }
 
 function upFile(

@@ -7,10 +7,10 @@ import { shortRunFlags } from "#test/support/short-run";
 export const command = join(import.meta.dirname, "../../dist/cli/main.js");
 
 /** Starts the command; `url` is the page's address that it prints. */
-export function startInspect(args: readonly string[]) {
-  const child = spawn(process.execPath, [...shortRunFlags, command, "inspect", ...args, "--port", "0"], {
+export function startInspect(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
+  const child = spawn(process.execPath, [...shortRunFlags, command, "inspect", "--port", "0", ...args], {
     stdio: ["ignore", "pipe", "inherit"],
-    env: { ...process.env, NATS_URL: "" },
+    env: { ...process.env, NATS_URL: "", ...env },
   });
   let out = "";
   child.stdout.on("data", (chunk: Buffer) => (out += chunk.toString()));

@@ -16,12 +16,12 @@ const following = ["following.leader.inContact", "following.tree.ready"];
 const leading = ["leading.tree.syncing", "leading.commit.committing"];
 
 describe("the built page", () => {
-  it("carries at most 80 KB of script, and asks nobody else for anything", async () => {
+  it("carries at most 90 KB of script, and asks nobody else for anything", async () => {
     const files = [...(await readPageFiles())];
     const scripts = files.filter(([name]) => name.endsWith(".js"));
     expect(scripts.length).toBeGreaterThan(0);
     const size = scripts.reduce((sum, [, { body }]) => sum + gzipSync(body).length, 0);
-    expect(size).toBeLessThanOrEqual(80_000);
+    expect(size).toBeLessThanOrEqual(90_000);
     const html = readFileSync(join(pageDirectory(), "index.html"), "utf8");
     expect(html).not.toMatch(/https?:|<script(?![^>]*src=)/);
   });

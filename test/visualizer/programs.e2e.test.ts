@@ -52,6 +52,11 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
 
   const active = (path: string) => page.locator(`.on[data-state="${path}"]`).waitFor();
   const send = (type: string) => page.locator(`[data-event="${type}"]`).press("Enter");
+  /** The first press for an event that has not been seen only opens the payload field. */
+  const sendNew = async (type: string): Promise<void> => {
+    await send(type);
+    await page.getByRole("button", { name: "Send", exact: true }).press("Enter");
+  };
 
   async function inspected(machine: AnyStateMachine, options: InspectActorOptions = {}) {
     const actor = createActor(machine).start();
@@ -89,7 +94,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
       await send("setLevel");
       await page.getByText(answer).waitFor();
     }
-    await send("mute");
+    await sendNew("mute");
     await tab.getByText("muted 7").waitFor();
     await active("sound.volume.muted");
     expect(await page.locator("body").ariaSnapshot()).not.toMatch(/ensemble|cluster|leader|\bnode|peer|epoch/i);
@@ -100,7 +105,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.locator('.collapsed.on[data-state="track"]').waitFor();
     expect(await page.locator('[data-state^="track."]').count()).toBe(0);
     await page.locator('[data-actor="player/remote"]').press("Enter");
-    await send("pair");
+    await sendNew("pair");
     await active("paired");
 
     // With a wrong token the application runs all the same.
@@ -170,7 +175,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     for (let n = 0; n < 600; n += 1) actor.send({ type: "noise" });
     await page.goto(`${door.url}#/p/door`);
     await active("b");
-    await send("go");
+    await sendNew("go");
     await page.getByText("controls: false").waitFor();
     expect(door.actor.getSnapshot().value).toBe("b");
   });

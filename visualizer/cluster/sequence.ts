@@ -27,6 +27,17 @@ export interface Sequence {
 
 const heartbeats: ReadonlySet<string> = new Set(["commit", "granted"]);
 
+/** Begins the name of the client with which an inspector keeps its pages up to date. */
+export const pollerPrefix = "inspector-";
+
+/** Whether the entry is a request of that client, or the response to one. */
+export function isPolling(entry: StreamEntry): boolean {
+  if (!isMessageRecord(entry)) return false;
+  const { event, data } = entry.record;
+  const client = event === "request" ? data["from"] : event === "response" ? data["to"] : null;
+  return typeof client === "string" && client.startsWith(pollerPrefix);
+}
+
 /** A step that gives no row but heartbeats: most of what a quiet cluster tells. */
 export function isRoutine(entry: StreamEntry): boolean {
   if (entry.what !== "record" || entry.record.machine === messageMachine || isMove(entry.record)) return false;

@@ -1,9 +1,9 @@
 /** An episode is a view of the history: the steps of one chart that have one cause and one result. */
-import type { LogEntry } from "../history/stream.ts";
+import type { LogEntry, PutOutcome } from "../history/stream.ts";
 
 export interface Episode {
   /** `return` is a peer's way back to its leader, and `log` is any steps that a person has chosen. */
-  readonly kind: "election" | "return" | "exchange" | "join" | "leave" | "members" | "request" | "log";
+  readonly kind: "put" | "election" | "return" | "exchange" | "join" | "leave" | "members" | "request" | "log";
   /** The record of its result. It identifies the episode, and gives its chart, ensemble, node and time. */
   readonly end: LogEntry;
   readonly title: string;
@@ -13,6 +13,8 @@ export interface Episode {
   readonly steps: readonly LogEntry[];
   /** The node that led before an election, if the winner followed it until then. */
   readonly formerLeader?: string;
+  /** How a put has ended, and why if it has failed. */
+  readonly put?: PutOutcome & { readonly reason: string };
 }
 
 /** Splits records into runs that each end with one for which `isLast` holds. An unfinished run is left out. */
@@ -36,7 +38,11 @@ export interface Run {
 
 /** Formats the duration of a run, by its node's own clock. */
 export function tookText({ start, end }: Pick<Run, "start" | "end">): string {
-  const ms = Math.max(1, Math.round(end.record.at - start.record.at));
+  return spanText(end.record.at - start.record.at);
+}
+
+export function spanText(spanMs: number): string {
+  const ms = Math.max(1, Math.round(spanMs));
   return ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 
@@ -49,4 +55,9 @@ export function countText(count: number, one: string, many = `${one}s`): string 
 /** Returns the texts in a traced list. A recording may hold anything in its place. */
 export function textsIn(list: unknown): string[] {
   return Array.isArray(list) ? list.filter((item) => typeof item === "string") : [];
+}
+
+/** Returns how many keys an exchange has copied. Releases up to 0.6.0 count only objects, with internal ones. */
+export function copiedKeys({ record: { context } }: LogEntry): number {
+  return Number(context["userKeys"] ?? context["pulled"] ?? 0);
 }

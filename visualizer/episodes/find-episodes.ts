@@ -1,18 +1,26 @@
 /** Finds the episodes in a cluster's milestones, and chooses those that are worth listing. */
 import { nodeOf } from "#machines/protocol/identifiers";
 import { grouped } from "../chart/boxes.ts";
-import { groupOf, ownerOf, placeOf } from "../history/active-state.ts";
+import { groupOf, messageMachine, ownerOf, placeOf } from "../history/active-state.ts";
 import type { LogEntry, TimelineMark } from "../history/stream.ts";
-import { countText, type Episode, type Run, runsOf, textsIn, tookText } from "./episode.ts";
+import { copiedKeys, countText, type Episode, type Run, runsOf, textsIn, tookText } from "./episode.ts";
 import { peerEpisodes } from "./peer-episodes.ts";
+import { putEpisodes } from "./put-episode.ts";
 
 const maxListed = 30;
 const maxListedRequests = 2;
 /** Episodes of one kind within this interval usually share one cause, such as a killed node. */
 export const sameCauseMs = 5000;
 
-/** Returns the finished episodes, newest first. */
-export function findEpisodes(milestones: readonly LogEntry[], marks: readonly TimelineMark[]): Episode[] {
+/**
+ * Returns the finished episodes, newest first.
+ * @param membersOf names the nodes of an ensemble, for a put that has reached none of them.
+ */
+export function findEpisodes(
+  milestones: readonly LogEntry[],
+  marks: readonly TimelineMark[],
+  membersOf: (ensemble: string) => readonly string[] = () => [],
+): Episode[] {
   const byMachine = grouped(milestones, ({ record }) => record.machine);
   const actorsOf = (machine: string): LogEntry[][] => [
     ...grouped(byMachine.get(machine) ?? [], ({ record }) => `${record.actor} ${record.boot}`).values(),
@@ -24,6 +32,7 @@ export function findEpisodes(milestones: readonly LogEntry[], marks: readonly Ti
   return [
     ...[...ensembles.values()].flatMap((own) => peerEpisodes(own, commands)),
     ...ofManagers,
+    ...putEpisodes(byMachine.get(messageMachine) ?? [], marks, membersOf),
     ...actorsOf("exchange").flatMap((own) => exchangeEpisodes(own, joinedBoots)),
     ...actorsOf("request")
       .flatMap((own) => runsOf(own, isStop))
@@ -36,7 +45,8 @@ export function findEpisodes(milestones: readonly LogEntry[], marks: readonly Ti
  * if no similar one is, and of the root ensemble only an election.
  */
 export function worthListing(episodes: readonly Episode[], ensemble: string): Episode[] {
-  const isNear = ({ end }: Episode): boolean => ["", ensemble].includes(groupOf(end.record.actor));
+  const isNear = ({ kind, end }: Episode): boolean =>
+    kind === "put" || ["", ensemble].includes(groupOf(end.record.actor));
   const listed = [
     ...episodes.filter((one) => one.kind !== "request" && isNear(one)).slice(0, maxListed),
     ...episodes.filter(({ kind }) => kind === "request").slice(0, maxListedRequests),
@@ -83,7 +93,7 @@ function exchangeEpisodes(own: readonly LogEntry[], joinedBoots: ReadonlySet<str
   return runs.flatMap((run, at): Episode[] => {
     const { end, steps } = run;
     const { node, boot, actor, context, after } = end.record;
-    const pulled = Number(context["pulled"] ?? 0);
+    const pulled = copiedKeys(end);
     const isNew = at === firstComplete && joinedBoots.has(boot);
     // The peer of a node's second data directory is named like `n3#2`.
     const hadLostDisk = isNew && ownerOf(actor) !== node;

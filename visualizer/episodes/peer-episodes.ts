@@ -33,10 +33,13 @@ export function peerEpisodes(entries: readonly LogEntry[], commands: readonly Ti
       untold.set(actor, own.slice(own.indexOf(last) + 1));
       return way;
     });
+    // A fault that was healed before the election began has not caused it.
+    const healed = commands.findLast(({ serial, text }) => serial < start.serial && text.endsWith("were healed"));
     const recent = commands.filter(
-      ({ serial, time }) => serial > since && serial < end.serial && time > start.time - maxCauseMs,
+      ({ serial, time }) =>
+        serial > Math.max(since, healed?.serial ?? 0) && serial < end.serial && time > start.time - maxCauseMs,
     );
-    episodes.push(electionOf({ start, end, steps }, recent));
+    episodes.push(electionOf({ start, end, steps }, formerLeaderOf(start, moves), recent));
     since = end.serial;
   }
   return [...episodes, ...[...untold.values()].flatMap(returnsIn), ...memberChangesIn(entries)];
@@ -63,19 +66,29 @@ function lastStepIn(own: readonly LogEntry[], start: LogEntry, end: LogEntry): L
   return arrival ?? (last === undefined || ["following", "leading"].includes(to(last)) ? undefined : last);
 }
 
-function electionOf(run: Run, commands: readonly TimelineMark[]): Episode {
-  const { start, end, steps } = run;
+/** Returns the node that led when a candidate made its first move, or an empty text. */
+function formerLeaderOf(start: LogEntry, moves: readonly LogEntry[]): string {
+  const { node, actor, boot, n, context } = start.record;
+  if (from(start) !== "following") return from(start) === "leading" ? node : "";
+  const fact = Object(context["fact"]) as { readonly leader?: unknown; readonly epoch?: unknown };
+  const arrival = moves.findLast(({ record }) => record.actor === actor && record.boot === boot && record.n < n);
+  // Until the first heartbeat of a new leader, a follower's fact names the leader before that one.
+  const isOutdated = arrival !== undefined && epochOf(arrival) > Number(fact.epoch);
+  const [leader = ""] = textsIn([isOutdated ? arrival.record.context["candidate"] : fact.leader]).map(nodeOf);
+  return leader === node ? "" : leader;
+}
+
+function electionOf(run: Run, old: string, commands: readonly TimelineMark[]): Episode {
+  const { end, steps } = run;
   const { node, actor } = end.record;
-  const { leader } = Object(start.record.context["fact"]) as { readonly leader?: unknown };
-  const hadLeader = from(start) === "following" || from(start) === "leading";
-  const old = hadLeader && typeof leader === "string" ? nodeOf(leader) : "";
   const cause = old === "" ? "Nobody led" : `${old} ${fateOf(old, steps, commands)}`;
+  const result = old === node ? "was elected again" : `${node} was elected`;
   return {
     kind: "election",
     end,
     steps,
     title: `${node} was elected to lead ${groupOf(actor)}`,
-    sentence: `${cause}, and ${node} was elected to lead ${groupOf(actor)} in ${tookText(run)}.`,
+    sentence: `${cause}, and ${result} to lead ${groupOf(actor)} in ${tookText(run)}.`,
     ...(old !== "" && { formerLeader: old }),
   };
 }
@@ -86,7 +99,7 @@ function fateOf(old: string, steps: readonly LogEntry[], commands: readonly Time
   const [, done] = /^(?:\S+ was|network: .*) (killed|paused|restarted|wiped|cut off)/.exec(command) ?? [];
   if (done !== undefined) return `was ${done}`;
   if (own?.event === "stepDown" || steps.some(({ record }) => record.event === "handover")) return "stepped down";
-  if (own === undefined) return "stopped answering";
+  if (own === undefined) return steps.some(({ record }) => record.node === old) ? "no longer led" : "stopped answering";
   return own.event === "timeout" || own.event === "leaseLost" ? "lost its majority" : "stopped leading";
 }
 

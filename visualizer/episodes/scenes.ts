@@ -4,21 +4,14 @@ import { grouped } from "../chart/boxes.ts";
 import { receivedKind, sentBy, type SentMessage } from "../cluster/causes.ts";
 import { causalOrder } from "../cluster/sequence.ts";
 import type { ActorNow, LogEntry } from "../history/stream.ts";
-import { type Episode, textsIn } from "./episode.ts";
+import { copiedKeys, type Episode, textsIn } from "./episode.ts";
+import { putScenes } from "./put-scenes.ts";
+import { tallyAfter } from "./tally.ts";
+import type { Scene, StepMessage } from "./scene.ts";
 
-export interface Scene {
-  /** Null in the opening scene. */
-  readonly step: LogEntry | null;
-  readonly actors: readonly ActorNow[];
-  /** How many repeated steps of an exchange were left out before this one. */
-  readonly skipped: number;
-  /** The batches of hashes that an exchange has compared so far. */
-  readonly compared: number;
-  /** The keys that an exchange has stored so far. */
-  readonly fetched: number;
-}
-
-export function scenesOf({ kind, steps: records, formerLeader }: Episode): Scene[] {
+export function scenesOf(episode: Episode): Scene[] {
+  const { kind, steps: records, formerLeader, put } = episode;
+  if (put !== undefined) return putScenes(episode, put);
   // The nodes' clocks decide only where no message does.
   const ordered =
     kind === "election" ? (causalOrder(records.toSorted((a, b) => a.record.at - b.record.at)) as LogEntry[]) : records;
@@ -39,7 +32,7 @@ export function scenesOf({ kind, steps: records, formerLeader }: Episode): Scene
   if (formerLeader !== undefined && opening[0] !== undefined && !opening.some(({ node }) => node === formerLeader))
     opening.push({ ...opening[0], actor: formerLeader, node: formerLeader, at: ["leading"] });
   const counts = { skipped: 0, compared: 0, fetched: 0 };
-  const scenes: Scene[] = [{ step: null, actors: opening, ...counts }];
+  const scenes: Scene[] = [{ step: null, actors: opening, messages: [], ...counts }];
   const taken = new Set<string>();
   for (const [at, step] of ordered.entries()) {
     const { actor, machine, node, before, after, context, transitions, event } = step.record;
@@ -48,7 +41,7 @@ export function scenesOf({ kind, steps: records, formerLeader }: Episode): Scene
       if (before[0] === "comparing.reading" && event === "pagesRead") counts.compared += 1;
       // An exchange traces its context as it was before the event, so the count appears with the next event.
       const next = ordered.find(({ record }, later) => later > at && record.event !== event) ?? step;
-      counts.fetched = Number(next.record.context["pulled"] ?? 0);
+      counts.fetched = copiedKeys(next);
       if (taken.has(String(transitions))) {
         counts.skipped += 1;
         continue;
@@ -59,34 +52,33 @@ export function scenesOf({ kind, steps: records, formerLeader }: Episode): Scene
     if (kind === "log") actors.clear();
     actors.set(actor, moved);
     const shown = [...actors.values()].map((one) => (one === moved ? { ...one, lastMove: step, lastStep: step } : one));
-    scenes.push({ step, actors: shown, ...counts });
+    const tally = tallyAfter(ordered.slice(0, at + 1));
+    scenes.push({ step, actors: shown, messages: messagesOf(step), tally, ...counts });
     counts.skipped = 0;
   }
   return scenes;
 }
 
-export interface StepMessage {
-  readonly from: readonly string[];
-  readonly to: readonly string[];
-  readonly kind: string;
-}
-
 /** Returns the messages that a node's step has received and sent. */
-export function messagesOf(step: LogEntry): StepMessage[] {
+function messagesOf(step: LogEntry): StepMessage[] {
   const { node, data, transitions } = step.record;
   const nodesOf = (peers: readonly string[]): string[] => [...new Set(peers.map(nodeOf))];
   // An eventless transition repeats the event of the step before it.
   const senders = transitions[0]?.includes("||") === true ? [] : textsIn(data["replies"] ?? [data["from"]]);
-  const received = {
+  const received: StepMessage = {
+    channel: "peer",
     from: nodesOf(senders),
     to: [node],
     kind: "replies" in data ? "reply" : receivedKind(step.record),
   };
-  const sent = [...grouped([...sentBy(step), ...impliedBy(step)], ({ kind }) => kind)].map(([kind, all]) => ({
-    from: [node],
-    to: nodesOf(all.map(({ to }) => to)),
-    kind,
-  }));
+  const sent = [...grouped([...sentBy(step), ...impliedBy(step)], ({ kind }) => kind)].map(
+    ([kind, all]): StepMessage => ({
+      channel: kind === "join" ? "root" : all[0].to === "" ? "gossip" : "peer",
+      from: [node],
+      to: nodesOf(all.map(({ to }) => to)),
+      kind,
+    }),
+  );
   return senders.length > 0 ? [received, ...sent] : sent;
 }
 

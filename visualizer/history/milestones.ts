@@ -1,9 +1,12 @@
 /** The records that the server and the page keep longer than heartbeats and messages. Episodes consist of them. */
 import type { TraceRecord } from "#machines/protocol/trace";
-import { isMove } from "./active-state.ts";
+import { isMove, messageMachine } from "./active-state.ts";
 import type { LogEntry, StreamEntry } from "./stream.ts";
 
-/** A milestone is a move, a step in a change of members, or an inner step of an exchange, a manager or a request. */
+/**
+ * A milestone is a move, a step in a change of members, an inner step of an exchange, a manager or a request, or a
+ * message of a followed put.
+ */
 export function isMilestone(entry: StreamEntry): entry is LogEntry {
   if (entry.what !== "record") return false;
   const { record } = entry;
@@ -11,7 +14,7 @@ export function isMilestone(entry: StreamEntry): entry is LogEntry {
   if (record.kind !== "step") return false;
   if (record.machine === "peer") return membersStageOf(record.before) !== membersStageOf(record.after);
   if (record.machine === "exchange" || record.machine === "manager") return record.before[0] !== record.after[0];
-  return record.machine === "request";
+  return record.machine === "request" || (record.machine === messageMachine && "followed" in record.data);
 }
 
 /** Returns the path of a leader's state in its region `views`. */
@@ -29,7 +32,9 @@ export function newestMilestones(all: readonly LogEntry[], max: number): LogEntr
     all.filter(({ record }) => Number(record.context["pulled"]) > 0).map(({ record }) => record.actor),
   );
   const isRoutine = ({ record }: LogEntry): boolean =>
-    record.machine === "request" || (record.machine === "exchange" && !copiers.has(record.actor));
+    record.machine === "request" ||
+    record.machine === messageMachine ||
+    (record.machine === "exchange" && !copiers.has(record.actor));
   const from = all.filter(isRoutine).at(-max / 4)?.serial ?? 0;
   return all.filter((entry) => entry.serial >= from || !isRoutine(entry)).slice(-max);
 }

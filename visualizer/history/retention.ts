@@ -60,6 +60,7 @@ export class Retention {
   begin(base: WorldData): void {
     for (const node of base.nodes) this.#world.nodes.set(node.node, node);
     for (const actor of base.actors) this.#world.actors.set(actor.actor, actor);
+    this.#world.faults = base.faults;
     this.#openBase = this.#world.data();
   }
 

@@ -7,6 +7,7 @@ import type { Json, TraceRecord } from "#machines/protocol/trace";
 import type { ChartDefinition } from "../chart/definition.ts";
 import type { ChartView, Drawing } from "../chart/drawing.ts";
 import type { WorkbenchView } from "../workbench/page-protocol.ts";
+import type { Faults } from "../cluster/faults.ts";
 
 export const streamVersion = 2;
 
@@ -46,10 +47,27 @@ export interface GapEntry extends EntryBase {
   readonly gap: Gap;
 }
 
+/** How the put of the page's button has ended for its client. */
+export interface PutOutcome {
+  readonly ensemble: string;
+  readonly key: string;
+  /** `ok`, or the code of the error. */
+  readonly code: string;
+  readonly message: string;
+  readonly tookMs: number;
+}
+
+/** What a note and its mark carry beside their text. */
+export interface NoteDetails {
+  /** All faults that are in force from now on, in a note of the kind `faults`. */
+  readonly faults?: Faults;
+  readonly put?: PutOutcome;
+}
+
 /** What a judge found in a recording, or a person did with the page's controls. */
-export interface NoteEntry extends EntryBase {
+export interface NoteEntry extends EntryBase, NoteDetails {
   readonly what: "note";
-  readonly kind: "violation" | "command";
+  readonly kind: "violation" | "command" | "faults";
   readonly text: string;
 }
 
@@ -89,13 +107,15 @@ export interface ActorNow {
 export interface WorldData {
   readonly nodes: readonly NodeNow[];
   readonly actors: readonly ActorNow[];
+  /** Absent until `quorate up` has reported a fault. */
+  readonly faults?: Faults;
 }
 
 /** A moment worth finding again on the timeline. */
-export interface TimelineMark {
+export interface TimelineMark extends NoteDetails {
   readonly serial: number;
   readonly time: number;
-  readonly kind: "leader" | "node" | "gap" | "violation" | "command";
+  readonly kind: "leader" | "node" | "gap" | NoteEntry["kind"];
   readonly text: string;
   /** The ensemble it belongs to; empty for nobody's. */
   readonly group: string;
@@ -118,6 +138,18 @@ export interface HelloFrame {
   readonly values: boolean;
   /** The file of counts that it was given; empty for none. */
   readonly counts: string;
+  /** Absent if the nodes do not talk over NATS. */
+  readonly subjects?: SubjectPatterns;
+}
+
+/** The NATS subjects of a cluster. `<node>` stands for the receiver. */
+export interface SubjectPatterns {
+  readonly peer: string;
+  readonly gossip: string;
+  readonly client: string;
+  /** A node's requests to the root ensemble. */
+  readonly root: string;
+  readonly reply: string;
 }
 
 export interface MachineChart {

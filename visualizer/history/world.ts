@@ -1,20 +1,24 @@
 /** The world at one moment, and how an entry changes it: the one place that folds entries. Shared by the server and the page. */
 import { groupOf, isElection, isMove, messageMachine } from "./active-state.ts";
 import type { ActorNow, StreamEntry, LogEntry, TimelineMark, NodeNow, WorldData } from "./stream.ts";
+import type { Faults } from "../cluster/faults.ts";
 
 const maxActors = 4096;
 
 export class InspectedState {
   readonly nodes: Map<string, NodeNow>;
   readonly actors: Map<string, ActorNow>;
+  faults: Faults | undefined;
 
   constructor(data: WorldData = { nodes: [], actors: [] }) {
     this.nodes = new Map(data.nodes.map((node) => [node.node, node]));
     this.actors = new Map(data.actors.map((actor) => [actor.actor, actor]));
+    this.faults = data.faults;
   }
 
   data(): WorldData {
-    return { nodes: [...this.nodes.values()], actors: [...this.actors.values()] };
+    const { faults } = this;
+    return { nodes: [...this.nodes.values()], actors: [...this.actors.values()], ...(faults && { faults }) };
   }
 
   copy(): InspectedState {
@@ -24,6 +28,7 @@ export class InspectedState {
   take(entry: StreamEntry): void {
     if (entry.what === "record") this.#takeRecord(entry);
     else if (entry.what === "node") this.#takeNode(entry.node);
+    else if (entry.what === "note") this.faults = entry.faults ?? this.faults;
   }
 
   /** Whether a snapshot's record says nothing new. */
@@ -86,8 +91,10 @@ export function markOf(entry: StreamEntry): TimelineMark | null {
       return { serial, time, kind: "node", text: `${entry.node.node} is ${entry.node.state}`, group: "" };
     case "gap":
       return { serial, time, kind: "gap", text: gapText(entry.gap), group: "" };
-    case "note":
-      return { serial, time, kind: entry.kind, text: entry.text, group: "" };
+    case "note": {
+      const { kind, text, faults, put } = entry;
+      return { serial, time, kind, text, group: "", ...(faults && { faults }), ...(put && { put }) };
+    }
   }
 }
 

@@ -1,7 +1,9 @@
 /** The page's layout: the header, the chosen view, the side panes and the timeline. */
 import { effect, signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { ActorList, ContextPane, Failures, NoActors, SendPane } from "./application/actor-panes.tsx";
+import { ActorList, Failures, NoActors } from "./application/actor-panes.tsx";
+import { ContextPane } from "./application/context-pane.tsx";
+import { SendPane } from "./application/send-pane.tsx";
 import { ChartPane } from "./chart/chart-pane.tsx";
 import { ControlsPane } from "./cluster/controls-pane.tsx";
 import { DetailPane } from "./history/detail-pane.tsx";
@@ -11,7 +13,7 @@ import { GridPane } from "./cluster/grid-pane.tsx";
 import { KeysPane } from "./store/keys-pane.tsx";
 import { LockList } from "./store/lock-list.tsx";
 import { LogPane } from "./history/log-pane.tsx";
-import { hello, isCutOff, isLive, hasNoNodes, link, nodes, phase } from "./state/model.ts";
+import { hello, isCutOff, isLive, hasNoNodes, link, nodeCondition, nodes, phase, world } from "./state/model.ts";
 import { nodeNames } from "./state/members.ts";
 import { actors, chart, chosenActor, cluster, hasOtherOwner, isProgram } from "./state/selection.ts";
 import { PeerList } from "./cluster/peer-list.tsx";
@@ -296,14 +298,14 @@ function Nodes() {
   // Without its inspector, the page knows nothing about the nodes.
   if (phase.value !== "open" || isCutOff.value) return null;
   // A member that was down before the inspector started has never reported.
-  const all = nodeNames.value.map((node) => ({ node, state: nodes.value.get(node)?.state ?? "gone" }));
+  const all = nodeNames.value.map((node) => ({ node, state: nodeCondition(node) }));
   const list = all.length > maxNamedNodes ? all.filter(({ state }) => state !== "live") : all;
   const unnamed = list.slice(maxNamedNodes).map(({ node, state }) => `${node}: ${state}`);
   return (
     <ul class="nodes" aria-label="Nodes">
       {list.length < all.length && <li>{`${all.length - list.length} nodes live`}</li>}
       {list.slice(0, maxNamedNodes).map(({ node, state }) => (
-        <li key={node} class={`node ${state}`} data-node={node} data-node-state={state}>
+        <li key={node} class={state === "live" ? "node live" : "node gone"} data-node={node} data-node-state={state}>
           <span class="dot" aria-hidden="true" />
           {`${node}: ${state}`}
         </li>
@@ -352,6 +354,8 @@ function Notice() {
 function noticeText(): string | null {
   switch (phase.value) {
     case "unreachable":
+      if (isProgram.value && actors.value.length > 0)
+        return "The inspector does not answer, so this is the last state that it sent. If it was stopped, start it again and open the address that it prints.";
       return "The inspector does not answer. If it was stopped, start it again and open the address that it prints. Trying again every two seconds.";
     case "refused":
       return "This page's key is from an earlier start of the inspector. Open the address that it printed last.";
@@ -364,6 +368,8 @@ function noticeText(): string | null {
     case "open":
       break;
   }
+  if (hello.value.mode === "live" && isProgram.value && actors.value.length > 0 && world.value.actors.size === 0)
+    return "No actor is connected. This is the last state that the application sent.";
   if (hello.value.mode === "recording" || isProgram.value) return null;
   if (link.value !== "connected") {
     return "The inspector has lost its connection to NATS and reconnects by itself. Until then all nodes appear as gone, though they may still run. Check that nats-server runs.";

@@ -22,11 +22,17 @@ export function randomSecret(random: Random): string {
   return parts.join("");
 }
 
-export function makeAccess(random: Random, host: string, port: number, allowedHosts: readonly string[]): Access {
+export function makeAccess(
+  random: Random,
+  host: string,
+  port: number,
+  allowedHosts: readonly string[],
+  applicationToken: string = randomSecret(random),
+): Access {
   const names = [...loopbackNames, ...allowedHosts, ...(wildcards.has(host) ? [] : [urlHost(host)])];
   return {
     token: randomSecret(random),
-    applicationToken: randomSecret(random),
+    applicationToken,
     hosts: new Set(names.map((name) => `${name.toLowerCase()}:${port}`)),
     // Browsers share cookies between the ports of one host.
     cookieName: `quorate_inspector_${port}`,

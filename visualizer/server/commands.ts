@@ -5,7 +5,7 @@
 import type { Json } from "#machines/protocol/trace";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
-import type { CommandFrame, PageFrame } from "../history/stream.ts";
+import type { CommandFrame, NoteDetails, PageFrame } from "../history/stream.ts";
 import { type ChartView, nearestAspect } from "../chart/drawing.ts";
 
 export type CommandArgs = Readonly<Record<string, Json>>;
@@ -19,7 +19,7 @@ export interface CommandPort {
    * @param noted writes to the timeline. A command that may refuse calls it after its checks, instead of having a `note`.
    * @throws QuorateError, which the page shows.
    */
-  run(args: CommandArgs, noted?: (text: string) => void): Promise<Json>;
+  run(args: CommandArgs, noted?: (text: string, details?: NoteDetails) => void): Promise<Json>;
   /** For the timeline, once it is done; empty for nothing. */
   note?(args: CommandArgs): string;
   /** The node that is gone once it is done: the page need not wait for its silence. */
@@ -56,7 +56,7 @@ export async function runCommand(
   commands: Commands,
   { name, args }: CommandFrame,
   values: boolean,
-  noted: (text: string) => void,
+  noted: (text: string, details?: NoteDetails) => void,
 ): Promise<Json> {
   const port = commands.get(name);
   if (port === undefined)

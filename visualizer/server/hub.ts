@@ -11,11 +11,13 @@ import type {
   Gap,
   LinkState,
   MachineCounts,
+  NoteDetails,
   PageFrame,
   ServerFrame,
   SnapshotFrame,
 } from "../history/stream.ts";
 import { PageFrameError, type Commands, runCommand } from "./commands.ts";
+import { faultless, type Faults, faultsText } from "../cluster/faults.ts";
 
 /** About two frames of a screen. */
 const flushAfterMs = 25;
@@ -96,6 +98,13 @@ export class Hub {
     this.#schedule();
   }
 
+  /** Publishes the faults that are in force, if they have changed. */
+  setFaults(faults: Faults): void {
+    const { live, clock } = this.#options;
+    if (JSON.stringify(faults) === JSON.stringify(live.retention.world.faults ?? faultless)) return;
+    this.add([live.note("faults", `faults in force: ${faultsText(faults) || "none"}`, clock.wall(), { faults })]);
+  }
+
   broadcast(frame: Definitions): void {
     for (const page of this.#pages) page.sendFrame(frame);
   }
@@ -132,11 +141,14 @@ export class Hub {
       code,
       message,
     });
-    const noted = (text: string): void => this.add([live.note("command", text, clock.wall())]);
+    const noted = (text: string, details?: NoteDetails): void =>
+      this.add([live.note("command", text, clock.wall(), details)]);
     void runCommand(commands, frame, values, noted).then(
       (result) => {
         const ended = commands.get(frame.name)?.ends?.(frame.args);
         if (ended !== undefined) this.add(live.ended(ended, clock.wall()));
+        // A page must have the effects of its command before it reports that the command is done.
+        if (commands.get(frame.name)?.changes === true) this.flush();
         page.sendFrame(done(true, result));
       },
       (error: unknown) => {
@@ -148,7 +160,7 @@ export class Hub {
   }
 
   close(): void {
-    if (this.#timer !== null) this.#options.clock.clearTimer(this.#timer);
+    this.flush();
     for (const page of this.#pages) page.end();
     this.#pages.clear();
   }
@@ -163,27 +175,35 @@ export class Hub {
   }
 
   #schedule(): void {
-    if (this.#timer !== null) return;
+    this.#timer ??= this.#options.clock.setTimer(() => this.flush(), flushAfterMs);
+  }
+
+  /** Sends the pending entries to the pages now. */
+  flush(): void {
+    if (this.#timer === null) return;
     const { clock, live } = this.#options;
-    this.#timer = clock.setTimer(() => {
-      this.#timer = null;
-      const entries = thin(this.#pending);
-      this.#pending = [];
-      const { serial } = live;
-      const { first, firstTime } = live.retention;
-      const text = JSON.stringify({ type: "delta", serial, first, firstTime, link: this.#link, entries });
-      for (const page of this.#pages) page.sendDelta(text, entries, () => this.snapshot());
-    }, flushAfterMs);
+    clock.clearTimer(this.#timer);
+    this.#timer = null;
+    const entries = thin(this.#pending);
+    this.#pending = [];
+    const { serial } = live;
+    const { first, firstTime } = live.retention;
+    const text = JSON.stringify({ type: "delta", serial, first, firstTime, link: this.#link, entries });
+    for (const page of this.#pages) page.sendDelta(text, entries, () => this.snapshot());
   }
 }
 
-/** Keeps what is no plain step, milestones and each actor's last record; says how many others there were. */
+/** Keeps what is no plain step, milestones, failures and each actor's last record; says how many others there were. */
 export function thin(entries: readonly StreamEntry[]): readonly StreamEntry[] {
   if (entries.length <= maxEntriesPerFlush) return entries;
   const last = new Map<string, StreamEntry>();
   for (const entry of entries) if (entry.what === "record") last.set(entry.record.actor, entry);
   const kept = entries.filter(
-    (entry) => entry.what !== "record" || last.get(entry.record.actor) === entry || isMilestone(entry),
+    (entry) =>
+      entry.what !== "record" ||
+      last.get(entry.record.actor) === entry ||
+      "@error" in entry.record.data ||
+      isMilestone(entry),
   );
   const { serial, time } = entries.at(-1)!;
   return [...kept, ...gapsOf(entries, kept).map((gap): StreamEntry => ({ serial, time, what: "gap", gap }))];

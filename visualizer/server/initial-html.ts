@@ -31,7 +31,7 @@ function preview({ layout, world }: Opening): string {
   const shapes = shapesSvg(layout.drawing, { tokens: Object.fromEntries(shown.map(({ node, at }) => [node, at])) });
   const { width, height } = layout.drawing;
   return `<header class="top"><h1><span class="brand">Quorate</span></h1></header>
-    <div class="panes view-cluster"><div class="glance"></div><div class="pane chart-pane"><div class="chart-view preview">
+    <div class="panes view-cluster"><div class="glance"></div><div class="pane chart-pane"><div class="stage"><div class="picture"></div><div class="chart-view preview">
       <svg width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" aria-label="Statechart">${shapes}</svg>
-    </div></div></div>`;
+    </div></div></div></div>`;
 }

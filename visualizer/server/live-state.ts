@@ -5,7 +5,7 @@ import type { TraceRecord } from "#machines/protocol/trace";
 import { TraceCounts } from "../history/counts.ts";
 import { isMilestone, newestMilestones } from "../history/milestones.ts";
 import { Retention } from "../history/retention.ts";
-import type { StreamEntry, Gap, LogEntry, TimelineMark, NodeNow, NoteEntry } from "../history/stream.ts";
+import type { StreamEntry, Gap, LogEntry, TimelineMark, NodeNow, NoteDetails, NoteEntry } from "../history/stream.ts";
 import { markOf } from "../history/world.ts";
 
 /** A watched node sends a batch, if an empty one, at least each second: this long without one and it is gone. */
@@ -31,7 +31,7 @@ type Fresh =
   | Pick<LogEntry, "what" | "record">
   | { readonly what: "node"; readonly node: NodeNow }
   | { readonly what: "gap"; readonly gap: Gap }
-  | Pick<NoteEntry, "what" | "kind" | "text">;
+  | Omit<NoteEntry, "serial" | "time">;
 
 export class LiveState {
   readonly retention: Retention;
@@ -77,8 +77,8 @@ export class LiveState {
     return [...(isNews ? [this.add({ what: "node", node }, time)] : []), ...this.#take(record, time)];
   }
 
-  note(kind: NoteEntry["kind"], text: string, wall: number): StreamEntry {
-    return this.add({ what: "note", kind, text }, wall);
+  note(kind: NoteEntry["kind"], text: string, wall: number, details: NoteDetails = {}): StreamEntry {
+    return this.add({ what: "note", kind, text, ...details }, wall);
   }
 
   /** Takes an entry of a recording as it was. */

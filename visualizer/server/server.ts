@@ -34,6 +34,7 @@ import { type Recording, recordingLines } from "../history/recording.ts";
 import { StatelyStream } from "../application/stately.ts";
 import { closeCodes, type HelloFrame, maxPageFrameBytes, type Opening, streamVersion } from "../history/stream.ts";
 import { ClusterWatcher } from "./watcher.ts";
+import { subjectPatterns } from "./subject-patterns.ts";
 
 export interface InspectorOptions {
   /** Reaches the cluster; the inspector subscribes to traces on it and publishes `watch`. Not closed by it. Null for a recording and for applications. */
@@ -65,6 +66,10 @@ export interface InspectorOptions {
   readonly retained?: number;
   /** Where the built page lies; default beside the built module. */
   readonly pageDirectory?: string;
+  /** The key in the address for applications. The default is a new one. */
+  readonly applicationKey?: string;
+  /** Whether the nodes share one process, and use no NATS. */
+  readonly isEmbedded?: boolean;
 }
 
 export interface Inspector {
@@ -79,8 +84,12 @@ export interface Inspector {
   readonly connect: Applications["connect"];
   /** Replaces the charts that pages show. The workbench calls it after each step and each load. */
   readonly show: Charts["replace"];
+  readonly setFaults: Hub["setFaults"];
+  readonly flush: Hub["flush"];
   close(): Promise<void>;
 }
+
+export const defaultPort = 7070;
 
 /** Of pages, and of whoever else connects: each takes a file descriptor of the process. */
 const maxConnections = 200;
@@ -101,7 +110,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   server.on("error", (error) =>
     options.log.write("warn", "the inspector could not take a connection", { error: String(error) }),
   );
-  const access = makeAccess(options.random, host, port, options.allowedHosts ?? []);
+  const access = makeAccess(options.random, host, port, options.allowedHosts ?? [], options.applicationKey);
   const live = options.recording?.live ?? new LiveState(options.retained);
   const isForApplications = options.bus === null && options.recording === undefined && options.commands === undefined;
   const send: CommandPort = { changes: true, args: ["actor", "event"], run: (args) => applications.send(args) };
@@ -153,14 +162,13 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     });
   });
 
-  const shown = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "[::1]" : urlHost(host);
   return {
-    url: `http://${shown}:${port}/?token=${access.token}`,
-    statelyUrl: `ws://${shown}:${port}/stately?token=${access.token}`,
+    ...addressesOf(host, port, access),
     port,
-    applicationUrl: `ws://${shown}:${port}/application?token=${access.applicationToken}`,
     connect: (sendFrame) => applications.connect(sendFrame),
     show: (definitions) => charts.replace(definitions),
+    setFaults: (faults) => hub.setFaults(faults),
+    flush: () => hub.flush(),
     close: async () => {
       charts.close();
       watcher?.close();
@@ -169,6 +177,19 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
       sockets.close();
       await stopListening(server);
     },
+  };
+}
+
+function addressesOf(
+  host: string,
+  port: number,
+  access: Access,
+): Pick<Inspector, "url" | "statelyUrl" | "applicationUrl"> {
+  const shown = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "[::1]" : urlHost(host);
+  return {
+    url: `http://${shown}:${port}/?token=${access.token}`,
+    statelyUrl: `ws://${shown}:${port}/stately?token=${access.token}`,
+    applicationUrl: `ws://${shown}:${port}/application?token=${access.applicationToken}`,
   };
 }
 
@@ -188,6 +209,7 @@ function warnOnce(hub: Hub, { log, clock }: InspectorOptions): (text: string) =>
 }
 
 function helloOf(options: InspectorOptions, commands: readonly string[]): HelloFrame {
+  const subjects = options.isEmbedded === true ? undefined : subjectPatterns(options.cluster, options.bus?.address);
   return {
     type: "hello",
     version: streamVersion,
@@ -197,6 +219,7 @@ function helloOf(options: InspectorOptions, commands: readonly string[]): HelloF
     commands,
     values: options.showValues === true,
     counts: options.counts?.name ?? "",
+    ...(subjects && { subjects }),
   };
 }
 
@@ -223,7 +246,7 @@ function stopListening(server: Server): Promise<void> {
 }
 
 function listenOnDefault(server: Server, host: string): Promise<number> {
-  return listen(server, host, 7070).catch((error: QuorateError) => {
+  return listen(server, host, defaultPort).catch((error: QuorateError) => {
     if ((error.cause as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     return listen(server, host, 0);
   });

@@ -54,6 +54,8 @@ export interface SimulationView {
   readonly steps: readonly WorkbenchStep[];
   readonly isDone: boolean;
   readonly context: TraceRecord["context"];
+  /** The context before the last step. */
+  readonly contextBefore?: TraceRecord["context"];
   readonly inputs: readonly InputOption[];
   readonly guards: readonly { readonly key: string; readonly text: string; readonly answer: GuardAnswer }[];
   /** The ids of the transitions that start in an active state. */

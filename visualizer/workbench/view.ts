@@ -39,6 +39,7 @@ export function viewOf(simulation: Simulation): SimulationView {
     steps: path.map((applied, at) => stepOf(moves, applied, path[at - 1]?.step.world)),
     isDone,
     context: new PlainReader(() => 0).read(world.snapshot.context),
+    contextBefore: new PlainReader(() => 0).read((path.at(-2)?.step.world ?? world).snapshot.context),
     inputs: trials.map(({ offered, step }) => ({
       ...describeInput(moves, world, offered),
       label: offered.move.label,

@@ -1,20 +1,15 @@
-/** The panes beside an application's chart: its actors, the events that one of them accepts, and its context. */
-import { computed, useSignal } from "@preact/signals";
-import type { Json } from "#machines/protocol/trace";
-import { grouped, describe } from "../../chart/boxes.ts";
-import { isWithin } from "../../chart/parts.ts";
+/** Lists an application's actors, and says which of them have failed or are missing. */
+import { computed, signal } from "@preact/signals";
 import { outcomeOf } from "../../chart/wording.ts";
 import type { LogEntry } from "../../history/stream.ts";
 import { nameOf } from "../../history/active-state.ts";
-import { plainText } from "../../application/plain-text.ts";
+import { failureOf } from "../../application/departures.ts";
 import { annotationOf } from "../../application/step-outcome.ts";
-import { command } from "../state/connection.ts";
 import { steady } from "../widgets/memo.ts";
-import { hello, isLive } from "../state/model.ts";
+import { departed, isLive, look, world } from "../state/model.ts";
 import { go, route } from "../state/route.ts";
-import { actors, chart, chosenActor } from "../state/selection.ts";
-import { eventText } from "../widgets/text.ts";
-import { scene } from "../replay/replay.ts";
+import { actors, chosenActor } from "../state/selection.ts";
+import { clockText, eventText } from "../widgets/text.ts";
 
 const maxFailures = 3;
 
@@ -26,11 +21,17 @@ const rows = steady(() =>
     .map(({ actor, at, lastStep }) => ({
       actor,
       at,
-      status: annotationOf(lastStep?.record, "@status"),
+      status: annotationOf(lastStep?.record, "@status") ?? (world.value.actors.has(actor) ? undefined : "gone"),
       path: nameOf(actor).split("/"),
     }))
     .sort((a, b) => (a.path.join("\0") < b.path.join("\0") ? -1 : 1)),
 );
+
+/** The actors of one machine often differ only at the ends of their names. */
+function shortName(name: string): string {
+  const letters = Array.from(name);
+  return letters.length <= 26 ? name : `${letters.slice(0, 16).join("")}…${letters.slice(-9).join("")}`;
+}
 
 export function ActorList() {
   return (
@@ -49,7 +50,7 @@ export function ActorList() {
               aria-pressed={actor === chosen.value}
               onClick={() => go({ node: nameOf(actor) })}
             >
-              <strong class="cut">{path.at(-1)}</strong>{" "}
+              <strong class="cut">{shortName(path.at(-1) ?? "")}</strong>{" "}
               <span class="hint cut">{at.map((state) => state.split(".").at(-1)).join(", ")}</span>
               {status !== undefined && <span class={`status ${status}`}>{status === "error" ? "failed" : status}</span>}
             </button>
@@ -60,16 +61,31 @@ export function ActorList() {
   );
 }
 
-/** Names each actor that has failed, with the event and the message. */
+/** The serials of the failures whose notices were closed. */
+const dismissed = signal<readonly number[]>([]);
+
+/** Names each actor that has failed, with the event and the message, also after its application has gone. */
 export function Failures() {
-  const failed = actors.value.flatMap(({ lastStep }) =>
-    annotationOf(lastStep?.record, "@status") === "error" ? (lastStep ?? []) : [],
+  const current = [...world.value.actors.values()].flatMap((actor) => failureOf(actor) ?? []);
+  const earlier = departed.value.failures.filter(
+    (old) => !current.some(({ record }) => record.actor === old.record.actor),
   );
+  const failed = [...current, ...earlier].filter(({ serial }) => !dismissed.value.includes(serial));
+  const show = (entry: LogEntry): void => {
+    go({ node: nameOf(entry.record.actor) });
+    look(entry);
+  };
   return failed.slice(0, maxFailures).map((entry) => (
-    <p key={entry.serial} class="notice failure" role="alert" data-failure={nameOf(entry.record.actor)}>
-      <strong>{nameOf(entry.record.actor)} failed</strong>
-      {occasionOf(entry)}: {annotationOf(entry.record, "@error")}
-    </p>
+    <div key={entry.serial} class="notice failure buttons" role="alert">
+      <p class="grow" data-failure={nameOf(entry.record.actor)}>
+        <strong>{nameOf(entry.record.actor)} failed</strong>
+        {occasionOf(entry)}: {annotationOf(entry.record, "@error")}
+      </p>
+      <button type="button" onClick={() => show(entry)}>{`Go to ${clockText(entry.time)}`}</button>
+      <button type="button" onClick={() => (dismissed.value = [...dismissed.value, entry.serial])}>
+        Dismiss
+      </button>
+    </div>
   ));
 }
 
@@ -102,104 +118,6 @@ export function NoActors() {
       <p>
         Stately's client works too: <code>{'createWebSocketInspector({ url: "ws://…" })'}</code>
       </p>
-    </section>
-  );
-}
-
-/** The events for which an active state has a transition. Guards are the application's code, and are not evaluated. */
-const accepted = steady(() => {
-  const { states = [], transitions = [] } = chart.value?.definition ?? {};
-  const at = chosenActor.value?.at ?? [];
-  if (annotationOf(chosenActor.value?.lastStep?.record, "@status") !== undefined) return [];
-  if (states.some(({ path, parent, type }) => parent === "" && type === "final" && at.includes(path))) return [];
-  const events = (at.length === 0 ? [""] : at).flatMap((path) => {
-    const own = transitions.filter(
-      ({ source, eventType }) => isWithin(path, source) && !/^$|\*$|^xstate\./.test(eventType),
-    );
-    // A state that ignores an event hides it from the states around it.
-    const hiding = own.filter(({ ignored, guard }) => ignored && guard === "");
-    return own.filter(
-      ({ eventType, source }) => !hiding.some((one) => one.eventType === eventType && isWithin(one.source, source)),
-    );
-  });
-  return [...grouped([...new Set(events)], ({ eventType }) => eventType)].map(([type, same]) => ({
-    type,
-    title: same.map(describe).join("\n"),
-  }));
-});
-
-const outcomes: Readonly<Record<string, string>> = {
-  taken: "was taken.",
-  ignored: "caused no transition. The log says why.",
-  failed: "made the actor fail.",
-  stopped: "was not sent: the actor has stopped.",
-  refused: "was not sent: the actor is inspected with controls: false.",
-  unsupported: "was not sent: Stately's client accepts no events. Use inspectActor to send them.",
-};
-
-function payloadOf(text: string): Record<string, Json> | null {
-  try {
-    const payload = JSON.parse(text.trim() || "{}") as Record<string, Json>;
-    return typeof payload === "object" && !Array.isArray(payload) ? payload : null;
-  } catch {
-    return null;
-  }
-}
-
-export function SendPane() {
-  const text = useSignal("");
-  const feedback = useSignal({ isGood: true, text: "" });
-  if (!hello.value.commands.includes("actor.send")) return null;
-  const send = async (type: string): Promise<void> => {
-    const payload = payloadOf(text.value);
-    feedback.value = {
-      isGood: payload !== null,
-      text: payload === null ? 'Write the payload as a JSON object: { "name": 1 }' : "Sending …",
-    };
-    if (payload === null) return;
-    const { ok, result, message } = await command("actor.send", { actor: chosen.value, event: { ...payload, type } });
-    feedback.value = { isGood: result === "taken", text: ok ? `${type} ${outcomes[result as string]}` : message };
-  };
-  return (
-    <section class="pane send" aria-label="Send an event">
-      <h2 class="cut">Send an event to {nameOf(chosen.value)}</h2>
-      <input
-        aria-label="Payload"
-        placeholder='Payload, such as { "id": 1 }'
-        spellcheck={false}
-        value={text.value}
-        onInput={(event) => (text.value = event.currentTarget.value)}
-      />
-      <div class="buttons">
-        {accepted.value.map(({ type, title }, place) => (
-          <button
-            key={place}
-            type="button"
-            class="primary cut"
-            data-event={type}
-            title={title}
-            disabled={!isLive.value}
-            onClick={() => void send(type)}
-          >
-            {type}
-          </button>
-        ))}
-      </div>
-      {accepted.value.length === 0 && <p class="empty">The active states accept no event. Choose another actor.</p>}
-      <p role="status" class={feedback.value.isGood ? "hint" : "problem"}>
-        {isLive.value ? feedback.value.text : "This is the past. Press Live to send events."}
-      </p>
-    </section>
-  );
-}
-
-export function ContextPane() {
-  const fields = Object.entries((scene.value?.actors[0] ?? chosenActor.value)?.context ?? {});
-  if (fields.length === 0) return null;
-  return (
-    <section class="pane context" aria-label="Context" tabIndex={0}>
-      <h2>Context</h2>
-      <dl>{fields.flatMap(([name, value]) => [<dt>{name}</dt>, <dd>{plainText(value)}</dd>])}</dl>
     </section>
   );
 }

@@ -15,9 +15,9 @@ import { frame } from "./frame.ts";
 /** At this scale the chart's smallest text has 11 pixels. */
 export const readable = 0.92;
 /** Down to this scale, enlarged names still fit their boxes. */
-const readableNames = 0.68;
+const readableNames = 0.65;
 /** Down to this scale, the first screen shows all of its chart. */
-const minWholeScale = 0.55;
+const minWholeScale = 0.42;
 const largest = { fitted: 1.3, zoomed: 3 };
 const margin = 24;
 

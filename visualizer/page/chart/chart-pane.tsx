@@ -23,6 +23,9 @@ import { request } from "../workbench/workbench-requests.ts";
 import { childMachines, hasParent, openMachine } from "./child-machines.ts";
 import { Narration, PlayerBar } from "../replay/player.tsx";
 import { closeReplay, replayed } from "../replay/replay.ts";
+import { NodePicture } from "../picture/node-picture.tsx";
+import { PutSteps } from "../picture/put-steps.tsx";
+import { Term } from "../widgets/tooltip.tsx";
 
 const isTableShown = signal(false);
 const problem = signal("");
@@ -44,10 +47,17 @@ function statusText({ view: shown, layout }: Drawn): string {
 export function ChartPane() {
   const [current, picture] = [chart.value, drawn.value];
   if (current === null) return <section class="pane chart-pane" aria-label="Statechart" />;
-  const viewport = (
-    <Viewport key="chart">{picture !== null && <Chart key={picture.place} drawing={picture.drawing} />}</Viewport>
-  );
   const episode = replayed.value;
+  const viewport = (
+    <div key="stage" class="stage">
+      {hasTokens.value && route.value.view === "cluster" && <NodePicture />}
+      {episode?.kind === "put" ? (
+        <PutSteps />
+      ) : (
+        <Viewport>{picture !== null && <Chart key={picture.place} drawing={picture.drawing} />}</Viewport>
+      )}
+    </div>
+  );
   if (episode !== null)
     return (
       <section
@@ -147,7 +157,9 @@ function Subject({
   return (
     <div class="subject grow">
       {page === "cluster" ? (
-        <h2>Replicas of</h2>
+        <h2>
+          <Term name="ensemble">Ensemble</Term>
+        </h2>
       ) : (
         <Choice label="Machine" names={machines} chosen={name} choose={(machine) => go({ machine })} />
       )}

@@ -21,9 +21,13 @@ import { enabled, takeOnClick } from "../workbench/workbench-requests.ts";
 import { durableActor, listedState, tallies, toggleListed } from "../durable/durable-state.ts";
 import { StatePills } from "./state-pills.tsx";
 import { position, reducedMotion, replayed, scene, scenes } from "../replay/replay.ts";
+import { ArrowNames, hoveredArrow } from "./arrow-names.tsx";
 
 /** If a drawing has more shapes than this, only the visible ones are in the document. */
 const maxShapes = 400;
+const maxInnerLetters = 26;
+/** Down to this scale, markers and the chip "any state" keep their names. */
+const minNamedScale = 0.4;
 
 /** Whether texts would be too small to read. They are then omitted, and the names of states are enlarged. */
 const isFar = computed(() => scale.value < readableNow.value);
@@ -64,6 +68,7 @@ export const Chart = memo(({ drawing }: { readonly drawing: Drawing }) => {
       {visible(arrows)}
       <Pulses drawing={drawing} />
       {isFar.value ? <FarNames boxes={drawing.boxes.filter(isInSight)} /> : visible(labels)}
+      <ArrowNames drawing={drawing} isFar={isFar.value} />
       <InnerState boxes={drawing.boxes} />
       <StatePills boxes={drawing.boxes.filter(isInSight)} />
     </svg>
@@ -110,7 +115,19 @@ function Chips({ drawing }: { readonly drawing: Drawing }) {
     <g key={chip.id} class="chip" transform={at(chip)}>
       {chip.title !== undefined && <title>{chip.title}</title>}
       <rect width={chip.width} height={chip.height} rx="13" />
-      <Lines lines={chip.lines} taken={lastTaken.value} />
+      {chip.lines.length === 1 && chip.title === undefined && scale.value >= minNamedScale ? (
+        <text
+          class="muted lone"
+          x={chip.width / 2}
+          y={chip.height / 2}
+          dy="0.35em"
+          style={{ fontSize: `${Math.max(12, 11.1 / scale.value)}px` }}
+        >
+          {chip.lines[0]?.spans[0]?.text}
+        </text>
+      ) : (
+        <Lines lines={chip.lines} taken={lastTaken.value} />
+      )}
     </g>
   ));
 }
@@ -127,7 +144,8 @@ function InnerState({ boxes }: { readonly boxes: readonly Box[] }) {
   const [path = "", ...others] = scene.value?.step?.record.after ?? [];
   const box = boxes.find((one) => one.children === "collapsed" && isWithin(path, one.path));
   if (box === undefined || others.length > 0 || isFar.value) return null;
-  const name = path.slice(box.path.length + 1);
+  const inner = path.slice(box.path.length + 1);
+  const name = inner.length <= maxInnerLetters ? inner : shorten(inner.split(".").at(-1) ?? "", maxInnerLetters);
   return (
     <g class="inner-state" transform={`translate(${box.x + box.labelX} ${box.y + box.height - 8})`}>
       <rect width={`${name.length + 2}ch`} height="18" rx="9" />
@@ -173,9 +191,16 @@ function Arrow({ edge }: { readonly edge: Edge }) {
   const seen = timesTaken(edge.transitions);
   const onClick = takeOnClick(edge.transitions);
   return (
-    <g class={`edge ${edge.kind}${mark}${heatClass(seen)}`} data-edge={edge.id} data-seen={seen} onClick={onClick}>
+    <g
+      class={`edge ${edge.kind}${mark}${heatClass(seen)}`}
+      data-edge={edge.id}
+      data-seen={seen}
+      onClick={onClick}
+      onPointerEnter={() => (hoveredArrow.value = edge.id)}
+      onPointerLeave={() => (hoveredArrow.value = null)}
+    >
       <title>{withPlaces(edge.title, placesOfTransitions(edge.transitions))}</title>
-      {onClick !== undefined && <path class="hit-area" d={roundedPath(edge.points)} />}
+      <path class="hit-area" d={roundedPath(edge.points)} />
       <path class="line" d={roundedPath(edge.points)} />
       <path class="head" d={arrowHead(edge.points)} />
     </g>
@@ -315,7 +340,7 @@ function Tokens({ box, names }: { readonly box: Box; readonly names: readonly st
   if (box.depth > 0 && box.children === "shown") return null;
   // A node has one dot in each parallel region, and a dot moves only among siblings.
   const region = box.isRegion ? box.path : box.path.replace(/[^.]*$/, "");
-  if (box.depth > 0 || isFar.value)
+  if (box.depth > 0 || scale.value < minNamedScale)
     return names
       .slice(0, 5)
       .map((name, index) => (
@@ -327,6 +352,9 @@ function Tokens({ box, names }: { readonly box: Box; readonly names: readonly st
           r="5.5"
         />
       ));
+  // In a small chart the markers keep their size, and move onto the upper border, because the state's name fills its box.
+  const right = box.children === "shown" ? box.head.width : box.width;
+  const raised = isFar.value ? `translate(${right} 0) scale(${0.8 / scale.value}) translate(${-right} -22)` : undefined;
   return seatsOf(box, names).map(({ name, text, x }) => (
     <g
       key={`${name} ${x}`}
@@ -336,8 +364,8 @@ function Tokens({ box, names }: { readonly box: Box; readonly names: readonly st
       data-at={box.path}
     >
       <title>{name || names.join(", ")}</title>
-      <rect x={x} {...token} rx="10" />
-      <text x={x + token.width / 2} y={titleY - 1} text-anchor="middle">
+      <rect x={x} {...token} transform={raised} rx="10" />
+      <text x={x + token.width / 2} y={titleY - 1} transform={raised} text-anchor="middle">
         {text}
       </text>
     </g>

@@ -2,16 +2,16 @@
  * The controls that inject faults into the processes and the network of a local cluster. They appear only if the
  * inspector was started with controls.
  */
-import { signal, type Signal } from "@preact/signals";
+import { effect, signal, type Signal } from "@preact/signals";
 import type { Json } from "#machines/protocol/trace";
-import { placeOf } from "../../history/active-state.ts";
 import { command } from "../state/connection.ts";
-import { hello, isCutOff, isLive, nodes, world } from "../state/model.ts";
+import { hello, isCutOff, isLive, nodeCondition, presentFaults } from "../state/model.ts";
 import { nodeNames } from "../state/members.ts";
-import { chosenEnsemble, ensembles } from "../state/selection.ts";
+import { chosenEnsemble, ensembles, leaders } from "../state/selection.ts";
 import { colourOf } from "../widgets/palette.ts";
 import { go } from "../state/route.ts";
 import { Choice } from "../widgets/widgets.tsx";
+import { steady } from "../widgets/memo.ts";
 
 /** With more ensembles, only the chosen one has a button. */
 const maxButtons = 12;
@@ -48,9 +48,6 @@ export function ControlsPane() {
       </section>
     );
   const names = nodeNames.value;
-  const leaders = [...world.value.actors.values()].filter(
-    ({ machine, at }) => machine === "peer" && placeOf(at) === "leading",
-  );
   const hasMany = ensembles.value.length > maxButtons;
   const has = (name: string): boolean => commands.includes(name);
   return (
@@ -69,7 +66,7 @@ export function ControlsPane() {
             />
           )}
           {(hasMany ? [chosenEnsemble.value] : ensembles.value).map((ensemble) => {
-            const leader = leaders.find(({ actor }) => actor.startsWith(`peer:${ensemble}/`));
+            const leader = leaders.value.get(ensemble);
             return (
               <button
                 key={ensemble}
@@ -113,7 +110,7 @@ function NodeTable({ names, has }: { readonly names: readonly string[]; readonly
             <th scope="row">
               <span class={`badge c${colourOf(node)}`}>{node}</span>
             </th>
-            <td>{isCutOff.value ? "not known" : (nodes.value.get(node)?.state ?? "gone")}</td>
+            <td>{isCutOff.value ? "not known" : nodeCondition(node)}</td>
             <td class="buttons">
               {(["pause", "resume", "kill", "restart"] as const)
                 .filter((name) => has(`node.${name}`))
@@ -139,6 +136,18 @@ function NodeTable({ names, has }: { readonly names: readonly string[]; readonly
 const cut = signal<ReadonlySet<string>>(new Set());
 const delayMs = signal("0");
 const dropPercent = signal("0");
+
+const networkFaults = steady(() => {
+  const inForce = presentFaults.value;
+  return { cut: inForce.cuts.flat(), delayMs: inForce.delayMs, dropPercent: inForce.dropPercent };
+});
+
+// The form begins with the faults in force, whichever button or page has set them.
+effect(() => {
+  cut.value = new Set(networkFaults.value.cut);
+  delayMs.value = String(networkFaults.value.delayMs);
+  dropPercent.value = String(networkFaults.value.dropPercent);
+});
 
 function Network({ names }: { readonly names: readonly string[] }) {
   const toggle = (node: string): void => {

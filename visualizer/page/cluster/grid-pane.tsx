@@ -9,13 +9,14 @@ import { grouped } from "../../chart/boxes.ts";
 import { groupOf, placeOf, viewsOf, viewsText } from "../../history/active-state.ts";
 import type { ActorNow } from "../../history/stream.ts";
 import { memo, steady, useDerived } from "../widgets/memo.ts";
-import { cursor, isLive, moves, nodes, shownTime, world } from "../state/model.ts";
+import { cursor, isLive, moves, nodeCondition, nodes, shownTime, world } from "../state/model.ts";
 import { go } from "../state/route.ts";
 import { shardNamed } from "../state/shards.ts";
 import { cell } from "../widgets/text.ts";
 import { Badge, TableHead } from "../widgets/widgets.tsx";
 import { members, nodeNames as allNodes } from "../state/members.ts";
 import { behindText, Lag } from "./lag.tsx";
+import { EnsembleName, Term } from "../widgets/tooltip.tsx";
 
 /** The minimum widths of the columns, in pixels. If they do not fit, the grid scrolls. */
 const headWidth = 80;
@@ -82,7 +83,7 @@ export function GridPane() {
           style={{ minWidth: `${headWidth + names.length * (isDense.value ? denseCellWidth : cellWidth)}px` }}
         >
           <caption class="hidden">Ensembles and machines by node</caption>
-          <TableHead columns={["ensemble", ...names.map((name) => <Badge name={name} />)]} />
+          <TableHead columns={[<Term name="ensemble" />, ...names.map((name) => <Badge name={name} />)]} />
           <tbody>
             {withKeyspaces(rows).map((row) =>
               row.startsWith(keyspaceRow) ? (
@@ -94,7 +95,7 @@ export function GridPane() {
                     class={leaderless.has(row) ? "problem" : undefined}
                     title={leaderless.has(row) ? `${titleOf(row)} has no leader` : row}
                   >
-                    {titleOf(row)}
+                    <EnsembleName name={titleOf(row)} />
                   </th>
                   {names.map((name) => (
                     <td key={name}>
@@ -248,10 +249,11 @@ function Cell({
   readonly actor: ActorNow | undefined;
   readonly row: string;
 }) {
+  const condition = nodeCondition(node);
   if (actor === undefined) {
     const [own, state] = [membersIn(row), nodes.value.get(node)?.state];
     const isGone = own.length === 0 ? state === "gone" : own.includes(node) && state !== "live";
-    const [gone, none] = isDense.value ? ["×", ""] : ["gone", "none"];
+    const [gone, none] = isDense.value ? ["×", ""] : [condition === "paused" ? condition : "gone", "none"];
     return (
       <span class={isGone ? "cell absent gone" : "cell absent"} data-cell={`${row} ${node}`}>
         {isGone ? gone : none}
@@ -262,7 +264,7 @@ function Cell({
   const isLeader = place === "leading";
   const { epoch, trusted, nodes: known, checked, total } = actor.context;
   const group = groupOf(actor.actor);
-  const behind = behindText([actor]);
+  const behind = condition === "live" ? behindText([actor]) : condition;
   const sign = isLeader ? "★" : isAtRest(actor) ? "●" : "○";
   return (
     <button
@@ -286,7 +288,8 @@ function Cell({
             {actor.machine === "handoff" && place !== "idle" ? `${cell(checked)} of ${cell(total)}` : ""}
             {trusted === false ? " untrusted" : ""}
           </span>
-          {actor.machine === "peer" && <Lag replica={actor} />}
+          {actor.machine === "peer" &&
+            (condition === "live" ? <Lag replica={actor} /> : <span class="cell-facts lag">{condition}</span>)}
           <Strip actor={actor.actor} />
         </>
       )}

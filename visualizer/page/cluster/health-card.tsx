@@ -10,6 +10,8 @@ import { BacklogList, FailingList, jobsText, useFailingActors } from "../durable
 import { type Polled, usePolled } from "../state/polled.ts";
 import { FindingList, rated } from "./findings.tsx";
 import { lags } from "./lag.tsx";
+import { faultsText } from "../../cluster/faults.ts";
+import { faults } from "../state/model.ts";
 
 export function HealthCard() {
   const polled = usePolled<HealthView>(healthCommand);
@@ -43,7 +45,7 @@ function show(polled: Polled<HealthView>, found: FailingActors): Impact {
   const headline = "Not known";
   switch (polled.kind) {
     case "answered":
-      return withActors(polled.result.impact, found);
+      return withActors(withFaults(polled.result.impact), found);
     case "failed":
       return { tone: "bad", headline, detail: polled.message };
     case "waiting":
@@ -51,6 +53,14 @@ function show(polled: Polled<HealthView>, found: FailingActors): Impact {
     case "unavailable":
       return { tone: "unknown", headline, detail: "Health is checked only in the live view of a cluster." };
   }
+}
+
+/** The nodes notice a fault only after a timeout, and a slight one never. */
+function withFaults(impact: Impact): Impact {
+  const text = faultsText(faults.value);
+  if (text === "") return impact;
+  const detail = `Right now, ${text}.`;
+  return impact.tone === "good" ? { tone: "weak", headline: "A fault is in force", detail } : { ...impact, detail };
 }
 
 /** Waiting jobs matter more to users than a fault that the cluster tolerates, and less than an outage. */

@@ -4,7 +4,7 @@ import type { PlacedNode } from "../../cluster/placement-view.ts";
 import { FindingList, type RatedFinding } from "./findings.tsx";
 import { members } from "../state/members.ts";
 import { useDerived } from "../widgets/memo.ts";
-import { world } from "../state/model.ts";
+import { nodeCondition, world } from "../state/model.ts";
 import { route } from "../state/route.ts";
 import { durationText } from "../widgets/text.ts";
 import { Badge, reveal, TableHead } from "../widgets/widgets.tsx";
@@ -47,6 +47,8 @@ function NodeRows({ node, state, replicas, leaders, release, findings, silent }:
   const { uptimeMs, disk, memory, load } = (state === "down" ? {} : (vitals ?? {})) as Partial<NodeVitals>;
   const held = replicas + silent.filter((name) => members.value.get(name)?.includes(node) === true).length;
   const own = findings.filter((one) => one.node === node);
+  const condition = nodeCondition(node);
+  const hasFault = condition !== "live" && condition !== "gone";
   const isChosen = route.value.node === node;
   return (
     <tbody aria-current={isChosen || undefined} ref={isChosen ? reveal : null}>
@@ -54,7 +56,7 @@ function NodeRows({ node, state, replicas, leaders, release, findings, silent }:
         <th scope="row">
           <Badge name={node} />
         </th>
-        <td class={state === "down" ? "problem" : undefined}>{state}</td>
+        <td class={hasFault || state === "down" ? "problem" : undefined}>{hasFault ? condition : state}</td>
         <td data-label="replicas">{held}</td>
         <td data-label="leaders">{leaders}</td>
         <td class="disk">{disk ? <Disk {...disk} /> : "–"}</td>

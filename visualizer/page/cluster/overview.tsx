@@ -6,7 +6,7 @@ import { entryOf } from "../../history/world.ts";
 import { HealthCard } from "./health-card.tsx";
 import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
 import { steady } from "../widgets/memo.ts";
-import { cursor, isCutOff, marks, moves, nodes, slowMaterial } from "../state/model.ts";
+import { cursor, isCutOff, marks, moves, nodeCondition, nodes, slowMaterial } from "../state/model.ts";
 import { reads } from "../state/reads.ts";
 import { go } from "../state/route.ts";
 import { ensembles, findTransition, group, leaders } from "../state/selection.ts";
@@ -15,6 +15,7 @@ import { Badge } from "../widgets/widgets.tsx";
 import { sameCauseMs } from "../../episodes/find-episodes.ts";
 import { listedEpisodes } from "../replay/episode-list.tsx";
 import { play } from "../replay/replay.ts";
+import { EnsembleName, Term } from "../widgets/tooltip.tsx";
 
 const maxNamed = 3;
 
@@ -54,8 +55,15 @@ function Leaders() {
       {ensembleStatus.value.length === 0 && <p class="empty">Leaders appear here when an ensemble runs.</p>}
       {ensembleStatus.value.slice(0, maxNamed).map(({ ensemble, leader, epoch }) => (
         <p key={ensemble} class="leads cut" data-leader={leader}>
-          {leader === "" ? "Nobody" : <Badge name={leader} />} leads <strong>{ensemble}</strong>{" "}
-          {leader !== "" && <span class="hint">{`in epoch ${epoch}`}</span>}
+          {leader === "" ? "Nobody" : <Badge name={leader} />} leads{" "}
+          <strong>
+            <EnsembleName name={ensemble} />
+          </strong>{" "}
+          {leader !== "" && (
+            <span class="hint">
+              in <Term name="epoch" /> {epoch}
+            </span>
+          )}
         </p>
       ))}
     </section>
@@ -94,7 +102,7 @@ const lostNode = steady(() => {
   );
   if (gone?.what !== "node" || explanation.value?.lines.some(({ entry }) => entry.serial === gone.serial) === true)
     return null;
-  return { node: gone.node.node, time: gone.time };
+  return { node: gone.node.node, time: gone.time, condition: nodeCondition(gone.node.node) };
 });
 
 interface ShownChange {
@@ -134,7 +142,7 @@ function LastChange() {
   const [change, lost] = [lastChange.value, lostNode.value];
   // A request changes nothing in the cluster, and a busy ring would hide every other episode.
   const episode = listedEpisodes.value.find(
-    ({ kind, end }) => kind !== "request" && end.serial <= (cursor.value ?? Infinity),
+    ({ kind, end }) => kind !== "request" && kind !== "put" && end.serial <= (cursor.value ?? Infinity),
   );
   const hasLeft = episode?.kind === "leave" && episode.end.record.node === lost?.node;
   if (
@@ -174,8 +182,8 @@ function LastChange() {
         <h2>
           Last change <span class="count">{clockText(lost.time)}</span>
         </h2>
-        <p class="verdict" role="status">{`${lost.node} is gone`}</p>
-        <p>{`It was stopped, killed or cut off. ${leaderless === undefined ? "Every ensemble has a leader." : `Nobody leads ${leaderless} now.`}`}</p>
+        <p class="verdict" role="status">{`${lost.node} is ${lost.condition}`}</p>
+        <p>{`${lost.condition === "gone" ? "It was stopped, killed or cut off. " : ""}${leaderless === undefined ? "Every ensemble has a leader." : `Nobody leads ${leaderless} now.`}`}</p>
       </section>
     );
   if (change === null)

@@ -10,6 +10,8 @@ import { clockText, durationText, hiddenText } from "../widgets/text.ts";
 import { reveal } from "../widgets/widgets.tsx";
 import { storedEpisode } from "../../episodes/stored-episode.ts";
 import { play } from "../replay/replay.ts";
+import { ValueTree } from "../widgets/value-tree.tsx";
+import type { Json } from "#machines/protocol/trace";
 
 interface Props {
   readonly target: ActorName;
@@ -83,7 +85,9 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
       {member !== undefined && (
         <>
           <h3>Context of {titleOf(member)}</h3>
-          <pre data-context>{textOf(member.context)}</pre>
+          <div data-context>
+            <Context text={textOf(member.context)} />
+          </div>
           <h3>History, newest first</h3>
           <ReplayButton member={member} steps={steps} />
           <ol>
@@ -210,4 +214,13 @@ function Step({
       {isOpen && <pre data-payload>{payload === undefined ? "No payload." : textOf(payload)}</pre>}
     </li>
   );
+}
+
+/** A context that is hidden, or cut at its limit, is no JSON, and stays text. */
+function Context({ text }: { readonly text: string }) {
+  try {
+    return /^\{\s*"/.test(text) ? <ValueTree value={JSON.parse(text) as Json} /> : <pre>{text}</pre>;
+  } catch {
+    return <pre>{text}</pre>;
+  }
 }

@@ -9,17 +9,9 @@ import { annotationOf, payloadOf } from "../../application/step-outcome.ts";
 import type { StreamEntry, LogEntry } from "../../history/stream.ts";
 import { charts, look, pastProblem, selected, stretch } from "../state/model.ts";
 import { findTransition, isProgram } from "../state/selection.ts";
-import { Author, TableHead } from "../widgets/widgets.tsx";
-import {
-  cell,
-  entryText,
-  eventText,
-  guardsThatRefused,
-  guardText,
-  jsonText,
-  timeText,
-  wayText,
-} from "../widgets/text.ts";
+import { Author, Breakable, TableHead } from "../widgets/widgets.tsx";
+import { entryText, eventText, guardsThatRefused, guardText, jsonText, timeText, wayText } from "../widgets/text.ts";
+import { ValueTree } from "../widgets/value-tree.tsx";
 
 export function DetailPane() {
   const entry = selected.value;
@@ -56,7 +48,10 @@ function RecordDetail({ entry }: { readonly entry: LogEntry }) {
   return (
     <div data-detail={entry.serial}>
       <p class="headline-record">
-        <Author record={record} /> <strong>{wayText(entry) || eventText(entry)}</strong>
+        <Author record={record} />{" "}
+        <strong>
+          <Breakable text={wayText(entry) || eventText(entry)} />
+        </strong>
       </p>
       <dl>
         <Fact name="event">{`${eventText(entry)}${guardText(entry)}`}</Fact>
@@ -97,7 +92,7 @@ function RecordDetail({ entry }: { readonly entry: LogEntry }) {
           )}
         </tbody>
       </table>
-      <Pairs title="Context after it" data={Object.entries(record.context)} />
+      <Pairs title="Context after it" data={Object.entries(record.context)} before={before?.record.context} />
       <ul class="jumps" aria-label="Causes and effects">
         {cause !== null && (
           <Jump to={cause.entry} label={cause.how === "message" ? "caused by a message of:" : "step before:"} />
@@ -119,18 +114,20 @@ function Fact({ name, children }: { readonly name: string; readonly children: st
   );
 }
 
-function Pairs({ title, data }: { readonly title: string; readonly data: readonly (readonly [string, Json])[] }) {
+function Pairs({
+  title,
+  data,
+  before,
+}: {
+  readonly title: string;
+  readonly before?: Json | undefined;
+  readonly data: readonly (readonly [string, Json])[];
+}) {
   if (data.length === 0) return null;
   return (
     <details>
       <summary>{title}</summary>
-      <dl>
-        {data.map(([name, value]) => (
-          <Fact key={name} name={name}>
-            {isProgram.value ? jsonText(value) : cell(value)}
-          </Fact>
-        ))}
-      </dl>
+      <ValueTree value={Object.fromEntries(data)} before={before} />
     </details>
   );
 }

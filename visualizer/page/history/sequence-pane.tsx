@@ -4,7 +4,7 @@ import { useRef } from "preact/hooks";
 import { isMove } from "../../history/active-state.ts";
 import { actorSequenceOf, outsideLane } from "../../application/actor-sequence.ts";
 import { parseFilter } from "../../history/filter.ts";
-import { isOfGroup, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../../cluster/sequence.ts";
+import { isOfGroup, isPolling, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../../cluster/sequence.ts";
 import type { StreamEntry } from "../../history/stream.ts";
 import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "../state/model.ts";
 import { actors, ensembles, group, isProgram } from "../state/selection.ts";
@@ -93,7 +93,7 @@ function newestUpTo(all: readonly StreamEntry[], at: number | null): readonly St
   const most = at !== null ? Infinity : route.value.filter === "" ? maxLiveEntries : maxEntries;
   const material: StreamEntry[] = [];
   for (let index = all.length - 1; index >= 0 && material.length < most; index -= 1)
-    if (areHeartbeatsShown.value || !isRoutine(all[index]!)) material.push(all[index]!);
+    if (!isPolling(all[index]!) && (areHeartbeatsShown.value || !isRoutine(all[index]!))) material.push(all[index]!);
   material.reverse();
   if (at === null || material.length <= maxEntries) return material;
   const index = material.findIndex(({ serial }) => serial >= at);

@@ -37,8 +37,8 @@ const bounds = computed(() => {
 
 /** The displayed marks. If there are too many, the most important ones are kept. */
 const shownMarks = computed(() => {
-  const rank = { violation: 0, command: 1, leader: 2, node: 3, gap: 4 } as const;
-  const own = marks.value.filter(({ serial }) => serial >= bounds.value.from);
+  const rank = { violation: 0, command: 1, leader: 2, node: 3, gap: 4, faults: 5 } as const;
+  const own = marks.value.filter(({ serial, kind }) => serial >= bounds.value.from && kind !== "faults");
   if (own.length <= maxShown) return own;
   return own.toSorted((a, b) => rank[a.kind] - rank[b.kind] || b.serial - a.serial).slice(0, maxShown);
 });

@@ -7,6 +7,7 @@ import { reads } from "../state/reads.ts";
 import { chosenEnsemble } from "../state/selection.ts";
 import { clockText } from "../widgets/text.ts";
 import { play, position, replayed } from "./replay.ts";
+import { members } from "../state/members.ts";
 
 /** The marks are renewed once a second, so episodes are searched at most that often, and only after new milestones. */
 const calmMoves = computed(() => {
@@ -14,15 +15,18 @@ const calmMoves = computed(() => {
   return moves.peek();
 });
 
-export const episodes = computed(() => findEpisodes(calmMoves.value, marks.peek()));
+export const episodes = computed(() =>
+  findEpisodes(calmMoves.value, marks.peek(), (ensemble) => members.peek().get(ensemble) ?? []),
+);
 export const listedEpisodes = computed(() => worthListing(episodes.value, chosenEnsemble.value));
 
-// The last steps of an election or a removal can arrive while its replay opens.
+// The last steps of an election or a removal can arrive while its replay opens, and those of a put at any time.
 effect(() => {
   const shown = replayed.value;
-  if (shown === null || position.value > 0) return;
+  if (shown === null || (position.value > 0 && shown.kind !== "put")) return;
   const newer = episodes.value.find(
-    ({ kind, end, steps }) => kind === shown.kind && (end === shown.end || steps[0] === shown.steps[0]),
+    ({ kind, end, steps }) =>
+      kind === shown.kind && (end.serial === shown.end.serial || (steps.length > 0 && steps[0] === shown.steps[0])),
   );
   if (newer !== undefined && newer.steps.length > shown.steps.length) replayed.value = newer;
 });
@@ -35,7 +39,7 @@ export function EpisodeList() {
         Episodes <span class="count">{list.length > 0 && "choose one to replay it"}</span>
       </h2>
       {list.length === 0 ? (
-        <p class="empty">None yet. Elections, exchanges and joins appear here, to be replayed step by step.</p>
+        <p class="empty">None yet. Puts, elections, exchanges and joins appear here, to be replayed step by step.</p>
       ) : (
         <ol>
           {list.map((episode) => (
@@ -54,7 +58,7 @@ function Item({ episode }: { readonly episode: Episode }) {
       <button
         type="button"
         data-episode={kind}
-        aria-current={replayed.value?.end === end || undefined}
+        aria-current={replayed.value?.end.serial === end.serial || undefined}
         onClick={() => play(episode)}
       >
         <span class="play-sign" role="img" aria-label="Play" />
@@ -62,7 +66,7 @@ function Item({ episode }: { readonly episode: Episode }) {
         <span class="hint">
           {clockText(end.time).slice(-8)}
           <br />
-          {end.record.machine}
+          {kind === "put" ? kind : end.record.machine}
         </span>
       </button>
     </li>

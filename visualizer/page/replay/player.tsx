@@ -1,22 +1,38 @@
 /** The bars above and below a replayed chart: the player's controls, and the explanation of the current step. */
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { annotationOf } from "../../application/step-outcome.ts";
 import { reasonFor } from "../../cluster/transition-reasons.ts";
 import { countText, type Episode } from "../../episodes/episode.ts";
-import { messagesOf, type Scene } from "../../episodes/scenes.ts";
+import type { Scene } from "../../episodes/scene.ts";
 import { isMove, placeOf } from "../../history/active-state.ts";
 import type { LogEntry } from "../../history/stream.ts";
 import { hello, isLive } from "../state/model.ts";
 import { chart, findTransition, hasTokens, purposeOf } from "../state/selection.ts";
 import { eventText, guardText, wayText } from "../widgets/text.ts";
-import { Author, Badge, Choice } from "../widgets/widgets.tsx";
-import { closeReplay, goToScene, isAtEnd, isPlaying, position, scene, scenes, speed, togglePause } from "./replay.ts";
+import { Author, Badge, Breakable, Choice } from "../widgets/widgets.tsx";
+import {
+  closeReplay,
+  goToScene,
+  isAtEnd,
+  isPlaying,
+  narrated,
+  position,
+  scene,
+  scenes,
+  speed,
+  togglePause,
+} from "./replay.ts";
+
+const putPurpose = "A write counts once a quorum, a majority of the replicas, has it on disk.";
 
 export function PlayerBar({ episode }: { readonly episode: Episode }) {
   const toggle = useRef<HTMLButtonElement>(null);
   useEffect(() => {
-    if (document.activeElement?.matches("input, select") !== true) toggle.current?.focus();
-  }, [episode.end]);
+    if (document.activeElement?.matches("input, select") !== true) toggle.current?.focus({ preventScroll: true });
+    // In a narrow window, the button that has started the replay can be a screen away from it.
+    toggle.current?.closest("section")?.scrollIntoView({ block: "nearest" });
+  }, [episode.end.serial]);
+  const purpose = episode.kind === "put" ? putPurpose : purposeOf("");
   return (
     <div class="toolbar player-bar" role="group" aria-label="Player" onKeyDown={takeKey}>
       <span class="replay-tag">Replay</span>
@@ -43,7 +59,7 @@ export function PlayerBar({ episode }: { readonly episode: Episode }) {
       <button type="button" class="call" onClick={closeReplay}>
         {hello.value.mode === "live" && isLive.value ? "Back to live" : "End the replay"}
       </button>
-      {purposeOf("") !== "" && <p class="machine-purpose">{purposeOf("")}</p>}
+      {purpose !== "" && <p class="machine-purpose">{purpose}</p>}
     </div>
   );
 }
@@ -56,19 +72,28 @@ function takeKey({ key, target }: KeyboardEvent): void {
 
 export function Narration({ episode }: { readonly episode: Episode }) {
   const now = scene.value;
+  const told = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => void (narrated.value = told.current?.innerText ?? ""));
   if (now === undefined) return null;
-  const { step, skipped } = now;
+  const { step, skipped, caption } = now;
   const last = scenes.value.length - 1;
   return (
     <div class="narration" data-scene={position.value} data-step={step?.serial} data-ended={isAtEnd.value}>
-      <div class="told" role="status">
+      <div class="told" ref={told} role="status">
         {step === null ? (
           <>
-            <p class="hint">{`What happened, slowed down on the chart “${chart.value?.definition.id}”`}</p>
+            <p class="hint">{`What happened, slowed down${episode.kind === "put" ? "" : ` on the chart “${chart.value?.definition.id}”`}`}</p>
             <p class="reason">{episode.sentence}</p>
           </>
+        ) : caption === undefined ? (
+          <StepText step={step} messages={now.messages} />
         ) : (
-          <StepText step={step} />
+          <>
+            <p>
+              <strong>{caption.heading}</strong>
+            </p>
+            <p class="reason">{caption.text}</p>
+          </>
         )}
       </div>
       <div class="progress">
@@ -97,7 +122,7 @@ function ExchangeCounts({ compared, fetched }: Scene) {
   );
 }
 
-function StepText({ step }: { readonly step: LogEntry }) {
+function StepText({ step, messages }: Pick<Scene, "messages"> & { readonly step: LogEntry }) {
   const { before, after } = step.record;
   const entered =
     hasTokens.value && isMove(step.record)
@@ -109,9 +134,11 @@ function StepText({ step }: { readonly step: LogEntry }) {
     <>
       <p class="buttons">
         <Author record={step.record} />
-        <strong>{wayText(step)}</strong>
+        <strong>
+          <Breakable text={wayText(step)} />
+        </strong>
         {hasTokens.value &&
-          messagesOf(step).map(({ from, to, kind }) => (
+          messages.map(({ from, to, kind }) => (
             <span key={kind} class="message" data-message={kind}>
               {badges(from)} <code>{`${kind} →`}</code> {badges(to)}
             </span>

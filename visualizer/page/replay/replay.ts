@@ -3,16 +3,15 @@ import { batch, computed, effect, signal } from "@preact/signals";
 import type { Episode } from "../../episodes/episode.ts";
 import { scenesOf } from "../../episodes/scenes.ts";
 import { route } from "../state/route.ts";
-
-const stepMs = 1300;
-/** The opening scene has the most text. */
-const openingMs = 3000;
+import { readingMs } from "../../episodes/reading-time.ts";
 
 export const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 export const replayed = signal<Episode | null>(null);
 export const position = signal(0);
 export const speed = signal(1);
+/** The words that the narration shows for the current scene. */
+export const narrated = signal("");
 const isRunning = signal(false);
 
 export const scenes = computed(() => (replayed.value === null ? [] : scenesOf(replayed.value)));
@@ -39,6 +38,9 @@ export function togglePause(): void {
   });
 }
 
+/** While somebody points at a message to read its subject, the scene stays. */
+export const isHeld = signal(false);
+
 export function goToScene(index: number): void {
   isRunning.value = false;
   position.value = Math.max(0, Math.min(scenes.value.length - 1, index));
@@ -50,8 +52,8 @@ export function closeReplay(): void {
 }
 
 effect(() => {
-  if (!isPlaying.value || scene.value === undefined) return undefined;
-  const timer = setTimeout(() => (position.value += 1), (position.value === 0 ? openingMs : stepMs) / speed.value);
+  if (!isPlaying.value || isHeld.value || scene.value === undefined) return undefined;
+  const timer = setTimeout(() => (position.value += 1), readingMs(narrated.value) / speed.value);
   return () => clearTimeout(timer);
 });
 

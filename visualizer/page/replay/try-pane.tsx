@@ -7,19 +7,21 @@ import { type Episode, textsIn } from "../../episodes/episode.ts";
 import { groupOf } from "../../history/active-state.ts";
 import { Outage } from "../cluster/outage.tsx";
 import { command } from "../state/connection.ts";
-import { members } from "../state/members.ts";
-import { hello, isLive, lastSerial, nodes } from "../state/model.ts";
+import { members, nodeNames } from "../state/members.ts";
+import { catchUp, hello, isLive, lastSerial, nodeCondition, nodes, presentFaults } from "../state/model.ts";
 import { chosenEnsemble, leaders, sizeOf } from "../state/selection.ts";
 import { storeNameOf } from "../state/shards.ts";
 import { steady } from "../widgets/memo.ts";
 import { episodes } from "./episode-list.tsx";
 import { play, reducedMotion, replayed } from "./replay.ts";
+import { faultsText, isRunning } from "../../cluster/faults.ts";
+import type { PutOutcome } from "../../history/stream.ts";
 
 interface Experiment {
   readonly name: string;
   readonly args?: Readonly<Record<string, Json>>;
-  /** Says what was done. It gets the command's result. */
-  readonly done: (result: string) => string;
+  /** Says what was done. It gets the command's result. Without it, the pane says which faults are in force. */
+  readonly done?: (result: Json) => string;
   /** The kinds of episode that it can cause. */
   readonly causes: readonly Episode["kind"][];
 }
@@ -29,7 +31,7 @@ const commandTimeoutMs = 300_000;
 /** A later episode is not taken for the result of a button. */
 const maxWaitMs = 60_000;
 
-const feedback = signal({ ok: true, text: "" });
+const feedback = signal<{ readonly ok: boolean; readonly text?: string | undefined }>({ ok: true });
 const running = signal("");
 const awaited = signal<((episode: Episode) => boolean) | null>(null);
 const added = signal<readonly string[]>([]);
@@ -39,11 +41,28 @@ const doomed = signal("");
 /** The follower is one that leads no other ensemble, if there is one. */
 const targets = steady(() => {
   const ensemble = chosenEnsemble.value;
-  const leader = (isLive.value && leaders.value.get(ensemble)?.node) || "";
+  const named = (isLive.value && leaders.value.get(ensemble)?.node) || "";
+  const leader = isRunning(nodeCondition(named)) ? named : "";
   const leading = new Set([...leaders.value.values()].map(({ node }) => node));
-  const others = leader === "" ? [] : (members.value.get(ensemble) ?? []).filter((node) => node !== leader);
+  const own = (members.value.get(ensemble) ?? []).filter((node) => isRunning(nodeCondition(node)));
+  const others = leader === "" ? [] : own.filter((node) => node !== leader);
   return { ensemble, leader, follower: others.findLast((node) => !leading.has(node)) ?? others[0] ?? "" };
 });
+
+// What a button has reported may no longer hold once the faults have changed.
+presentFaults.subscribe(() => running.peek() === "" && (feedback.value = { ok: true }));
+
+function faultsSentence(): string {
+  const text = faultsText(presentFaults.value);
+  if (text !== "") return `Until you heal everything, ${text}.`;
+  const isWhole = nodes.value.size > 0 && nodeNames.value.every((node) => nodeCondition(node) === "live");
+  return isWhole ? "All nodes run, and the network is whole." : "";
+}
+
+function putText(result: Json): string {
+  const { code, ensemble } = result as unknown as PutOutcome;
+  return code === "ok" ? `Wrote a key to ${ensemble}.` : `The put ended with ${code}.`;
+}
 
 async function run({ name, args = {}, done, causes }: Experiment): Promise<void> {
   const [since, ensemble] = [lastSerial.value, chosenEnsemble.value];
@@ -52,15 +71,16 @@ async function run({ name, args = {}, done, causes }: Experiment): Promise<void>
   running.value = name;
   feedback.value = { ok: true, text: "Working …" };
   const { ok, result, message } = await command(name, args, commandTimeoutMs);
+  catchUp();
   running.value = "";
-  feedback.value = { ok, text: ok ? done(String(result as string | number)) : `Not done: ${message}.` };
+  feedback.value = { ok, text: ok ? done?.(result) : `Not done: ${message}.` };
   if (!ok) return;
   const until = performance.now() + maxWaitMs;
   awaited.value = ({ kind, end: { serial, record } }) =>
     causes.includes(kind) &&
     serial > since &&
     performance.now() < until &&
-    ["", ensemble].includes(groupOf(record.actor)) &&
+    (kind === "put" || ["", ensemble].includes(groupOf(record.actor))) &&
     (typeof result !== "string" || record.node === result);
 }
 
@@ -87,14 +107,16 @@ export function TryPane() {
   useEffect(() => {
     if (hasProcesses) void command("node.added", {}).then(({ result }) => (added.value = textsIn(result)));
   }, [nodes.value, running.value]);
-  const { ensemble } = targets.value;
+  const { ensemble, follower } = targets.value;
   const store = storeNameOf(ensemble);
   const write = (
     <Try
       name="sample.keys"
       args={{ ensemble: store }}
       causes={[]}
-      done={(count) => `Wrote ${count} keys to ${store}.${hasProcesses ? " Wipe a follower to see them copied." : ""}`}
+      done={(count) =>
+        `Wrote ${count as number} keys to ${store}.${hasProcesses ? " Wipe a follower to see them copied." : ""}`
+      }
     >
       Write some keys
     </Try>
@@ -104,16 +126,22 @@ export function TryPane() {
       <div class="buttons">
         <h2 class="grow">Make it move</h2>
         {hasProcesses && (
-          <Try
-            name="cluster.heal"
-            causes={["return", "election"]}
-            done={() => "All nodes run, and the network is whole."}
-          >
+          <Try name="cluster.heal" causes={["return", "election"]}>
             Heal everything
           </Try>
         )}
       </div>
       <dl>
+        <Row label="Quorum">
+          <Try name="sample.put" args={{ ensemble: store }} causes={["put"]} done={putText}>
+            Put a key
+          </Try>
+          {hasProcesses && (
+            <Try name="node.kill" id="follower.kill" args={{ node: follower }} isOff={follower === ""} causes={[]}>
+              Kill a follower
+            </Try>
+          )}
+        </Row>
         {hasProcesses ? <ProcessRows write={write} /> : <EmbeddedRows write={write} />}
         <Row label="Request">
           <Try name="sample.ring" causes={["request"]} done={() => "Wrote a key to the ring."}>
@@ -123,7 +151,7 @@ export function TryPane() {
       </dl>
       {doomed.value !== "" && <WipeQuestion node={doomed.value} ensemble={ensemble} />}
       <p role="status" class={feedback.value.ok ? "hint" : "problem"} data-tried={feedback.value.ok}>
-        {feedback.value.text}
+        {feedback.value.text ?? faultsSentence()}
       </p>
       {awaited.value !== null && targets.value.leader === "" && <Outage ensemble={ensemble} />}
     </section>
@@ -137,22 +165,10 @@ function ProcessRows({ write }: { readonly write: ComponentChildren }) {
   return (
     <>
       <Row label="Peer">
-        <Try
-          name="node.kill"
-          args={{ node: leader }}
-          isOff={leader === ""}
-          causes={["election"]}
-          done={() => `${leader} was killed, and stays down until you heal it.`}
-        >
+        <Try name="node.kill" args={{ node: leader }} isOff={leader === ""} causes={["election"]}>
           Kill the leader
         </Try>
-        <Try
-          name="net.faults"
-          args={{ cut: [leader], delayMs: 0, dropPercent: 0 }}
-          isOff={leader === ""}
-          causes={["election"]}
-          done={() => `${leader} runs, but is cut off until you heal it.`}
-        >
+        <Try name="node.cut" args={{ node: leader }} isOff={leader === ""} causes={["election"]}>
           Cut it off
         </Try>
       </Row>
@@ -168,11 +184,16 @@ function ProcessRows({ write }: { readonly write: ComponentChildren }) {
         </button>
       </Row>
       <Row label="Manager">
-        <Try name="node.add" causes={["join"]} done={(node) => `${node} was started.`}>
+        <Try name="node.add" causes={["join"]} done={(node) => `${node as string} was started.`}>
           Add a node
         </Try>
         {newest !== undefined && (
-          <Try name="node.remove" args={{ node: newest }} causes={["leave"]} done={(node) => `${node} was removed.`}>
+          <Try
+            name="node.remove"
+            args={{ node: newest }}
+            causes={["leave"]}
+            done={(node) => `${node as string} was removed.`}
+          >
             {`Remove ${newest}`}
           </Try>
         )}
@@ -212,14 +233,15 @@ function Row({ label, children }: { readonly label: string; readonly children: C
 /** The button is never `disabled`, because it would lose the focus. Healing also works while another command hangs. */
 function Try({
   children,
+  id,
   isOff = false,
   ...experiment
-}: Experiment & { readonly children: string; readonly isOff?: boolean }) {
+}: Experiment & { readonly children: string; readonly id?: string; readonly isOff?: boolean }) {
   const isBlocked = isOff || (running.value !== "" && experiment.name !== "cluster.heal");
   return (
     <button
       type="button"
-      data-try={experiment.name}
+      data-try={id ?? experiment.name}
       aria-disabled={isBlocked}
       onClick={() => isBlocked || void run(experiment)}
     >

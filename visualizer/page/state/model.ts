@@ -20,6 +20,8 @@ import { afterPaint } from "./pace.ts";
 import { go, route } from "./route.ts";
 import { tests } from "../application/tests.ts";
 import { workbench } from "../workbench/workbench.ts";
+import { Departures } from "../../application/departures.ts";
+import { conditionOf, faultless, type Faults, type NodeCondition } from "../../cluster/faults.ts";
 
 /** The state of the connection, which determines the advice that the user gets. */
 export type Phase = "connecting" | "open" | "unreachable" | "refused" | "full" | "outdated";
@@ -45,6 +47,7 @@ const maxMarks = 2000;
 /** The newest entries. They are changed in place for speed, and `version` counts the changes. */
 let tail = new StreamHistory({ nodes: [], actors: [] }, []);
 let live = new InspectedState(opening.world);
+let departures = new Departures();
 let movesList: LogEntry[] = [];
 let marksList: TimelineMark[] = [];
 let newsCount = 0;
@@ -141,6 +144,7 @@ export const selected = computed<StreamEntry | null>(() => {
 interface ShownState {
   readonly nodes: ReadonlyMap<string, NodeNow>;
   readonly actors: ReadonlyMap<string, ActorNow>;
+  readonly faults: Faults;
 }
 
 /** The displayed state: the live one, or that right after the selected entry. */
@@ -148,11 +152,41 @@ export const world = computed<ShownState>(() => {
   const at = cursor.value;
   reads(at === null ? liveVersion.value : version.value);
   const shownWorld = at === null ? live : (historyOf(at)?.worldAt(at) ?? tail.worldAt(at));
-  return { nodes: new Map(shownWorld.nodes), actors: new Map(shownWorld.actors) };
+  return {
+    nodes: new Map(shownWorld.nodes),
+    actors: new Map(shownWorld.actors),
+    faults: faultsOf(shownWorld),
+  };
 });
 
 const nodeList = steady(() => [...world.value.nodes]);
 export const nodes = computed(() => new Map(nodeList.value));
+
+/** A node that is heard is not dead, even if `quorate up` has killed it: somebody has started it by hand. */
+function faultsOf({ faults: published = faultless, nodes: heard }: InspectedState): Faults {
+  return { ...published, dead: published.dead.filter((node) => heard.get(node)?.state !== "live") };
+}
+
+/** The faults in force at the displayed moment. */
+export const faults = steady(() => world.value.faults);
+
+/** The faults in force now. The controls act on the present, whichever moment is displayed. */
+export const presentFaults = steady(() => {
+  reads(liveVersion.value);
+  return faultsOf(live);
+});
+
+export function nodeCondition(node: string): NodeCondition {
+  return conditionOf(faults.value, node, nodes.value.get(node)?.state === "live");
+}
+
+/** What the live page keeps of the actors of applications that have gone. */
+export const departed = computed(() => {
+  const { actors } = world.value;
+  return isLive.value
+    ? { actors: departures.beside(actors), failures: departures.failures }
+    : { actors: [], failures: [] };
+});
 
 /** All moves and other milestones that the page has, oldest first. */
 export const moves = computed<readonly LogEntry[]>(() => {
@@ -305,6 +339,11 @@ export function take(frame: ServerFrame): void {
   return undefined;
 }
 
+/** Applies the queued frames now, so that the page shows the effects of a command together with its result. */
+export function catchUp(): void {
+  if (queue.length > 0) run();
+}
+
 function run(): void {
   isScheduled = false;
   const frames = queue;
@@ -345,13 +384,20 @@ function takeSnapshot(frame: SnapshotFrame): void {
   link.value = frame.link;
   first.value = { serial: frame.first, time: frame.firstTime };
   tail = new StreamHistory(frame.base, frame.entries);
-  live = tail.worldAt(frame.serial);
+  live = new InspectedState(frame.base);
+  departures = new Departures();
+  for (const entry of frame.entries) advance(entry);
   liveVersion.value += 1;
   movesList = [...frame.moves, ...frame.entries.filter(isMilestone)];
   marksList = [...frame.marks];
   newsCount += 1;
   for (const entry of frame.entries)
     if (entry.what === "gap" && entry.gap.by === "page") missed.value += entry.gap.missed;
+}
+
+function advance(entry: StreamEntry): void {
+  if (hello.peek().cluster === "") departures.take(entry, live.actors);
+  live.take(entry);
 }
 
 function takeEntry(entry: StreamEntry): void {
@@ -367,7 +413,7 @@ function takeEntry(entry: StreamEntry): void {
   )
     return;
   tail.push(entry);
-  live.take(entry);
+  advance(entry);
   if (!isMessageRecord(entry)) liveVersion.value += 1;
   if (entry.what !== "record" || isMilestone(entry)) newsCount += 1;
   if (isMilestone(entry)) {
@@ -383,6 +429,10 @@ function takeEntry(entry: StreamEntry): void {
 
 /** Clears the live state after the connection is lost. The received entries are kept. */
 export function forgetWorld(): void {
+  catchUp();
+  // A program that serves its own page takes the connection with it when it crashes.
+  for (const node of live.nodes.values())
+    advance({ what: "node", node: { ...node, state: "gone" }, serial: tail.last, time: Date.now() });
   live = new InspectedState();
   liveVersion.value += 1;
 }

@@ -7,7 +7,7 @@ import { placementCommand, type PlacementView } from "../../cluster/placement-vi
 import type { ActorNow, LogEntry, MachineChart } from "../../history/stream.ts";
 import { command } from "./connection.ts";
 import { steady } from "../widgets/memo.ts";
-import { charts, hello, nodes, world, phase } from "./model.ts";
+import { charts, departed, hello, nodes, world, phase } from "./model.ts";
 import { go, route } from "./route.ts";
 import { notShards, storeNameOf } from "./shards.ts";
 import { played, tests } from "../application/tests.ts";
@@ -28,7 +28,7 @@ export const isDurable = computed(() => !isProgram.value && route.value.view ===
 /** Several actors share a chart only in a cluster. */
 export const hasTokens = computed(() => !isProgram.value && !isDurable.value && tests.value === null);
 
-export const actors = computed(() => [...world.value.actors.values()]);
+export const actors = computed(() => [...world.value.actors.values(), ...departed.value.actors]);
 
 /** For an application: the actor that the address names, or the first if it names none. No other replaces one that has ended. */
 export const chosenActor = computed(() => {

@@ -4,7 +4,7 @@ import { useEffect } from "preact/hooks";
 import type { Json } from "#machines/protocol/trace";
 import { shorten } from "../../chart/text.ts";
 import { command } from "../state/connection.ts";
-import { isLive } from "../state/model.ts";
+import { hello, isLive } from "../state/model.ts";
 import { Checkbox, TableHead } from "../widgets/widgets.tsx";
 
 /** The reply to `kv.list`, as cli/inspect/inspector-commands.ts sends it. */
@@ -57,6 +57,12 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
         />
         <Checkbox label="watch for changes" state={isWatching} />
       </div>
+      {!hello.value.values && (
+        <p class="empty" data-values-hidden>
+          Values are hidden. To see them, start <code>quorate up</code> or <code>quorate inspect</code> with{" "}
+          <code>--show-values</code>. In a clone, that is <code>npm start -- --show-values</code>.
+        </p>
+      )}
       {!isLive.value && (
         <p class="empty" role="status">
           Paused: the list is not updated. Press Live to see the current keys.

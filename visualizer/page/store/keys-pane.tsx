@@ -95,9 +95,6 @@ export function KeysPane() {
         {!commands.includes("kv.put") && (
           <p class="empty">Reading only: the inspector was started without --controls.</p>
         )}
-        {hello.value.values === false && (
-          <p class="empty">Values are hidden: start the inspector with --show-values to see them.</p>
-        )}
         <table class="results" hidden={lines.value.length === 0}>
           <caption>Results, newest first</caption>
           <TableHead columns={["call", "key", "result", "version", "ms"]} />

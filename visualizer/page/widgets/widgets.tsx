@@ -20,6 +20,11 @@ export function Author({ record: { node, actor } }: { readonly record: TraceReco
   return <Badge name={isProgram.value ? (nameOf(actor).split("/").at(-1) ?? "") : node} />;
 }
 
+/** Lets a line break after the dots of state paths, instead of within a name. */
+export function Breakable({ text }: { readonly text: string }) {
+  return <span>{text.split(/(?<=\.)/).flatMap((part) => [part, <wbr />])}</span>;
+}
+
 interface ChoiceProps {
   readonly label: string;
   readonly names: readonly string[];

@@ -3,9 +3,10 @@ import { signal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { shorten } from "../../chart/text.ts";
 import type { GuardAnswer, InputOption, WorkbenchView } from "../../workbench/page-protocol.ts";
-import { ContextPane } from "../application/actor-panes.tsx";
+import { ContextPane } from "../application/context-pane.tsx";
 import { ChartPane } from "../chart/chart-pane.tsx";
 import { feedback, request } from "./workbench-requests.ts";
+import { Breakable } from "../widgets/widgets.tsx";
 
 interface Props {
   readonly view: WorkbenchView;
@@ -94,7 +95,7 @@ function InputsPane({ view: { inputs, isDone, steps, notice, loadError } }: Prop
               {beyondJson !== "" && (
                 <span title="JSON cannot express this, so a payload of your own lacks it.">{`with ${beyondJson} `}</span>
               )}
-              {preview}
+              <Breakable text={preview} />
             </span>
           </li>
         ))}
@@ -170,7 +171,9 @@ function PathPane({ view: { steps } }: Props) {
               onClick={() => void request({ type: "back", step })}
             >
               <span class="step-name">{label}</span>
-              <span class="hint">{outcome}</span>
+              <span class="hint">
+                <Breakable text={outcome} />
+              </span>
             </button>
             {effects.length > 0 && <p class="step-seen hint">{`not run: ${effects.join(", ")}`}</p>}
           </li>

@@ -1,0 +1,160 @@
+/** The page keeps an application's crash, causes none, and outlasts restarts. Source: docs/guides/INSPECTOR.md. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { build } from "esbuild";
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { assign, createActor, createMachine } from "xstate";
+import { inspectActor } from "#api/inspector";
+import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
+import { checkLook } from "./faults.ts";
+import { startInspect } from "./inspect-process.ts";
+
+const root = join(import.meta.dirname, "../..");
+const till = `import { assign, createActor, createMachine } from "xstate";
+  const jam = { actions: assign(() => { throw new Error("out of paper"); }) };
+  const till = createMachine({ id: "till", initial: "idle", states: { idle: { on: { scan: "busy", jam } }, busy: {} } });`;
+
+let browser: TestBrowser;
+let page: Page;
+
+const see = (selector: string, hasText = ""): Promise<void> => page.locator(selector, { hasText }).first().waitFor();
+
+async function startForApplications(stateHome: string, ...flags: string[]) {
+  const { child, url, printed } = startInspect(["--app", ...flags], { XDG_STATE_HOME: stateHome });
+  const ended = once(child, "close");
+  const stop = async (): Promise<void> => {
+    child.kill();
+    await ended;
+  };
+  onTestFinished(stop);
+  return { url: await url, server: await printed("server"), stop };
+}
+
+function newFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-state-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+/** Opens a tab in which `mount()` inspects a new actor until it fails, as a React component does. */
+async function openApplication(server: string): Promise<Page> {
+  const contents = `${till} import { inspectActor } from "quorate/inspector/browser";
+    window.mount = () => {
+      window.actor = createActor(till);
+      actor.subscribe({ error: inspectActor(actor, { server: ${JSON.stringify(server)} }).stop });
+      actor.start();
+    };`;
+  const { outputFiles } = await build({ stdin: { contents, resolveDir: root }, bundle: true, write: false });
+  const site = createServer((_, response) => response.setHeader("content-type", "text/html").end("<p>"));
+  await once(site.listen(0, "127.0.0.1"), "listening");
+  const tab = await browser.context.newPage();
+  onTestFinished(() => tab.close().then(() => void site.close()));
+  await tab.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}`);
+  await tab.addScriptTag({ content: outputFiles[0]!.text });
+  return tab;
+}
+
+describe.skipIf(findChromium() === undefined)("the page of an application", () => {
+  beforeAll(async () => {
+    browser = await launchChromium();
+    page = await browser.context.newPage();
+  });
+  afterAll(() => browser?.close());
+
+  it.each([true, false])("keeps a crash that ends the inspection; the socket was open: %s", async (isOpen) => {
+    const { url, server } = await startForApplications(newFolder());
+    const tab = await openApplication(server);
+    await page.goto(url);
+    if (isOpen) await tab.evaluate("mount()").then(() => see("[data-actor]"));
+    await tab.evaluate(`${isOpen ? "" : "mount();"} actor.send({ type: "jam" })`);
+    await see("[data-failure]", "till failed on jam: out of paper");
+    await page.reload();
+    await see("[data-notice]", "last state");
+    await see('.on.failed[data-state="idle"]');
+    expect(await page.locator("[data-event]").count()).toBe(0);
+    await checkLook(page, "crash");
+    await tab.evaluate("mount()");
+    await see('[data-event="scan"]');
+    await page.getByRole("button", { name: "Dismiss" }).click();
+    await page.locator("[data-failure]").waitFor({ state: "detached" });
+  });
+
+  it("keeps the crash of a program that serves the page, and lets it end that program", async () => {
+    const source = `${till} import { inspectActor } from "quorate/inspector";
+      const actor = createActor(till).start();
+      console.log((await inspectActor(actor, { port: 0 })).url);
+      process.stdin.on("data", () => actor.send({ type: "jam" }));`;
+    const program = spawn(process.execPath, ["--input-type=module", "--eval", source], { cwd: root });
+    onTestFinished(() => void program.kill());
+    await page.goto(String(await once(program.stdout, "data")));
+    await see('[data-event="jam"]');
+    program.stdin.write("\n");
+    expect(await once(program, "exit")).toEqual([1, null]);
+    await see("[data-notice]", "last state");
+    await see("[data-failure]", "out of paper");
+    await see('.on.failed[data-state="idle"]');
+  });
+
+  it("gets its application back after a restart, with a new key for the page only", async () => {
+    const folder = newFolder();
+    const first = await startForApplications(folder);
+    const port = ["--port", new URL(first.url).port];
+    const tab = await openApplication(first.server);
+    await tab.evaluate("mount()");
+    await page.goto(first.url);
+    await see('[data-event="scan"]');
+    await first.stop();
+    await tab.evaluate('actor.send({ type: "scan" })');
+    const second = await startForApplications(folder, ...port);
+    expect(second.server).toBe(first.server);
+    await see("[data-notice]", "from an earlier start");
+    await page.goto(second.url);
+    await see('.on[data-state="busy"]');
+    await second.stop();
+    const renewed = await startForApplications(folder, ...port, "--new-key");
+    await page.goto(renewed.url);
+    await see(".log", "was refused");
+  });
+
+  it("sends no payload that nobody has seen, and marks what a step changes", async () => {
+    let runs = 0;
+    const machine = createMachine({
+      context: { owner: { name: "Ada" }, basket: { cents: 0 } },
+      on: {
+        ping: { actions: () => void (runs += 1) },
+        add: {
+          actions: assign({ basket: ({ context, event }) => ({ cents: context.basket.cents + event["item"].cents }) }),
+        },
+      },
+    });
+    const actor = createActor(machine).start();
+    const { url, stop } = await inspectActor(actor, { port: 0 });
+    onTestFinished(stop);
+    actor.send({ type: "ping" });
+    await page.goto(url);
+    await see("[data-log]", "ping");
+    await page.locator('[data-event="add"]').dblclick();
+    await see(".send", "Not sent yet");
+    await page.getByLabel("Payload").fill('{"item":{"cents":5}}');
+    await page.keyboard.press("Enter");
+    await see(".send", "add was taken");
+    await page.locator('[data-event="ping"]').click();
+    await see(".send", "ping was taken");
+    expect(runs).toBe(2);
+    await see(".log .count", "3");
+    await page.locator('[data-event="add"]').click();
+    expect(await page.getByLabel("Payload").inputValue()).toBe('{"item":{"cents":5}}');
+    await page.keyboard.press("Enter");
+    await see('[data-field="cents"][data-changed="true"]', "5 10");
+    expect(await page.locator('[data-field="name"]').count()).toBe(0);
+    await page.locator('[data-field="owner"] button').press("Enter");
+    await see('[data-field="name"][data-changed="false"]', "Ada");
+    await checkLook(page, "context");
+  });
+});

@@ -1,0 +1,159 @@
+/** Every view fits half a screen, two laptops and a phone. QUORATE_SCREENSHOTS names a folder for pictures. */
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { createActor } from "xstate";
+import { durable } from "#api/actors";
+import { connect } from "#api/client";
+import { inspectActor } from "#api/inspector";
+import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
+import { findNatsServer } from "#test/support/cluster";
+import { faultsOf, screenshotFolder, sizeFaults } from "./faults.ts";
+import { startInspect } from "./inspect-process.ts";
+import { claim } from "./long-names.ts";
+import { startUp } from "./up-process.ts";
+import { showView } from "./views.ts";
+
+const windows = [
+  { width: 960, height: 950 },
+  { width: 1280, height: 720 },
+  { width: 1366, height: 650 },
+  { width: 390, height: 844 },
+];
+
+/**
+ * Lists the controls that a click misses even after scrolling, and the side panes that hide a part of their content.
+ * A chart is panned instead of scrolled, and the timeline's marks may overlap, because a list has them too.
+ */
+const unreachable = `(() => {
+  const all = (selector) => [...document.querySelectorAll(selector)];
+  const offsets = all("*").map((one) => [one, one.scrollLeft, one.scrollTop]);
+  const missed = all("button, input, select, summary, a").filter((one) => {
+    if (!one.checkVisibility() || one.closest(".chart, .marks")) return false;
+    one.scrollIntoView({ block: "center", inline: "center" });
+    const { x, y, width, height } = one.getClientRects()[0];
+    return !one.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+  });
+  for (const [one, left, top] of offsets) one.scrollTo(left, top);
+  const clipped = all(".side > .pane").filter((one) => one.scrollHeight > one.clientHeight + 1 || one.scrollWidth > one.clientWidth + 1);
+  return [...missed, ...clipped].map((one) => one.outerHTML.slice(0, 120));
+})()`;
+
+let browser: TestBrowser;
+let page: Page;
+
+const see = (selector: string): Promise<void> => page.locator(selector).first().waitFor();
+const patiently = { timeout: 30_000 };
+
+async function expectInView(selector: string): Promise<void> {
+  const share = `new Promise((resolve) => new IntersectionObserver(([one]) => resolve(one.intersectionRatio))
+    .observe(document.querySelector(${JSON.stringify(selector)})))`;
+  await expect.poll(() => page.evaluate<number>(share), { ...patiently, message: selector }).toBeGreaterThan(0.98);
+}
+
+/** @param faults the check of the look. axe is slow, so it sees only the views that other tests do not show it. */
+async function expectFit(name: string, faults = sizeFaults): Promise<void> {
+  const label = `${name}-${page.viewportSize()?.width}`;
+  await page.locator('[data-layout="pending"]').waitFor({ state: "detached" });
+  if (screenshotFolder !== undefined) await page.screenshot({ path: join(screenshotFolder, `layout-${label}.png`) });
+  expect.soft(await page.evaluate(unreachable), label).toEqual([]);
+  expect.soft(await faults(page), label).toEqual([]);
+}
+
+async function inEachWindow(check: (isWide: boolean) => Promise<void>): Promise<void> {
+  for (const [at, size] of windows.entries()) {
+    await page.setViewportSize(size);
+    await page.emulateMedia({ reducedMotion: "reduce", colorScheme: at % 2 === 0 ? "dark" : "light" });
+    await check(size.width > 1000);
+  }
+}
+
+async function expectReplayInView(name: string): Promise<void> {
+  await see(".toggle-pause:focus");
+  for (let step = 0; step < 2; step += 1) await page.keyboard.press("ArrowRight");
+  for (const part of [".player-bar", ".stage", ".narration"]) await expectInView(part);
+  await expectFit(name, faultsOf);
+}
+
+describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)("the layout", () => {
+  beforeAll(async () => {
+    browser = await launchChromium();
+    page = await browser.context.newPage();
+  });
+  afterAll(() => browser?.close());
+
+  it("of an application with six actors", async () => {
+    let url = "";
+    for (let count = 0; count < 6; count += 1) {
+      const actor = createActor(claim).start();
+      const inspection = await inspectActor(actor, { port: 0 });
+      onTestFinished(inspection.stop);
+      actor.send({ type: "submitForIndependentAssessment" });
+      url = inspection.url;
+    }
+    await inEachWindow(async (isWide) => {
+      await page.goto(url);
+      await see("[data-log]");
+      if (isWide) await expectInView("[data-event]:last-child");
+      await expectFit("application", faultsOf);
+      await page.getByRole("button", { name: "Replay" }).click();
+      await expectReplayInView("application-replay");
+      await page.locator('[data-view="sequence"]').click();
+      await page.locator("[data-log] button").first().click();
+      await expectFit("application-sequence");
+    });
+  });
+
+  it("of a source file", async () => {
+    const { child, url } = startInspect([join(import.meta.dirname, "long-names.ts")]);
+    onTestFinished(() => void child.kill());
+    await page.goto(await url);
+    await page.locator("[data-input]").first().click();
+    await inEachWindow(async () => {
+      expect((await page.locator('[data-step="1"] .step-name').boundingBox())?.height).toBeLessThan(40);
+      await expectFit("file", faultsOf);
+    });
+  });
+
+  it("of a cluster", async () => {
+    const up = await startUp();
+    onTestFinished(up.stop);
+    const client = await connect({ cluster: "demo", servers: up.servers, timeoutMs: 60_000 });
+    onTestFinished(() => client.close());
+    const store = client.ensemble("demo");
+    for (let count = 0; count < 6; count += 1) await durable(claim, { store }).start(`${claim.id}-${count}`);
+    await store.acquire(claim.id, { session: await store.session({ ttlMs: 3_600_000 }) });
+    await page.goto(up.url);
+    for (const [name, kind] of [
+      ["Put a key", "put"],
+      ["Kill the leader", "election"],
+    ] as const) {
+      await page.getByRole("button", { name, disabled: false }).click();
+      await see(`[data-replay="${kind}"]`);
+    }
+    const contents = {
+      nodes: "[data-placed-node]",
+      chart: "[data-peer]",
+      sequence: "[data-label]",
+      log: "[data-log]",
+      why: "[data-story]",
+      keys: "[data-key]",
+      locks: "[data-lock]",
+      actors: '[data-census="6"]',
+      controls: "[data-cut]",
+      cluster: "[data-token]",
+    };
+    await inEachWindow(async () => {
+      for (const [view, content] of Object.entries(contents)) {
+        await showView(page, view);
+        await see(content);
+        await expectFit(view);
+      }
+      for (const kind of ["put", "election"]) {
+        await page.locator(`[data-episode="${kind}"]`).first().click();
+        await expectReplayInView(kind);
+      }
+      expect(await page.locator("[data-token] text").allTextContents()).toContainEqual(expect.stringMatching(/n\d/));
+    });
+  });
+});

@@ -1,0 +1,264 @@
+/**
+ * The page of `quorate up` shows a put's quorum, and stays true under any order of its buttons. The tests share one
+ * cluster of processes. Source: docs/reference/INSPECTOR_PAGE.md. QUORATE_SEED chooses another order.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import fc from "fast-check";
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { connect } from "#api/client";
+import type { QuorateClient } from "#services/types/public-types";
+import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
+import { eventually, findNatsServer, putSurely } from "#test/support/cluster";
+import { sized } from "#test/support/short-run";
+import { faultsOf } from "./faults.ts";
+import { command } from "./inspect-process.ts";
+import { settingFlags, startUp, type UpProcess } from "./up-process.ts";
+import { showView } from "./views.ts";
+
+const names = ["n1", "n2", "n3"];
+const seed = Number(process.env["QUORATE_SEED"] ?? 1);
+
+let up: UpProcess;
+let client: QuorateClient;
+let browser: TestBrowser;
+let page: Page;
+const errors: string[] = [];
+/** What the test has done to the nodes. */
+const done = { dead: new Set<string>(), paused: new Set<string>(), "cut off": new Set<string>() };
+
+const conditionOf = (node: string): string => Object.entries(done).find(([, nodes]) => nodes.has(node))?.[0] ?? "live";
+const see = (selector: string, hasText: string | RegExp = ""): Promise<void> =>
+  page.locator(selector, { hasText }).first().waitFor();
+const attributes = (selector: string, name: string): Promise<string[]> =>
+  page.locator(selector).evaluateAll((all, wanted) => all.map((one) => one.getAttribute(wanted) ?? ""), name);
+const settled = <T>(check: () => Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 120_000, interval: 300 });
+
+/** The page chooses the node of a button, so the test reads that from the command that the page sends. */
+function noteCommand(frame: string): void {
+  const { name, args: { node = "" } = {} } = JSON.parse(frame) as { name?: string; args?: { node?: string } };
+  if (name === "node.kill") done.dead.add(node);
+  if (name === "node.pause") done.paused.add(node);
+  if (name === "node.cut") done["cut off"].add(node);
+  if (name === "node.restart") for (const nodes of [done.dead, done.paused]) nodes.delete(node);
+  if (name === "cluster.heal") for (const nodes of Object.values(done)) nodes.clear();
+}
+
+/** A button that is off is pressed too, and must do nothing. */
+async function press(name: string): Promise<void> {
+  await page.getByRole("button", { name, exact: true }).press("Enter");
+  await page.locator("[data-tried]", { hasText: /Working|Checking/ }).waitFor({ state: "detached" });
+}
+
+async function control(name: string): Promise<void> {
+  await showView(page, "controls");
+  await page.locator(`[data-control="${name}"]`).click();
+  await see('[data-said]:not([data-said=""])');
+  await showView(page, "cluster");
+}
+
+/** @returns the leader on which the page and the cluster agree, or null if the faults leave no majority. */
+function expectAgreement(): Promise<string | null> {
+  return settled(async () => {
+    if (await page.locator("[data-replay]").isVisible()) await press("Back to live");
+    const conditions = names.map(conditionOf);
+    expect(await attributes("[data-seat]", "data-condition")).toEqual(conditions);
+    expect(await attributes("[data-node]", "data-node-state")).toEqual(conditions);
+    const status = await client.status({ timeoutMs: 2000 }).catch(() => undefined);
+    const { leader = null, peers = [] } = status?.ensembles["demo"] ?? {};
+    const answering = peers.filter(({ state }) => state !== "offline").map(({ node }) => node);
+    expect(answering.toSorted()).toEqual(names.filter((node) => !done.dead.has(node) && !done.paused.has(node)));
+    const live = names.filter((node) => conditionOf(node) === "live");
+    expect(live.length >= 2 ? live : [null]).toContain(leader);
+    expect(await attributes('[data-leads="true"]', "data-seat")).toEqual(leader === null ? [] : [leader]);
+    expect((await attributes("[data-leader]", "data-leader"))[0]).toBe(leader ?? "");
+    return leader;
+  });
+}
+
+async function expectKeyCounts(): Promise<void> {
+  const sentences = await page.locator(".episodes").innerText();
+  expect(sentences).not.toMatch(/(n\d) [a-z ]+, and \1 was elected/);
+  await showView(page, "chart");
+  await settled(async () => {
+    const keys: string[] = [];
+    for await (const { key } of client.ensemble("demo").list()) keys.push(key);
+    expect(await attributes("[data-keys]", "data-keys")).toEqual([String(keys.length)]);
+    for (const [, copied = ""] of sentences.matchAll(/copied ([\d,]+) keys? of demo/g))
+      expect(Number(copied.replaceAll(",", ""))).toBeLessThanOrEqual(keys.length);
+  });
+  await showView(page, "cluster");
+}
+
+async function heal(): Promise<void> {
+  await showView(page, "cluster");
+  await press("Heal everything");
+  await see('[data-tried="true"]', "All nodes run");
+  await expectAgreement();
+  await eventually("the cluster is healthy", async () => (await client.health()).healthy);
+  // So many faults in a row earn the warning of frequent elections, which is true.
+  await see("[data-health] .verdict", /Healthy|Frequent elections/);
+}
+
+/** Puts a key until the replay opens with this sentence, because a busy machine can make any put time out. */
+function replayPut(sentence: RegExp): Promise<void> {
+  return settled(async () => {
+    await press("Put a key");
+    expect(await page.locator('[data-replay="put"] .reason').innerText()).toMatch(sentence);
+  });
+}
+
+const goToStep = (hasText: string): Promise<void> =>
+  page.locator(".put-steps button", { hasText }).first().press("Enter");
+
+describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)("the page of quorate up", () => {
+  beforeAll(async () => {
+    up = await startUp();
+    client = await connect({ cluster: "demo", servers: up.servers, timeoutMs: 60_000 });
+    browser = await launchChromium();
+    page = await browser.context.newPage();
+    page.on("pageerror", (error) => errors.push(String(error)));
+    page.on("websocket", (socket) => socket.on("framesent", ({ payload }) => noteCommand(String(payload))));
+    await page.emulateMedia({ reducedMotion: "reduce" });
+    await page.goto(up.url);
+  });
+  beforeEach(heal);
+  afterAll(async () => {
+    await browser?.close();
+    await client?.close();
+    await up?.stop();
+    if (errors.length > 0) throw new Error(`the page has thrown:\n${errors.join("\n")}`);
+  });
+
+  it("explains its terms and arrows, and keeps its own polling out of the sequence", async () => {
+    for (const term of ["ensemble", "epoch", "root", "quorum"]) {
+      await page.locator(`[data-term="${term}"]`).first().focus();
+      await see(".tip", `${term} is`);
+    }
+    await page.locator('[data-edge="*->repair"]').dispatchEvent("pointerenter");
+    await see(".arrow-name", "treeCorrupted");
+    await showView(page, "keys");
+    await see("[data-values-hidden]", "--show-values");
+    await putSurely(client.ensemble("demo"), "a", 0);
+    await see('[data-key="a"]');
+    await showView(page, "sequence");
+    await see('[data-label="put a"]');
+    expect((await attributes("[data-label]", "data-label")).join()).not.toMatch(/\b(list|watch)\b/);
+  });
+
+  it("counts neither the records of a transaction nor deleted keys as copied", async () => {
+    await press("Kill a follower");
+    const demo = client.ensemble("demo");
+    await demo.transaction(async (tx) => {
+      for (const key of ["a", "b", "c"]) tx.put(key, 1);
+    });
+    await demo.delete("c");
+    await heal();
+    await see('[data-episode="exchange"]', "of demo");
+    await expectKeyCounts();
+  });
+
+  it("replays every message of its put among many others, each with its subject", async () => {
+    const load = new AbortController();
+    const writers = Array.from({ length: 16 }, async (_, n) => {
+      while (!load.signal.aborted) await putSurely(client.ensemble("demo"), `load/${n}`, n);
+    });
+    expect(await page.locator('[data-episode="put"]').count()).toBe(0);
+    await replayPut(/once 2 of 3 had it on disk/).finally(() => load.abort());
+    await Promise.all(writers);
+    await see(".progress", "of 6");
+    const [leader] = await attributes('[data-leads="true"]', "data-seat");
+    const follower = names.find((node) => node !== leader);
+    for (const [step, packet, subject] of [
+      ["asks", `put ${leader}`, `client.${leader}.any`],
+      ["sends copies", `copy ${follower}`, `peer.${follower}`],
+      ["acknowledges", `stored ${leader}`, `peer.${leader}`],
+      ["responds", "ok (client)", "reply.any."],
+    ] as const) {
+      await goToStep(step);
+      await page.locator(`[data-packet="${packet}"]:not(.missed)`).focus();
+      await see(".tip", `quorate.demo.${subject}`);
+    }
+    await see('.met[data-votes="2 of 3"]');
+    expect(await page.evaluate("document.getAnimations().length")).toBe(0);
+    expect(await faultsOf(page)).toEqual([]);
+  });
+
+  it("reaches 2 of 3 without a follower, and says why a put fails without two", async () => {
+    await press("Kill a follower");
+    await expectAgreement();
+    await replayPut(/once 2 of 3/);
+    await goToStep("sends copies");
+    await see(`.missed[data-packet="copy ${[...done.dead].join()}"]`);
+    await press("Kill a follower");
+    await replayPut(/n\d and n\d are dead, so (n\d has no|no node has a) majority/);
+    await page.locator(".progress input").press("End");
+    await see("[data-votes]:not(.met)");
+  });
+
+  it("keeps the first cut at a second one, and at a change of the delay on a page that opens later", async () => {
+    await press("Cut it off");
+    await expectAgreement();
+    await press("Cut it off");
+    expect(await expectAgreement()).toBeNull();
+    await page.reload();
+    await showView(page, "controls");
+    for (const node of done["cut off"]) await see(`[data-cut="${node}"]:checked`);
+    await page.locator('[name="delay"]').fill("1");
+    await control("network");
+    await see("[data-tried]", /n\d and n\d are cut off and messages are 1 ms late/);
+    expect(await expectAgreement()).toBeNull();
+  });
+
+  it(`agrees with the cluster after buttons in the random order of seed ${seed}, and always heals`, async () => {
+    const buttons = [
+      "Put a key",
+      "Kill a follower",
+      "Kill the leader",
+      "Cut it off",
+      "Write some keys",
+      "Write to the ring",
+      "Heal everything",
+    ];
+    const controls = names.flatMap((node) => [`pause ${node}`, `restart ${node}`]);
+    const action = fc.oneof(
+      { weight: 3, arbitrary: fc.constantFrom(...buttons) },
+      { weight: 1, arbitrary: fc.constantFrom(...controls) },
+    );
+    const rounds = fc.sample(fc.array(fc.tuple(action, fc.boolean()), { minLength: 5, maxLength: 5 }), {
+      seed,
+      numRuns: sized(3, 8),
+      unbiased: true,
+    });
+    for (const round of rounds) {
+      for (const [name, settles] of round) {
+        await (buttons.includes(name) ? press(name) : control(name));
+        if (settles) await expectAgreement();
+      }
+      if ((await expectAgreement()) !== null) await expectKeyCounts();
+      await heal();
+      await expectKeyCounts();
+    }
+  });
+
+  it("advises its own button after a kill, which also works if the node was started by hand", async () => {
+    await control("kill n3");
+    await eventually("n3 has ended", () => /n3 ended.*"Heal everything".*\n$/.test(up.output()));
+    expect(up.output()).not.toContain("start it again with");
+    const args = ["node", "--nats", up.servers, "--name", "n3", "--cluster", "demo", "--members", names.join()];
+    const node = spawn(
+      process.execPath,
+      [command, ...args, "--data", join(up.directory, "nodes/n3"), ...settingFlags],
+      { stdio: "ignore" },
+    );
+    const ended = once(node, "close");
+    onTestFinished(async () => {
+      node.kill("SIGKILL");
+      await ended;
+    });
+    await see('[data-node="n3"].live');
+    await heal();
+  });
+});

@@ -1,0 +1,47 @@
+/** Remembers the actors of applications that have gone, so that a crash stays on the page with its chart. */
+import { nameOf } from "../history/active-state.ts";
+import type { ActorNow, LogEntry, StreamEntry } from "../history/stream.ts";
+import { annotationOf } from "./step-outcome.ts";
+
+const maxKept = 100;
+
+/** Returns the step in which an actor has failed. */
+export function failureOf({ lastStep }: ActorNow): LogEntry | undefined {
+  return lastStep !== null && annotationOf(lastStep.record, "@status") === "error" ? lastStep : undefined;
+}
+
+export class Departures {
+  #actors: readonly ActorNow[] = [];
+  #failures: readonly LogEntry[] = [];
+
+  /** The last failure of each departed actor, newest first. It stays when React mounts a successor of the same name. */
+  get failures(): readonly LogEntry[] {
+    return this.#failures;
+  }
+
+  /** @param running the actors before this entry. */
+  take(entry: StreamEntry, running: ReadonlyMap<string, ActorNow>): void {
+    if (entry.what === "node" && entry.node.state === "gone")
+      this.#keep([...running.values()].filter(({ node }) => node === entry.node.node));
+    if (entry.what !== "record") return;
+    const known = running.get(entry.record.actor);
+    const name = nameOf(entry.record.actor);
+    if (known === undefined)
+      this.#actors = this.#actors.filter((one) => failureOf(one) !== undefined && nameOf(one.actor) !== name);
+    // The end of a child is a step of its parent, which also gets its error.
+    else if (entry.record.kind === "stopped" && !name.includes("/")) this.#keep([known]);
+  }
+
+  /** Returns the departed actors to list beside the running ones: those that have failed, or all if none runs. */
+  beside(running: ReadonlyMap<string, ActorNow>): ActorNow[] {
+    const failed = this.#actors.filter((one) => failureOf(one) !== undefined);
+    return running.size > 0 ? failed : [...new Set([...failed, ...this.#actors])];
+  }
+
+  #keep(actors: readonly ActorNow[]): void {
+    const fresh = actors.flatMap((one) => failureOf(one) ?? []);
+    const older = this.#failures.filter((old) => !fresh.some(({ record }) => record.actor === old.record.actor));
+    this.#actors = [...actors, ...this.#actors].slice(0, maxKept);
+    this.#failures = [...fresh, ...older].slice(0, maxKept);
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * The buttons that send events to an application's actor. An event that lacks its payload can fail the actor, so one
+ * click sends only what a person has typed, or an event that the same transition has taken without a payload before.
+ */
+import { useSignal } from "@preact/signals";
+import { useRef } from "preact/hooks";
+import type { Json, TraceRecord } from "#machines/protocol/trace";
+import { undefinedMark } from "../../application/plain-text.ts";
+import { annotationOf, payloadOf } from "../../application/step-outcome.ts";
+import { describe, grouped } from "../../chart/boxes.ts";
+import { isWithin } from "../../chart/parts.ts";
+import { nameOf } from "../../history/active-state.ts";
+import { command } from "../state/connection.ts";
+import { hello, isLive, moves, tailEntries, world } from "../state/model.ts";
+import { chart, chosenActor } from "../state/selection.ts";
+import { steady } from "../widgets/memo.ts";
+
+/** The events for which an active state has a transition. Guards are the application's code, and are not evaluated. */
+const accepted = steady(() => {
+  const { states = [], transitions = [] } = chart.value?.definition ?? {};
+  const at = chosenActor.value?.at ?? [];
+  if (annotationOf(chosenActor.value?.lastStep?.record, "@status") !== undefined) return [];
+  if (states.some(({ path, parent, type }) => parent === "" && type === "final" && at.includes(path))) return [];
+  const events = (at.length === 0 ? [""] : at).flatMap((path) => {
+    const own = transitions.filter(
+      ({ source, eventType }) => isWithin(path, source) && !/^$|\*$|^xstate\./.test(eventType),
+    );
+    // A state that ignores an event hides it from the states around it.
+    const hiding = own.filter(({ ignored, guard }) => ignored && guard === "");
+    return own.filter(
+      ({ eventType, source }) => !hiding.some((one) => one.eventType === eventType && isWithin(one.source, source)),
+    );
+  });
+  return [...grouped([...new Set(events)], ({ eventType }) => eventType)].map(([type, same]) => ({
+    type,
+    ids: same.map(({ id }) => id),
+    title: same.map(describe).join("\n"),
+  }));
+});
+
+const outcomes: Readonly<Record<string, string>> = {
+  taken: "was taken.",
+  ignored: "caused no transition. The log says why.",
+  failed: "made the actor fail.",
+  stopped: "was not sent: the actor has stopped.",
+  refused: "was not sent: the actor is inspected with controls: false.",
+  unsupported: "was not sent: Stately's client accepts no events. Use inspectActor to send them.",
+};
+
+function parsePayload(text: string): Record<string, Json> | null {
+  try {
+    const payload = JSON.parse(text.trim() || "{}") as Record<string, Json>;
+    return typeof payload === "object" && !Array.isArray(payload) ? payload : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns the last payload that this machine has accepted, as text. It is empty if these transitions needed none. */
+function lastPayload(type: string, ids: readonly string[]): string | undefined {
+  const fits = ({ machine, event, transitions, data }: TraceRecord): boolean =>
+    machine === chart.peek()?.name &&
+    event === type &&
+    transitions.some((id) => ids.includes(id) || Object.keys(payloadOf(data)).length > 0) &&
+    // This key marks a payload that was too large or too slow to read.
+    !("…" in data);
+  const entry = [...moves.peek(), ...tailEntries()].findLast((one) => one.what === "record" && fits(one.record));
+  if (entry?.what !== "record") return undefined;
+  const text = JSON.stringify(payloadOf(entry.record.data), (_, value: unknown) =>
+    value === undefinedMark ? undefined : value,
+  );
+  return text === "{}" ? "" : text;
+}
+
+function useDraft(actor: string) {
+  const field = useRef<HTMLInputElement>(null);
+  /** `type` is the event that the field was opened for. It is empty until then. */
+  const draft = useSignal({ type: "", text: "" });
+  const feedback = useSignal({ isGood: true, text: "" });
+  const send = async (type: string, text: string): Promise<void> => {
+    const payload = parsePayload(text);
+    draft.value = payload === null ? { type, text } : { type: "", text: "" };
+    feedback.value = {
+      isGood: payload !== null,
+      text: payload === null ? 'Write the payload as a JSON object: { "name": 1 }' : "Sending …",
+    };
+    if (payload === null) return;
+    const { ok, result, message } = await command("actor.send", { actor, event: { ...payload, type } });
+    feedback.value = { isGood: result === "taken", text: ok ? `${type} ${outcomes[result as string]}` : message };
+    // A payload that had no effect comes back, to be corrected.
+    if (result !== "taken" && text !== "" && draft.value.text === "") draft.value = { type, text };
+  };
+  const choose = (type: string, ids: readonly string[], isDoubleClick: boolean): void => {
+    const { type: opened, text } = draft.value;
+    if (opened === type && isDoubleClick) return undefined;
+    if (opened === type || (opened === "" && text.trim() !== "")) return void send(type, text);
+    const last = lastPayload(type, ids);
+    if (last === "") return void send(type, "");
+    draft.value = { type, text: last ?? "" };
+    const advice = last === undefined ? `Type a payload if ${type} needs one` : `Check the last payload of ${type}`;
+    feedback.value = { isGood: true, text: `Not sent yet. ${advice}, then press Enter.` };
+    return field.current?.focus();
+  };
+  return { field, draft, feedback, send, choose };
+}
+
+export function SendPane() {
+  const actor = chosenActor.value?.actor ?? "";
+  const { field, draft, feedback, send, choose } = useDraft(actor);
+  if (!hello.value.commands.includes("actor.send") || !world.value.actors.has(actor)) return null;
+  const { type: opened, text } = draft.value;
+  const maySend = opened !== "" && isLive.value;
+  const takeKey = ({ key, repeat, isComposing }: KeyboardEvent): void => {
+    if (key === "Enter" && maySend && !repeat && !isComposing) void send(opened, text);
+  };
+  return (
+    <section class="pane send" aria-label="Send an event">
+      <h2 class="cut">Send an event to {nameOf(actor)}</h2>
+      <div class="buttons events">
+        {accepted.value.map(({ type, ids, title }, place) => (
+          <button
+            key={place}
+            type="button"
+            class="primary cut"
+            data-event={type}
+            title={title}
+            aria-current={type === opened || undefined}
+            disabled={!isLive.value}
+            onClick={({ detail }) => choose(type, ids, detail > 1)}
+          >
+            {type}
+          </button>
+        ))}
+        {accepted.value.length === 0 && <p class="empty">The active states accept no event. Choose another actor.</p>}
+      </div>
+      <div class="buttons">
+        <input
+          ref={field}
+          class="grow"
+          aria-label="Payload"
+          placeholder='Payload, such as { "id": 1 }'
+          spellcheck={false}
+          value={text}
+          onInput={(event) => (draft.value = { type: opened, text: event.currentTarget.value })}
+          onKeyDown={takeKey}
+        />
+        {maySend && (
+          <button type="button" class="call" onClick={() => void send(opened, text)}>
+            Send
+          </button>
+        )}
+      </div>
+      <p role="status" class={feedback.value.isGood ? "hint" : "problem"}>
+        {isLive.value ? feedback.value.text : "This is the past. Press Live to send events."}
+      </p>
+    </section>
+  );
+}

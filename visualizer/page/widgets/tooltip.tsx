@@ -1,0 +1,67 @@
+/** Explanations that appear on hover and on focus. One element shows them all, because panes would clip their own. */
+import { signal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect } from "preact/hooks";
+
+const shown = signal<{ readonly text: string; readonly anchor: DOMRect } | null>(null);
+const margin = 8;
+
+const hide = (): void => void (shown.value = null);
+addEventListener("keydown", ({ key }) => key === "Escape" && hide());
+addEventListener("wheel", hide, { passive: true });
+
+/** Returns the attributes of an element that has this explanation. */
+export function useTip(text: string) {
+  useLayoutEffect(() => () => void (shown.peek()?.text === text && hide()), [text]);
+  const show = ({ currentTarget }: Event): void => {
+    shown.value = { text, anchor: (currentTarget as Element).getBoundingClientRect() };
+  };
+  return {
+    tabIndex: 0,
+    "aria-description": text,
+    onPointerEnter: show,
+    onFocus: show,
+    onPointerLeave: hide,
+    onBlur: hide,
+  };
+}
+
+export function Tooltip() {
+  if (shown.value === null) return null;
+  const { text, anchor } = shown.value;
+  const place = (tip: HTMLElement | null): void => {
+    if (tip === null) return;
+    const { offsetWidth: width, offsetHeight: height } = tip;
+    const left = Math.min(anchor.x + (anchor.width - width) / 2, document.body.clientWidth - width - margin);
+    const above = anchor.top - height - margin;
+    tip.style.translate = `${Math.max(margin, left)}px ${above > 0 ? above : anchor.bottom + margin}px`;
+  };
+  // Screen readers get the text from the element that it describes.
+  return (
+    <p class="tip" aria-hidden="true" ref={place}>
+      {text}
+    </p>
+  );
+}
+
+const meanings = {
+  ensemble: "An ensemble is a set of keys with its own replicas, which elect their own leader.",
+  epoch: "An epoch is one leader's term. Each election raises it, and replicas ignore leaders of older epochs.",
+  root: "root is the cluster's own ensemble. It stores which nodes and ensembles there are, and none of your keys.",
+  quorum: "A quorum is the number of votes that a decision needs. In an ensemble it is a majority of the members.",
+};
+
+export function Term({
+  name,
+  children = name,
+}: Readonly<{ name: keyof typeof meanings; children?: ComponentChildren }>) {
+  return (
+    <span class="term" data-term={name} {...useTip(meanings[name])}>
+      {children}
+    </span>
+  );
+}
+
+export function EnsembleName({ name }: { readonly name: string }) {
+  return name === "root" ? <Term name={name} /> : <>{name}</>;
+}
