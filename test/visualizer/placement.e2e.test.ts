@@ -114,7 +114,7 @@ it("keeps the minimap off the leader", async () => {
   // The whole chart fits, so there is a minimap only after a zoom.
   await page.locator('[data-token][data-at="leading"]').waitFor();
   await page.getByRole("button", { name: "Zoom in" }).click();
-  const [map, leader] = [page.locator(".minimap.left"), page.locator('[data-token][data-at="leading"]')];
+  const [map, leader] = [page.locator(".minimap"), page.locator('[data-token][data-at="leading"]')];
   await eventually("the minimap does not cover the leader", async () => {
     const [a, b] = [(await map.boundingBox())!, (await leader.boundingBox())!];
     return a.x + a.width <= b.x || b.x + b.width <= a.x || b.y + b.height <= a.y;
