@@ -25,8 +25,14 @@ const size = { width: 1440, height: 900 };
 const laptop = { width: 1280, height: 720 };
 /** The README shows two of these side by side. */
 const mainPane = { x: 0, y: 0, width: 1000, height: 420 };
-/** Patient, so that a busy machine changes no leader by itself. */
-const settings = ["leaseMs=1500", "followerTimeoutMs=2500", "quorumTimeoutMs=2000", "prefollowTimeoutMs=1500"];
+/** Patient, so that a busy machine changes no leader by itself, and two candidates seldom stand at once. */
+const settings = [
+  "leaseMs=1500",
+  "followerTimeoutMs=2500",
+  "quorumTimeoutMs=2000",
+  "prefollowTimeoutMs=1500",
+  "electionJitterMs=800",
+];
 
 async function untilReady(up: ChildProcess): Promise<void> {
   let out = "";
@@ -73,10 +79,14 @@ async function record(page: Page, data: string): Promise<void> {
 
   await page.setViewportSize(laptop);
   await show(page, "cluster");
+  await page.locator('[data-health="good"]').waitFor();
+  const film = new Film(page, data);
+  await press(page, "Put a key");
+  await film.addReplay("put", "confirms the put");
   await press(page, "Kill the leader");
   await page.locator('[data-health="weak"]').waitFor();
-  await page.locator("[data-replay]").waitFor();
-  await animateReplay(page, data);
+  await film.addReplay("election", "promises to follow");
+  await film.save("cluster");
   await press(page, "Back to live");
   await page.setViewportSize(size);
   await show(page, "why");
@@ -91,18 +101,59 @@ async function record(page: Page, data: string): Promise<void> {
 const press = (page: Page, name: string | RegExp): Promise<void> =>
   page.getByRole("button", { name, exact: true }).click();
 
-/** Each scene of the open replay is a frame. */
-async function animateReplay(page: Page, folder: string): Promise<void> {
-  await settle(page);
-  await page.mouse.move(0, 0);
-  for (let count = 1, isLast = false; !isLast; count += 1) {
-    isLast = (await page.locator('[data-ended="true"]').count()) > 0;
-    const name = join(folder, `frame${String(count).padStart(2, "0")}`);
-    await page.screenshot({ path: `${name}.png` });
-    writeFileSync(`${name}.txt`, `delay=${count === 1 || isLast ? 30 : 15}/10`);
-    await page.keyboard.press("ArrowRight");
+/** Collects the frames of an animated picture. */
+class Film {
+  readonly #page: Page;
+  readonly #folder: string;
+  #count = 0;
+
+  constructor(page: Page, folder: string) {
+    this.#page = page;
+    this.#folder = folder;
   }
-  await promisify(execFile)("apngasm", [join(target, "page-cluster.png"), join(folder, "frame01.png"), "-z0"]);
+
+  /** Adds each scene of a replay. The scene with the text `still` also becomes a picture of its own. */
+  async addReplay(kind: string, still: string): Promise<void> {
+    const page = this.#page;
+    await page.locator(`[data-replay="${kind}"]`).waitFor();
+    await settle(page);
+    await page.mouse.move(0, 0);
+    await this.#addFrame(2500);
+    await page.emulateMedia({ reducedMotion: "no-preference" });
+    while ((await page.locator('[data-ended="true"]').count()) === 0) {
+      await this.#addNextScene(kind === "put" ? 100 : 225);
+      if ((await page.locator(".told").innerText()).includes(still)) await take(page, kind);
+    }
+    await page.emulateMedia({ reducedMotion: "reduce" });
+  }
+
+  async save(name: string): Promise<void> {
+    await promisify(execFile)("apngasm", [join(target, `page-${name}.png`), join(this.#folder, "frame001.png"), "-z0"]);
+  }
+
+  /** The animations are paused and set to each frame's time, because a screenshot takes longer than a frame. */
+  async #addNextScene(frameMs: number): Promise<void> {
+    const lengthMs = await this.#page.evaluate<number>(`(async () => {
+      document.querySelector('[aria-label="Next step"]').click();
+      await new Promise(requestAnimationFrame);
+      window.moving = document.querySelector(".picture").getAnimations({ subtree: true });
+      for (const one of document.getAnimations()) moving.includes(one) ? one.pause() : one.finish();
+      return Math.max(0, ...moving.map((one) => one.animationName === "travel" ? one.effect.getComputedTiming().endTime : 0));
+    })()`);
+    for (let ms = frameMs; ms < lengthMs; ms += frameMs) {
+      await this.#page.evaluate(`for (const one of moving) one.currentTime = ${ms}`);
+      await this.#addFrame(frameMs);
+    }
+    await this.#page.evaluate("for (const one of moving) one.finish()");
+    await this.#addFrame(2500);
+  }
+
+  async #addFrame(ms: number): Promise<void> {
+    this.#count += 1;
+    const name = join(this.#folder, `frame${String(this.#count).padStart(3, "0")}`);
+    await this.#page.screenshot({ path: `${name}.png` });
+    writeFileSync(`${name}.txt`, `delay=${ms}/1000`);
+  }
 }
 
 /** Takes the scene of a replay that has this text. */
@@ -149,7 +200,8 @@ async function showApplication(page: Page): Promise<void> {
   await page.emulateMedia({ colorScheme: "dark" });
   await page.setViewportSize({ width: 1360, height: 800 });
   await page.goto(url);
-  for (const event of ["play", "loaded", "mute"]) await page.locator(`[data-event="${event}"]`).click();
+  for (const event of ["play", "loaded", "mute"]) actor.send({ type: event });
+  await page.locator('.on[data-state="sound.volume.muted"]').waitFor();
   await take(page, "application");
   await stop();
 }
@@ -202,8 +254,7 @@ it("takes the screenshots", async () => {
     // With reduced motion, a replay waits to be stepped through.
     const page = await browser.newPage({ viewport: size, reducedMotion: "reduce" });
     page.setDefaultTimeout(60_000);
-    // The first screen searches for failing actors, and its requests would appear in the sequence diagram.
-    await page.goto(`${file.inspector.url}#/c/demo?view=chart`);
+    await page.goto(file.inspector.url);
     await record(page, directory);
     await showActors(page, nats.url);
     await showTests(page);
