@@ -20,6 +20,8 @@ interface Position extends Progress {
   readonly leaves: readonly string[];
   /** The world is undefined while the chart has no way into these states. */
   readonly world: World | undefined;
+  /** The world with the chart's own context, if that has differed but the states have not. */
+  readonly uncorrected?: World | undefined;
 }
 
 const outset: Position = { leaves: [], world: undefined, context: {}, nowMs: 0, events: -1, timers: [] };
@@ -80,7 +82,8 @@ export class Replay {
         const from = this.#take(start.label, withoutFields(next.step, lost), next.from);
         for (const label of next.step.ignored) {
           this.labels.add(label);
-          if (from.world !== undefined) this.#run(start.label, from, (chart) => chart.ignore(label));
+          const { deviation } = from.world ? this.#run(start.label, from.world, (chart) => chart.ignore(label)) : {};
+          if (deviation !== undefined) this.deviations.push(deviation);
         }
         for (const step of [...next.step.next.values()].toReversed()) open.push({ step, from });
       }
@@ -102,7 +105,7 @@ export class Replay {
     this.deviations.push({ kind: "lost", trigger: subject, states: [], aspect: "", text });
   }
 
-  #run(start: string, { world }: Position, work: (chart: TestChart) => void): Transcript {
+  #run(start: string, world: World | undefined, work: (chart: TestChart) => void): Transcript {
     const { model, checks } = this.#script;
     const transcript: Transcript = { from: world, steps: [] };
     try {
@@ -111,7 +114,6 @@ export class Replay {
     } catch (error) {
       const text = `fails: ${messageOf(error)}`;
       transcript.deviation ??= { kind: "changed", trigger: "a test", states: [], aspect: text, text };
-      this.deviations.push(transcript.deviation);
     }
     for (const step of transcript.steps) {
       for (const id of itemsOf(this.chart, null, null, step)) this.known.add(id);
@@ -124,14 +126,25 @@ export class Replay {
     const { label, expected, isWhole, isRun = from === outset } = step;
     this.labels.add(label);
     if (from.world === undefined && from !== outset) return this.#resume(step, from);
-    const { steps, deviation } = this.#run(start, from, (chart) => {
+    const work = (chart: TestChart): void => {
       if (from !== outset) perform(chart, step);
       if (isWhole === true) chart.is(expected?.to ?? [], expected);
-    });
-    const world = steps.at(-1)?.world;
-    if (deviation !== undefined || world === undefined) return this.#resume(step, from, world);
-    for (const one of isRun ? steps : []) for (const id of itemsOf(this.chart, null, null, one)) this.covered.add(id);
-    return positionOf(world);
+    };
+    const corrected = this.#run(start, from.world, work);
+    const own = from.uncorrected ? this.#run(start, from.uncorrected, work) : corrected;
+    const world = corrected.steps.at(-1)?.world;
+    const hasPassed = corrected.deviation === undefined && world !== undefined;
+    const at = this.deviations.length;
+    const position = hasPassed ? positionOf(world) : this.#resume(step, from, world);
+    const arrivalOf = ({ steps }: Transcript): World | undefined =>
+      steps.slice(-1).find((one) => isIn(one.world, position.leaves))?.world;
+    // A chart that stores its data in another way can fail on the file's context, although it works with its own.
+    const isOwnBetter = own.deviation === undefined || (arrivalOf(own) && !arrivalOf(corrected));
+    const { deviation } = !hasPassed && isOwnBetter ? own : corrected;
+    if (deviation !== undefined) this.deviations.splice(at, 0, deviation);
+    for (const one of isRun && hasPassed ? corrected.steps : [])
+      for (const id of itemsOf(this.chart, null, null, one)) this.covered.add(id);
+    return hasPassed && own === corrected ? position : { ...position, uncorrected: arrivalOf(own) };
   }
 
   /** Returns the position that a step should have led to. `actual` is where it has led, if it was possible. */

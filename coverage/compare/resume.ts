@@ -2,12 +2,15 @@
 import { activePaths } from "../chart.ts";
 import { isPlain } from "../infer/recording-proxy.ts";
 import { valueAt } from "../infer/samples.ts";
+import { configurationOf } from "../plan/items.ts";
 import type { Plan } from "../plan/plan.ts";
 import { repeat } from "../run/run.ts";
 import { isEqual, matches } from "../values.ts";
 import type { Stepper, World } from "../world.ts";
 
 export type Context = Readonly<Record<string, unknown>>;
+
+const maxCombiningSteps = 5000;
 
 /**
  * Returns an expected value, with the parts of `actual` that match it. Those keep their classes, and fill wildcards.
@@ -41,12 +44,23 @@ export function isIn(world: World, paths: readonly string[]): boolean {
 
 /** Takes the steps of a plan again, because a snapshot belongs to one copy of the machine. */
 export function worldsOf({ tests }: Plan, stepper: Stepper): World[] {
-  return tests.flatMap(({ input, start, steps }) => {
+  const planned = tests.flatMap(({ input, start, steps }) => {
     const first = stepper.start(input, start);
     if (first.error !== null) return [];
     let { world } = first;
     return [world, ...steps.map((step) => (world = repeat(stepper, world, step).world))];
   });
+  if (stepper.chart.states.every(({ path }) => stepper.chart.regionOf(path) === "")) return planned;
+  // A plan visits each state, but not each combination of the states of parallel regions.
+  const moves = new Map(tests.flatMap(({ steps }) => steps.map((step) => [step.label, step] as const)));
+  const combined = new Map(planned.map((world) => [configurationOf(world), world]));
+  const end = stepper.count + maxCombiningSteps;
+  for (const from of combined.values())
+    for (const move of stepper.count < end ? moves.values() : []) {
+      const { world } = repeat(stepper, from, move);
+      if (!combined.has(configurationOf(world))) combined.set(configurationOf(world), world);
+    }
+  return [...planned, ...combined.values()];
 }
 
 /** What a test has done so far, whichever world stands for it. */

@@ -77,6 +77,15 @@ describe("an edit", () => {
     ]);
   });
 
+  it("of the way in which data is stored blames no transition that still works", async () => {
+    const door = (value: string): string => `{ context: { mode: 0 }, initial: "a", states: { c: {},
+      a: { on: { unlock: { target: "b", actions: assign({ mode: ${value} }) } } },
+      b: { on: { push: { guard: ({ context }) => context.mode === ${value}, target: "c" } } } } }`;
+    expect(await differences(write(door("1")), door('"open"'))).toEqual([
+      `changed "unlock" in a leaves context.mode as 'open'; it was 1`,
+    ]);
+  });
+
   it("shows no secret, also where a long value is cut, and no command of a CI runner", async () => {
     vi.stubEnv("SHOP_TOKEN", "hidden".repeat(80));
     const config = edited(checkout, ["context.tries + 1", '"##[error]" + process.env.SHOP_TOKEN']);
@@ -138,5 +147,10 @@ it.each(["flat", "nested", "parallel"])("any edits of a %s chart's transitions a
     expect(found.toSorted()).toEqual(expected.toSorted());
     expect(found.map((line) => line[0]).join("")).toMatch(/^l*c*n*$/);
   });
-  await fc.assert(law, { numRuns: sized(8, 100), endOnFailure: true });
+  // The new plan of this pair lacks a combination of states through which the old tests lead.
+  const example: [number[], number[]] = [
+    [1, 3, 3, 2, 1, 3, 1, 1],
+    [0, 1, 2, 3, 0, 1, 2, 0],
+  ];
+  await fc.assert(law, { examples: [example], numRuns: sized(8, 100), endOnFailure: true });
 });
