@@ -5,26 +5,8 @@
  * A load has the `roundTripMs` between any two processes, and optionally a number of `clients` that take turns, and a
  * `fault` of the node n3: "hung disk" stops the writes of its ring store, and "paused" stops its process.
  */
-const text = (bytes) => "x".repeat(bytes);
-const steady = (perSecond, seconds, call) => ({ count: perSecond * seconds, gapMs: 1000 / perSecond, call });
-const burst = (count, call) => ({ count, gapMs: 0, call });
+import { burst, get, put, ringGet, ringPut, steady, text } from "./streams.mjs";
 
-const put =
-  (bytes, options) =>
-  ({ store }, n) =>
-    store.put(`${bytes}/${n}`, text(bytes), options);
-const get =
-  (options) =>
-  ({ store }) =>
-    store.get("first", options);
-const ringPut =
-  (bytes, options) =>
-  ({ ring }, n) =>
-    ring.put(`${options?.w}/${n}`, text(bytes), options);
-const ringGet =
-  (options) =>
-  ({ ring }) =>
-    ring.get("first", options);
 const increment = ({ store }) => store.modify("counter", (count = 0) => count + 1);
 
 async function lockAndRelease({ store }, n) {
