@@ -52,6 +52,7 @@ import { maxOpenWrites, nodeTimeOf, type RequestMemories } from "./request-dedup
 import type { ShardKeys } from "./shard-keys.ts";
 import { settingsFor } from "./value-limit.ts";
 import type { RingHost } from "../ring/ring-host.ts";
+import { looksLikeQueue } from "../runtime/congestion-window.ts";
 import { publishAll } from "../runtime/publish.ts";
 import type { SentFrames } from "../runtime/sent-frames.ts";
 import type { Tracer } from "../runtime/tracer.ts";
@@ -100,8 +101,6 @@ export interface RouterPorts {
 /** A client that has found no leader is notified if one is elected within this time. At most `maxLeaderWaiters` clients wait. */
 const leaderWaitMs = 1000;
 const maxLeaderWaiters = 4096;
-/** A response leaves out a shorter `heldMs`, which keeps it in the compact encoding of batches. */
-const minHeldMs = 100;
 
 /** The sender of a request. `user` is authenticated by the bus. `name` is unverified, and is used only in traces. */
 interface Caller {
@@ -286,7 +285,11 @@ export class Router {
       if (!isRootWrite) this.#clientRequest(caller, message);
       else {
         const why = "the root ensemble is changed by the cluster's own calls only";
-        this.#respond(caller, responseTo(message, refused("INVALID_ARGUMENT", why), undefined, this.#nodeTime()));
+        this.#respond(
+          caller,
+          message,
+          responseTo(message, refused("INVALID_ARGUMENT", why), undefined, this.#nodeTime()),
+        );
       }
     }
   }
@@ -333,25 +336,33 @@ export class Router {
     if (!isWriteOp(request.op)) {
       return this.#run(caller, request, peer, (result) => {
         metrics.recordResponse(request.op, result.code, sinceMs);
-        this.#respond(caller, responseTo(request, this.#deliverable(user, request, result), peer, this.#nodeTime()));
+        this.#respond(
+          caller,
+          request,
+          responseTo(request, this.#deliverable(user, request, result), peer, this.#nodeTime()),
+        );
       });
     }
     // A write that is addressed to an earlier boot of this node is not run, because that boot may have executed it (PROTOCOL R9, P20).
     if (request.boot !== boot) {
       const value = new TextEncoder().encode(String(Math.floor(this.#ports.uptimeMs())));
       const result = { ...refused("UNKNOWN_OUTCOME", "the node was restarted since the request was made"), value };
-      return this.#respond(caller, responseTo(request, result, peer, this.#nodeTime()));
+      return this.#respond(caller, request, responseTo(request, result, peer, this.#nodeTime()));
     }
     const admission = memory.admit(address, request);
-    if (admission.kind === "answered") return this.#respond(caller, admission.response);
+    if (admission.kind === "answered") return this.#respond(caller, request, admission.response);
     if (admission.kind === "ignore") return undefined;
     if (admission.kind === "refused")
-      return this.#respond(caller, responseTo(request, unavailable(quotaMessage(user)), peer, this.#nodeTime()));
+      return this.#respond(
+        caller,
+        request,
+        responseTo(request, unavailable(quotaMessage(user)), peer, this.#nodeTime()),
+      );
     return this.#run(caller, request, peer, (result) => {
       metrics.recordResponse(request.op, result.noSpace === true ? "NO_SPACE" : result.code, sinceMs);
       const response = responseTo(request, result, peer, this.#nodeTime());
       memory.record(address, response);
-      this.#respond(caller, response);
+      this.#respond(caller, request, response);
     });
   }
 
@@ -408,10 +419,10 @@ export class Router {
     return tracer.causedBy("");
   }
 
-  #respond(caller: Caller, given: ClientResponse): void {
+  #respond(caller: Caller, { timeoutMs }: ClientRequest, given: ClientResponse): void {
     const heldMs = Math.floor(this.#ports.clock.now() - caller.arrivedAtMs);
     // Behind a full link, a request waits for that link on the node too.
-    const isHeld = (heldMs >= minHeldMs || given.overloaded === true) && !this.#ports.link.isFull;
+    const isHeld = (looksLikeQueue(heldMs, timeoutMs) || given.overloaded === true) && !this.#ports.link.isFull;
     const response = isHeld ? { ...given, heldMs } : given;
     this.#ports.tracer.responded(caller.name, response);
     const failure = this.#ports.storeFailure();

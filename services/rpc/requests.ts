@@ -21,6 +21,7 @@ import { checkOptions, invalid } from "./arguments.ts";
 import { elapsedBetween, type Instant, readInstant } from "../runtime/instant.ts";
 import type { CallOptions } from "../types/public-types.ts";
 import type { Deadlines } from "./timeouts/deadlines.ts";
+import { isLostWrite, isRepeatDue, minSilenceMs, silenceMsOf } from "./timeouts/silence.ts";
 import { type KnownLeader, type Locator, maxBusyPauseMs, maxPauseMs, minPauseMs } from "./discovery/locator.ts";
 import { type Charge, nextReadBytes, SendQueue, smallBytes } from "./sending/send-queue.ts";
 import type { Command } from "./command.ts";
@@ -42,13 +43,10 @@ import { reserveMs, ServiceTime } from "../runtime/service-time.ts";
  * turn, and sends no heartbeat during that turn.
  */
 export const maxInFlight = 1024;
+/** The renewals of sessions have slots of their own, so that neither they nor the other calls wait for each other. */
+const maxUrgentInFlight = 2 * maxInFlight;
 /** The maximum age of the leader's timestamp that a request carries. Nodes ignore a write whose timestamp is older than `clientMemoryMs` (30,000 ms). */
 const maxNodeTimeAgeMs = 10_000;
-/** The minimum time without a response after which the client searches for a newer leader. */
-const minSilenceMs = 300;
-const maxUrgentSilenceMs = 1000;
-/** Behind a full link, which its copies cross too, a silent write holds the window this much longer than two usual writes. */
-const lostAfterMs = 2000;
 /** How long a write still waits for the old leader's response after a newer leader was found. */
 const supersededGraceMs = 100;
 /** A refused write is sent again only if two round trips and this time remain. Later its outcome could be unknown. */
@@ -109,6 +107,9 @@ export class Requests {
   /** The last operation of each key that waits for a window. Later ones join its lane, so that they keep their order. */
   readonly #heldKeys = new Map<string, { readonly operation: ClientOperation; readonly lane: string }>();
   #heldCount = 0;
+  /** The requests that count towards `maxInFlight`, and towards `maxUrgentInFlight`. */
+  #takenSlots = 0;
+  #takenUrgentSlots = 0;
   /** Reads and writes have separate estimates, because fast reads would hide slow writes. */
   readonly #readTime = new ServiceTime();
   readonly #writeTime = new ServiceTime();
@@ -230,12 +231,12 @@ export class Requests {
     const firstId = this.#nextId;
     const now = readInstant(this.#ports.clock);
     for (const operation of this.#urgent) {
-      if (this.#open.size >= 2 * maxInFlight) break;
+      if (this.#takenUrgentSlots >= maxUrgentInFlight) break;
       this.#urgent.delete(operation);
       this.#send(batches, operation, now);
     }
     if (this.#heldCount > 0) this.#sendAdmitted(batches, now);
-    while (this.#readyFrom < this.#ready.length && this.#open.size < maxInFlight) {
+    while (this.#readyFrom < this.#ready.length && this.#takenSlots < maxInFlight) {
       const operation = this.#ready[this.#readyFrom] as ClientOperation;
       this.#readyFrom += 1;
       this.#send(batches, operation, now);
@@ -253,14 +254,14 @@ export class Requests {
   }
 
   #sendAdmitted(batches: Map<NodeName, RequestBatch>, now: Instant): void {
-    if (this.#open.size >= maxInFlight) return;
+    if (this.#takenSlots >= maxInFlight) return;
     for (const [node, queue] of this.#queues)
       for (const operation of queue.takeAdmitted()) {
         const { key } = operation.command;
         if (this.#heldKeys.get(key)?.operation === operation) this.#heldKeys.delete(key);
         this.#heldCount -= 1;
         this.#send(batches, operation, now, node);
-        if (this.#open.size >= maxInFlight) return;
+        if (this.#takenSlots >= maxInFlight) return;
       }
   }
 
@@ -287,7 +288,7 @@ export class Requests {
 
   #queueOf(node: NodeName): SendQueue<ClientOperation> {
     let queue = this.#queues.get(node);
-    if (queue === undefined) this.#queues.set(node, (queue = new SendQueue()));
+    if (queue === undefined) this.#queues.set(node, (queue = new SendQueue(this.#ports.clock)));
     return queue;
   }
 
@@ -360,8 +361,9 @@ export class Requests {
     operation.readyAtMs = null;
     const id = this.#nextId;
     this.#nextId += 1;
-    // Reserve the id now, so that `#floor` cannot pass it and it counts towards `maxInFlight`. `#publish` replaces the placeholder.
+    // Reserve the id now, so that `#floor` cannot pass it. `#publish` replaces the placeholder.
     this.#open.set(id, unsent);
+    this.#countSlot(operation, 1);
     const { ensemble, op, key, value, version, readRepair } = operation.command;
     batch.bytes += bytes;
     batch.operations.push(operation);
@@ -416,6 +418,7 @@ export class Requests {
         leader: batch.leaders[index] as KnownLeader,
         frames,
         charge: batch.charges[index] as Charge,
+        hasSlot: true,
         ended: false,
       };
       frames.attempts.push(attempt);
@@ -431,6 +434,7 @@ export class Requests {
     for (const [index, request] of batch.requests.entries()) {
       const operation = batch.operations[index] as ClientOperation;
       this.#open.delete(request.id);
+      this.#countSlot(operation, -1);
       this.#queueOf(node).release(batch.charges[index] as Charge);
       if (operation.isWrite && batch.requests.length > 1)
         this.#fail(operation, callErrors.unknown(operation.command, "sending it failed", error));
@@ -451,9 +455,7 @@ export class Requests {
   #armSilenceTimer(operation: ClientOperation, nowMs = this.#ports.clock.now()): void {
     const { deadlines } = this.#ports;
     const leftMs = operation.deadlineMs - nowMs;
-    const readMs = operation.command.isUrgent === true ? Math.min(maxUrgentSilenceMs, leftMs / 3) : leftMs / 3;
-    // The searches of many clients would fill a link that only makes their writes slow.
-    const silenceMs = operation.isWrite ? minSilenceMs + this.#writeTime.expectedMs : Math.max(minSilenceMs, readMs);
+    const silenceMs = silenceMsOf(operation, leftMs, this.#writeTime.recentMs(nowMs));
     deadlines.cancel(operation.retryTimer);
     operation.retryTimer = undefined;
     // A search at or after the deadline would be useless.
@@ -461,12 +463,13 @@ export class Requests {
   }
 
   #onSilence(operation: ClientOperation): void {
-    const { locator } = this.#ports;
+    const { clock, locator } = this.#ports;
     const { ensemble } = operation.command;
     operation.retryTimer = undefined;
+    const last = operation.open.at(-1);
+    const nowMs = clock.now();
     // A leader that serves other calls needs no search, for which all further calls would wait.
-    const servedAtMs = operation.open[0]?.leader.servedAtMs ?? -Infinity;
-    if (operation.isWrite && this.#ports.clock.now() - servedAtMs < minSilenceMs)
+    if (last !== undefined && nowMs - (last.leader.servedAtMs ?? -Infinity) < minSilenceMs && !isRepeatDue(last, nowMs))
       return this.#armSilenceTimer(operation);
     for (const attempt of operation.open) locator.invalidateLeader(ensemble, attempt.leader);
     return locator.waitForLeader(ensemble, operation, maxBusyPauseMs);
@@ -475,16 +478,27 @@ export class Requests {
   #onLeaderFound(operation: ClientOperation, leader: KnownLeader): void {
     if (operation.done) return;
     if (this.#heldCount > 0) this.#schedule();
+    const last = operation.open.at(-1);
+    if (last === undefined) return this.#enqueue(operation);
     // The search has come through the link after the open requests, so they are lost, or wait at their node.
-    const write = operation.isWrite ? operation.open[0] : undefined;
-    if (write === undefined) {
-      for (const { frames, charge } of operation.open) this.#queueOf(frames.node).release(charge);
-      return this.#enqueue(operation);
-    }
+    return operation.isWrite ? this.#reviewWrite(last, leader) : this.#reviewRead(last, leader);
+  }
+
+  #reviewRead(last: RequestAttempt, leader: KnownLeader): void {
+    const { operation } = last;
+    if (last.leader.epoch === leader.epoch && !isRepeatDue(last, this.#ports.clock.now()))
+      return this.#armSilenceTimer(operation);
+    for (const attempt of operation.open) this.#vacate(attempt);
+    return this.#enqueue(operation);
+  }
+
+  #reviewWrite(write: RequestAttempt, leader: KnownLeader): void {
     const { clock, deadlines } = this.#ports;
+    const { operation } = write;
     const queue = this.#queueOf(write.frames.node);
-    const isLost = clock.now() - write.frames.sentAt.now > lostAfterMs + 2 * this.#writeTime.expectedMs;
-    if (isLost || !queue.window.hasMetQueue) queue.passed(write.charge);
+    const isLost = isLostWrite(write, clock.now(), this.#writeTime.recentMs(clock.now()));
+    if (isLost) this.#vacate(write);
+    else if (!queue.window.hasMetQueue) queue.passed(write.charge);
     if (write.leader.epoch >= leader.epoch) return this.#armSilenceTimer(operation);
     const what = `${write.leader.node} did not answer, and ${leader.node} has taken over`;
     operation.retryTimer = deadlines.set(clock.now() + supersededGraceMs, () =>
@@ -550,6 +564,7 @@ export class Requests {
       default:
         this.#recordTime(attempt);
         leader.servedAtMs = nowMs;
+        if (!operation.isWrite && nowMs - attempt.frames.sentAt.now > minSilenceMs) leader.lateReadAtMs = nowMs;
         this.#finish(operation, response, leader);
     }
   }
@@ -663,16 +678,32 @@ export class Requests {
   #endAttempt(attempt: RequestAttempt): void {
     const { frames } = attempt;
     this.#open.delete(attempt.id);
-    if (this.#readyFrom < this.#ready.length || this.#heldCount + this.#urgent.size > 0) this.#schedule();
     const { open } = attempt.operation;
     const at = open.indexOf(attempt);
     if (at !== -1) open.splice(at, 1);
     if (attempt.ended) return;
     attempt.ended = true;
-    this.#queueOf(frames.node).release(attempt.charge);
+    this.#vacate(attempt);
     frames.openCount -= 1;
     if (frames.openCount > 0) return;
     for (let frame = frames.first; frame < frames.first + frames.count; frame += 1) this.#frames.delete(frame);
+  }
+
+  /**
+   * Frees the slot and the bytes of a request that has ended or is presumed lost. Lost requests would otherwise block
+   * all calls, and even their own repeats, until their timeouts. A late response is still accepted.
+   */
+  #vacate(attempt: RequestAttempt): void {
+    if (!attempt.hasSlot) return;
+    attempt.hasSlot = false;
+    this.#countSlot(attempt.operation, -1);
+    this.#queueOf(attempt.frames.node).release(attempt.charge);
+    if (this.#readyFrom < this.#ready.length || this.#heldCount + this.#urgent.size > 0) this.#schedule();
+  }
+
+  #countSlot({ command }: ClientOperation, change: 1 | -1): void {
+    if (command.isUrgent === true) this.#takenUrgentSlots += change;
+    else this.#takenSlots += change;
   }
 
   connection(connected: boolean): void {
@@ -681,8 +712,7 @@ export class Requests {
     if (connected) return;
     // The bytes in a broken connection are gone. If they still counted, a repeated read would wait for its own lost
     // response, and their timeouts would lower the limit.
-    for (const { open } of this.#operations.keys())
-      for (const { frames, charge } of open) this.#queueOf(frames.node).release(charge);
+    for (const { open } of this.#operations.keys()) for (const attempt of open) this.#vacate(attempt);
   }
 
   /**

@@ -5,6 +5,8 @@
  * Each reply sets the window by Little's law. If 100 kB have passed in 50 ms, 1 MB would pass in 500 ms. So the window
  * opens within a few round trips, and falls within one. A sender may always have one request on its way.
  */
+import type { Clock } from "#machines/protocol/ports";
+import { staleAfterMs } from "./service-time.ts";
 
 export const maxWindowBytes = 4 * 2 ** 20;
 export const firstBytes = 256 * 1024;
@@ -19,6 +21,16 @@ const maxDistanceMs = 1000;
 /** Nodes size their windows as for calls of this timeout, so that they leave most of the queue to the clients. */
 export const betweenNodesMs = 500;
 
+const queueMsOf = (timeoutMs: number): number => Math.min(maxQueueMs, queueShare * timeoutMs);
+
+/**
+ * Whether a receiver must report that it has held a request for `heldMs`, because the sender could take that time for a
+ * queue. A response without the report keeps the compact encoding of batches.
+ */
+export function looksLikeQueue(heldMs: number, timeoutMs: number): boolean {
+  return heldMs >= queueMsOf(timeoutMs) / 5;
+}
+
 /** The size of a request, and of all that were on their way when it was sent, with itself. */
 export interface Flight {
   readonly bytes: number;
@@ -31,13 +43,18 @@ export class CongestionWindow {
   /** The fastest reply shows the distance, which is no queue. */
   #fastestMs = Infinity;
   #first: { readonly flightBytes: number; durationMs: number } | undefined;
+  #metQueueAtMs = -Infinity;
+  readonly #clock: Pick<Clock, "now"> | undefined;
 
-  constructor(maxFirstBytes = Infinity) {
+  /** @param clock lets `limitFor` forget a stale queue. */
+  constructor(maxFirstBytes = Infinity, clock?: Pick<Clock, "now">) {
+    this.#clock = clock;
     this.bytes = Math.min(firstBytes, maxFirstBytes);
   }
 
   /** A call with a short timeout has no time to probe the link, so only a queue that was measured holds it back. */
   limitFor(timeoutMs: number): number {
+    if (this.hasMetQueue) this.#forgetStaleQueue();
     return this.hasMetQueue || queueShare * timeoutMs >= maxQueueMs ? this.bytes : maxWindowBytes;
   }
 
@@ -49,16 +66,18 @@ export class CongestionWindow {
     const linkMs = Math.max(1, durationMs - heldMs);
     if (bytes > modestBytes) this.#fastestMs = Math.min(this.#fastestMs, maxDistanceMs);
     const fastestMs = (this.#fastestMs = Math.min(this.#fastestMs, linkMs));
-    const queueMs = Math.min(maxQueueMs, queueShare * timeoutMs);
+    const queueMs = queueMsOf(timeoutMs);
     const modestMs = (modestFactor + Math.min(1, bytes / firstBytes)) * queueMs;
     const modestGain = Math.min((modestBytes + 2 * bytes) / flightBytes, modestMs / linkMs);
-    // The receiver may have waited for a link of its own, so the window then doubles at most, and after a queue grows by an eighth.
-    const maxGain = Math.max(this.hasMetQueue ? 9 / 8 : 2, (fastestMs + queueMs) / (linkMs + heldMs));
+    // The receiver may have waited for a link of its own, so the window then doubles at most. After a queue, one that
+    // is more than modest grows by an eighth.
+    const isCautious = this.hasMetQueue && this.bytes > modestBytes;
+    const maxGain = Math.max(isCautious ? 9 / 8 : 2, (fastestMs + queueMs) / (linkMs + heldMs));
     const gain = Math.min(maxGain, Math.max(modestGain, (fastestMs + queueMs) / linkMs));
     // A reply adds only its own share, and one to few bytes says nothing against a larger window.
     const grown = Math.min(maxWindowBytes, gain * flightBytes, this.bytes + (gain - 1) * bytes);
     this.bytes = gain < 1 ? gain * flightBytes : Math.max(this.bytes, grown);
-    this.hasMetQueue ||= gain < 1;
+    if (gain < 1) this.#noteQueue();
     // At the start, the spacing of replies shows the bandwidth of a long link, unless their requests may have shared a frame.
     const first = (this.#first ??= { flightBytes, durationMs });
     first.durationMs = Math.min(first.durationMs, durationMs);
@@ -70,6 +89,19 @@ export class CongestionWindow {
   /** Records a request that got no reply in time, nor did any later one. */
   unanswered(flightBytes: number): void {
     this.bytes = Math.min(this.bytes, flightBytes / 4);
+    this.#noteQueue();
+  }
+
+  #noteQueue(): void {
     this.hasMetQueue = true;
+    this.#metQueueAtMs = this.#clock?.now() ?? 0;
+  }
+
+  /** An outage looks like a queue, and must not leave its client worse off than a new one. A real queue shows again. */
+  #forgetStaleQueue(): void {
+    if (this.#clock === undefined || this.#clock.now() - this.#metQueueAtMs < staleAfterMs) return;
+    this.hasMetQueue = false;
+    this.bytes = Math.max(this.bytes, firstBytes);
+    this.#first = undefined;
   }
 }

@@ -12,6 +12,9 @@ const usualTolerance = 1.25;
 /** A call may always wait for this share of its time. So an estimate that is too high cannot stop all work. */
 const minWaitShare = 0.1;
 
+/** A measured duration says nothing about a disk or a link after this time, because a fault may have ended since. */
+export const staleAfterMs = 10_000;
+
 export function reserveMs(timeoutMs: number): number {
   return Math.min(maxReserveMs, reserveShare * timeoutMs);
 }
@@ -29,6 +32,11 @@ export class ServiceTime {
 
   get expectedMs(): number {
     return this.#expectedMs;
+  }
+
+  /** Returns the estimate, or 0 if it is stale. */
+  recentMs(nowMs: number): number {
+    return nowMs - this.#sampledAtMs < staleAfterMs ? this.#expectedMs : 0;
   }
 
   /**

@@ -29,6 +29,8 @@ const refreshEveryMs = 10_000;
  */
 const silenceFraction = 0.2;
 const probeTimeoutMs = 250;
+/** A long timeout does not delay the probe beyond this, except for a command, whose handler a repeat would run again. */
+const maxSilenceMs = 1000;
 /**
  * The coordinator's timeout is this much shorter than the caller's, so that its response with the partial results
  * arrives in time.
@@ -219,10 +221,10 @@ export class RingRequests {
   ): void {
     const { clock, deadlines } = this.#ports;
     // A node behind a full link is silent for longer, and a second attempt that cannot finish would only add to the load.
-    const expectedMs = call.kind?.time.expectedMs ?? 0;
-    const pauseMs = wasProbed
-      ? probeTimeoutMs
-      : Math.max(probeTimeoutMs, (call.deadlineMs() - call.beganMs) * silenceFraction) + expectedMs;
+    const expectedMs = call.kind?.time.recentMs(clock.now()) ?? 0;
+    const shareMs = (call.deadlineMs() - call.beganMs) * silenceFraction;
+    const silenceMs = call.command.own === undefined ? Math.min(maxSilenceMs, shareMs) : shareMs;
+    const pauseMs = wasProbed ? probeTimeoutMs : Math.max(probeTimeoutMs, silenceMs) + expectedMs;
     if (clock.now() + pauseMs + expectedMs >= call.deadlineMs()) return;
     call.silenceTimer = deadlines.set(clock.now() + pauseMs, () => {
       if (call.sent !== sent) return;
@@ -372,7 +374,7 @@ export class RingRequests {
     const name = `${callKindOf(command)} ${command.n} ${command.required} ${command.primaries} ${this.#valueBytes(command) > smallBytes}`;
     const known = this.#kinds.get(name);
     if (known !== undefined) return known;
-    const queue = new SendQueue<PendingRingCall>();
+    const queue = new SendQueue<PendingRingCall>(this.#ports.clock);
     // The coordinator forwards each value to about three replicas.
     queue.maxOpenBytes /= 3;
     // The coordinators have different queues, so one request can take twice as long as the last.

@@ -48,6 +48,8 @@ export interface KnownLeader {
   readonly time: NodeTime;
   /** The time of its last result for this client. */
   servedAtMs?: number;
+  /** The time of its last result for a read that had to wait. */
+  lateReadAtMs?: number;
   /** The features that the node supports (machines/protocol/cluster/features.ts). */
   readonly features: readonly string[];
 }

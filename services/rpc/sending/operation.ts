@@ -17,6 +17,8 @@ export interface RequestAttempt {
   readonly leader: KnownLeader;
   readonly frames: PublishedRequests;
   readonly charge: Charge;
+  /** Whether the request counts towards the client's limit of requests in flight. */
+  hasSlot: boolean;
   /** The response has arrived, or the operation has stopped waiting for it. */
   ended: boolean;
 }

@@ -5,6 +5,7 @@
  * wait, for a busy key or a silent replica, stop counting. Calls of different kinds wait in different _lanes_, and a lane
  * is held back only by its own bytes, so that small calls do not wait behind large ones.
  */
+import type { Clock } from "#machines/protocol/ports";
 import { CongestionWindow, type Flight, maxWindowBytes } from "../../runtime/congestion-window.ts";
 
 export const smallBytes = 1024;
@@ -32,7 +33,7 @@ export class SendQueue<Call extends { readonly timeoutMs: number }> {
   /** The size that the next read is expected to return. */
   readBytes = 0;
   maxOpenBytes = maxWindowBytes;
-  readonly window = new CongestionWindow();
+  readonly window: CongestionWindow;
   readonly #lanes = new Map<string, Lane<Call>>();
   /** The charges in the order of their sending, from the oldest one in the link. */
   readonly #sent: Charge[] = [];
@@ -40,6 +41,10 @@ export class SendQueue<Call extends { readonly timeoutMs: number }> {
   #count = 0;
   /** The requests that this one has overtaken have waited elsewhere, and say nothing of the link. */
   #promptPosition = 0;
+
+  constructor(clock: Pick<Clock, "now">) {
+    this.window = new CongestionWindow(Infinity, clock);
+  }
 
   lane(name: string): Lane<Call> {
     let lane = this.#lanes.get(name);
