@@ -38,7 +38,7 @@ function withNews({ leadership }: PeerContext, news: Partial<Leadership>): PeerU
   return { leadership: { ...leadership, ...news } };
 }
 
-function hasQuorum(view: View, counts: (peer: PeerId) => boolean): boolean {
+export function hasQuorum(view: View, counts: (peer: PeerId) => boolean): boolean {
   return view.filter(counts).length * 2 > view.length;
 }
 
@@ -286,10 +286,10 @@ export function extraRecipients({ fact, leadership }: PeerContext): readonly Pee
 }
 
 /**
- * Who is to lead next: another member of the newest view; best one that holds that view and all data besides, and of these the
- * one that was there last.
+ * Returns the member of the newest view that is to lead next. The best one holds that view and all data, is not among
+ * the `laggards` that store slowly, and has answered last.
  */
-export function successorOf(context: PeerContext): PeerId | "" {
+export function successorOf(context: PeerContext, laggards: readonly PeerId[] = []): PeerId | "" {
   const { fact, self } = context;
   const { ackedSeqByPeer, granted } = context.leadership;
   const others = views.newestView(fact).filter((peer) => peer !== self);
@@ -297,6 +297,7 @@ export function successorOf(context: PeerContext): PeerId | "" {
   const merits = (peer: PeerId): readonly number[] => [
     getOrZero(ackedSeqByPeer, peer) >= since ? 1 : 0,
     hasCopied(context, peer) ? 1 : 0,
+    laggards.includes(peer) ? 0 : 1,
     getOrZero(granted, peer),
   ];
   const isBetter = (one: readonly number[], other: readonly number[]): boolean => {

@@ -7,7 +7,7 @@
 import type { Actor } from "xstate";
 import { leaseMachine } from "#machines/lease/machine";
 import { peerMachine } from "#machines/peer/machine";
-import { holdsViews, isCopiedByAll, isCopiedByQuorum, isStable, successorOf } from "#machines/peer/members";
+import { hasQuorum, holdsViews, isCopiedByAll, isCopiedByQuorum, isStable, successorOf } from "#machines/peer/members";
 import type {
   AskParams,
   AnswerParams,
@@ -53,7 +53,7 @@ import type { Metrics } from "../runtime/metrics.ts";
 import type { Outbox } from "../runtime/outbox.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import type { ElectionQueue } from "./election-queue.ts";
-import { extendTimeouts, type Timeouts } from "./timeouts.ts";
+import { extendTimeouts, lateWriteMs, type Timeouts } from "./timeouts.ts";
 import { guardedClock } from "./guarded-clock.ts";
 import { MemberChanges, type MembersOutcome } from "./member-changes.ts";
 import { PeerObjects } from "./objects.ts";
@@ -344,8 +344,21 @@ export class PeerHost {
 
   /** The member to which this leader would hand over, or "" if there is no other member. */
   successor(): PeerId | "" {
-    const best = successorOf(this.context);
+    const { fact, settings } = this.context;
+    const others = newestView(fact).filter((peer) => peer !== this.self);
+    const best = successorOf(this.context, this.#followers?.laggards(others, settings.tickMs));
     return this.#room?.successor(best) ?? best;
+  }
+
+  /** Whether a follower is late with a put. A follower whose disk hangs still answers beats. */
+  isStalled(peer: PeerId): boolean {
+    return (this.#followers?.waitMs(peer) ?? 0) > lateWriteMs(this.timeouts) + this.#options.link.extensionMs();
+  }
+
+  /** Whether this peer leads, and a quorum without it stores much faster than its write from `sinceMs` (R31). */
+  isOutrun(sinceMs: number): boolean {
+    const outruns = (peer: PeerId): boolean => this.#followers?.outruns(peer, sinceMs) === true;
+    return this.#followers !== null && this.context.fact.views.every((view) => hasQuorum(view, outruns));
   }
 
   /** Takes the keys of damaged objects that the store has found in the background. The peer keeps its role (PROTOCOL P11). */
@@ -478,6 +491,7 @@ export class PeerHost {
           this.#renewLease(req, grantMs),
         handOver: ({ context }, { epoch, successor }: { readonly epoch: number; readonly successor: string }) => {
           const cast = castAll({ type: "handover", epoch, successor } as const, this.self, context.fact.views);
+          if (successor !== "") options.timeouts.handedOver(epoch);
           const send = options.outbox.disk.isOverdue ? "sendEarly" : "send";
           for (const to of cast.to) options.outbox[send]({ ensemble: this.id, from: this.self, to, ...cast.message });
         },

@@ -17,12 +17,18 @@ const firstBackoffMs = 250;
 /** A follower resets its backoff once it has been in sync with a leader for this multiple of the backoff. */
 const stableBackoffs = 4;
 const maxExtensionMs = 30_000;
+const lateWriteGraceMs = 750;
 /** A reply that takes longer is more likely due to a hang than to distance. */
 const maxUsualReplyMs = 2500;
 
 /** Returns the extension of the timeouts for a node whose durable writes take `writeMs`. */
 export function diskExtensionMs(writeMs: number): number {
   return Math.min(maxExtensionMs, Math.max(0, Math.ceil(writesPerRound * writeMs) - coveredDiskMs));
+}
+
+/** Returns the age at which a write is late (PROTOCOL R31). The follower's timeout allows for the disk's measured speed. */
+export function lateWriteMs({ followerTimeoutMs }: Settings): number {
+  return followerTimeoutMs + lateWriteGraceMs;
 }
 
 /** Adds `extensionMs` to the timeouts of the protocol. @returns `settings` itself if the extension is 0. */
@@ -51,7 +57,7 @@ export interface PeerTimeoutPorts {
   usualWriteMs(): number;
 }
 
-export type Timeouts = Pick<PeerTimeouts, "current" | "candidacyDelayMs" | "observe" | "replied">;
+export type Timeouts = Pick<PeerTimeouts, "current" | "candidacyDelayMs" | "handedOver" | "observe" | "replied">;
 
 export class PeerTimeouts {
   readonly #ports: PeerTimeoutPorts;
@@ -66,6 +72,8 @@ export class PeerTimeouts {
   #electingSinceMs: number | null = null;
   /** The time since which this peer has followed a leader whose data it has copied, or null. */
   #inSyncSinceMs: number | null = null;
+  /** The last epoch whose leadership this peer has handed to another member. */
+  #handedOverEpoch: number | null = null;
 
   constructor(ports: PeerTimeoutPorts) {
     this.#ports = ports;
@@ -91,7 +99,15 @@ export class PeerTimeouts {
     // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
     this.#expireBackoff();
     const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);
-    return Math.ceil(turn * turnShare * (backoffMs + diskExtensionMs(this.#ports.usualWriteMs())));
+    const turnMs = turnShare * (backoffMs + diskExtensionMs(this.#ports.usualWriteMs()));
+    if (fact.epoch !== this.#handedOverEpoch) return Math.ceil(turn * turnMs);
+    // A leader that has handed over comes last, after even a member that has missed the handover.
+    const { followerTimeoutMs, electionJitterMs } = this.#ports.settings();
+    return Math.ceil(members.length * turnMs + followerTimeoutMs + electionJitterMs);
+  }
+
+  handedOver(epoch: number): void {
+    this.#handedOverEpoch = epoch;
   }
 
   /**

@@ -204,9 +204,12 @@ class Node implements RunningNode {
   #makeHeartbeats(): NodeHeartbeats {
     const { name, boot, clock } = this.#deps;
     return new NodeHeartbeats({
-      // No successor is named, so that the other nodes' election queues pace the elections.
-      diskOverdue: () => {
-        for (const peer of this.#peers.hosts()) if (peer.successor() !== "") peer.stepDown("its disk hangs", 0, "");
+      isOutrun: (sinceMs) => [...this.#peers.hosts()].some((peer) => peer.isOutrun(sinceMs)),
+      // A leader that does not serve yet has no puts to compare, and no reads to lose. No successor is named, so that
+      // the other nodes' election queues pace the elections.
+      diskLate: (isOverdue) => {
+        for (const peer of this.#peers.hosts())
+          if ((isOverdue || !peer.gate.serving) && peer.successor() !== "") peer.stepDown("its disk hangs", 0, "");
       },
       name,
       boot,

@@ -81,7 +81,11 @@ export class PeerCommands {
         "NOT_A_MEMBER",
         `node ${to} holds no member of ${ensemble}: ${view.map(nodeOf).join(", ")} do`,
       );
-    if (!carriedMembers(context).includes(successor) || context.leadership.silentNodes.includes(to))
+    if (
+      !carriedMembers(context).includes(successor) ||
+      context.leadership.silentNodes.includes(to) ||
+      peer.isStalled(successor)
+    )
       throw new QuorateError(
         "UNAVAILABLE",
         `${to} cannot lead ${ensemble} now: it does not answer, or is not up to date`,

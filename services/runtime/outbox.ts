@@ -217,6 +217,7 @@ export class Outbox {
 
   /** Sends a node heartbeat or its reply, which covers only peers whose records are durable (PROTOCOL R22). */
   sendBeat(node: NodeName, message: Message): void {
+    this.disk.report(this.#options.onHung);
     if (this.disk.isOverdue) this.publish({ kind: "peer", node }, message);
     else if (!this.#closed) this.#publish({ kind: "peer", node }, [message]);
   }
@@ -264,7 +265,7 @@ export class Outbox {
   }
 
   publish(channel: Channel, message: Message): void {
-    // The beats of an overdue disk come through here, so a hang needs no timer of its own.
+    // Gossip and beats are periodic, so the report of a hang needs no timer of its own.
     this.disk.report(this.#options.onHung);
     if (this.#admits(message)) this.#turn.others.push({ channel, message });
     this.#schedule();

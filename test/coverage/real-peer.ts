@@ -222,7 +222,13 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
       liveness.open();
       const host: PeerHost = new PeerHost({
         // The plan advances time by the chart's own delays. test/scenarios/slow-disks.sim.test.ts covers their extension.
-        timeouts: { current: () => host.context.settings, candidacyDelayMs: () => 0, observe() {}, replied() {} },
+        timeouts: {
+          current: () => host.context.settings,
+          candidacyDelayMs: () => 0,
+          handedOver() {},
+          observe() {},
+          replied() {},
+        },
         createFeatures: nodeFeatures(tracer),
         backlogs: new Map(),
         link: { extensionMs: () => 0 },

@@ -21,6 +21,7 @@ import type { LinkDelays } from "../../runtime/link/link-delays.ts";
 import type { Outbox } from "../../runtime/outbox.ts";
 import { guardedClock } from "../guarded-clock.ts";
 import { pauseUntilTick } from "../ticks.ts";
+import { lateWriteMs } from "../timeouts.ts";
 import type { Tracer } from "../../runtime/tracer.ts";
 import type { CarriedCommit } from "./commit-sums.ts";
 import { FollowedEnsembles, type Contact, type Follower } from "./followed-ensembles.ts";
@@ -35,8 +36,10 @@ export interface NodeHeartbeatsOptions {
   settings(): Settings;
   /** Returns the node's outbox, or null while the store is closed. */
   outbox(): Outbox | null;
-  /** Called in each tick while a write of this node is overdue. */
-  diskOverdue?(): void;
+  /** Whether the followers of a local leader have stored much faster than this node since `sinceMs`. */
+  isOutrun?(sinceMs: number): boolean;
+  /** Called in each tick while a write of this node is late. It is overdue if the node is also outrun. */
+  diskLate?(isOverdue: boolean): void;
   crashed(error: unknown): void;
 }
 
@@ -56,8 +59,6 @@ interface Pair {
 
 /** A node counts as silent when more than this many heartbeats in a row have no reply. */
 const maxUnanswered = 2;
-/** A write is overdue this long after a follower's timeout, which allows for the measured speed of the disk. */
-const overdueGraceMs = 750;
 /** An expected heartbeat counts as missing after this many ticks. */
 const lateTicks = 1.2;
 /**
@@ -254,11 +255,12 @@ export class NodeHeartbeats {
   }
 
   #tick(): void {
-    const { followerTimeoutMs, tickMs } = this.#options.settings();
+    const settings = this.#options.settings();
+    const { followerTimeoutMs, tickMs } = settings;
     this.#arm();
     const disk = this.#options.outbox()?.disk;
-    disk?.tick((followerTimeoutMs + overdueGraceMs) / tickMs);
-    if (disk?.isOverdue === true) this.#options.diskOverdue?.();
+    const isOutrun = (sinceMs: number): boolean => this.#options.isOutrun?.(sinceMs) === true;
+    if (disk?.tick(lateWriteMs(settings) / tickMs, isOutrun) === true) this.#options.diskLate?.(disk.isOverdue);
     this.#number += 1;
     for (const pair of this.#pairs.values()) this.#beat(pair);
     // The check for silent leaders is deferred, so that heartbeats that queued up during a pause of this process are handled first.

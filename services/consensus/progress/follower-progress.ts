@@ -28,6 +28,11 @@ export class FollowerProgress {
   missedReq = 0;
   /** Whether a put was sent after the ones that the last check has asked about. */
   hasUncheckedPuts = false;
+  /** The arrival of the last acknowledgement. */
+  storedAtMs = -Infinity;
+  /** The id of the put that it has acknowledged, and the time that this took. */
+  #storedReq = 0;
+  #storedInMs = 0;
   readonly #open = new InFlight<number, TrackedPut>();
   #missed = { writes: 0, bytes: 0, sinceMs: Infinity };
   /** The follower has begun an exchange that fetches all puts with a lower id. */
@@ -53,6 +58,27 @@ export class FollowerProgress {
     if (this.#open.has(req)) return;
     this.#open.set(req, put);
     this.backlog.bytes += putOverheadBytes + put.bytes;
+  }
+
+  /** Ends an open put that the follower has stored, and notes how long that took. */
+  stored(req: number, nowMs: number): void {
+    const put = this.#open.get(req);
+    if (put === undefined) return;
+    this.storedAtMs = nowMs;
+    this.#storedReq = req;
+    this.#storedInMs = nowMs - put.atMs;
+    this.answered(req, true);
+  }
+
+  /** Returns the time that the follower needs for a put: that of its last one, unless the next has waited longer. */
+  paceMs(nowMs: number): number {
+    return this.missedReq > this.#storedReq ? Infinity : Math.max(this.#storedInMs, this.waitMs(nowMs));
+  }
+
+  /** Returns the age of the oldest open put. One that an acknowledgement has overtaken is lost, and does not count. */
+  waitMs(nowMs: number): number {
+    for (const [req, { atMs }] of this.#open) if (req > this.#storedReq) return nowMs - atMs;
+    return 0;
   }
 
   /** Ends an open put. Other ids are ignored. */

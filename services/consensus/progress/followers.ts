@@ -72,7 +72,8 @@ export class Followers {
   reply(from: PeerId, req: number, epoch: number, body: ReplyBody): void {
     const follower = this.#followers.get(from);
     if (follower === undefined) return;
-    if (req < this.#ports.peekReq()) return follower.answered(req, body.kind === "stored");
+    if (req < this.#ports.peekReq())
+      return body.kind === "stored" ? follower.stored(req, this.#ports.clock.now()) : follower.answered(req, false);
     // A reply to an earlier run of this peer can have any id.
     if (epoch !== this.#ports.epoch && body.kind !== "nack") return;
     follower.giveUpBefore(req - checkReqs);
@@ -84,6 +85,28 @@ export class Followers {
   lags(): FollowerLag[] {
     const nowMs = this.#ports.clock.now();
     return [...this.#followers].flatMap(([peer, one]) => (one.isCurrent ? [] : one.lag(peer, nowMs)));
+  }
+
+  /** Whether a follower has stored a put since `sinceMs`, and needs less than half of that time for one (R31). */
+  outruns(peer: PeerId, sinceMs: number): boolean {
+    const follower = this.#followers.get(peer);
+    const nowMs = this.#ports.clock.now();
+    return follower !== undefined && follower.storedAtMs >= sinceMs && follower.paceMs(nowMs) < (nowMs - sinceMs) / 2;
+  }
+
+  /** Returns for how long a follower has owed its next acknowledgement. */
+  waitMs(peer: PeerId): number {
+    return this.#followers.get(peer)?.waitMs(this.#ports.clock.now()) ?? 0;
+  }
+
+  /** Returns those of `peers` that need over `marginMs` more for a put than the fastest of them. */
+  laggards(peers: readonly PeerId[], marginMs: number): PeerId[] {
+    const nowMs = this.#ports.clock.now();
+    const silent = this.#ports.silentNodes();
+    const paceMsOf = (peer: PeerId): number =>
+      silent.includes(nodeOf(peer)) ? Infinity : (this.#followers.get(peer)?.paceMs(nowMs) ?? 0);
+    const fastestMs = Math.min(...peers.map(paceMsOf));
+    return peers.filter((peer) => paceMsOf(peer) > fastestMs + marginMs);
   }
 
   stop(): void {

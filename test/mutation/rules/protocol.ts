@@ -706,4 +706,22 @@ export const protocol: readonly Break[] = [
     edit: ["services/consensus/peer-host.ts", "? link.extensionMs() : 0", "? 0 : 0"],
     test: "test/services/consensus/peer-host.test.ts",
   },
+  {
+    rule: "R31",
+    what: "a write is never overdue",
+    edit: ["services/runtime/disk-watch.ts", "||= isOutrun(this.#sinceMs)", "= false"],
+    test: "test/scenarios/successors.test.ts",
+  },
+  {
+    rule: "R31",
+    what: "a write is overdue although no quorum is faster",
+    edit: ["services/runtime/disk-watch.ts", "||= isOutrun(this.#sinceMs)", "= true"],
+    test: "test/scenarios/successors.test.ts",
+  },
+  {
+    rule: "R32",
+    what: "a renewal waits behind its client's other calls",
+    edit: ["services/rpc/command.ts", "readRepair, isUrgent }", "readRepair, isUrgent: false }"],
+    test: "test/scenarios/lost-requests.test.ts",
+  },
 ];

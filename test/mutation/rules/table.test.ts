@@ -10,12 +10,9 @@ import { breaks } from "./table.ts";
 const pages = ["docs/internals/PROTOCOL.md", "docs/reference/GUARANTEES.md", "docs/internals/ACTORS.md"];
 const isQuick = createFilter(quickFiles.include, quickFiles.exclude);
 
-/** These rules of availability have only plants. */
-const withoutBreak = ["R31", "R32"];
-
 it("has a break for each rule of the protocol, the locks, the watches and the actors", () => {
   const rules = pages.flatMap((page) => readFileSync(page, "utf8").match(/(?<=^\| |^- \*\*)[RLWA]\d+\b/gm) ?? []);
-  expect([...new Set(breaks.map(({ rule }) => rule))]).toEqual(rules.filter((rule) => !withoutBreak.includes(rule)));
+  expect([...new Set(breaks.map(({ rule }) => rule))]).toEqual(rules);
 });
 
 it.each(breaks)("the break of $rule has one place in the source, and a file of npm test: $what", ({ edit, test }) => {

@@ -14,14 +14,14 @@ const factOf = (members: string) => initialFact(members.split(""));
 function opened(extensionMs = 0) {
   const clock = new VirtualClock();
   const sent: string[] = [];
-  const [commitDue, leaderSilent, measure, diskOverdue, crashed] = [vi.fn(), vi.fn(), vi.fn(), vi.fn(), vi.fn()];
+  const [commitDue, leaderSilent, measure, diskLate, crashed] = [vi.fn(), vi.fn(), vi.fn(), vi.fn(), vi.fn()];
   const disk = { isOverdue: false, tick: vi.fn() };
   const outbox = { disk, sendBeat: (to: string, { type }: Beat | BeatReply) => sent.push(`${type} ${to}`) };
   const node = new NodeHeartbeats({
     name: "a",
     boot: "1",
     clock,
-    diskOverdue,
+    diskLate,
     crashed,
     link: { measure, extensionMs: () => extensionMs },
     tracer: new Tracer({ node: "a", boot: "1", clock, publish: () => undefined }),
@@ -32,7 +32,7 @@ function opened(extensionMs = 0) {
   const buckets = new Buckets();
   const receive = (sender: string, message: Beat | BeatReply) => node.receive({ sender, boot: "1" } as never, message);
   return {
-    ...{ clock, node, sent, disk, commitDue, leaderSilent, measure, diskOverdue, crashed },
+    ...{ clock, node, sent, disk, commitDue, leaderSilent, measure, diskLate, crashed },
     lead: (members: string, acked = members, ensemble = "demo") =>
       node.lead({ ensemble, commitDue }, "a", factOf(members), acked.split("")),
     answer: (from: string, number: number, rest = {}) =>
@@ -156,15 +156,19 @@ it("knows a leader until its last follower has left", () => {
 });
 
 it("reports an overdue write and an exception in a tick, and promises nothing once it is closed", async () => {
-  const { clock, node, sent, beat, disk, diskOverdue, crashed } = opened();
-  diskOverdue.mockImplementation(() => {
+  const { clock, node, sent, beat, disk, diskLate, crashed } = opened();
+  diskLate.mockImplementation(() => {
     throw new Error("overdue");
   });
   for (const isOverdue of [false, true]) {
-    disk.isOverdue = isOverdue;
+    disk.tick.mockReturnValue(isOverdue);
     await clock.advance(100);
   }
   node.close();
   beat();
-  expect([disk.tick.mock.calls, crashed.mock.calls, sent]).toEqual([[[12], [12]], [[new Error("overdue")]], []]);
+  expect([disk.tick.mock.calls.map(([maxTicks]) => maxTicks), crashed.mock.calls, sent]).toEqual([
+    [12, 12],
+    [[new Error("overdue")]],
+    [],
+  ]);
 });
