@@ -18,7 +18,7 @@ const simulation = "test/**/*.sim.test.ts";
 const endToEnd = "test/**/*.e2e.test.ts";
 
 /** `npm test` runs these files of the two slow tiers: seeds, planted bugs, the three jobs, a failover, and the gateway. */
-const simulationSample = ["test/simulation/seeds.sim.test.ts"];
+const simulationSample = ["test/simulation/seeds.sim.test.ts", "test/availability/drawn-worlds.sim.test.ts"];
 const plantedSample = ["test/planted/sample.sim.test.ts"];
 const endToEndSample = [
   "test/cli/readme.e2e.test.ts",

@@ -9,6 +9,7 @@ import { vitestStep } from "./vitest-step.mjs";
 const vitest = ["node_modules/vitest/vitest.mjs", "run"];
 const atFullLength = ["scripts/test-full.mjs"];
 const seedCount = 250;
+const worldCount = 100;
 
 /** @type {(folder: string, suffix: string) => [file: string, text: string][]} */
 const filesIn = (folder, suffix) =>
@@ -38,6 +39,12 @@ function runSeeds() {
   const args = ["simulate", "--from", first, "--seeds", String(seedCount), "--keep-going", "--no-shrink"];
   console.log(`npx quorate ${args.join(" ")}`);
   node(["dist/cli/main.js", ...args]);
+}
+
+/** @returns {void} */
+function runWorlds() {
+  const first = String(firstSeedOf(git("rev-parse", "HEAD")));
+  node(["test/availability/run.mjs", "--from", first, "--worlds", String(worldCount)]);
 }
 
 /**
@@ -74,7 +81,7 @@ export const stages = {
     "same-work": () => node(["test/releases/same-work/run.mjs"]),
     previous: () => node(["test/releases/previous/run.mjs"]),
   },
-  seeds: { simulate: runSeeds },
+  seeds: { simulate: runSeeds, worlds: runWorlds },
   platforms: {
     installs: vitestStep((report) => node([...atFullLength, "test/platforms", ...report])),
     "newest-node": () => run("bash", [".ci/newest-node"]),

@@ -1,0 +1,9 @@
+/** Source: docs/reference/GUARANTEES.md, "Availability". The gate's step `worlds` draws more. */
+import { expect, test } from "vitest";
+import { brokenLaws } from "./laws.mjs";
+import * as sources from "./sources.ts";
+import { drawWorld } from "./worlds.mjs";
+
+test.each([1, 2, 3])("the laws hold in world %i", async (seed) => {
+  expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]);
+});

@@ -1,0 +1,7 @@
+/** The current sources, in the form that `loadBuild` gives a built checkout. */
+import { loadLocks } from "#services/features/locks/client/calls";
+
+export { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
+export { Cluster } from "#simulation/cluster";
+
+await loadLocks();
