@@ -377,8 +377,10 @@ export class PeerHost {
     if (state !== "leading") return false;
     this.#kv?.drain(() => {
       if (this.#gate.state !== "leading" || this.#gate.epoch !== epoch) return;
-      if (aboveEpoch > epoch) this.#send({ type: "higherEpochSeen", epoch: aboveEpoch });
-      else this.#send({ type: "stepDown", reason, successor: successor ?? this.successor() });
+      if (aboveEpoch > epoch) return this.#send({ type: "higherEpochSeen", epoch: aboveEpoch });
+      const next = successor ?? this.successor();
+      if (next !== "") this.#options.timeouts.handedOver(epoch);
+      this.#send({ type: "stepDown", reason, successor: next });
     });
     return true;
   }
@@ -491,7 +493,6 @@ export class PeerHost {
           this.#renewLease(req, grantMs),
         handOver: ({ context }, { epoch, successor }: { readonly epoch: number; readonly successor: string }) => {
           const cast = castAll({ type: "handover", epoch, successor } as const, this.self, context.fact.views);
-          if (successor !== "") options.timeouts.handedOver(epoch);
           const send = options.outbox.disk.isOverdue ? "sendEarly" : "send";
           for (const to of cast.to) options.outbox[send]({ ensemble: this.id, from: this.self, to, ...cast.message });
         },

@@ -69,31 +69,34 @@ export class CongestionWindow {
     const queueMs = queueMsOf(timeoutMs);
     const modestMs = (modestFactor + Math.min(1, bytes / firstBytes)) * queueMs;
     const modestGain = Math.min((modestBytes + 2 * bytes) / flightBytes, modestMs / linkMs);
-    // The receiver may have waited for a link of its own, so the window then doubles at most. After a queue, one that
-    // is more than modest grows by an eighth.
-    const isCautious = this.hasMetQueue && this.bytes > modestBytes;
+    // The receiver may have waited for a link of its own, so the window then doubles at most. After a queue it grows by
+    // an eighth, unless it is modest and the link is empty.
+    const isPrompt = linkMs <= fastestMs + queueMs / 4;
+    const isCautious = this.hasMetQueue && !(isPrompt && this.bytes <= modestBytes);
     const maxGain = Math.max(isCautious ? 9 / 8 : 2, (fastestMs + queueMs) / (linkMs + heldMs));
     const gain = Math.min(maxGain, Math.max(modestGain, (fastestMs + queueMs) / linkMs));
     // A reply adds only its own share, and one to few bytes says nothing against a larger window.
     const grown = Math.min(maxWindowBytes, gain * flightBytes, this.bytes + (gain - 1) * bytes);
     this.bytes = gain < 1 ? gain * flightBytes : Math.max(this.bytes, grown);
-    if (gain < 1) this.#noteQueue();
+    this.hasMetQueue ||= gain < 1;
+    if (linkMs > fastestMs + queueMs) this.noteDelay();
     // At the start, the spacing of replies shows the bandwidth of a long link, unless their requests may have shared a frame.
     const first = (this.#first ??= { flightBytes, durationMs });
     first.durationMs = Math.min(first.durationMs, durationMs);
     const moreBytes = this.hasMetQueue ? 0 : flightBytes - first.flightBytes - 2 * modestBytes;
     if (moreBytes * queueMs > maxWindowBytes * (durationMs - first.durationMs)) this.bytes = maxWindowBytes;
-    return linkMs <= fastestMs + queueMs / 4;
+    return isPrompt;
   }
 
   /** Records a request that got no reply in time, nor did any later one. */
   unanswered(flightBytes: number): void {
     this.bytes = Math.min(this.bytes, flightBytes / 4);
-    this.#noteQueue();
+    this.hasMetQueue = true;
+    this.noteDelay();
   }
 
-  #noteQueue(): void {
-    this.hasMetQueue = true;
+  /** Records a sign that a queue is still there, even if this sender's share of it is too small to shrink the window. */
+  noteDelay(): void {
     this.#metQueueAtMs = this.#clock?.now() ?? 0;
   }
 

@@ -15,8 +15,6 @@ export class DiskWatch {
   readonly #clock: Clock;
   readonly #samplesMs = new Float64Array(windowSize);
   readonly #sampledAtMs = new Float64Array(windowSize);
-  /** The samples as they count today. */
-  readonly #countedMs = new Float64Array(windowSize);
   #count = 0;
   /** The start of the running write, or null. */
   #sinceMs: number | null = null;
@@ -29,7 +27,7 @@ export class DiskWatch {
 
   /** The median of the recent writes, which a few hangs do not raise. */
   get usualWriteMs(): number {
-    return this.#countedMs.toSorted()[windowSize / 2] ?? 0;
+    return Math.min(this.writeMs, this.#samplesMs.toSorted()[windowSize / 2] ?? 0);
   }
 
   /** The duration of the running write if it counts as hung, and otherwise 0. */
@@ -52,8 +50,7 @@ export class DiskWatch {
     const at = this.#count++ % windowSize;
     this.#samplesMs[at] = durationMs;
     this.#sampledAtMs[at] = nowMs;
-    // Samples do not age during a write, or a very slow disk would never have two that count.
-    this.#estimate(nowMs - durationMs);
+    this.#estimate(nowMs);
     return durationMs;
   }
 
@@ -74,20 +71,22 @@ export class DiskWatch {
   }
 
   /**
-   * A stale sample counts like the fastest one, since a node with few writes would remember a stall for hours. A disk
-   * that stays slow has no fast sample, and keeps its estimate.
+   * A stale sample counts only as far as a fresh one confirms it, since a node with few writes would remember a stall
+   * for hours. Without a fresh one, all count like the fastest, so a disk that stays slow keeps its estimate.
    */
   #estimate(nowMs: number): void {
-    const count = Math.min(this.#count, windowSize);
     let fastestMs = Infinity;
-    for (let at = 0; at < count; at += 1) fastestMs = Math.min(fastestMs, this.#samplesMs[at] as number);
-    let longestMs = (this.writeMs = 0);
-    for (let at = 0; at < count; at += 1) {
-      const isStale = nowMs - (this.#sampledAtMs[at] as number) > staleAfterMs;
-      const countedMs = (this.#countedMs[at] = isStale ? fastestMs : (this.#samplesMs[at] as number));
-      this.writeMs = Math.max(this.writeMs, Math.min(longestMs, countedMs));
-      longestMs = Math.max(longestMs, countedMs);
+    let longestMs = 0;
+    let secondLongestMs = 0;
+    let confirmedMs = 0;
+    for (let at = 0; at < Math.min(this.#count, windowSize); at += 1) {
+      const sampleMs = this.#samplesMs[at] as number;
+      fastestMs = Math.min(fastestMs, sampleMs);
+      secondLongestMs = Math.max(secondLongestMs, Math.min(longestMs, sampleMs));
+      longestMs = Math.max(longestMs, sampleMs);
+      if (nowMs - (this.#sampledAtMs[at] as number) <= staleAfterMs) confirmedMs = Math.max(confirmedMs, sampleMs);
     }
+    this.writeMs = Math.min(secondLongestMs, Math.max(fastestMs, confirmedMs));
   }
 
   /** Calls `onHung` if the running write hangs, but only once for each write. */

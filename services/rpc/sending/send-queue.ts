@@ -100,7 +100,9 @@ export class SendQueue<Call extends { readonly timeoutMs: number }> {
   }
 
   timedOut({ state, bytes, flightBytes }: Charge): void {
-    if (state === "in link" && flightBytes > bytes) this.window.unanswered(flightBytes);
+    if (state !== "in link") return;
+    if (flightBytes > bytes) this.window.unanswered(flightBytes);
+    else this.window.noteDelay();
   }
 
   /** The size of the call itself is not checked, so one of any size can be sent. Nodes have to keep the open bytes. */
