@@ -44,4 +44,10 @@ export const differences = [
     kind: "wording",
     reason: "The file's header has a further comment, which lists the transitions without a test.",
   },
+  {
+    file: "test/coverage/own-charts.e2e.test.ts",
+    test: "confirms no fault in any chart of the catalogue",
+    kind: "wording",
+    reason: "The report also lists the transitions that its search never took. The exit code is the same.",
+  },
 ];
