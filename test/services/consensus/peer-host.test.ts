@@ -109,7 +109,8 @@ describe("R19, P4: a leader's lease", () => {
     x = new HostHarness({}, { electionJitterMs: 1 });
     await x.leading();
     const before = x.clock.now();
-    x.host.stepDown("test");
+    // A leader that names a successor would stand only after its lease has run out.
+    x.host.stepDown("test", 0, "");
     await x.clock.settle();
     for (let time = 0; time < 10 && !x.host.gate.serving; time += 1) {
       await x.clock.advance(2);
