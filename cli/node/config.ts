@@ -60,6 +60,8 @@ export function completeOptions(command: Command, env: Environment): string[] {
   if (unknown !== undefined)
     throw new UsageError(`${source}: a node has no option ${JSON.stringify(unknown)}${suggestionFor(unknown, known)}`);
   const missing = required.find((name) => command.getOptionValue(name) === undefined);
+  if (missing === "data" && data !== undefined)
+    throw new UsageError(`${nameInFile("data")} takes a directory as a string, such as "data/n1"`);
   if (missing !== undefined)
     throw new UsageError(`the node needs --${missing}, or ${variableOf(missing)}, or a configuration file that has it`);
   return warnings;

@@ -67,3 +67,7 @@ it("the clients' user is no option of the node", async () => {
   expect(options).toHaveProperty("name", "n1");
   expect(options).not.toHaveProperty("user");
 });
+
+it.each([5, true, {}])("a directory of %j is called mistyped, and not missing", async (data) => {
+  expect((await attempt(scratch(), { data })).err).toMatch(/^error: data in .* takes a directory as a string/);
+});
