@@ -32,7 +32,7 @@ describe("the list of episodes", () => {
     const script = new Script();
     script.note(note);
     elect(script);
-    expect(sentencesOf(script)).toEqual([`n1 ${fate}, and n2 was elected to lead demo in 1 ms.`]);
+    expect(sentencesOf(script)).toEqual([`n1 ${fate}, and n2 was elected to lead demo after a search of 1 ms.`]);
   });
 
   it.each([

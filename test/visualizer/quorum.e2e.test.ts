@@ -203,6 +203,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     await expectAgreement();
     await press("Cut it off");
     expect(await expectAgreement()).toBeNull();
+    await see('[aria-label="Last change"]', "has lost its leader");
     await page.reload();
     await showView(page, "controls");
     for (const node of done["cut off"]) await see(`[data-cut="${node}"]:checked`);

@@ -228,6 +228,15 @@ describe("the story of a leader change", () => {
     expect(story.lines.map(({ entry }) => entry.serial)).toEqual([2, 8, 3, 4, 5, 6, 7]);
   });
 
+  it("does not blame a silence that the old leader has outlived", () => {
+    script.move("n1", "prelead", "leading", { context: { epoch: 4 } });
+    script.gone("n1");
+    script.move("n1", "leading", "probe", { event: "timeout" });
+    elect("n2");
+    const [election] = elections(script.entries, "demo");
+    expect(explainElection(election!, script.entries, find).lines[0]?.text).toContain("went to probe");
+  });
+
   it("has plain words for every transition between the peer's top-level states", () => {
     const top = (path: string): string => path.split(".")[0]!;
     const moves = chartDefinition(peerMachine).transitions.filter(({ source, targets }) =>

@@ -129,7 +129,7 @@ function leadershipEnd(
       entry.serial < election.serial &&
       entry.text.split(/[ ,:]+/).includes(old),
   );
-  const own = since.find((entry) => {
+  const signs = since.filter((entry) => {
     // If the same node was re-elected, entries after that election belong to its new term.
     if (old === election.record.node && entry.serial > election.serial) return false;
     if (entry.what === "node")
@@ -142,6 +142,8 @@ function leadershipEnd(
     const { record } = entry;
     return record.node === old && groupOf(record.actor) === group && isAbdication(record);
   });
+  // A node that has reported its own abdication has outlived any earlier silence.
+  const own = signs.find(({ what }) => what === "record") ?? signs[0];
   return [...(command === undefined ? [] : [command]), ...(own === undefined ? [] : [own])];
 }
 

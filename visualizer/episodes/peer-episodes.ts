@@ -88,7 +88,7 @@ function electionOf(run: Run, old: string, commands: readonly TimelineMark[]): E
     end,
     steps,
     title: `${node} was elected to lead ${groupOf(actor)}`,
-    sentence: `${cause}, and ${result} to lead ${groupOf(actor)} in ${tookText(run)}.`,
+    sentence: `${cause}, and ${result} to lead ${groupOf(actor)} after a search of ${tookText(run)}.`,
     ...(old !== "" && { formerLeader: old }),
   };
 }

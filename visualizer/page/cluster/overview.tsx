@@ -186,6 +186,14 @@ function LastChange() {
         <p>{`${lost.condition === "gone" ? "It was stopped, killed or cut off. " : ""}${leaderless === undefined ? "Every ensemble has a leader." : `Nobody leads ${leaderless} now.`}`}</p>
       </section>
     );
+  if (change !== null && !leaders.value.has(change.ensemble) && ensembles.value.includes(change.ensemble))
+    return (
+      <section class="pane card" aria-label="Last change">
+        <h2>Last change</h2>
+        <p class="verdict" role="status">{`${change.ensemble} has lost its leader`}</p>
+        <p>{`${change.leader} led it in epoch ${change.epoch}.`}</p>
+      </section>
+    );
   if (change === null)
     return (
       <section class="pane card" aria-label="Last change">
