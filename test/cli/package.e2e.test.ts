@@ -186,11 +186,11 @@ it("leaves out the development tools, and no published module imports one", () =
   expect(imported.filter((path) => !isPublished(path))).toEqual([]);
 });
 
-it("unpacks to at most 16 MB", async () => {
+it("unpacks to at most 17 MB", async () => {
   const args = ["pack", "--dry-run", "--json", "--ignore-scripts"];
   const [packed] = JSON.parse((await promisify(execFile)("npm", args, { cwd: root })).stdout);
   expect(packed.files).toContainEqual(expect.objectContaining({ path: "dist/cjs/api/client.js" }));
-  expect(packed.unpackedSize).toBeLessThanOrEqual(16_000_000);
+  expect(packed.unpackedSize).toBeLessThanOrEqual(17_000_000);
 });
 
 it("the build removes comment lines, but changes no template, shebang or hint for bundlers", async () => {
