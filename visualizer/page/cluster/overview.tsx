@@ -186,6 +186,10 @@ function LastChange() {
         <p>{`${lost.condition === "gone" ? "It was stopped, killed or cut off. " : ""}${leaderless === undefined ? "Every ensemble has a leader." : `Nobody leads ${leaderless} now.`}`}</p>
       </section>
     );
+  return <LastElection change={change} />;
+}
+
+function LastElection({ change }: { readonly change: ShownChange | null }) {
   if (change !== null && !leaders.value.has(change.ensemble) && ensembles.value.includes(change.ensemble))
     return (
       <section class="pane card" aria-label="Last change">
