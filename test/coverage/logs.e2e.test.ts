@@ -21,8 +21,8 @@ it("reports are the same if secrets are parts of names and paths", async () => {
   const out = ["--out", "generated", "--runner", "node:test"];
   const reports = async (): Promise<object> => {
     const { text } = await quorate("coverage", "postgres/reset.js", "--json", ...out, ...brief);
-    // The cuts are messages, in which the word "coverage" is no name.
-    const report = { ...JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text), cuts: [] };
+    // The cuts are messages, in which the word "coverage" is no name. Only the second run has a file to compare.
+    const report = { differences: [], ...JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text), cuts: [] };
     return { report, check: withoutProgress((await quorate("check", "postgres", ...brief)).text) };
   };
   const plain = await reports();

@@ -78,7 +78,7 @@ it("the README's three jobs leave a clean clone, in which npm test passes beside
   await followReadme(cwd);
   expect(await changesIn(cwd)).toBe("");
 
-  const pages = ["notes.md", "docs/notes.md", "docs/internals/decisions/mine.txt"];
+  const pages = ["notes.md", "docs/notes2.md", "docs/internals/decisions/mine.txt"];
   const programs = ["try.ts", "app/x.js", "docs/examples/[é] {a,b}.ts", "scripts/$(x).mjs"];
   const tests = ["test/scratch.test.ts", "test/scratch/a.test.ts", "test/cli/scratch (1).test.ts"];
   for (const name of [...pages, ...programs, ...tests]) save(cwd, name, rubbish);
