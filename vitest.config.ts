@@ -5,51 +5,23 @@ import type { InlineConfig } from "vitest/node";
 import { globOf, untrackedPaths } from "./scripts/untracked.mjs";
 import { LongestFirst } from "./test/support/sequencer.ts";
 import { isFull, shortRunFlags } from "./test/support/short-run.ts";
+import {
+  endToEnd,
+  endToEndSample,
+  isolatedPlain,
+  isolatedSimulation,
+  longPlain,
+  plantedSample,
+  quickFiles,
+  simulation,
+  simulationSample,
+} from "./test/support/tiers.ts";
 
 /**
  * `#machines/...` and the like resolve to TypeScript sources, see "imports" in package.json. What packages offer as
  * `module` is for bundlers: Node.js cannot load it everywhere.
  */
 const conditions = ["quorate-source", ...defaultServerConditions.filter((condition) => condition !== "module")];
-
-/** A file's suffix names its tier: see CONTRIBUTING.md. */
-const plain = "test/**/!(*.sim|*.e2e).test.ts";
-const simulation = "test/**/*.sim.test.ts";
-const endToEnd = "test/**/*.e2e.test.ts";
-
-/** `npm test` runs these files of the two slow tiers: seeds, planted bugs, the three jobs, a failover, and the gateway. */
-const simulationSample = ["test/simulation/seeds.sim.test.ts", "test/availability/drawn-worlds.sim.test.ts"];
-const plantedSample = ["test/planted/sample.sim.test.ts"];
-const endToEndSample = [
-  "test/cli/readme.e2e.test.ts",
-  "test/visualizer/example.e2e.test.ts",
-  "test/coverage/light.e2e.test.ts",
-  "test/acceptance/kill-leader.e2e.test.ts",
-  "test/gateway/service.e2e.test.ts",
-];
-
-/** `npm test` leaves these long files of the plain tier to the gate. Shorter ones cover each of their areas. */
-const longPlain = [
-  "test/actors/{deadlines,drops,effects,failures,isolation,steps}.test.ts",
-  "test/api/{adapters-differential,advance}.test.ts",
-  "test/cli/{flags,import-export,keyspaces,locks-command,names-like-shards,placement}.test.ts",
-  "test/gateway/{locks,write-back}.test.ts",
-  "test/limits/{actors,gateway,keyspaces}.test.ts",
-  "test/releases/migration.test.ts",
-  "test/scenarios/settle.test.ts",
-  "test/services/client/{backup,keys,keyspace/calls}.test.ts",
-  "test/services/cluster/identity/first-start.test.ts",
-  "test/services/cluster/manager/{deletion,membership}.test.ts",
-  "test/services/consensus/{heartbeats/liveness,old-objects,reap-floor}.test.ts",
-  "test/services/features/{expiry/expiry-clock,lists/lists,watches/watches}.test.ts",
-  "test/services/features/locks/{candidates,every-path,leader,timeouts}.test.ts",
-  "test/services/ring/{healing,members}.test.ts",
-  "test/services/storage/{damage,check/check,tree/tree}.test.ts",
-];
-
-/** Tests that replace a module or a global provider, or watch every actor of their process. */
-const isolatedPlain = ["test/services/node/restarts.test.ts", "test/api/open-telemetry.test.ts"];
-const isolatedSimulation = ["test/coverage/recorder.sim.test.ts"];
 
 /** Measurements (see docs/internals/RELIABILITY.md), not checks: only when they are asked for. */
 const measurements = process.env["PLANTED_RANDOM"] === undefined ? ["test/planted/random-seeds.sim.test.ts"] : [];
@@ -122,8 +94,6 @@ function project(test: InlineConfig, alias: Alias[] = []): UserWorkspaceConfig {
   };
 }
 
-/** The sample of simulations shares this project, because each project transforms and loads the sources again. */
-export const quickFiles = { include: [plain, ...simulationSample], exclude: [...longPlain, ...isolatedPlain] };
 const oldestXstateFiles = ["test/generated/**/*.test.ts", "test/services/consensus/heartbeats/liveness.test.ts"];
 
 /** These suites of an ensemble's calls run again on a keyspace: see test/support/on-keyspace.ts. */

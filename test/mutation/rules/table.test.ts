@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { createFilter } from "vite";
 import { expect, it } from "vitest";
-import { quickFiles } from "../../../vitest.config.ts";
 import { editedSources } from "../../planted/plant.ts";
+import { quickFiles } from "../../support/tiers.ts";
 import { breaks } from "./table.ts";
 
 const pages = ["docs/internals/PROTOCOL.md", "docs/reference/GUARANTEES.md", "docs/internals/ACTORS.md"];
