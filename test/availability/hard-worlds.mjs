@@ -20,6 +20,7 @@ const plain = {
   faults: [],
 };
 const busy = { ...plain, bytes: 20_000, perSecond: 200, timeoutMs: 100 };
+export const distantAndBusy = { ...busy, roundTripMs: 80, fsyncMs: 300, perSecond: 114 };
 const cut = (ms) => ({ kind: "clients are cut off", ms });
 const stall = (ms) => ({ kind: "all disks stall", ms });
 

@@ -3,31 +3,19 @@
  * large key spans, then of small spans, then digests of pages. Only the pages that differ are transferred.
  */
 import { compareKeys, keyAfter } from "#machines/protocol/operations/key-order";
-import {
-  maxKeysPerTurn,
-  type ListedEntry,
-  type ListPage,
-  maxListed,
-  type SpanSum,
-} from "#machines/protocol/operations/list";
+import { maxKeysPerTurn, type ListedEntry, type SpanSum } from "#machines/protocol/operations/list";
 import { ballotOf } from "#machines/protocol/operations/watch";
 import { KeySum } from "#machines/protocol/operations/key-sum";
 import { isBoundary, keysPerRange } from "./span-boundaries.ts";
 import { pageDigest } from "../../lists/page-digest.ts";
-import type { PageOptions } from "../../lists/client/list.ts";
-import type { Range } from "../../lists/client/selector.ts";
-
-type ReadPage = (bounds: Partial<Range>, options: PageOptions) => Promise<ListPage>;
+import { type Bounds, type Listing, newEntries, type ReadPage, withValues } from "./new-entries.ts";
 
 export interface Differences {
   readonly changed: readonly ListedEntry[];
   readonly gone: readonly string[];
 }
 
-/** The keys from `after` (exclusive) to `last` (inclusive). An empty string means no bound. */
-interface Span {
-  readonly after: string;
-  readonly last: string;
+interface Span extends Bounds {
   /** The keys in this span that the watch knows, in order. */
   readonly keys: readonly string[];
 }
@@ -41,12 +29,10 @@ const maxCharacters = 5000;
 /**
  * Yields the differences page by page.
  * @param known the version of each key that the watch knows.
- * @param values whether changed entries include their values.
  */
 export async function* differencesTo(
   known: ReadonlyMap<string, string>,
-  values: boolean,
-  readPage: ReadPage,
+  listing: Listing,
 ): AsyncGenerator<Differences> {
   let spans: readonly Span[] = [{ after: "", last: "", keys: [...known.keys()].sort(compareKeys) }];
   // Skip the checksums if all known keys fit into one page.
@@ -54,13 +40,13 @@ export async function* differencesTo(
     const parts = spans.flatMap((span) => splitSpan(span, size));
     const differing: Span[] = [];
     for (const batch of batchesOf(parts)) {
-      differing.push(...(await findDifferingSpans(batch, known, readPage)));
+      differing.push(...(await findDifferingSpans(batch, known, listing.readPage)));
       // Yield an empty result, so that the watch can renew itself between two requests.
       yield { changed: [], gone: [] };
     }
     spans = mergeAdjacent(differing);
   }
-  for (const span of spans) yield* comparePages(span, known, values, readPage);
+  for (const span of spans) yield* comparePages(span, known, listing);
 }
 
 function splitSpan({ after, last, keys }: Span, size: number): Span[] {
@@ -124,21 +110,24 @@ async function findDifferingSpans(
 async function* comparePages(
   { keys, last, after: first }: Span,
   known: ReadonlyMap<string, string>,
-  values: boolean,
-  readPage: ReadPage,
+  listing: Listing,
 ): AsyncGenerator<Differences> {
   const bounds = last === "" ? {} : { end: keyAfter(last) };
   let at = 0;
   let after = first;
-  do {
+  while (at < keys.length) {
     const expected = firstPageOf(keys.slice(at, at + maxKeysPerTurn)).map((key) => ({
       key,
       version: known.get(key) ?? "",
     }));
     const limit = at + expected.length < keys.length ? expected.length : maxKeysPerTurn;
-    const isAllNew = expected.length === 0;
-    const options = isAllNew ? { values, limit: maxListed } : { values: false, limit, unless: pageDigest(expected) };
-    const page = await readPage(bounds, { ...forward, after, ...options });
+    const page = await listing.readPage(bounds, {
+      ...forward,
+      after,
+      values: false,
+      limit,
+      unless: pageDigest(expected),
+    });
     after = page.next;
     const gone = new Set<string>();
     if (page.isSame === true) at += expected.length;
@@ -148,10 +137,12 @@ async function* comparePages(
     for (const entry of page.entries)
       if (known.get(entry.key) === entry.version) gone.delete(entry.key);
       else differing.push(entry);
-    const changed = values && !isAllNew ? await withValues(differing, readPage) : differing;
+    const changed = listing.values ? await withValues(differing, listing) : differing;
     for (const { key } of changed) gone.delete(key);
     yield { changed, gone: [...gone] };
-  } while (after !== "");
+    if (after === "") return;
+  }
+  for await (const changed of newEntries({ after, last }, listing)) yield { changed, gone: [] };
 }
 
 /**
@@ -161,10 +152,4 @@ async function* comparePages(
 function firstPageOf(keys: readonly string[]): readonly string[] {
   const count = keys.findLastIndex((key) => isBoundary(key)) + 1;
   return keys.length < maxKeysPerTurn || count < keysPerRange ? keys : keys.slice(0, count);
-}
-
-/** Reads the values of the entries. An entry that was deleted meanwhile is omitted. */
-async function withValues(entries: readonly ListedEntry[], readPage: ReadPage): Promise<ListedEntry[]> {
-  const pages = entries.map(({ key }) => readPage({ start: key, end: keyAfter(key) }, { ...forward, values: true }));
-  return (await Promise.all(pages)).flatMap((page) => page.entries);
 }

@@ -33,6 +33,7 @@ import { type Range, rangeOf, startOf } from "../../lists/client/selector.ts";
 import type { Renewal, OpenWatches } from "./open-watches.ts";
 import type { Selector, Watch, WatchEvent, WatchOptions } from "../../../types/public-types.ts";
 import type { RequestSender } from "../../../rpc/requests.ts";
+import { pushedBetween } from "./pushed-changes.ts";
 import { differencesTo } from "./watch-comparison.ts";
 import { type HistoryPlace, WatchCursors } from "./watch-cursor.ts";
 import { eventOf, type QueuedEvent, WatchQueue } from "./watch-queue.ts";
@@ -401,7 +402,8 @@ export class OpenWatch<T> implements Watch<T> {
   }
 
   /** Catches up by comparing all keys. @returns false if not all differences could be queued. */
-  async #compareAll({ history, position = 0 }: Renewal): Promise<boolean> {
+  async #compareAll(before: Renewal): Promise<boolean> {
+    const { history, position = 0 } = before;
     [this.#place, this.#progress] = [null, null];
     await this.#waitJitter();
     // Start over with `reset` if the known versions are incomplete, or if the reader wants every change: a comparison misses intermediate values.
@@ -413,13 +415,21 @@ export class OpenWatch<T> implements Watch<T> {
     this.#comparedUpTo = Infinity;
     try {
       this.#place = history === undefined ? null : { history, position };
-      if ((after.position ?? 0) > position) await this.#replay(after);
+      if ((after.position ?? 0) > position && !this.#applyPushed(before, after)) await this.#replay(after);
       if (!(await this.#applyDeletes(gone))) return false;
       this.#comparedUpTo = after.position ?? 0;
     } finally {
       if (this.#comparedUpTo === Infinity) this.#place = null;
     }
     this.#confirm(after);
+    return true;
+  }
+
+  /** Queues the buffered changes between two renewals. @returns false if the history must supply some of them. */
+  #applyPushed(before: Renewal, after: Renewal): boolean {
+    const pushed = after.history === before.history ? pushedBetween(this.#buffered ?? [], before, after) : null;
+    if (pushed === null || !pushed.every((change) => this.#apply(change))) return false;
+    this.#advanceTo(after.position ?? 0);
     return true;
   }
 
@@ -478,11 +488,8 @@ export class OpenWatch<T> implements Watch<T> {
     const skipsEntries = this.#skipsInitialEntries;
     if (skipsEntries) this.#known.clear();
     await this.#waitForReader();
-    for await (const { changed, gone } of differencesTo(
-      this.#known.byKey,
-      this.#values && !skipsEntries,
-      this.#readPage,
-    )) {
+    const listing = { readPage: this.#readPage, values: this.#values && !skipsEntries, pushed: this.#buffered ?? [] };
+    for await (const { changed, gone } of differencesTo(this.#known.byKey, listing)) {
       for (const { key, version, value } of changed) {
         if (!isWanted(version)) continue;
         // After `cluster recover`, the leader's version can be older than the known one. Forget the known version, so that the entry is not skipped
