@@ -52,7 +52,7 @@ test.each(fc.sample(start, { seed: 1, numRuns: 4, unbiased: true }))(
     expect(isSynced).toBe(true);
     await run.wait(3000);
     expect(writer).toMatchObject({ open: 0, errors: {} });
-    expect([...seen.keys()].toSorted()).toEqual([...written.keys()].toSorted());
+    expect(new Set(seen.keys())).toEqual(new Set(written.keys()));
     expect([...written.keys()].filter((key) => seen.get(key) !== written.get(key))).toEqual([]);
   },
 );
