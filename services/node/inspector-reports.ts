@@ -37,11 +37,15 @@ export function reportToInspectors(tracer: Tracer, ports: ReportPorts): void {
   });
   // Each line has the name of an ensemble, and then those of its nodes.
   tracer.report(`members:${name}`, chartless, () => {
-    const ensembles = ports.state()?.ensembles.filter(({ deleted, shards }) => !deleted && shards === undefined);
+    const state = ports.state();
+    if (state === null) return undefined;
+    const ensembles = state.ensembles.filter(({ deleted, shards }) => !deleted && shards === undefined);
     const lines = ensembles
-      ?.slice(0, maxEnsembles)
+      .slice(0, maxEnsembles)
       .map((one) => [one.name, ...(one.views[0] ?? []).map(nodeOf)].join(" "));
-    return lines && { lines };
+    const nodes = state.members.nodes.map((member) => member.name);
+    // A node that has not joined yet knows no members.
+    return nodes.length === 0 ? { lines } : { lines, nodes };
   });
 }
 

@@ -20,6 +20,8 @@ import { showView } from "./views.ts";
 
 const names = ["n1", "n2", "n3"];
 const seed = Number(process.env["QUORATE_SEED"] ?? 1);
+/** In this order, a node is removed, another one is cut off, and a third one joins. */
+const membersSeed = Number(process.env["QUORATE_SEED"] ?? 2);
 
 let up: UpProcess;
 let client: QuorateClient;
@@ -28,6 +30,9 @@ let page: Page;
 const errors: string[] = [];
 /** What the test has done to the nodes. */
 const done = { dead: new Set<string>(), paused: new Set<string>(), "cut off": new Set<string>() };
+const added: string[] = [];
+/** Once a node was wiped or added, the faults alone no longer tell whether there is a majority. */
+let haveMembersChanged = false;
 
 const conditionOf = (node: string): string => Object.entries(done).find(([, nodes]) => nodes.has(node))?.[0] ?? "live";
 const see = (selector: string, hasText: string | RegExp = ""): Promise<void> =>
@@ -46,10 +51,13 @@ function noteCommand(frame: string): void {
   if (name === "cluster.heal") for (const nodes of Object.values(done)) nodes.clear();
 }
 
+const finished = (): Promise<void> =>
+  page.locator("[data-tried]", { hasText: /Working|Checking/ }).waitFor({ state: "detached" });
+
 /** A button that is off is pressed too, and must do nothing. */
 async function press(name: string): Promise<void> {
   await page.getByRole("button", { name, exact: true }).press("Enter");
-  await page.locator("[data-tried]", { hasText: /Working|Checking/ }).waitFor({ state: "detached" });
+  await finished();
 }
 
 async function control(name: string): Promise<void> {
@@ -59,19 +67,51 @@ async function control(name: string): Promise<void> {
   await showView(page, "cluster");
 }
 
+/** The page may refuse each of these, as it does while there are faults. */
+const memberButtons: Record<string, () => Promise<void>> = {
+  async wipe() {
+    await press("Wipe a follower");
+    await page.evaluate("new Promise(requestAnimationFrame)");
+    const confirmation = page.locator('dialog [value="wipe"]');
+    if (!(await confirmation.isVisible())) return;
+    await confirmation.press("Enter");
+    await see("[data-tried]", /\S/);
+    await finished();
+  },
+  async add() {
+    if (added.length > 0) return;
+    await press("Add a node");
+    added.push((await page.locator('[data-try="node.remove"]').innerText()).replace("Remove ", ""));
+  },
+  async remove() {
+    if (added.length === 0) return;
+    await press(`Remove ${added[0]}`);
+    if (!(await page.locator('[data-tried="false"]').isVisible())) added.pop();
+  },
+};
+
 /** @returns the leader on which the page and the cluster agree, or null if the faults leave no majority. */
 function expectAgreement(): Promise<string | null> {
   return settled(async () => {
     if (await page.locator("[data-replay]").isVisible()) await press("Back to live");
-    const conditions = names.map(conditionOf);
+    const all = [...names, ...added];
+    const conditions = all.map(conditionOf);
     expect(await attributes("[data-seat]", "data-condition")).toEqual(conditions);
-    expect(await attributes("[data-node]", "data-node-state")).toEqual(conditions);
+    // With more than three nodes, the bar names only those with a fault.
+    const named = conditions.filter((condition) => added.length === 0 || condition !== "live");
+    expect(await attributes("[data-node]", "data-node-state")).toEqual(named.slice(0, 3));
     const status = await client.status({ timeoutMs: 2000 }).catch(() => undefined);
     const { leader = null, peers = [] } = status?.ensembles["demo"] ?? {};
     const answering = peers.filter(({ state }) => state !== "offline").map(({ node }) => node);
-    expect(answering.toSorted()).toEqual(names.filter((node) => !done.dead.has(node) && !done.paused.has(node)));
-    const live = names.filter((node) => conditionOf(node) === "live");
-    expect(live.length >= 2 ? live : [null]).toContain(leader);
+    const running = all.filter((node) => !done.dead.has(node) && !done.paused.has(node));
+    const live = all.filter((node) => conditionOf(node) === "live");
+    if (haveMembersChanged) {
+      expect(running).toEqual(expect.arrayContaining(answering));
+      expect(live.length === all.length ? live : [...live, null]).toContain(leader);
+    } else {
+      expect(answering.toSorted()).toEqual(running);
+      expect(live.length >= 2 ? live : [null]).toContain(leader);
+    }
     expect(await attributes('[data-leads="true"]', "data-seat")).toEqual(leader === null ? [] : [leader]);
     expect((await attributes("[data-leader]", "data-leader"))[0]).toBe(leader ?? "");
     return leader;
@@ -100,6 +140,32 @@ async function heal(): Promise<void> {
   await eventually("the cluster is healthy", async () => (await client.health()).healthy);
   // So many faults in a row earn the warning of frequent elections, which is true.
   await see("[data-health] .verdict", /Healthy|Frequent elections/);
+}
+
+const buttons = [
+  "Put a key",
+  "Kill a follower",
+  "Kill the leader",
+  "Cut it off",
+  "Write some keys",
+  "Write to the ring",
+  "Heal everything",
+];
+const controls = names.flatMap((node) => [`pause ${node}`, `restart ${node}`]);
+const action = fc.oneof(
+  { weight: 3, arbitrary: fc.constantFrom(...buttons) },
+  { weight: 1, arbitrary: fc.constantFrom(...controls) },
+);
+
+/** Makes the steps, some without waiting for the one before to settle, and heals the cluster. */
+async function playRound(round: readonly (readonly [name: string, settles: boolean])[]): Promise<void> {
+  for (const [name, settles] of round) {
+    await (memberButtons[name] ?? (buttons.includes(name) ? press : control))(name);
+    if (settles) await expectAgreement();
+  }
+  if ((await expectAgreement()) !== null) await expectKeyCounts();
+  await heal();
+  await expectKeyCounts();
 }
 
 /** Puts a key until the replay opens with this sentence, because a busy machine can make any put time out. */
@@ -214,34 +280,25 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
   });
 
   it(`agrees with the cluster after buttons in the random order of seed ${seed}, and always heals`, async () => {
-    const buttons = [
-      "Put a key",
-      "Kill a follower",
-      "Kill the leader",
-      "Cut it off",
-      "Write some keys",
-      "Write to the ring",
-      "Heal everything",
-    ];
-    const controls = names.flatMap((node) => [`pause ${node}`, `restart ${node}`]);
-    const action = fc.oneof(
-      { weight: 3, arbitrary: fc.constantFrom(...buttons) },
-      { weight: 1, arbitrary: fc.constantFrom(...controls) },
-    );
     const rounds = fc.sample(fc.array(fc.tuple(action, fc.boolean()), { minLength: 5, maxLength: 5 }), {
       seed,
       numRuns: sized(3, 8),
       unbiased: true,
     });
-    for (const round of rounds) {
-      for (const [name, settles] of round) {
-        await (buttons.includes(name) ? press(name) : control(name));
-        if (settles) await expectAgreement();
-      }
-      if ((await expectAgreement()) !== null) await expectKeyCounts();
-      await heal();
-      await expectKeyCounts();
-    }
+    for (const round of rounds) await playRound(round);
+  });
+
+  it(`does so too while nodes are wiped, added and removed, in the order of seed ${membersSeed}`, async () => {
+    haveMembersChanged = true;
+    const step = fc.tuple(fc.oneof(action, fc.constantFrom(...Object.keys(memberButtons))), fc.boolean());
+    const rounds = fc.sample(fc.array(step, { minLength: 3, maxLength: 3 }), {
+      seed: membersSeed,
+      numRuns: sized(3, 6),
+      unbiased: true,
+    });
+    // Each round begins with one of these buttons, because a fault makes the page refuse two of them.
+    for (const [at, round] of rounds.entries())
+      await playRound([[Object.keys(memberButtons)[at % 3], false], ...round]);
   });
 
   it("advises its own button after a kill, which also works if the node was started by hand", async () => {
@@ -259,7 +316,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       node.kill("SIGKILL");
       await ended;
     });
-    await see('[data-node="n3"].live');
+    await see('[data-seat="n3"][data-condition="live"]');
     await heal();
   });
 });

@@ -3,23 +3,24 @@ import { computed, signal } from "@preact/signals";
 import { nodeOf } from "#machines/protocol/identifiers";
 import { groupOf, placeOf, viewsOf } from "../../history/active-state.ts";
 import { steady } from "../widgets/memo.ts";
-import { isLive, nodes, world } from "./model.ts";
+import { isLive, nodeCondition, nodes, world } from "./model.ts";
 
 /** The names in the last survey. They stand in where nodes do not trace their cluster state, as earlier releases. */
 export const surveyedEnsembles = signal<readonly string[]>([]);
 
 let lastListed: readonly unknown[] = [];
+let lastJoined: readonly unknown[] | undefined;
 
-/** The cluster state of the root ensemble's leader, else that of any node, else the last one that was seen. */
-export const listed = computed(() => {
+/** Reads a list from the cluster state of the root ensemble's leader, else from that of any node. */
+function reported(field: "lines" | "nodes"): readonly unknown[] | undefined {
   const { actors } = world.value;
   const names = [...nodes.value.keys()];
   const leader = names.filter((node) => placeOf(actors.get(`peer:root/${node}`)?.at ?? []) === "leading");
-  const lines = [...leader, ...names]
-    .map((node) => actors.get(`members:${node}`)?.context["lines"])
-    .find(Array.isArray);
-  return (lastListed = lines ?? lastListed);
-});
+  return [...leader, ...names].map((node) => actors.get(`members:${node}`)?.context[field]).find(Array.isArray);
+}
+
+/** The ensembles of the cluster state, or of the last one that was seen. */
+export const listed = computed(() => (lastListed = reported("lines") ?? lastListed));
 
 const entries = steady(() => {
   const all = new Map<string, readonly string[]>(isLive.value ? surveyedEnsembles.value.map((name) => [name, []]) : []);
@@ -36,9 +37,12 @@ const entries = steady(() => {
 /** The nodes of each ensemble. The list is empty if they are not known. */
 export const members = computed(() => new Map(entries.value));
 
-/** The nodes that have been heard. Silent ones are left out if the others account for all members: they were removed. */
+/** The nodes that have been heard. A silent one that is no member is left out, because it was removed. */
 function heardMembers(): string[] {
   const heard = [...nodes.value.keys()];
+  const joined = (lastJoined = reported("nodes") ?? lastJoined);
+  if (joined !== undefined) return heard.filter((node) => joined.includes(node) || nodeCondition(node) !== "gone");
+  // Nodes before 0.7.0 report only the number of members.
   const placed = new Set([...members.value.values()].flat());
   const present = heard.filter((node) => placed.has(node) || nodes.value.get(node)?.state === "live");
   const counts = present.flatMap((node) => world.value.actors.get(`manager:${node}`)?.context["nodes"] ?? []);
