@@ -4,7 +4,7 @@ import type { PartResult } from "../results.ts";
 import { describeSetup, formatTable, rowsOf } from "./tables.ts";
 
 const selection: readonly (readonly [table: string, rows: RegExp])[] = [
-  ["throughput", /^put, (1 caller|64 callers), per second/],
+  ["throughput", /^put, (1 caller|64 callers), (cold, )?per second/],
   ["failover", /SIGKILL/],
 ];
 
@@ -16,6 +16,7 @@ export function formatHeadline(runs: readonly PartResult[]): string | undefined 
   );
   if (rows.length === 0) return undefined;
   const titles = used.flatMap((run) => Object.entries(run.titles)).filter(([name]) => durableSystems.includes(name));
-  const note = "Each system has three members. Values have 128 bytes, and requests cycle through 1,000 keys.";
+  const note =
+    "Each system has three members. Values have 128 bytes, and requests cycle through 1,000 keys. Rates are measured after a warm-up, except in the cold row.";
   return `${formatTable(rows, Object.fromEntries(titles))}\n\n${describeSetup(used)}\n${note}`;
 }

@@ -1,4 +1,4 @@
-/** A leader's answers to requests about locks, with writes that end as the test says. Rules of docs/guides/LOCKS.md. */
+/** A leader's answers to requests about locks, with writes that end as the test says. Rules of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
 import type { ClientRequest } from "#machines/protocol/messages";
 import {
