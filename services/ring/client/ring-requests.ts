@@ -7,7 +7,12 @@
  */
 import type { NodeName } from "#machines/protocol/identifiers";
 import type { Located } from "#machines/protocol/messages";
-import { callKindOf, type RingReply, type RingRequest, type RingResponse } from "#machines/protocol/ring/ring-messages";
+import {
+  hasHandlerRun,
+  type RingReply,
+  type RingRequest,
+  type RingResponse,
+} from "#machines/protocol/ring/ring-messages";
 import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
 import { QuorateError } from "#common/errors";
 import { type Charge, type Lane, nextReadBytes, SendQueue, smallBytes } from "../../rpc/sending/send-queue.ts";
@@ -16,6 +21,7 @@ import type { Deadline, Deadlines } from "../../rpc/timeouts/deadlines.ts";
 import * as callErrors from "../../rpc/call-errors.ts";
 import { PendingCalls } from "../../rpc/pending-calls.ts";
 import { Coordinators } from "./coordinators.ts";
+import { HandlerWaits } from "./handler-waits.ts";
 
 /** The pause between two `locate` requests, while no node is known. */
 const locateEveryMs = 100;
@@ -63,11 +69,21 @@ interface SentRingRequest {
   readonly atMs: number;
 }
 
-/** Calls of one size and quorum share a window, so that they wait neither for large values nor for a replica they do not need. */
+/**
+ * Calls of one size, quorum and handler share a window, so that they do not wait for large values, for a replica that
+ * they do not need, or for another command.
+ */
 interface CallKind {
+  readonly name: string;
   readonly queue: SendQueue<PendingRingCall>;
   readonly lane: Lane<PendingRingCall>;
   readonly time: ServiceTime;
+}
+
+/** What the next call of an own command is expected to need. Both figures rise at once, and decay slowly. */
+interface CommandForecast {
+  resultBytes: number;
+  readonly durationMs: number;
 }
 
 interface PendingRingCall {
@@ -87,6 +103,8 @@ interface PendingRingCall {
   hasUnansweredAttempt: boolean;
   kind: CallKind | undefined;
   charge: Charge | undefined;
+  /** Whether the call is known to wait in its handlers, so that its duration says nothing about the link. */
+  isInHandler: boolean;
   /** The parts of a multi-part response that have arrived, by part number. */
   parts: { readonly from: NodeName; readonly byNumber: Map<number, RingResponse> } | undefined;
 }
@@ -114,8 +132,9 @@ export class RingRequests {
    * reads of unknown size.
    */
   #readBytes = 16 * 1024;
-  /** The size that the next own command is expected to return. */
-  #resultBytes = 0;
+  /** The forecast for each name of an own command whose handlers have run. */
+  readonly #forecasts = new Map<string, CommandForecast>();
+  readonly #handlerWaits: HandlerWaits<PendingRingCall>;
   #scheduled = false;
   #nextLocate: Deadline | undefined;
   #locatedAtMs = Number.NEGATIVE_INFINITY;
@@ -124,6 +143,14 @@ export class RingRequests {
   constructor(ports: RingRequestPorts) {
     this.#ports = ports;
     this.#coordinators = new Coordinators(ports.clock);
+    this.#handlerWaits = new HandlerWaits({
+      clock: ports.clock,
+      deadlines: ports.deadlines,
+      probe: () => this.#locate(),
+      suspects: () => Array.from(this.#pending.entries(), ([, call]) => call).filter(mayHoldBackOthers),
+      usualMs: ({ command }) => this.#forecastOf(command)?.durationMs ?? 0,
+      waitsInHandler: (call, isUnusual) => this.#leaveWindow(call, isUnusual),
+    });
   }
 
   /** @throws (rejects) QuorateError SPLIT_CLUSTER, CLOSED, CANCELLED. */
@@ -149,6 +176,7 @@ export class RingRequests {
       hasUnansweredAttempt: false,
       parts: undefined,
       charge: undefined,
+      isInHandler: false,
     };
     return this.#pending.start(call, (id) => {
       call.id = id;
@@ -187,9 +215,10 @@ export class RingRequests {
    * Records a node that has replied to any `locate` request. A node with no cluster and no peers is skipped, because it
    * has no ring.
    */
-  located({ node, membership, peers, leaving }: Located): void {
+  located({ id, node, membership, peers, leaving }: Located): void {
     if (membership === null && peers.length === 0) return;
     this.#noteContact(node, leaving);
+    this.#handlerWaits.answered(id, node, this.#nodes.size);
     if (this.#hasUnsent) this.#schedule();
   }
 
@@ -261,8 +290,34 @@ export class RingRequests {
     // The response to an earlier attempt would seem faster than it was.
     if (end === "met" || end === "timeout") this.#measure(call, end === "met" && !hasUnansweredAttempt);
     if (command.op === "get") this.#readBytes = nextReadBytes(this.#readBytes, largestValueIn(replies));
-    if (command.own !== undefined) this.#resultBytes = nextReadBytes(this.#resultBytes, largestValueIn(replies));
+    if (command.own !== undefined && replies.some(hasHandlerRun)) this.#noteResult(call, largestValueIn(replies));
     this.#pending.resolve(id, { end, partitions, missing, message, replies, noSpace, hasUnansweredAttempt });
+  }
+
+  #forecastOf({ own }: RingCommand): CommandForecast | undefined {
+    return own && this.#forecasts.get(own.name);
+  }
+
+  #noteResult({ command, sent }: PendingRingCall, bytes: number): void {
+    if (command.own === undefined || sent === undefined) return;
+    const { resultBytes = 0, durationMs = 0 } = this.#forecastOf(command) ?? {};
+    this.#forecasts.set(command.own.name, {
+      resultBytes: nextReadBytes(resultBytes, bytes),
+      durationMs: Math.max(this.#ports.clock.now() - sent.atMs, (7 * durationMs) / 8),
+    });
+  }
+
+  /** Takes a waiting command out of its window. Its argument stays charged, because the nodes hold it. */
+  #leaveWindow(call: PendingRingCall, isUnusual: boolean): void {
+    const { kind, charge, command } = call;
+    if (kind === undefined || charge === undefined) return;
+    kind.queue.release(charge);
+    call.charge = kind.queue.charge(kind.lane, requestOverheadBytes + (command.value?.length ?? 0));
+    kind.queue.passed(call.charge);
+    call.isInHandler = true;
+    const forecast = this.#forecastOf(command);
+    // A call that is unlike the earlier ones counts as an empty result, so that ever more of its kind begin at once.
+    if (isUnusual && forecast !== undefined) forecast.resultBytes = nextReadBytes(forecast.resultBytes, 0);
   }
 
   #setDeadline(id: number, call: PendingRingCall): void {
@@ -275,23 +330,26 @@ export class RingRequests {
     });
   }
 
-  #measure({ kind, charge, sent, command, timeoutMs }: PendingRingCall, isMet: boolean): void {
+  #measure({ kind, charge, sent, command, timeoutMs, isInHandler }: PendingRingCall, isMet: boolean): void {
     if (kind === undefined || charge === undefined || sent === undefined) return;
     const { clock } = this.#ports;
-    if (isMet || charge.state === "in link") kind.time.record(sent.atMs, clock);
+    if (isMet || isInHandler || charge.state === "in link") kind.time.record(sent.atMs, clock);
     // A small command takes as long as its handler, which says nothing about the link.
-    if (command.own !== undefined && charge.bytes <= smallBytes) return;
+    if (isInHandler || (command.own !== undefined && charge.bytes <= smallBytes)) return;
     if (isMet) kind.queue.replied(charge, clock.now() - sent.atMs, timeoutMs);
     else kind.queue.timedOut(charge);
   }
 
   #release(call: PendingRingCall): void {
-    const { kind, charge, silenceTimer, sent } = call;
+    const { kind, charge, silenceTimer, sent, command } = call;
     if (sent !== undefined) this.#coordinators.closed(sent);
     if (charge === undefined) kind?.lane.waiting.delete(call);
     else kind?.queue.release(charge);
     if (kind !== undefined && kind.lane.waiting.size > 0) this.#schedule();
     this.#ports.deadlines.cancel(silenceTimer);
+    // A caller can make up any number of names, so only those with a handler keep an idle window.
+    const isUnknown = command.own !== undefined && !this.#forecasts.has(command.own.name);
+    if (isUnknown && kind?.lane.openBytes === 0 && kind.lane.waiting.size === 0) this.#kinds.delete(kind.name);
   }
 
   // ---------------------------------------------------------------------------------------------------------- sending
@@ -354,6 +412,7 @@ export class RingRequests {
     const admit = ({ queue, lane }: CallKind, call: PendingRingCall): void => {
       call.charge ??= queue.charge(lane, requestOverheadBytes + this.#valueBytes(call.command));
       ids.push(call.id);
+      if (mayHoldBackOthers(call)) this.#handlerWaits.watch();
     };
     const nowMs = this.#ports.clock.now();
     for (const kind of this.#kinds.values())
@@ -366,26 +425,28 @@ export class RingRequests {
       const call = this.#pending.get(id) as PendingRingCall;
       const kind = (call.kind ??= this.#kindOf(call.command));
       if (call.charge !== undefined || !kind.queue.holdBack(kind.lane, call)) admit(kind, call);
+      else if (call.command.own !== undefined) this.#handlerWaits.watch();
     }
     return ids;
   }
 
   #kindOf(command: RingCommand): CallKind {
-    const name = `${callKindOf(command)} ${command.n} ${command.required} ${command.primaries} ${this.#valueBytes(command) > smallBytes}`;
+    const what = command.own === undefined ? command.op : `command ${command.own.name}`;
+    const name = `${what} ${command.n} ${command.required} ${command.primaries} ${this.#valueBytes(command) > smallBytes}`;
     const known = this.#kinds.get(name);
     if (known !== undefined) return known;
     const queue = new SendQueue<PendingRingCall>(this.#ports.clock);
     // The coordinator forwards each value to about three replicas.
     queue.maxOpenBytes /= 3;
     // The coordinators have different queues, so one request can take twice as long as the last.
-    const kind = { queue, lane: queue.lane(name), time: new ServiceTime(2) };
+    const kind = { name, queue, lane: queue.lane(name), time: new ServiceTime(2) };
     this.#kinds.set(name, kind);
     return kind;
   }
 
   #valueBytes({ op, value, own }: RingCommand): number {
     if (op === "get") return this.#readBytes;
-    return (value?.length ?? 0) + (own === undefined ? 0 : this.#resultBytes);
+    return (value?.length ?? 0) + (own === undefined ? 0 : (this.#forecasts.get(own.name)?.resultBytes ?? 0));
   }
 
   #toRequest(id: number): RingRequest {
@@ -425,11 +486,20 @@ export class RingRequests {
     });
   }
 
-  #locate(): void {
+  /** Returns the id of the request. */
+  #locate(): number {
     const { bus, clock, nextId } = this.#ports;
     this.#locatedAtMs = clock.now();
-    bus.publish({ kind: "discover" }, [{ type: "locate", id: nextId(), ensemble: null }]);
+    const id = nextId();
+    bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble: null }]);
+    return id;
   }
+}
+
+/** Whether the call is an own command that takes a large part of its window, or a part that others wait for. */
+function mayHoldBackOthers({ command, charge, isInHandler }: PendingRingCall): boolean {
+  if (command.own === undefined || charge === undefined || isInHandler) return false;
+  return charge.bytes > smallBytes || charge.lane.waiting.size > 0;
 }
 
 function largestValueIn(replies: readonly RingReply[]): number {
