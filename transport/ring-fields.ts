@@ -65,6 +65,11 @@ const stampOrNull: f.Field<Stamp | null> = {
   encode: (value) => (value === null ? null : stamp.encode(value)),
   decode: (wire) => (wire === null ? null : stamp.decode(wire)),
 };
+/** In an optional field, null stands for a sender that does not know the field, so "no write" travels as false. */
+const stampOrFalse: f.Field<Stamp | null> = {
+  encode: (value) => (value === null ? false : stamp.encode(value)),
+  decode: (wire) => (wire === false ? null : stamp.decode(wire)),
+};
 
 type VnodeBodyOf<K> = Omit<Extract<VnodeBody, { kind: K }>, "kind">;
 
@@ -75,7 +80,7 @@ const bodies = {
   found: { value: bytes, stamp },
   error: { reason: f.oneOf(vnodeErrors), stamp: stampOrNull, detail: f.optional(f.explanation) },
   superseded: { stamp },
-  result: { value: bytes },
+  result: { value: bytes, stamp: f.optional(stampOrFalse) },
 } satisfies { readonly [K in VnodeBody["kind"]]: f.MessageFields<VnodeBodyOf<K>> };
 const body = f.tagged<VnodeBody>("a vnode's reply", "kind", bodies);
 

@@ -11,9 +11,11 @@ import { partitionId } from "#machines/protocol/ring/ring";
 import {
   type OwnVnodeCommand,
   refusal,
+  stampOf,
   type VnodeBody,
   type VnodeCommand,
 } from "#machines/protocol/ring/ring-messages";
+import type { Stamp } from "#machines/protocol/ring/ring-stamp";
 import type { Settings } from "#machines/protocol/settings";
 import { decodeValue, encodeValue } from "../rpc/values/values.ts";
 import { maxWaitingBytes } from "../runtime/outbox.ts";
@@ -47,6 +49,7 @@ interface HandlerCall {
   readonly command: VnodeCommand;
   readonly own: OwnVnodeCommand;
   readonly stored: Uint8Array | null;
+  readonly stamp: Stamp | null;
   readonly deadlineMs: number;
 }
 
@@ -74,7 +77,7 @@ export class OwnCommands {
       const isFull = registered.running.size >= maxRunningCalls || registered.bytes >= maxWaitingBytes;
       if (isFull || clock.now() >= deadlineMs) return respond(refusal("busy"));
       const stored = read.kind === "found" ? read.value : null;
-      return void this.#run(registered, { command, own, stored, deadlineMs }).then(respond);
+      return void this.#run(registered, { command, own, stored, stamp: stampOf(read), deadlineMs }).then(respond);
     });
   }
 
@@ -84,7 +87,10 @@ export class OwnCommands {
     for (const { running } of this.#registered.values()) for (const call of running) call.abort(reason);
   }
 
-  async #run(registered: RegisteredCommand, { command, own, stored, deadlineMs }: HandlerCall): Promise<VnodeBody> {
+  async #run(
+    registered: RegisteredCommand,
+    { command, own, stored, stamp, deadlineMs }: HandlerCall,
+  ): Promise<VnodeBody> {
     const { self, clock, settings, partitions } = this.#options;
     const argument = copyOf(command.value);
     const value = copyOf(stored);
@@ -119,8 +125,8 @@ export class OwnCommands {
       });
       // A result may be the handler's own state, so it is encoded before the next call can change it.
       const result = isThenable(returned) ? await returned : returned;
-      if (result === undefined) return { kind: "result", value: new Uint8Array() };
-      return { kind: "result", value: encodeValue(result, settings().maxValueBytes) };
+      if (result === undefined) return { kind: "result", value: new Uint8Array(), stamp };
+      return { kind: "result", value: encodeValue(result, settings().maxValueBytes), stamp };
     } catch (error) {
       return { kind: "error", reason: "handler", stamp: null, detail: detailOf(error) };
     } finally {

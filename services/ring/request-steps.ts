@@ -130,7 +130,7 @@ function standInFor(body: VnodeBody, rank: number): VnodeBody {
     case "superseded":
       return { kind: "superseded", stamp };
     case "result":
-      return { kind: "result", value: noBytes };
+      return { kind: "result", value: noBytes, stamp: body.stamp ? stamp : null };
     case "error":
       return { kind: "error", reason: body.reason, stamp: null };
   }

@@ -1096,8 +1096,8 @@ interface VnodePlace {
   /** Whether that node is a fallback for the partition's owner, which is down. */
   readonly fallback: boolean;
   /**
-   * In an answer to `get`, the timestamp of the write that stored the value or deleted the key. Stamps are ordered by
-   * `ms`, then `count`, then `writer`. Absent if the vnode knows no write of the key.
+   * In an answer to `get` or `command`, the timestamp of the write that stored the value or deleted the key. Stamps are
+   * ordered by `ms`, then `count`, then `writer`. Absent if the vnode knows no write of the key.
    */
   readonly stamp?: Stamp;
 }
@@ -1178,12 +1178,14 @@ export type VnodeResult<R = unknown> = VnodePlace & { readonly status: "ok"; rea
 /** What `client.ring(bucket)` returns: the calls of `RingClient`, the application's own commands, and a list of keys. */
 export interface Ring<T = unknown> extends RingClient<T> {
   /**
-   * Sends a command of `startNode({ vnodeCommands })` to the key's `n` vnodes, and resolves with the first `w` replies.
+   * Sends a command of `startNode({ vnodeCommands })` to the key's `n` vnodes, and resolves with `w` replies, ordered
+   * by the `stamp` of the value that each handler has seen, newest first. With the default quorums and an `n` of 3 or
+   * more, the first reply has seen every write that was acknowledged before the call.
    * A handler that throws is an error of its vnode. The call needs the right to write the whole bucket.
    * @throws RingError UNAVAILABLE (no handler has run), UNKNOWN_OUTCOME (some may have run); INVALID_ARGUMENT for a name
    *   that none of the key's nodes knows, and until `finalize`.
    * @example
-   * const replies = await client.ring("limits").command<number>("alice", "hit");
+   * const [newest] = await client.ring("limits").command<number>("alice", "hit");
    */
   command<R = unknown>(
     key: RingTerm,

@@ -1,4 +1,5 @@
 /** A rate limiter whose state is in the memory of each key's three vnodes. See docs/guides/RING.md. */
+import { isDeepStrictEqual } from "node:util";
 import type { Ring, VnodeCommandHandler } from "quorate";
 
 /**
@@ -23,8 +24,12 @@ export function attemptHandler(defaultLimit: number, periodMs: number): VnodeCom
   };
 }
 
-/** Both vnodes that reply must agree, so a node that has restarted with an empty memory does not reset the limit. */
+/**
+ * The first reply has seen the current limit, so it decides. A vnode that has seen the same limit must agree, so that a
+ * node which has restarted with an empty memory does not reset the count.
+ */
 export async function isAllowed(limits: Ring<number>, user: string): Promise<boolean> {
-  const replies = await limits.command<boolean>(user, "attempt");
-  return replies.every(({ result }) => result);
+  const [first, ...others] = await limits.command<boolean>(user, "attempt");
+  if (first?.result !== true) return false;
+  return others.every(({ result, stamp }) => result || !isDeepStrictEqual(stamp, first.stamp));
 }

@@ -113,8 +113,11 @@ export type VnodeBody =
     }
   /** The later write with this timestamp is durable. The reply counts towards the quorum. */
   | { readonly kind: "superseded"; readonly stamp: Stamp }
-  /** What the handler of an own command has returned. No bytes stand for `undefined`. */
-  | { readonly kind: "result"; readonly value: Uint8Array };
+  /**
+   * What the handler of an own command has returned. No bytes stand for `undefined`. `stamp` is that of the write which
+   * the handler has seen, or null if there is none. Nodes of 0.6.0 neither send nor forward it.
+   */
+  | { readonly kind: "result"; readonly value: Uint8Array; readonly stamp?: Stamp | null | undefined };
 
 export function refusal(reason: VnodeError): VnodeBody {
   return { kind: "error", reason, stamp: null };
@@ -127,7 +130,7 @@ export function hasHandlerRun({ body }: RingReply): boolean {
 
 /** The stamp of the write that a valid reply reports, or null if it reports none. */
 export function stampOf(body: VnodeBody): Stamp | null {
-  return body.kind === "found" || body.kind === "notFound" || body.kind === "superseded" ? body.stamp : null;
+  return body.kind === "ok" || body.kind === "error" ? null : (body.stamp ?? null);
 }
 
 /** A vnode's reply. `req` is the id of the command. */

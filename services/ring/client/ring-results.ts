@@ -35,15 +35,30 @@ export function answersOf<T>(
   return (op === "get" ? replies.toSorted(newestFirst) : replies).map((reply) => answerOf<T>(key, partitions, reply));
 }
 
-/** Returns the replies that have made the quorum of an own command, in their order of arrival. */
+/** Returns `w` replies to an own command, newest first. Those with equal stamps keep their order of arrival. */
 export function resultsOf(key: RingTerm, { partitions, replies }: NonNullable<RingResult>, w: number): VnodeResult[] {
-  const results = replies.filter(({ body }) => body.kind === "result");
+  const results = comparableResults(replies);
   // More than `w` replies arrive only if some do not count: those of a refilling node, a fallback, or a repeated node.
   const rankOf = ({ incomplete, fallback }: RingReply): number => (incomplete === true ? 2 : Number(fallback));
-  const ranked = results.toSorted((one, other) => rankOf(one) - rankOf(other));
+  const byRank = results.toSorted((one, other) => rankOf(one) - rankOf(other));
+  // The newest reply stays even if it does not count, because `read` would return its value.
+  const ranked = [...byRank.toSorted(newestFirst).slice(0, 1), ...byRank];
   const distinct = ranked.filter((one) => ranked.find(({ node }) => node === one.node) === one);
   const quorum = [...new Set([...distinct, ...ranked])].slice(0, w);
-  return results.filter((one) => quorum.includes(one)).map((one) => answerOf(key, partitions, one) as VnodeResult);
+  return results
+    .filter((one) => quorum.includes(one))
+    .toSorted(newestFirst)
+    .map((one) => answerOf(key, partitions, one) as VnodeResult);
+}
+
+/**
+ * Returns the results, without any stamps if a node of 0.6.0 has reported none. Otherwise a rolling upgrade would put
+ * the node first that has just restarted, and has missed the most writes.
+ */
+function comparableResults(replies: readonly RingReply[]): RingReply[] {
+  const results = replies.flatMap(({ body, ...place }) => (body.kind === "result" ? { ...place, body } : []));
+  if (results.every(({ body }) => body.stamp !== undefined)) return results;
+  return results.map((one) => ({ ...one, body: { ...one.body, stamp: null } }));
 }
 
 function answerOf<T>(
@@ -59,7 +74,7 @@ function answerOf<T>(
       return { status: "ok", ...place };
     case "result": {
       const result = body.value.length === 0 ? undefined : decodeValue(body.value, formatTerm(key));
-      const answer: VnodeResult = { status: "ok", ...place, result };
+      const answer: VnodeResult = { status: "ok", ...place, result, ...(stamp && { stamp }) };
       return answer;
     }
     case "notFound":

@@ -274,8 +274,7 @@ async function untilQuorum(
     const stamp = isWrite ? stamps.next(target) : null;
     const command = { op, bucket, key, value, n, required, primaries, stamp, own, mayLose: isWrite };
     const result = ofOwnCommand(target, await requests.request(command, deadlineMs, call?.signal, onSent));
-    for (const { body } of result?.replies ?? [])
-      if ("stamp" in body && body.stamp !== null) stamps.saw(target, body.stamp);
+    for (const { body } of result?.replies ?? []) if ("stamp" in body && body.stamp) stamps.saw(target, body.stamp);
     if (result?.end === "met") {
       if (stamp === null) return result;
       stamps.saw(target, stamp);

@@ -4,7 +4,7 @@ import type { RingTerm } from "#machines/protocol/ring/ring-key";
 import type { RingOptions, VnodeCommandHandler } from "#services/types/public-types";
 import type { Cluster, SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
-import { absent, mayStandFor, type RingWrite } from "./judge.ts";
+import { absent, judgeReads, mayStandFor, type RingWrite } from "./judge.ts";
 
 const callMs = 1500;
 const meanPauseMs = 300;
@@ -83,6 +83,7 @@ export class CommandsAndKeys {
     const id = this.#runs.push(new Set()) - 1;
     const act = this.#random.pick(["answer", "answer", "throw", "hang"] as const);
     const probe: Probe = { id, victim: this.#random.pick(this.#cluster.nodeNames), act };
+    const sinceMs = this.#written.nowMs();
     try {
       const replies = await this.#client.api.ring("bucket", counts).command<ProbeResult>(key, "probe", probe);
       this.counts.commands += 1;
@@ -93,12 +94,24 @@ export class CommandsAndKeys {
       );
       if (!areOwn || new Set(replies.map(({ result }) => result.place)).size !== counts.w)
         this.#fault(`command ${id} of ${key} has returned ${JSON.stringify(replies)}`);
+      this.#judgeFirstReply(key, replies[0]?.result.value ?? absent, sinceMs);
     } catch (error) {
       this.counts.failedCommands += 1;
       const code = error instanceof QuorateError ? error.code : "";
       const isHeldBack = code === "INVALID_ARGUMENT" && String(error).includes("finalize");
       if (code === "UNAVAILABLE" || isHeldBack) this.#refused.add(id);
       else if (code !== "UNKNOWN_OUTCOME") this.#fault(String(error));
+    }
+  }
+
+  /** The first reply of a command is judged as a read, if its quorum shares a primary with that of each write. */
+  #judgeFirstReply(key: string, value: string, sinceMs: number): void {
+    const { n, w, pw = Math.min(w, n - 1) } = this.#written.countsOf(key);
+    if (2 * pw <= n) return;
+    const read = { key, invokedAt: sinceMs, returnedAt: this.#written.nowMs(), values: [value] };
+    for (const { missed } of judgeReads(this.#written.writesOf(key), [read])) {
+      const what = `the first reply of a command from ${sinceMs.toFixed(1)} ms saw ${value} for ${key}`;
+      this.#fault(`${what}, but ${missed.value} was acknowledged at ${missed.returnedAt.toFixed(1)} ms`);
     }
   }
 

@@ -14,6 +14,9 @@ export const ring: readonly Plant[] = [
   handoff("requests ignore the former owners during a move", "ring-lost", "ringJoin", 25, [
     ["services/ring/requests.ts", "let step: RequestStep;", "$& input = { ...input, former: undefined };"],
   ]),
+  handoff("commands discard the results of former owners", /the first reply of a command/, "ringJoin", 7, [
+    ["services/ring/request-steps.ts", "body.stamp ? stamp : null", "null"],
+  ]),
   handoff("a handoff ends before it has sent anything", "ring-convergence", "ringRemove", 4, [
     ["services/ring/handoff/pass.ts", "async step(): Promise<Step | null> {", "$& return null;"],
   ]),
