@@ -40,7 +40,9 @@ export async function reportPlans(
     // The other formats have no place for the differences.
     if (options.report !== "text" && options.report !== "json")
       for (const line of differenceLines(result.report)) terminal.err(`${printable(line)}\n`);
-    if (options.report === "text") terminal.out(prefix + toText(result.report));
+    // `run` is that of a new plan, and its success says nothing about the file that is checked.
+    const run = options.check === true && result.report.run?.failed === 0 ? null : result.report.run;
+    if (options.report === "text") terminal.out(prefix + toText({ ...result.report, run }));
     else if (results.length > 1 && options.report !== "json" && options.report !== "junit")
       terminal.err(`note: this report leaves out the child machine ${printable(result.report.machine)}\n`);
   });

@@ -1,48 +1,26 @@
 /** Compares a generated test file with the current chart, and says each difference once. */
-import { type Chart, guardName, type TransitionInfo } from "../chart.ts";
-import { describeTransition, guardOf } from "../emit/transition-names.ts";
+import { describeTransition } from "../emit/transition-names.ts";
 import type { Plan } from "../plan/plan.ts";
-import { type Deviation, type Difference, outcomeTrigger, sentenceOf } from "../run/difference.ts";
+import { type Deviation, type Difference, sentenceOf } from "../run/difference.ts";
 import { quoted } from "../values.ts";
 import { type Evidence, gainedCases, gainedFields, untestedTransitions } from "./gains.ts";
+import { handlersIn } from "./handler-list.ts";
+import { Moves } from "./moves.ts";
 import { Replay } from "./replay.ts";
 import { readScript, type Subject } from "./script.ts";
+import { newTransition } from "./wording.ts";
 
 export interface Compared {
-  /** The steps of the file that have another result, with the losses first. */
-  readonly failing: readonly Difference[];
-  /** What the chart or its model has gained, and no step of the file shows. */
-  readonly gained: readonly Difference[];
-  /** The transitions without a test that the file's search may only have missed. */
+  /** All differences, with the losses first. */
+  readonly differences: readonly Difference[];
+  /** Whether a step of the file has another result. */
+  readonly hasFailed: boolean;
+  /** The differences that need no failing step: what the chart or its model has gained, and what has moved. */
+  readonly structural: readonly Difference[];
+  /** The transitions without a test that the file's search may only have missed, or that have only moved. */
   readonly missed: readonly string[];
   /** The coverage items of the file's passing steps. */
   readonly covered: ReadonlySet<string>;
-}
-
-function triggerOf({ actors }: Chart, { event, definition }: TransitionInfo): string {
-  if (event === "") return "always";
-  if (event.startsWith("xstate.done.state.")) return "onDone";
-  if (event.startsWith("xstate.after.")) {
-    const delay = event.slice("xstate.after.".length, -definition.source.id.length - 1);
-    return `the timer ${Number.isNaN(Number(delay)) ? quoted(delay) : `of ${delay} ms`}`;
-  }
-  const [, kind = "snapshot", id] = /^xstate\.(?:(done|error)\.actor|snapshot)\.(.*)$/s.exec(event) ?? [];
-  return id === undefined ? quoted(event) : outcomeTrigger(actors.get(id) ?? id, kind);
-}
-
-function newTransition(chart: Chart, transition: TransitionInfo): Deviation {
-  const { id, source, targets, guarded, definition } = transition;
-  const actions = definition.actions.map(guardName).filter((name) => name !== "");
-  const stays = actions.length > 0 ? `runs ${actions.join(", ")}` : "is now handled";
-  const effect = targets.length > 0 ? `goes to ${targets.map((path) => path || "(root)").join(" and ")}` : stays;
-  const text = guarded ? `${effect} if ${guardOf(chart, transition)}` : effect;
-  return {
-    kind: "new",
-    trigger: triggerOf(chart, transition),
-    states: source === "" ? [] : [source],
-    aspect: id,
-    text,
-  };
 }
 
 /** Keeps one example of each difference, and joins those that differ only in their state. */
@@ -78,14 +56,20 @@ export async function compareTests(
   const others = [
     ...gainedFields(evidence).map((path) => `the field context.${path}`),
     ...gainedCases(evidence).map((label) => `the case ${quoted(label)} of the model`),
+  ].map((message): Difference => ({ kind: "new", message }));
+  const list = today.cover.includes("transitions") ? handlersIn(text) : undefined;
+  const moves = list && new Moves(list, today, replay);
+  const moved = gained.filter(({ id }) => moves?.explained.has(id));
+  const structural = [
+    ...(moves?.deviations ?? []),
+    ...gained.filter((one) => !moved.includes(one)).map((one) => newTransition(replay.chart, one)),
   ];
+  const failing = replay.deviations.flatMap((one) => moves?.reconciled(one) ?? one);
   return {
-    failing: merged(replay.deviations),
-    gained: [
-      ...merged(gained.map((one) => newTransition(replay.chart, one))),
-      ...others.map((message): Difference => ({ kind: "new", message })),
-    ],
-    missed: missed.map((one) => describeTransition(replay.chart, one)),
+    differences: [...merged([...failing, ...structural]), ...others],
+    hasFailed: replay.deviations.length > 0,
+    structural: [...merged(structural), ...others],
+    missed: [...missed, ...moved].map((one) => describeTransition(replay.chart, one)),
     covered: replay.covered,
   };
 }

@@ -11,6 +11,7 @@ import { observed, type Plan } from "../plan/plan.ts";
 import { type Deviation, leadsTo, pathNamed, staysActive, targetsOf } from "../run/difference.ts";
 import { readFields } from "../run/known-fields.ts";
 import { engineOf, type StepResult, TestChart, transcribed, type Transcript } from "../run/test-chart.ts";
+import { quoted } from "../values.ts";
 import { messageOf, type Stepper, type World } from "../world.ts";
 import { type Context, isIn, type Progress, resumed, withChanges, worldsOf } from "./resume.ts";
 import type { Script, ScriptStep } from "./script.ts";
@@ -22,7 +23,24 @@ interface Position extends Progress {
   readonly world: World | undefined;
   /** The world with the chart's own context, if that has differed but the states have not. */
   readonly uncorrected?: World | undefined;
+  /** The earlier steps that should change nothing. The file does not say whether they took a transition. */
+  readonly quiet?: readonly QuietStep[] | undefined;
 }
+
+interface QuietStep {
+  /** What to add to `World.events` if the step did the opposite when the file was written. */
+  readonly shift: 1 | -1;
+  /** The loss of its handler, if no state has one any more. */
+  readonly loss: Deviation | undefined;
+}
+
+const reseeded: Deviation = {
+  kind: "changed",
+  trigger: "the random values of a test",
+  states: [],
+  aspect: "",
+  text: "differ, because a step that changes nothing has gained or lost its transition",
+};
 
 const outset: Position = { leaves: [], world: undefined, context: {}, nowMs: 0, events: -1, timers: [] };
 
@@ -56,6 +74,10 @@ function withoutFields(step: ScriptStep, names: readonly string[]): ScriptStep {
 export class Replay {
   readonly chart: Chart;
   readonly deviations: Deviation[] = [];
+  /** The leaf states in which the step of a deviation began. */
+  readonly origins = new Map<Deviation, readonly string[]>();
+  /** For each leaf state, the ids of the transitions that passing steps have taken from it. */
+  readonly passed = new Map<string, Set<string>>();
   /** The coverage items of the steps that pass in tests that are not skipped. */
   readonly covered = new Set<string>();
   /** The coverage items that the file knows, or that one of the deviations names. */
@@ -115,6 +137,10 @@ export class Replay {
       const text = `fails: ${messageOf(error)}`;
       transcript.deviation ??= { kind: "changed", trigger: "a test", states: [], aspect: text, text };
     }
+    const leaves = leafPaths(world?.snapshot.value);
+    const taken = transcript.steps.flatMap((step) => step.taken);
+    if (transcript.deviation !== undefined) this.origins.set(transcript.deviation, leaves);
+    else for (const leaf of leaves) this.passed.set(leaf, new Set([...(this.passed.get(leaf) ?? []), ...taken]));
     for (const step of transcript.steps) {
       for (const id of itemsOf(this.chart, null, null, step)) this.known.add(id);
       this.contexts[world === undefined ? "first" : "later"].push(observed(model, step.world));
@@ -130,7 +156,7 @@ export class Replay {
       if (from !== outset) perform(chart, step);
       if (isWhole === true) chart.is(expected?.to ?? [], expected);
     };
-    const corrected = this.#run(start, from.world, work);
+    const corrected = this.#runWithSeed(start, from, work);
     const own = from.uncorrected ? this.#run(start, from.uncorrected, work) : corrected;
     const world = corrected.steps.at(-1)?.world;
     const hasPassed = corrected.deviation === undefined && world !== undefined;
@@ -144,7 +170,39 @@ export class Replay {
     if (deviation !== undefined) this.deviations.splice(at, 0, deviation);
     for (const one of isRun && hasPassed ? corrected.steps : [])
       for (const id of itemsOf(this.chart, null, null, one)) this.covered.add(id);
-    return hasPassed && own === corrected ? position : { ...position, uncorrected: arrivalOf(own) };
+    const quiet = [...(from.quiet ?? []), ...this.#asQuiet(step, from, position, corrected)];
+    return { ...position, quiet, uncorrected: hasPassed && own === corrected ? undefined : arrivalOf(own) };
+  }
+
+  /** The count of handled events seeds the random values, so a step with other values is tried with the old count. */
+  #runWithSeed(start: string, { world, quiet = [] }: Position, work: (chart: TestChart) => void): Transcript {
+    const first = this.#run(start, world, work);
+    if (world === undefined || first.deviation === undefined || this.#today.needsSeed !== true) return first;
+    const leaves = leafPaths(first.steps.at(-1)?.world.snapshot.value);
+    const sums = { 1: 0, "-1": 0 };
+    for (const { shift } of quiet) {
+      sums[shift] += shift;
+      const again = this.#run(start, { ...world, events: world.events + sums[shift] }, work);
+      const end = again.steps.at(-1)?.world;
+      const losses = shift === 1 ? quiet.flatMap(({ loss }) => loss ?? []) : [];
+      // A changed guard that draws a number may pass with another seed by chance.
+      if (again.deviation !== undefined || end === undefined || (losses.length === 0 && !isIn(end, leaves))) continue;
+      this.deviations.push(...(losses.length > 0 ? losses : [reseeded]));
+      return again;
+    }
+    return first;
+  }
+
+  #asQuiet({ label, call, expected }: ScriptStep, from: Position, to: Position, { steps }: Transcript): QuietStep[] {
+    if (expected === undefined || Object.keys(expected).length > 0) return [];
+    const isUnhandled = steps.length > 0 && steps.every(({ taken, outcomes }) => taken.length + outcomes.length === 0);
+    const trigger = quoted(steps[0]?.rests?.[0]?.event.type ?? label);
+    const text = "is now ignored; it stayed there";
+    const loss: Deviation = { kind: "lost", trigger, states: [from.leaves.join(" and ")], aspect: "lost", text };
+    if (isUnhandled) this.origins.set(loss, from.leaves);
+    return [
+      { shift: to.events > from.events ? -1 : 1, loss: isUnhandled && call?.method === "send" ? loss : undefined },
+    ];
   }
 
   /** Returns the position that a step should have led to. `actual` is where it has led, if it was possible. */

@@ -2,6 +2,7 @@
 import type { KeptTest } from "../plan/plan.ts";
 import { nameOf, namesAlong, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
 import { times } from "../run/test-model.ts";
+import type { Source } from "./imports.ts";
 
 type Call = Extract<Syntax, { type: "CallExpression" }>;
 
@@ -30,6 +31,22 @@ export function hasForeignTests(text: string): boolean {
       return !names.includes("startChart") || names.includes("expect") || names.includes("assert");
     })
   );
+}
+
+/** Returns the name of a file's machine, if the file tests this export, or this child machine of it. */
+export function machineNameIn(text: string, { name, child = [] }: Pick<Source, "name" | "child">): string | undefined {
+  const file = parseFile(text);
+  const argumentsOf = (method: string): (string | undefined)[] =>
+    callsIn(file)
+      .find((call) => methodOf(call) === method)
+      ?.arguments.map(nameOf) ?? [];
+  const imported = nodesIn(file).flatMap((node) => {
+    if (node.type === "ImportDefaultSpecifier") return "default";
+    if (node.type === "ImportSpecifier") return nameOf(node.imported);
+    return node.type === "ObjectPattern" ? node.properties.map((one) => "key" in one && nameOf(one.key)) : [];
+  });
+  const isSame = imported.includes(name) && argumentsOf("childOf").slice(1).join() === child.join();
+  return isSame ? argumentsOf("describe")[0] : undefined;
 }
 
 /** Whether a file has the standalone format of the first release, which includes its own harness and does not import this package. */

@@ -10,7 +10,7 @@ export function describeTransition(chart: Chart, transition: TransitionInfo): st
   return `${source || "(root)"} --${triggerOf(chart, transition)}--> ${target}${guarded ? ` [${guardOf(chart, transition)}]` : ""}`;
 }
 
-function triggerOf({ actors }: Chart, { event, definition }: TransitionInfo): string {
+export function triggerOf({ actors }: Chart, { event, definition }: TransitionInfo): string {
   if (event === "") return "always";
   if (event.startsWith("xstate.done.state.")) return "done";
   if (event.startsWith("xstate.after."))

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import type { Runner } from "../emit/imports.ts";
+import { machineNameIn } from "../emit/read-test-file.ts";
 import { foldersAbove, projectOf } from "./folders.ts";
 import type { GenerateOptions } from "./job.ts";
 import { hasOwnModel, safeFileName } from "./load.ts";
@@ -77,6 +78,18 @@ function rootOf({ path }: Target): string {
   return projectOf(dirname(path)) ?? dirname(path);
 }
 
+/** Whether a generated file tests the target's export under an id that no machine of its source file has any more. */
+function hasFormerName(path: string, target: Target, all: readonly Target[]): boolean {
+  if (!testEnding.test(path) || !path.replace(testEnding, "").endsWith(".coverage")) return false;
+  const text = readFileSync(path, "utf8");
+  if (!/^\/\/ .*ritten by `?quorate /m.test(text)) return false;
+  const name = machineNameIn(text, target.from);
+  const neighbours = all.filter((one) => one.path === target.path);
+  if (name === undefined || neighbours.some(({ model }) => model.name === name)) return false;
+  // One export can hold several machines, and then nothing says which of them was renamed.
+  return neighbours.every((one) => one === target || machineNameIn(text, one.from) === undefined);
+}
+
 /** Returns the path of a machine's existing test file, or else the first choice for a new one. */
 export function testPathOf(target: Target, all: readonly Target[], out: string | true, runner: Runner): string {
   const stem = stemOf(target, all, currentName);
@@ -91,12 +104,10 @@ export function testPathOf(target: Target, all: readonly Target[], out: string |
   // Node.js 20 cannot run the TypeScript that was written for another runner.
   const canRun = (path: string): boolean =>
     runner !== "node:test" || !/tsx?$/.test(path) || /from ["']node:test/.test(readFileSync(path, "utf8"));
-  const own = others.find(
-    (path) =>
-      [stem, earlierStem].includes(basename(path).replace(testEnding, "")) &&
-      importsFile(readFileSync(path, "utf8"), target.path, path) &&
-      canRun(path),
-  );
+  const isAbout = (path: string): boolean => importsFile(readFileSync(path, "utf8"), target.path, path) && canRun(path);
+  const own =
+    others.find((path) => [stem, earlierStem].includes(basename(path).replace(testEnding, "")) && isAbout(path)) ??
+    others.find((path) => hasFormerName(path, target, all) && isAbout(path));
   return own === undefined ? usual : out === true ? relative(".", own) : own;
 }
 

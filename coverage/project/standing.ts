@@ -18,7 +18,7 @@ export interface Standing {
   readonly staleness?: string | undefined;
   /** What a regeneration would mend, although the file is current. */
   readonly flaws: readonly string[];
-  /** The transitions that the file lists as untested, and that today's search reaches. */
+  /** The transitions that the file has no test for, although they are not new and today's search reaches them. */
   readonly reachable: readonly string[];
   /** The result of the file's tests, if they were run. */
   readonly outcome?: Outcome | undefined;
@@ -59,23 +59,24 @@ export async function standingOf(
   const compared = await compareTests(text, target, plan, settings).catch(messageOf);
   if (typeof compared === "string")
     return { differences: [], flaws: [], reachable: [], staleness: `it cannot be replayed (${compared})` };
-  const { failing, gained, missed, covered } = compared;
+  const { hasFailed, structural, missed, covered } = compared;
   const isListed = untestedIn(text) !== undefined;
   const mayRun = !job.isLoadImpure() || /\bimportSource\([^]*?blockSideEffects/.test(text);
   // The search may have changed the variables of the user's modules, so only a new process proves that a test fails.
-  const outcome = mayRun && (failing.length > 0 || gained.length === 0) ? await run() : undefined;
-  const differences = [...(outcome?.passed === true ? [] : failing), ...gained];
+  const outcome = mayRun && (hasFailed || structural.length === 0) ? await run() : undefined;
+  const differences = outcome?.passed === true ? structural : compared.differences;
   const [staleness] = [
     ...(differences.length > 0 ? ["the chart or its model has changed"] : []),
     ...(hasOtherSubject(job, path, text) ? ["it was written for another file or model"] : []),
     ...(mayRun || isOfEarlierRelease(text) ? [] : ["its imports now have side effects"]),
   ];
-  const isUnsure = missed.length > 0 && !isListed && !isOfEarlierRelease(text);
+  const isUnsure = missed.length > 0 && !isListed;
+  const doubt = "The command cannot tell whether that is new, or the release that wrote the file has missed it";
   const flaws = [
     ...flawsOf(job, plan, text),
-    ...(isUnsure ? [`has the payloads of an earlier release, and no test for ${someOf(missed)}`] : []),
+    ...(isUnsure ? [`has the payloads of an earlier release, and no test for ${someOf(missed)}. ${doubt}`] : []),
   ];
-  const isExact = failing.length === 0 && !isOfEarlierRelease(text);
+  const isExact = !hasFailed && !isOfEarlierRelease(text);
   return {
     differences,
     staleness,

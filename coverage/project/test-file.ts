@@ -4,8 +4,11 @@
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { UsageError } from "#common/coded-error";
 import { emit, type Plan, type Report, type Source } from "../coverage.ts";
+import { handlersIn, withHandlers } from "../compare/handler-list.ts";
+import { inheritedTriggers } from "../compare/moves.ts";
 import { withUntested } from "../compare/untested.ts";
 import { someOf, type Standing, standingOf } from "./standing.ts";
 import type { GenerateOptions, Job } from "./job.ts";
@@ -114,7 +117,22 @@ function textOf({ target, options, command }: Job, plan: Plan, path: string, for
     isTyped,
     ...(form === "commonJs" && { isCommonJs: true }),
   };
-  return withUntested(emit(plan, { runner, strict, command, from, allowSideEffects }), plan);
+  return withHandlers(withUntested(emit(plan, { runner, strict, command, from, allowSideEffects }), plan), plan);
+}
+
+/** A file of an earlier release gets its list of handlers only with its next change, or with `--force`. */
+function isSameFile({ options }: Job, old: string, text: string): boolean {
+  const listed = handlersIn(old);
+  const isExempt = listed === undefined && options.force !== true;
+  return hasSameTests(old, text) && (isExempt || isDeepStrictEqual(listed, handlersIn(text)));
+}
+
+function noteUnlisted({ note }: Job, plan: Plan, path: string, old: string): void {
+  const triggers = handlersIn(old) === undefined ? inheritedTriggers(plan) : [];
+  if (triggers.length === 0) return;
+  note(
+    `note: an earlier release wrote ${path}, so --check cannot tell whether the same states still take ${someOf(triggers)}: write it again with --force`,
+  );
 }
 
 /**
@@ -166,12 +184,16 @@ export async function writeTests(job: Job, plan: Plan, old: string | null): Prom
   if (path === null) return { written: null, faults: [] };
   // The tests load the same file, so the ports on which it listens must be free again.
   job.closeServers();
-  if (old === null)
-    return options.check === true ? { written: null, faults: [`${path} is missing`] } : replace(job, plan, path, old);
+  if (old === null && options.check === true) {
+    const advice = "write it without --check. If you have renamed the machine, delete its old test file too";
+    return { written: null, faults: [`${path} is missing: ${advice}`] };
+  }
+  if (old === null) return replace(job, plan, path, old);
   // The comparisons below ignore skips, so only the checksum shows that they are the command's own.
   if (options.check === true && skippedIn(old).length > 0 && isEdited(old) === true)
     return { written: null, faults: [`${path} was edited by hand, and skips tests: ${editAdvice}`] };
-  if (hasSameTests(old, textOf(job, plan, path, formsOf(job, old)[0]))) {
+  if (options.check === true) noteUnlisted(job, plan, path, old);
+  if (isSameFile(job, old, textOf(job, plan, path, formsOf(job, old)[0]))) {
     const same = options.check ? resultOf(await run(job, path), skippedIn(old)) : await replace(job, plan, path, old);
     return { ...same, differences: [] };
   }
@@ -204,7 +226,7 @@ async function replace(job: Job, plan: Plan, path: string, old: string | null): 
     old !== null &&
     isEdited(old) === false &&
     otherFlags === undefined &&
-    hasSameTests(old, final) &&
+    isSameFile(job, old, final) &&
     String(skippedIn(old)) === String(skippedIn(final));
   // The file keeps the layout that its owner's formatter has given it.
   if (isCurrent && old !== final) unblocked(() => writeFileSync(path, old));

@@ -1,6 +1,7 @@
 /** Says in words how a step differs from what a test expects. Failing tests and the command use the same sentences. */
 import { inspect } from "node:util";
 import { activePaths, type Chart, isWithin, leafPaths, runTogether, type TransitionInfo } from "../chart.ts";
+import { guardOf } from "../emit/transition-names.ts";
 import { matches as matchesEvent } from "../plan/declared.ts";
 import { withoutSecrets } from "../secrets.ts";
 import { isRecord, matches, quoted } from "../values.ts";
@@ -185,6 +186,11 @@ export function deviationOf(chart: Chart, attempt: Attempt, failure?: Comparison
     const guarded = step.outcomes.flatMap(({ transition }) => chart.byId.get(transition) ?? []);
     if (guarded.some((one) => leadsTo(one, targets)))
       return as("changed", `is now refused by a guard${past}`, `refused ${targets.join()}`);
+    const guards = new Set(guarded.filter(({ event }) => event !== "").map((one) => guardOf(chart, one)));
+    if (guards.size > 0) {
+      const branch = `has lost a branch, and is now handled only if ${[...guards].join(" or ")}`;
+      return as("lost", branch + past.replace("; it", "; that branch"), `lost ${targets.join()}`);
+    }
     return as("lost", `${ms === undefined ? "is now ignored" : "no longer fires"}${past}`, "lost");
   }
   const { what, actual } = failure;

@@ -88,3 +88,35 @@ it("each blocked write is named with its line", async () => {
   save("loud.js", `import fs from "node:fs"; export default createMachine({});\nfs.${calls.join(";\nfs.")};`);
   expect((await quorate("check", "loud.js")).text.match(/(?<=\(loud.js:)\d/g)).toEqual(["3", "4", "5"]);
 });
+
+it("a moved handler fails --check although all tests stay the same, and an earlier file admits its doubt", async () => {
+  save(
+    "loan.js",
+    `export const loan = createMachine({ id: "loan", initial: "draft", on: { ask: { actions: "help" } },
+      states: { draft: { on: { submit: "review" } }, review: {} } });`,
+  );
+  await generate("loan.js");
+  write("loan.coverage.test.js", read("loan.coverage.test.js").replace(/\n\/\/ The events of[^]*/, ""));
+  expect(await generate("loan.js", "--check")).toEqual(ends(0, 'cannot tell whether the same states still take "ask"'));
+  await generate("loan.js", "--force");
+  edit("loan.js", ['on: { ask: { actions: "help" } },', ""], ["submit:", 'ask: { actions: "help" }, submit:']);
+  const checked = await generate("loan.js", "--check");
+  expect(checked).toEqual(ends(1, 'lost     "ask" in review is now ignored'));
+  expect(checked.text).not.toContain("passed");
+  expect(await generate("loan.js")).toEqual(ends(0, "wrote"));
+  expect(await generate("loan.js", "--check")).toEqual(ends(0));
+});
+
+it("a machine keeps its file under a new id, and another export does not take that file", async () => {
+  save(
+    "pair.js",
+    `export const left = createMachine({ id: "one", initial: "a", states: { a: { after: { 5: "b" } }, b: {} } });
+    export const right = createMachine({ id: "two" });`,
+  );
+  await generate("pair.js#left");
+  edit("pair.js", ['"one"', '"first"']);
+  expect(await generate("pair.js#left")).toEqual(ends(0, "one.coverage.test.js is up to date"));
+  expect(await generate("pair.js#right", "--check")).toEqual(ends(1, "two.coverage.test.js is missing"));
+  edit("pair.js", ["5:", "6:"]);
+  expect(await generate("pair.js#left", "--check")).toEqual(ends(1, "now takes 6 ms"));
+});

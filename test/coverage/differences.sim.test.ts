@@ -2,20 +2,21 @@
 import fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { compareTests } from "#coverage/compare/compare";
+import { handlersIn, withHandlers } from "#coverage/compare/handler-list";
 import { withUntested } from "#coverage/compare/untested";
 import { defineModel, type Plan, planTests } from "#coverage/coverage";
 import { sized } from "#test/support/short-run";
 import { edited, fileOf, machineOf, planOf } from "./chart-source.ts";
 import { failures } from "./failures.ts";
 
-const listedFileOf = (plan: Plan): string => withUntested(fileOf(plan), plan);
+const listedFileOf = (plan: Plan): string => withHandlers(withUntested(fileOf(plan), plan), plan);
 const write = (config: string): string => listedFileOf(planOf(machineOf(config)));
 
 async function differences(text: string, config: string): Promise<string[]> {
   const machine = machineOf(config);
   const subject = { model: defineModel(machine), from: { name: "machine" } };
-  const { failing, gained } = await compareTests(text, subject, planOf(machine), { isInferred: true, effort: 0.1 });
-  return [...failing, ...gained].map(({ kind, message }) => `${kind} ${message}`);
+  const compared = await compareTests(text, subject, planOf(machine), { isInferred: true, effort: 0.1 });
+  return compared.differences.map(({ kind, message }) => `${kind} ${message}`);
 }
 
 afterEach(() => void vi.unstubAllEnvs());
@@ -86,6 +87,26 @@ describe("an edit", () => {
     ]);
   });
 
+  it("that removes a fallback names the guards that are left", async () => {
+    const loan = `{ initial: "draft", states: { review: {}, approved: {}, draft: { on: { skip: "approved",
+      submit: [{ guard: ({ event }) => event.amount > 100, target: "review" }, "approved"] } } } }`;
+    expect(await differences(write(loan), edited(loan, [', "approved"]', "]"]))).toEqual([
+      'lost "submit" in draft has lost a branch, and is now handled only if event.amount > 100; that branch went to approved',
+    ]);
+  });
+
+  it.each(["crypto.randomUUID()", "Math.random()"])("that shifts the seed of %s blames no later step", async (draw) => {
+    const config = `{ context: { id: 0 }, initial: "a", states: { c: {},
+      a: { on: { ack: {}, beat: {}, start: { target: "b", actions: assign({ id: () => ${draw} }) } } },
+      b: { on: { again: { target: "c", actions: assign({ id: () => ${draw} }) } } } } }`;
+    const keep = [{ start: "", labels: ["ack", "beat", "start", "again"] }];
+    const file = listedFileOf(planTests(defineModel(machineOf(config)), { keep, cover: ["transitions"] }));
+    expect(await differences(file, edited(config, ["ack: {}, beat: {},", ""]))).toEqual([
+      'lost "ack" in a is now ignored; it stayed there',
+      'lost "beat" in a is now ignored; it stayed there',
+    ]);
+  });
+
   it("shows no secret, also where a long value is cut, and no command of a CI runner", async () => {
     vi.stubEnv("SHOP_TOKEN", "hidden".repeat(80));
     const config = edited(checkout, ["context.tries + 1", '"##[error]" + process.env.SHOP_TOKEN']);
@@ -106,6 +127,16 @@ describe("a transition that needs a new payload", () => {
     ["without", fileOf(planOf(machineOf(checkout)))],
   ])("is new for a file %s a list of untested transitions", async (_, file) => {
     expect(await differences(file, config)).toEqual(['new "cancel" in paying goes to help if event.why === "lost"']);
+  });
+
+  it("is new for a file without that list, if no step tries its guard", async () => {
+    const failing = edited(checkout, [
+      "after:",
+      'on: { fail: { guard: ({ event }) => event.error instanceof TypeError, target: "failed" } }, after:',
+    ]);
+    expect(await differences(fileOf(planOf(machineOf(checkout))), failing)).toEqual([
+      'new "fail" in help goes to failed if event.error instanceof TypeError',
+    ]);
   });
 
   it("is not new if a weaker search has only missed it", async () => {
@@ -153,4 +184,99 @@ it.each(["flat", "nested", "parallel"])("any edits of a %s chart's transitions a
     [0, 1, 2, 3, 0, 1, 2, 0],
   ];
   await fc.assert(law, { examples: [example], numRuns: sized(8, 100), endOnFailure: true });
+});
+
+describe("a handler that moves", () => {
+  const leaves = ["p.a", "p.b", "q.c", "q.d"];
+  /** The handlers that each state declares, as source text. `main` contains `p` and `q`. */
+  type Placed = Readonly<Record<string, string | undefined>>;
+  const configOf = (placed: Placed, isParallel = false): string => {
+    const on = (key: string, more = ""): string =>
+      /^(after|entry)/.test(placed[key] ?? "")
+        ? `${placed[key]}, on: { ${more} }`
+        : `on: { ${more} ${placed[key] ?? ""} }`;
+    const leaf = (key: string, next: string): string => `${key}: { id: "${key}", ${on(key, `next: "#${next}",`)} }`;
+    const main = `main: { initial: "p", ${on("main")}, states: {
+      p: { initial: "a", ${on("p")}, states: { ${leaf("a", "b")}, ${leaf("b", "c")} } },
+      q: { initial: "c", ${on("q")}, states: { ${leaf("c", "d")}, ${leaf("d", "x")} } } } }`;
+    const top = `top: { initial: "main", ${on("top")}, states: { ${main}, ${leaf("x", "y")}, ${leaf("y", "a")} } }`;
+    const lamp = 'lamp: { initial: "off", states: { off: { on: { up: "on" } }, on: { on: { down: "off" } } } }';
+    const root = isParallel ? `type: "parallel", states: { ${top}, ${lamp} }` : `initial: "top", states: { ${top} }`;
+    return `{ context: { n: 0 }, ${on("root")}, ${root} }`;
+  };
+  const after = async (old: Placed, now: Placed, isParallel = false): Promise<string[]> =>
+    (await differences(write(configOf(old, isParallel)), configOf(now, isParallel))).map((line) =>
+      line.replaceAll(/top\.(main\.)?/g, ""),
+    );
+  const stop = 'stop: "#x"';
+  const timer = 'after: { 50: "#x" }';
+  const onlyInA = 'stop: { guard: ({ context }) => context.n === 0, target: "#x" }';
+  const busy = "entry: assign({ n: 1 }), exit: assign({ n: 0 })";
+  const add = (amount: number): string => `add: { actions: assign({ n: ({ context }) => context.n + ${amount} }) }`;
+
+  it.each<[Placed, Placed, string[]]>([
+    [{ a: stop }, { p: stop }, ['new "stop" in p.b goes to x']],
+    [{ p: stop }, { a: stop }, ['lost "stop" in p.b is now ignored; it went to x']],
+    [{ p: stop }, { b: stop }, ['lost "stop" in p.a is now ignored; it went to x']],
+    [{ a: timer }, { p: timer }, ["new the timer of 50 ms in p.b goes to x"]],
+    [{ p: timer }, { a: timer }, ["lost the timer of 50 ms in p.b can no longer come; it went to x"]],
+    [{ a: stop, b: stop }, { p: stop }, []],
+    [{ p: add(1) }, { a: add(1), b: add(1) }, []],
+    [{ a: stop, b: busy }, { p: onlyInA, b: busy }, []],
+    [{ p: onlyInA, b: busy }, { a: stop, b: busy }, []],
+    [
+      { main: add(1), d: add(2) },
+      { main: add(1), q: add(2) },
+      ['changed "add" in q.c takes the handler of q; it took a different one of main'],
+    ],
+  ])("from %j to %j gives %j", async (old, now, lines) => {
+    expect(await after(old, now)).toEqual(lines);
+  });
+
+  it("between a region and its parallel state changes nothing", async () => {
+    expect(await after({ top: add(1) }, { root: add(1) }, true)).toEqual([]);
+    expect(await after({ root: add(1) }, { top: add(1) }, true)).toEqual([]);
+  });
+
+  it("to a new parent is new in the states that lacked it", async () => {
+    const flat = `{ initial: "a", states: { x: { id: "x" }, a: { on: { next: "b", ${stop} } }, b: {} } }`;
+    const grouped = `{ initial: "open", states: { x: { id: "x" },
+      open: { initial: "a", on: { ${stop} }, states: { a: { on: { next: "b" } }, b: {} } } } }`;
+    expect(await differences(write(flat), grouped)).toEqual(['new "stop" in open.b goes to x']);
+    expect(await differences(write(grouped), flat)).toEqual(['lost "stop" in b is now ignored; it went to x']);
+  });
+
+  it("is listed with any name, also in a file with CRLF", () => {
+    const names = ["on", "a; to b", "(root)", "%41%", "line\n\u2028break", "größe 🙂", "long".repeat(40)];
+    const file = write(configOf({ p: names.map((name) => `${JSON.stringify(name)}: "#x"`).join() }));
+    const listed = handlersIn(file.replaceAll("\n", "\r\n"))?.handlers.filter(({ source }) => source === "top.main.p");
+    expect(listed?.map(({ trigger }) => trigger)).toEqual(names);
+  });
+
+  it.each([false, true])("in any way is named for each state that it changes (parallel: %s)", async (isParallel) => {
+    const placement = fc.dictionary(fc.constantFrom("main", "p", "q", "a", "b", "c", "d"), fc.constantFrom("x", "y"));
+    const ownerOf = (targets: Placed, leaf: string): string =>
+      [...leaf.split(".").toReversed(), "main"].find((key) => key in targets) ?? "";
+    const placed = (targets: Placed): Placed =>
+      Object.fromEntries(Object.entries(targets).map(([key, target]) => [key, `stop: "#${target}"`]));
+    const law = fc.asyncProperty(placement, placement, async (old, now) => {
+      const expected = leaves.flatMap((leaf) => {
+        const was = old[ownerOf(old, leaf)];
+        const is = now[ownerOf(now, leaf)];
+        if (was === is) return [];
+        if (was === undefined) return `new ${leaf} goes to ${is}`;
+        return `${is === undefined ? `lost ${leaf} is now ignored` : `changed ${leaf} goes to ${is}`}; it went to ${was}`;
+      });
+      const found = (await after(placed(old), placed(now), isParallel)).flatMap((line) => {
+        const [, kind, states = "", rest] = /^(\w+) "stop" in (.*?) ((?:goes|is) .*)/.exec(line) ?? [];
+        // A parent stands for the states that take its handler.
+        const named = states
+          .split(", ")
+          .flatMap((state) => leaves.filter((leaf) => leaf === state || ownerOf(now, leaf) === state));
+        return rest === undefined ? line : named.map((leaf) => `${kind} ${leaf} ${rest}`);
+      });
+      expect(found.toSorted()).toEqual(expected.toSorted());
+    });
+    await fc.assert(law, { numRuns: sized(12, 150), endOnFailure: true });
+  });
 });
