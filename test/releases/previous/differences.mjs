@@ -42,7 +42,7 @@ export const differences = [
     file: "test/docs/coverage.e2e.test.ts",
     test: "docs/guides/COVERAGE.md: the example covers everything once it has payloads",
     kind: "wording",
-    reason: "The file's header has a further comment, which lists the transitions without a test.",
+    reason: "The file has further comments, which list the transitions without a test and the events of each state.",
   },
   {
     file: "test/coverage/own-charts.e2e.test.ts",
