@@ -240,7 +240,7 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
   const steady = await planOf(job, old);
   const { model } = steady.plan;
   const run = await runPlan(steady.plan);
-  const { written, faults, skipped = [], differences, covered } = await writeTests(job, steady.plan, old);
+  const { written, faults, skipped = [], doubts = [], differences, covered } = await writeTests(job, steady.plan, old);
   const coverage = covered ? asCoveredBy(steady.plan.coverage, covered) : steady.plan.coverage;
   const { plan, notices } = withoutSkipped({ ...steady.plan, coverage }, skipped);
   const { transitions: places, states } = locateMachine(plan.graph.chart.machine, target.files, process.cwd(), target);
@@ -269,6 +269,7 @@ async function cover(job: Job, blocked: BlockedCalls): Promise<Result> {
       ...steady.notices,
       ...(searched?.rules.gaps.includes(sizeGap) === true && searched.rules.unbroken.length === 0 ? [sizeNotice] : []),
       ...notices,
+      ...doubts,
       ...inlineNotices(plan, found.names ?? {}, states),
       ...stubs.map((name) => `no payload controls the guard ${name}: the tests stub its result`),
     ],

@@ -18,6 +18,8 @@ export interface Standing {
   readonly staleness?: string | undefined;
   /** What a regeneration would mend, although the file is current. */
   readonly flaws: readonly string[];
+  /** What the comparison cannot tell, for the report's notes. */
+  readonly doubts?: readonly string[] | undefined;
   /** The transitions that the file has no test for, although they are not new and today's search reaches them. */
   readonly reachable: readonly string[];
   /** The result of the file's tests, if they were run. */
@@ -71,16 +73,16 @@ export async function standingOf(
     ...(mayRun || isOfEarlierRelease(text) ? [] : ["its imports now have side effects"]),
   ];
   const isUnsure = missed.length > 0 && !isListed;
-  const doubt = "The command cannot tell whether that is new, or the release that wrote the file has missed it";
-  const flaws = [
-    ...flawsOf(job, plan, text),
-    ...(isUnsure ? [`has the payloads of an earlier release, and no test for ${someOf(missed)}. ${doubt}`] : []),
-  ];
+  const doubt = `has the payloads of an earlier release, and no test for ${someOf(missed)}. The command cannot tell whether that is new, or that release has missed it`;
+  // The first releases missed many transitions of an unchanged chart, so their files get a note and no warning.
+  const doubts = isUnsure && isOfEarlierRelease(text) ? [`${path} ${doubt}: write it again without --check`] : [];
+  const flaws = [...flawsOf(job, plan, text), ...(isUnsure && !isOfEarlierRelease(text) ? [doubt] : [])];
   const isExact = !hasFailed && !isOfEarlierRelease(text);
   return {
     differences,
     staleness,
     flaws,
+    doubts,
     outcome,
     reachable: isListed ? missed : [],
     covered: isExact ? covered : undefined,

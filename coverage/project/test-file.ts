@@ -127,12 +127,12 @@ function isSameFile({ options }: Job, old: string, text: string): boolean {
   return hasSameTests(old, text) && (isExempt || isDeepStrictEqual(listed, handlersIn(text)));
 }
 
-function noteUnlisted({ note }: Job, plan: Plan, path: string, old: string): void {
-  const triggers = handlersIn(old) === undefined ? inheritedTriggers(plan) : [];
-  if (triggers.length === 0) return;
-  note(
-    `note: an earlier release wrote ${path}, so --check cannot tell whether the same states still take ${someOf(triggers)}: write it again with --force`,
-  );
+function doubtsOnMoves({ options }: Job, plan: Plan, path: string, old: string): string[] {
+  const triggers = options.check === true && handlersIn(old) === undefined ? inheritedTriggers(plan) : [];
+  if (triggers.length === 0) return [];
+  return [
+    `an earlier release wrote ${path}, so --check cannot tell whether the same states still take ${someOf(triggers)}: write it again with --force`,
+  ];
 }
 
 /**
@@ -156,7 +156,7 @@ export function reproduciblePlan<T extends { readonly plan: Plan }>(
   return options.check === true || hasSameTests(text, textOf(job, planFrom(text).plan, path, form)) ? kept : fresh;
 }
 
-interface Written extends Partial<Pick<Standing, "differences" | "covered">> {
+interface Written extends Partial<Pick<Standing, "differences" | "covered" | "doubts">> {
   readonly written: Report["written"];
   readonly faults: string[];
   /** The positions of the file's skipped tests. */
@@ -192,14 +192,15 @@ export async function writeTests(job: Job, plan: Plan, old: string | null): Prom
   // The comparisons below ignore skips, so only the checksum shows that they are the command's own.
   if (options.check === true && skippedIn(old).length > 0 && isEdited(old) === true)
     return { written: null, faults: [`${path} was edited by hand, and skips tests: ${editAdvice}`] };
-  if (options.check === true) noteUnlisted(job, plan, path, old);
+  const doubts = doubtsOnMoves(job, plan, path, old);
   if (isSameFile(job, old, textOf(job, plan, path, formsOf(job, old)[0]))) {
     const same = options.check ? resultOf(await run(job, path), skippedIn(old)) : await replace(job, plan, path, old);
-    return { ...same, differences: [] };
+    return { ...same, differences: [], doubts };
   }
   const standing = await standingOf(job, plan, { path, text: old }, () => run(job, path));
   const { differences, staleness, flaws, outcome } = standing;
-  if (options.check === true) return { ...check(job, path, old, standing), differences };
+  if (options.check === true)
+    return { ...check(job, path, old, standing), differences, doubts: [...doubts, ...(standing.doubts ?? [])] };
   const isKept =
     staleness === undefined &&
     options.force !== true &&
