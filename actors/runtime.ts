@@ -117,7 +117,7 @@ export class Runtime implements Surroundings {
       const record = (stored?.freeAt ?? Infinity) <= this.now ? undefined : unlessExpired(stored, this.now);
       step = this.open(address, record ?? newRecord(this.records.drawName(), idOf(address).toWellFormed(), []));
       if (record !== undefined) return undefined;
-      const change = changeOf(step.begin(input, this.now));
+      const change = changeOf(step.begin(input, step.now));
       return stored === undefined
         ? change
         : { ...change, also: await keepReceipts(this.records, address, stored, call) };
@@ -150,7 +150,7 @@ export class Runtime implements Surroundings {
       if (record.status !== "active") throw actorFinished(address, record);
       sentAt ??= this.now;
       step = this.open(address, record);
-      const first = this.catchUp(step, sentAt, call);
+      const first = this.catchUp(step, sentAt, call) ?? this.#order.before(step, { kind: "send", due: sentAt }, call);
       if (first !== undefined) return first;
       endLoops(record);
       if (!step.apply(event, sentAt).hasTakenTransition && strict === true) {
@@ -169,8 +169,9 @@ export class Runtime implements Surroundings {
     const { address, record } = step;
     const first = firstInput(record, time, step.now);
     if (first === undefined) return undefined;
-    if (first.kind === "timer")
-      return this.#order.before(step, first, call) ?? { ...changeOf(this.#apply(step, first)), again: true };
+    const detour = this.#order.before(step, first, call);
+    if (detour !== undefined) return detour;
+    if (first.kind === "timer") return { ...changeOf(this.#apply(step, first)), again: true };
     return { first: async (update) => void (await this.attempt(address, record.life, first, update, true)) };
   }
 

@@ -1,6 +1,7 @@
 /**
- * Keeps a timer behind the older jobs of its family (A3). Whoever is about to fire a timer first does those jobs, oldest
- * first, so that an outage of the workers does not turn a timely answer into a timeout.
+ * Keeps each timer and event behind the older jobs of its family (A3). Whoever is about to apply one first does those
+ * jobs, oldest first, so that an outage of the workers changes no result. A message needs no such hearing, because its
+ * cause has had one.
  */
 import type { Call } from "../storage/call.ts";
 import { hasCode, isJobFailure } from "../errors.ts";
@@ -11,7 +12,7 @@ import type { Detour, Listed, Records } from "../storage/records.ts";
 import { hasFamily, Relatives } from "./relatives.ts";
 import { firstInput, type Input, timeOf } from "../storage/schedule.ts";
 
-/** A reply has the time of its cause, so an endless exchange of messages would otherwise hold a timer back for ever. */
+/** A reply has the time of its cause, so an endless exchange of messages would otherwise hold an input back for ever. */
 const maxChain = 1000;
 /** A family that newer jobs keep changing counts as heard after this many readings in a row without an older job. */
 const maxReadings = 4;
@@ -23,76 +24,121 @@ export interface Pending extends Listed {
 /** Does a job, or shows it as failing. `isFirst` is that of `Runtime.attempt`. */
 type Perform = (pending: Pending, call: Call, isFirst: boolean) => Promise<unknown>;
 
+/** The event of a `send` is no job, so it has no number. */
+type Cause = Input | { readonly kind: "send"; readonly due: number; readonly seq?: undefined };
+
+/** The position of an input in the order of its family. */
+interface Place {
+  readonly time: number;
+  /** At equal times, the timer of a parent precedes that of its child, and events follow all timers. */
+  readonly rank: number;
+}
+
+/** A hearing that has ended, with the number of each actor's input that has relied on it. */
+interface Heard extends Place {
+  readonly inputs: Map<Address, number | undefined>;
+}
+
+/** A hearing that is under way. It has fired the family's timers before the time `since`. */
+interface Hearing extends Place {
+  since: number;
+}
+
+const eventRank = Infinity;
+
 export class FamilyOrder {
   readonly #records: Records;
   readonly #perform: Perform;
-  /** The timers of one family take turns, or they would all race for the same jobs. The key is the family's `life`. */
+  /** The inputs of one family take turns, or they would all race for the same jobs. The key is the family's `life`. */
   readonly #queues = new Queues();
-  /** The time until which each family with a queue was heard, which spares the waiting calls their reads. */
-  readonly #heardUntil = new Map<string, number>();
+  /** The last hearing of each family with a queue, which spares the waiting calls their reads. */
+  readonly #heard = new Map<string, Heard>();
+  /** The hearing for which each call out of turn works. That hearing already has the family's turn. */
+  readonly #hearings = new WeakMap<Call, Hearing>();
 
   constructor(records: Records, perform: Perform) {
     this.#records = records;
     this.#perform = perform;
   }
 
-  /** Returns the detour that must precede an input, if that is a timer whose family the call has not heard yet. */
-  before({ address, record }: Listed, { kind, due }: Input, call: Call): Detour | undefined {
-    if (kind !== "timer" || due <= call.heardUntil || !hasFamily(record)) return undefined;
+  /** Returns the detour that must precede a timer or an event, unless the call has just heard the family for it. */
+  before(actor: Listed, cause: Cause, call: Call): Detour | undefined {
+    if (!hasFamily(actor.record) || cause.kind === "promise") return undefined;
+    const key = keyOf(actor.address, cause);
+    if (call.heardFor === key || (cause.kind === "event" && cause.isSetAside === true)) return undefined;
+    const place = {
+      time: Math.ceil(Math.min(cause.due, this.#records.clock.wall())),
+      rank: cause.kind === "timer" ? actor.record.src.length : eventRank,
+    };
+    const outer = this.#hearings.get(call);
+    // An event from a fast clock is older than its time says, so it must not wait for the input that waits for it.
+    if (outer !== undefined && !precedes(place, outer)) return undefined;
     return {
       first: async () => {
-        // A call out of turn works for one that already has the family's turn.
-        if (call.isOutOfTurn) await this.#hear(address, record.life, due, call);
-        else await this.#hearInTurn(address, record.life, due, call);
-        call.heardUntil = due;
+        if (outer === undefined) await this.#hearInTurn(actor, cause, place, call);
+        else await this.#hear(actor, { ...place, since: outer.since }, call);
+        call.heardFor = key;
       },
     };
   }
 
-  async #hearInTurn(address: Address, life: string, deadline: number, call: Call): Promise<void> {
-    const { before, leave } = this.#queues.join(life, () => this.#heardUntil.delete(life));
+  async #hearInTurn(actor: Listed, { seq }: Cause, place: Place, call: Call): Promise<void> {
+    const { life } = actor.record;
+    const { before, leave } = this.#queues.join(life, () => this.#heard.delete(life));
     try {
       if (before !== undefined) await call.wait(before);
-      if (deadline <= (this.#heardUntil.get(life) ?? -Infinity)) return;
-      await this.#hear(address, life, deadline, call);
-      this.#heardUntil.set(life, deadline);
+      const heard = this.#heard.get(life);
+      if (heard !== undefined && place.time < heard.time) return;
+      // Siblings with one deadline share a hearing. An actor's second timer must follow the messages of its first.
+      const isShared = place.rank !== eventRank && heard?.time === place.time && heard.rank === place.rank;
+      if (isShared && (heard.inputs.get(actor.address) ?? seq) === seq) {
+        heard.inputs.set(actor.address, seq);
+        return;
+      }
+      await this.#hear(actor, { ...place, since: 0 }, call);
+      this.#heard.set(life, { ...place, inputs: new Map([[actor.address, seq]]) });
     } finally {
       leave();
     }
   }
 
-  /** An older timer that fires here hears the family too. That recursion ends, because its deadline is earlier. */
-  async #hear(address: Address, life: string, deadline: number, call: Call): Promise<void> {
-    const relatives = new Relatives(this.#records, address, life, call);
+  /** An older input that is applied here hears the family too. That recursion ends, because its place is earlier. */
+  async #hear({ address, record }: Listed, hearing: Hearing, call: Call): Promise<void> {
+    const relatives = new Relatives(this.#records, address, record.life, call, record);
     const failed = new Set<string>();
+    const end = hearing.rank === eventRank ? hearing.time + 1 : hearing.time;
     for (let readings = 0, isUnchanged = false; ;) {
-      const pending = this.#oldest(relatives, deadline, failed);
+      const pending = this.#oldest(relatives, hearing, failed);
       if (pending === undefined) {
         // Another process can move a message from an unread member to a read one, so two readings must agree.
         if (isUnchanged || readings === maxReadings) return;
-        isUnchanged = await relatives.readAll();
+        isUnchanged = await relatives.readAll({ start: hearing.since, end });
         readings += 1;
         continue;
       }
       const { address: owner, job } = pending;
       if (job.failure !== undefined) failed.add(keyOf(owner, job));
-      // An event from a fast clock is older than its time says, so it must not fire the timers until that time.
-      await this.#perform(pending, call.outOfTurn(), timeOf(job) >= deadline).catch((error: unknown) => {
+      const inner = call.outOfTurn();
+      this.#hearings.set(inner, hearing);
+      // An event from a fast clock must not fire its actor's timers until its time either.
+      const isFirst = job.kind !== "timer" && timeOf(job) >= hearing.time;
+      await this.#perform(pending, inner, isFirst).catch((error: unknown) => {
         // The job keeps its wake key, so a worker reports a failure that its record could not store.
         if (!isJobFailure(error) && !hasCode(error, "CORRUPT")) throw error;
         failed.add(keyOf(owner, job));
       });
+      if (job.kind === "timer" && inner.heardFor === keyOf(owner, job)) hearing.since = job.due;
       await relatives.read(job.kind === "message" ? [owner, job.to] : [owner]);
       [readings, isUnchanged] = [0, false];
     }
   }
 
-  /** A failing job gets a try if one is due, but it holds no timer of a relative back (A5). */
-  #oldest(relatives: Relatives, deadline: number, failed: ReadonlySet<string>): Pending | undefined {
+  /** A failing job gets a try if one is due, but it holds no input of a relative back (A5). */
+  #oldest(relatives: Relatives, place: Place, failed: ReadonlySet<string>): Pending | undefined {
     const now = this.#records.clock.wall();
     let oldest: Pending | undefined;
     for (const [address, record] of relatives.members)
-      for (const job of jobsBefore(record, deadline, now)) {
+      for (const job of jobsBefore(record, place, now)) {
         if (oldest !== undefined && timeOf(oldest.job) <= timeOf(job)) continue;
         if ((job.failure?.retryAt ?? 0) > now || failed.has(keyOf(address, job))) continue;
         if (job.kind !== "message" || relatives.isNear(job.to)) oldest = { address, record, job };
@@ -101,15 +147,20 @@ export class FamilyOrder {
   }
 }
 
-function keyOf(address: Address, { seq }: Job): string {
+function precedes(a: Place, b: Place): boolean {
+  return a.time < b.time || (a.time === b.time && a.rank < b.rank);
+}
+
+function keyOf(address: Address, { seq }: Job | Cause): string {
   return `${address}/${seq}`;
 }
 
-/** Returns an actor's next jobs that precede a deadline. At equal times a message does, as XState delivers it at once. */
-function jobsBefore(record: ActorRecord, deadline: number, now: number): Pending["job"][] {
+/** Returns an actor's next jobs that precede a place. At equal times a message does, as XState delivers it at once. */
+function jobsBefore(record: ActorRecord, { time, rank }: Place, now: number): Pending["job"][] {
   const firsts = new Map<Address, JobOf<"message">>();
   for (const job of record.jobs) if (job.kind === "message" && !firsts.has(job.to)) firsts.set(job.to, job);
-  const messages = [...firsts.values()].filter(({ due, depth = 0 }) => due <= deadline && depth < maxChain);
-  const input = firstInput(record, deadline - 1, now);
+  const messages = [...firsts.values()].filter(({ due, depth = 0 }) => due <= time && depth < maxChain);
+  const simultaneous = record.src.length < rank ? firstInput(record, time, now) : undefined;
+  const input = simultaneous?.kind === "timer" ? simultaneous : firstInput(record, time - 1, now);
   return input === undefined ? messages : [...messages, input];
 }

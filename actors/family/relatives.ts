@@ -1,13 +1,21 @@
-/** Reads the members of an actor's family whose jobs may have to precede one of its timers. */
+/** Reads the members of an actor's family whose jobs may have to precede one of its inputs. */
 import type { Call } from "../storage/call.ts";
 import { hasCode } from "../errors.ts";
 import { type Address, addressIn, childAddress, parentOf, tagOf } from "../storage/keys.ts";
 import type { ActorRecord, Child } from "../storage/actor-record.ts";
 import type { Records } from "../storage/records.ts";
 
-/** A larger family is not read in full. Its members with a waiting message or event are found by their inbox keys. */
+/** A larger family is not read in full. Its members with a due job are found by the keys that wake workers. */
 const maxWholeFamily = 32;
 const readAtOnce = 32;
+/** The wake keys of all families share one range. If so many of them are due, a large family is read in full too. */
+const maxDueKeys = 1000;
+
+/** The deadlines from `start` on, and before `end`. */
+interface Period {
+  readonly start: number;
+  readonly end: number;
+}
 
 /** A stopping child counts, because its last messages can still reach the parent. */
 function isLivingMachine({ isMachine, state }: Child): boolean {
@@ -31,30 +39,38 @@ export class Relatives {
   readonly #lineage: readonly [Address, ...Address[]];
   readonly #life: string;
   readonly #call: Call;
+  /** The members that a reading asks for first, in one round trip. */
+  readonly #closest: readonly Address[];
+  #isReadInFull = false;
 
-  constructor(records: Records, address: Address, life: string, call: Call) {
+  constructor(records: Records, address: Address, life: string, call: Call, record?: ActorRecord) {
     this.#records = records;
     this.#lineage = lineageOf(address);
     this.#life = life;
     this.#call = call;
+    const closest = [...this.#lineage, ...this.#childrenOf(address, record)];
+    this.#closest = closest.length <= maxWholeFamily ? closest : this.#lineage;
   }
 
-  /** A timer must not depend on another shard, where release 0.3 may have put a child. Ancestors are an exception. */
+  /** An input must not depend on another shard, where release 0.3 may have put a child. Ancestors are an exception. */
   isNear(address: Address): boolean {
     return !this.#records.isKeyspace || this.#lineage.some((one) => tagOf(one) === tagOf(address));
   }
 
-  /** Reads the family anew. Returns whether it is as it was last read. */
-  async readAll(): Promise<boolean> {
+  /** Reads the members anew that may have a message, an event, or a timer in `period`. Returns whether none has changed. */
+  async readAll(period: Period = { start: 0, end: 0 }): Promise<boolean> {
     const before = new Map(this.members);
     const seen = new Set<Address>();
     this.members.clear();
-    for (let next: readonly Address[] = this.#lineage; next.length > 0;) {
+    for (let next: readonly Address[] = this.#closest; next.length > 0;) {
       await this.read(next);
       for (const address of next) seen.add(address);
       next = next.flatMap((address) => this.#childrenOf(address)).filter((child) => !seen.has(child));
-      if (seen.size + next.length <= maxWholeFamily) continue;
-      await this.read((await this.#withInbox()).filter((address) => !seen.has(address)));
+      if (this.#isReadInFull || seen.size + next.length <= maxWholeFamily) continue;
+      const [withInbox, withTimer] = await Promise.all([this.#withInbox(), this.#dueIn(period)]);
+      this.#isReadInFull = withTimer === undefined;
+      if (withTimer === undefined) continue;
+      await this.read([...new Set([...withInbox, ...withTimer])].filter((address) => !seen.has(address)));
       break;
     }
     return before.size === this.members.size && [...before].every(([at, { rev }]) => this.members.get(at)?.rev === rev);
@@ -82,9 +98,21 @@ export class Relatives {
     }
   }
 
-  #childrenOf(address: Address): Address[] {
-    const children = this.members.get(address)?.children.filter(isLivingMachine) ?? [];
+  #childrenOf(address: Address, record = this.members.get(address)): Address[] {
+    const children = record?.children.filter(isLivingMachine) ?? [];
     return children.map((child) => childAddress(address, this.#life, child)).filter((child) => this.isNear(child));
+  }
+
+  /** Returns undefined if the kind has too many due keys. */
+  async #dueIn({ start, end }: Period): Promise<Address[] | undefined> {
+    if (start >= end) return [];
+    const { keys } = this.#records;
+    const [root] = this.#lineage;
+    const shard = await this.#records.shardOf(root, this.#call);
+    const range = { start: keys.dueAt("steps", start), end: keys.dueAt("steps", end) };
+    const entries = await shard.list(range, { limit: maxDueKeys, values: false, ...this.#call.next() }).toArray();
+    if (entries.length === maxDueKeys) return undefined;
+    return entries.map(({ key }) => addressIn(key)).filter((one) => one.startsWith(`${root}/`) && this.isNear(one));
   }
 
   async #withInbox(): Promise<Address[]> {

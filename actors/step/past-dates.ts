@@ -13,8 +13,7 @@ export function placePastDates(record: ActorRecord, lastSeq: number, causedAt: n
     if (job.kind === "message" && pastDates > 0) job.pastDates = pastDates;
     if (job.kind !== "timer" || job.pastDate === undefined) continue;
     job.pastDates = pastDates + 1;
-    // As in XState, the timer follows the messages of its own step, which have the time of the cause.
-    const due = Math.max(job.pastDate, Math.ceil(causedAt) + 1);
+    const due = Math.max(job.pastDate, Math.ceil(causedAt));
     if (pastDates < maxPastDates && due < job.due) Object.assign(job, { due });
   }
 }

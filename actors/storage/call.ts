@@ -18,8 +18,8 @@ export class Call {
   readonly hasTimeout: boolean;
   /** The span of the call, which the jobs of its commits remember. */
   trace: string | undefined;
-  /** The call has done the family's jobs before this time, so it may fire the timers until then. */
-  heardUntil = -Infinity;
+  /** Names the input before which the call has last done the older jobs of a family. */
+  heardFor: string | undefined;
   /** The call does not queue for an actor. See `outOfTurn`. */
   isOutOfTurn = false;
   readonly #clock: Clock;

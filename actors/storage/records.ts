@@ -7,6 +7,7 @@ import { pause } from "#common/waits";
 import type { Clock, Random } from "#machines/protocol/ports";
 import { internalsOf } from "#services/cluster/client-internals";
 import { formatArgument, invalid } from "#services/rpc/arguments";
+import { shardIn } from "#services/rpc/tags";
 import type { Atomic, EnsembleClient, Entry } from "#services/types/public-types";
 import { type Call } from "./call.ts";
 import { forgetDiagnoses, isDiagnosed } from "./diagnosis.ts";
@@ -135,6 +136,14 @@ export class Records {
     if (!this.isKeyspace) return [this.store];
     const internals = internalsOf(this.store);
     return internals.withEnsembles(call.next(), async (names) => names.map((name) => internals.open(name)));
+  }
+
+  /** Returns the part of the store that has the keys of an actor. */
+  async shardOf(address: Address, call: Call): Promise<Shard> {
+    if (!this.isKeyspace) return this.store;
+    const internals = internalsOf(this.store);
+    const key = this.keys.actor(address);
+    return internals.withEnsembles(call.next(), async (names) => internals.open(shardIn(names, key)));
   }
 
   /** @param onNewer gets the error for each record of a later release, which is then left out. */

@@ -144,15 +144,19 @@ it("a child that throws is reported, and holds neither the timer nor `send` back
   expect(errors[0]).toMatchObject({ code: "STEP_FAILED" });
 });
 
+const hundred = { entry: Array.from({ length: 100 }, (_, n) => spawnChild("bob", { id: `b${n}` })) };
+
 it.each([
-  ["an overdue timer", spawned, 0, 1],
-  ["a family", {}, 2 * day, 2],
-])("an actor without %s is read once for each step", async (_, children, ms, steps) => {
+  ["no family", [1, 0, 1], {}, 0],
+  ["no family and an overdue timer", [2, 0, 2], {}, 2 * day],
+  ["a child", [6, 0, 1], spawned, 0],
+  ["100 children", [4, 4, 1], hundred, 0],
+])("a send to an actor with %s makes %j reads, lists and commits", async (_, counts, children, ms) => {
   const machine = documentOf(reviewer, children);
   const { store, name } = await resting(machine);
   await cluster().advance(ms);
   const counted = { ...store };
-  const spies = [vi.spyOn(counted, "get"), vi.spyOn(counted, "list")];
+  const spies = [vi.spyOn(counted, "get"), vi.spyOn(counted, "list"), vi.spyOn(counted, "atomic")];
   await durable(machine, { store: counted, name }).send("a", { type: "COMMENT" });
-  expect(spies.map(({ mock }) => mock.calls.length)).toEqual([steps, 0]);
+  expect(spies.map(({ mock }) => mock.calls.length)).toEqual(counts);
 });

@@ -14,7 +14,9 @@ async function dropsAfter(types: readonly string[], open: object, next: object, 
   const on = { APPROVE: { actions: forwardTo("bob") }, APPROVED: "next", WITHDRAW: "next" };
   const states = { open: { ...open, on }, next };
   const one = await started(cluster(), machineOf({ initial: "open", states }, { actors: { bob } }));
-  for (const type of types) await one.actors.send("a", { type });
+  // Only an event from a slow clock overtakes the messages of an earlier one.
+  for (const type of types)
+    await (type === "WITHDRAW" ? operatorOf(one, -day).post({ type }) : one.actors.send("a", { type }));
   await untilIdle(one).then(one.work());
   return (await all(one.actors.drops())).map(({ kind }) => kind);
 }
@@ -46,7 +48,11 @@ it.each([
   const asked = { on: { APPROVE: { target: "decided", actions }, REPORT: { actions }, QUIT: "decided" } };
   const bob = machineOf({ initial: "asked", states: { asked, decided: { type: "final" } } });
   const open = { ...spawned, on: { APPROVED: "publishing", "*": { actions: forwardTo("bob") } } };
-  const states = { open, publishing: { on: { PUBLISHED: "done" } }, done: { type: "final" } };
+  const states = {
+    open,
+    publishing: { on: { PUBLISHED: "done", QUIT: { actions: forwardTo("bob") } } },
+    done: { type: "final" },
+  };
   const machine = machineOf({ initial: "open", states }, { actors: { bob } });
   const one = await started(cluster(), machine);
   const { records, read, call } = operatorOf(one);
@@ -63,8 +69,8 @@ it.each([
     await one.actors.send("a", { type });
     await deliverNext("a");
   }
-  await deliverNext(child);
-  await one.actors.send("a", { type: "PUBLISHED" });
+  if (types.length === 1) await deliverNext(child);
+  await operatorOf(one, -day).post({ type: "PUBLISHED" });
   await untilIdle(one).then(one.work());
   expect((await all(one.actors.drops())).map(({ kind }) => kind)).toEqual(kinds);
 });

@@ -88,30 +88,20 @@ limit("microsteps of a step", async (probe) => {
 });
 
 /** Returns a process without a worker, whose actor waits a day for an answer of its child "0". */
-async function asking(child: object, children: number): ReturnType<typeof started> {
-  const entry = Array.from({ length: children }, (_, n) => spawnChild(n === 0 ? "child" : "idle", { id: String(n) }));
+async function asking(child: object): ReturnType<typeof started> {
+  const entry = spawnChild("child", { id: "0" });
   const on = { ASK: { actions: sendTo("0", { type: "ASK" }) }, ANSWER: "answered" };
   const states = { open: { entry, on, after: { [day]: "late" } }, answered: {}, late: {} };
-  const actors = { child: machineOf(child), idle: machineOf({}) };
+  const actors = { child: machineOf(child) };
   const one = await started(cluster(), machineOf({ initial: "open", states }, { actors }));
   await untilIdle(one).then(one.work());
   return one;
 }
 const answer = { actions: sendParent({ type: "ANSWER" }) };
 
-limit("family whose overdue timers", async (probe) => {
-  const stateWith = async (members: number): Promise<unknown> => {
-    const { actors } = await asking({ after: { [day / 2]: answer } }, members - 1);
-    await cluster().advance(2 * day);
-    return (await actors.send("a", { type: "LOOK" })).value;
-  };
-  await probe.at(async () => expect(await stateWith(probe.figure())).toBe("answered"));
-  expect(await stateWith(probe.figure() + 1)).toBe("late");
-});
-
 limit("chain of messages", async (probe) => {
   const stateAfter = async (messages: number): Promise<unknown> => {
-    const one = await asking({ on: { ASK: answer } }, 1);
+    const one = await asking({ on: { ASK: answer } });
     await one.actors.send("a", { type: "ASK" });
     const { records, call } = operatorOf(one);
     // The question and its answer are the last two messages of the chain.

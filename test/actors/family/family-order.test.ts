@@ -60,14 +60,14 @@ it.each([
   expect([done, detour()]).toEqual([expected, undefined]);
 });
 
-it("only a timer of an actor with a family waits", () => {
+it("only the timers and events of an actor with a family wait", () => {
   const { records, call } = kindIn(store);
   const order = new FamilyOrder(records, async () => undefined);
   const children = [childOf(1, { state: "ended" }), childOf(2, { isMachine: false })];
   const actors = [kidWith([timer(1)]), kidWith([stored(1)]), recordWith([timer(1)], { children })];
   expect(
     actors.map((record) => order.before({ address: "a", record }, record.jobs[0] as Input, call) !== undefined),
-  ).toEqual([true, false, false]);
+  ).toEqual([true, true, false]);
 });
 
 it.each([

@@ -14,6 +14,36 @@ export const differences = [
     kind: "wrong result",
     reason: "The delay also stalled correct loops, so a loop is only reported.",
   })),
+  ...[
+    "leaves the invoking state > on another event drops the end",
+    "stops its spawned child > on another event drops the end",
+    "finishes with an invoked child > on another event drops the end",
+    "finishes with a spawned child > on another event drops the end",
+    "has left a state on a child's message of an earlier step, and stops the child later",
+  ].map((rest) => ({
+    file: "test/actors/ends.test.ts",
+    test: `a parent that ${rest}`,
+    kind: "wrong result",
+    reason: "Without a worker, the second event overtook the child's answer to the first.",
+  })),
+  {
+    file: "test/actors/family/family-order.test.ts",
+    test: "only a timer of an actor with a family waits",
+    kind: "internal",
+    reason: "An event waits for its family too.",
+  },
+  {
+    file: "test/limits/actors.test.ts",
+    test: "the limit of: family whose overdue timers",
+    kind: "wrong result",
+    reason: "In a family of over 32 actors, a parent's timer overtook an earlier one of its child.",
+  },
+  {
+    file: "test/actors/deadlines.test.ts",
+    test: "an actor without an overdue timer is read once for each step",
+    kind: "internal",
+    reason: "A send to a parent reads its children, whose deadlines it overtook.",
+  },
   {
     file: "test/cli/program.test.ts",
     test: "cluster status > prints a table for people",
