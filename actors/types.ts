@@ -64,6 +64,15 @@ export interface Dropped {
 /** A drop that is not acknowledged. `actor` is the id of its actor, or of that actor's first ancestor. */
 export type ListedDrop = Dropped & { id: string; actor: string; at: Date };
 
+/**
+ * Marks the type of `DurableOptions.index`, so that `durable` takes options that were declared for another machine.
+ * TypeScript refuses an unmarked function for this type, because the two have no property in common.
+ * @inline
+ */
+export interface DeclaredIndex {
+  readonly "~declared"?: never;
+}
+
 export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
   /** The ensemble that holds the actors, under keys that begin with `actors/`. */
   readonly store: Omit<EnsembleClient<unknown>, "snapshot">;
@@ -86,7 +95,7 @@ export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
    * @example
    * index: ({ context }) => context.waitingFor.map((name) => `reviewer:${name}`)
    */
-  readonly index?: ((snapshot: SnapshotFrom<M>) => readonly string[]) | undefined;
+  readonly index?: (((snapshot: SnapshotFrom<M>) => readonly string[]) & DeclaredIndex) | undefined;
   /**
    * How long a finished actor and its history are kept after its last job, in milliseconds. Default: 7 days. One that
    * has ended in an error is kept for at least a day, unless `start` uses its id again after this time.
@@ -170,7 +179,8 @@ export interface DurableActors<M extends AnyStateMachine> {
   /**
    * Stores every active actor and child as this machine and version have it. A sleeping actor otherwise gets its new
    * timers and invokes only with its next step. Resolves with the number of changed actors, and those that do not fit.
-   * `onError` gets a CONFIG for each added timer whose delay is a plain function, because it may fire early.
+   * `onError` gets a CONFIG for each added timer whose delay is a plain function, because it may fire early,
+   * and for each pending date that `migrate` has moved.
    * With the option `index`, it also stores the terms of all actors, finished ones included.
    */
   migrateAll(options?: {
@@ -210,16 +220,29 @@ export interface DurableKind<M extends AnyStateMachine> extends DurableActors<M>
   /**
    * Lists actors like `DurableActors.list`. With `index`, it reads only the actors that were stored with this term, and
    * the other selectors filter those. An actor from before the option `index` is found after its next step or `migrateAll`.
-   * @throws QuorateError INVALID_ARGUMENT for a bad term, or if neither this process nor the stored actors have an index.
+   * With `index` and `strict`, it first reads all actors, until it has once found their stored terms up to date.
+   * @throws QuorateError INVALID_ARGUMENT for a bad term, limit or cursor, or if neither this process nor the stored actors
+   *   have an index; CANCELLED. With `strict`, if it would miss an actor: INVALID_ARGUMENT for one that is not indexed, and
+   *   ACTOR_MISMATCH for one with outdated terms.
    * @example
-   * for await (const { id } of documents.list({ index: "reviewer:bob" })) console.log(id);
+   * const page = documents.list({ index: "reviewer:bob", limit: 20, cursor });
+   * for await (const { id } of page) console.log(id);
+   * cursor = page.cursor;
    */
   list(selector?: {
     index?: string | undefined;
     state?: string | undefined;
     status?: "active" | "done" | "error" | undefined;
     strict?: boolean | undefined;
-  }): AsyncIterable<{ id: string; snapshot: SnapshotFrom<M> }>;
+    /** The maximum number of actors to yield, from 1 on. Default: no limit. */
+    limit?: number | undefined;
+    /** Continues a list with the same `index`, also one of another process. Null begins a new one. */
+    cursor?: string | null | undefined;
+    signal?: AbortSignal | undefined;
+  }): AsyncIterable<{ id: string; snapshot: SnapshotFrom<M> }> & {
+    /** The position after the last actor that was read, or null once the loop has found that no actor is left. */
+    readonly cursor?: string | null | undefined;
+  };
   /**
    * Yields the drops of the kind that are not acknowledged, those of children too. If an actor has more than its list
    * takes, a drop with the name `quorate.overflow` counts the rest.

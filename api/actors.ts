@@ -8,8 +8,8 @@ import { checkDurable, createDurable } from "#actors/calls/durable";
 import { statesWithInlineLogic } from "#actors/step/logic";
 import { mergeMetrics } from "#actors/calls/metrics";
 import type { Reporter } from "#actors/runtime";
-import { runningStepTime } from "#actors/step/step-time";
-import type { DurableActors, DurableKind, DurableOptions } from "#actors/types";
+import { runningEventTime, runningStepTime } from "#actors/step/step-time";
+import type { DeclaredIndex, DurableActors, DurableKind, DurableOptions } from "#actors/types";
 import { isError } from "#common/realms";
 import { redact } from "#common/secrets";
 import { formatArgument, invalid } from "#services/rpc/arguments";
@@ -36,6 +36,7 @@ export type {
 
 /**
  * Returns the calls for the actors of a machine, without sending a request.
+ * @typeParam _Indexed has no effect. Programs of release 0.6 can pass it.
  * @throws QuorateError INVALID_ARGUMENT for a bad option, a machine of an XState before 5.31, or one that needs a live
  *   process.
  * @example
@@ -44,11 +45,10 @@ export type {
  * await orders.start("4711", { input: { total: 30 } });
  * await orders.send("4711", { type: "PAY" }, { once: paymentId });
  */
-export function durable<M extends AnyStateMachine, Indexed = SnapshotFrom<M>>(
+export function durable<M extends AnyStateMachine, _Indexed = SnapshotFrom<M>>(
   machine: M,
-  // The snapshot has a parameter of its own, so that options which were typed for another machine still fit.
   options: Omit<DurableOptions<M>, "index"> & {
-    readonly index?: ((snapshot: Indexed) => readonly string[]) | undefined;
+    readonly index?: ((snapshot: SnapshotFrom<M>) => readonly string[]) | DeclaredIndex | undefined;
   },
 ): DurableKind<M> {
   const given = options as DurableOptions;
@@ -86,10 +86,23 @@ export function at<Args, Context = unknown>(
 }
 
 /**
- * Returns the time of the running step in milliseconds since 1970, as `history` shows it. Use it in `assign` and guards.
+ * Returns when the cause of the running step happened, in milliseconds since 1970: when its event was sent or stored,
+ * its timer was due, or its promise ended. A message between actors, and the start of a child, have the time of their
+ * own cause. So an outage of the workers does not change it. Use it in `assign`, guards, `input` and `at`.
  * It follows `cluster.advance`. Outside of a durable step, as in an effect or in `createActor`, it is `Date.now()`.
  * @example
- * assign({ approvedAt: () => stepTime() });
+ * assign({ approvedAt: () => eventTime() });
+ */
+export function eventTime(): number {
+  return runningEventTime() ?? systemClock.wall();
+}
+
+/**
+ * Returns the time of the running step in milliseconds since 1970, as `history` shows it.
+ * After an outage of the workers it is later than `eventTime()`, so compute no deadline from it.
+ * It follows `cluster.advance`. Outside of a durable step, as in an effect or in `createActor`, it is `Date.now()`.
+ * @example
+ * assign({ lagMs: () => stepTime() - eventTime() });
  */
 export function stepTime(): number {
   return runningStepTime() ?? systemClock.wall();

@@ -3,7 +3,7 @@ import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { isInlineSource } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import type { Code } from "../step/code.ts";
-import { hasCode, mismatch } from "../errors.ts";
+import { isJobFailure, mismatch, NewerActorError, textOf } from "../errors.ts";
 import { findTear, spreadChildren, tornError } from "../family/torn-families.ts";
 import { idOf } from "../storage/keys.ts";
 import type { Open } from "../family/last-messages.ts";
@@ -11,6 +11,7 @@ import { familyOf, nodesOf } from "../step/logic.ts";
 import { type ActorRecord, unlessExpired } from "../storage/actor-record.ts";
 import type { Records } from "../storage/records.ts";
 import { Step } from "../step/step.ts";
+import { termsOf } from "../step/terms.ts";
 
 const ignore = (): void => undefined;
 const nowhere = {
@@ -29,7 +30,7 @@ const nowhere = {
  */
 export async function* checkActors(
   records: Records,
-  code: Pick<Code, "machine" | "migrate" | "migrateChildren"> & { readonly version: number | undefined },
+  code: Pick<Code, "machine" | "migrate" | "migrateChildren" | "index"> & { readonly version: number | undefined },
 ): AsyncGenerator<{ readonly id: string; readonly problem?: string; readonly doubts?: readonly string[] }> {
   const open: Open = (address, record) =>
     new Step(
@@ -51,20 +52,26 @@ export async function* checkActors(
         continue;
       }
       try {
-        const { machine, guessedTimers } = open(address, record);
+        const { machine, snapshot, guessedTimers, migratedDates } = open(address, record);
+        // The index runs in each step, and in `migrateAll` also for a finished actor.
+        termsOf(code, address, record, snapshot);
         const { actions } = machine.implementations;
         for (const job of record.jobs)
           if (job.kind === "action" && job.isOptional !== true && actions[job.name] === undefined)
             throw mismatch(address, record, `there is no action ${formatArgument(job.name)}`);
         const doubts = [...doubtsOf(record, records.isKeyspace), ...guessedTimers.map((timer) => `get ${timer}`)];
+        if (migratedDates.length > 0)
+          doubts.push("have a date that migrate moves, while its timer keeps the old one: give the delay a new name");
+        if (code.index === undefined && (record.terms?.length ?? 0) > 0)
+          doubts.push("are indexed, which was not checked because the file exports no index");
         if (code.version === undefined && record.version > 1)
           doubts.push(
             `have the version ${record.version}, which was not checked because the file exports no version: code of a lower version cannot continue them`,
           );
         yield { id, doubts };
       } catch (error) {
-        if (!hasCode(error, "ACTOR_MISMATCH")) throw error;
-        yield { id, problem: error.message };
+        if (!isJobFailure(error) && !(error instanceof NewerActorError)) throw error;
+        yield { id, problem: textOf(error) };
       }
     }
 }

@@ -6,7 +6,7 @@ import type { Clock, Random } from "#machines/protocol/ports";
 import { checkOptions, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import type { CallOptions } from "#services/types/public-types";
 import { Call } from "../storage/call.ts";
-import { describeActor, hasCode, isFatal, isJobFailure, isTransient, NewerActorError } from "../errors.ts";
+import { describeActor, isFatal, isJobFailure, isTransient, NewerActorError } from "../errors.ts";
 import { waitFor, watchSnapshots } from "./follow.ts";
 import { type Address, idOf } from "../storage/keys.ts";
 import { checkMachine, childLogicOf, familyOf, isMachine } from "../step/logic.ts";
@@ -14,11 +14,11 @@ import { measureJobs, metricsText } from "./metrics.ts";
 import { checkedAddress, checkEvent, checkKindName, checkOnce, deleteActor, existing } from "../storage/operations.ts";
 import { familyHistory } from "./overview.ts";
 import { checkEffects, checkTable } from "../step/policy.ts";
-import { type ActorRecord, statePaths, type StateValue, unlessExpired } from "../storage/actor-record.ts";
+import { type ActorRecord, unlessExpired } from "../storage/actor-record.ts";
 import { Records } from "../storage/records.ts";
 import { Refs } from "../step/refs.ts";
 import { type Reporter, Runtime } from "../runtime.ts";
-import { actorsWithTerm } from "./search.ts";
+import { Lists, type Selector } from "./list.ts";
 import { checkTerm, updateTerms } from "../step/terms.ts";
 import type { Tracer } from "../tracing.ts";
 import type { DurableKind, DurableOptions, WorkOptions } from "../types.ts";
@@ -110,6 +110,7 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
   const { index, keepDropsMs } = options;
   const code = { machine, version, migrate, migrateChildren, effects, index, keepMs, keepDropsMs };
   const runtime = new Runtime(code, records, ports.reporter, ports.tracer);
+  const lists = new Lists(runtime, (error, address) => ports.reporter.error(error, idOf(address)));
   const callOf = (given: CallOptions | undefined, ...others: string[]): Call => {
     checkOptions(given, 1, others, []);
     return new Call(ports.clock, given);
@@ -157,10 +158,7 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
     migrateAll: async (given = {}) => migrateAll(runtime, checkedSignal("migrateAll", given)),
     list: (selector = {}) => {
       checkSelector(machine, selector);
-      return list(runtime, selector, (error, address) => {
-        if (selector.strict === true) throw error;
-        ports.reporter.error(error, idOf(address));
-      });
+      return lists.open(selector);
     },
     history: (id) => history(runtime, checkedAddress(id)),
     drops: () => records.drops.all(),
@@ -197,52 +195,19 @@ function checkedWork(options: WorkOptions): ConstructorParameters<typeof Worker>
   return { signal, concurrency, sessionTtlMs };
 }
 
-type Selector = NonNullable<Parameters<Actors["list"]>[0]>;
-
 function checkSelector(machine: AnyStateMachine, selector: Selector): void {
-  checkNames("list", selector, ["state", "status", "strict", "index"]);
+  checkNames("list", selector, ["state", "status", "strict", "index", "limit", "cursor", "signal"]);
   if (selector.index !== undefined) checkTerm(selector.index);
   checkStrict(selector.strict);
-  const { state, status } = selector;
+  const { state, status, limit = Infinity, signal } = selector;
+  checkOptions({ signal }, 1);
+  if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 1))
+    throw invalid(`limit must be a whole number from 1 on, not ${formatNumber(limit)}`);
   if (status !== undefined && !["active", "done", "error"].includes(status))
     throw invalid(`status must be "active", "done" or "error", not ${formatArgument(status)}`);
   const has = (node: AnyStateMachine["root"]): boolean =>
     Object.values(node.states).some((child) => child.path.join(".") === state || has(child));
   if (state !== undefined && !has(machine.root)) throw invalid(`the machine has no state ${formatArgument(state)}`);
-}
-
-async function* list(
-  runtime: Runtime,
-  { state, status, strict, index }: Selector,
-  onNewer: (error: unknown, address: Address) => void,
-): ReturnType<Actors["list"]> {
-  const isSelected = (value: unknown): boolean =>
-    state === undefined || statePaths(value as StateValue).includes(state);
-  let misfit: Error | undefined;
-  let others = 0;
-  const { records, code } = runtime;
-  const candidates =
-    index === undefined
-      ? records.list(records.keys.roots, onNewer)
-      : actorsWithTerm(records, index, { onNewer, hasIndex: code.index !== undefined });
-  for await (const { address, record } of candidates) {
-    others += 1;
-    if (unlessExpired(record, runtime.now) === undefined || (status !== undefined && record.status !== status))
-      continue;
-    // Only `migrate` can put an actor into another state than the stored one. But that one may have been renamed.
-    if (strict !== true && record.version >= runtime.code.version && !isSelected(record.value)) continue;
-    try {
-      const { snapshot } = runtime.open(address, record);
-      if (isSelected(snapshot.value)) yield { id: idOf(address), snapshot };
-    } catch (error) {
-      // Newer code can add a state without raising the version.
-      if (!hasCode(error, "ACTOR_MISMATCH") || record.version < runtime.code.version) throw error;
-      if (record.version === runtime.code.version) [misfit, others] = [error, others - 1];
-      onNewer(error, address);
-    }
-  }
-  // If no actor fits, the machine is the wrong one, and an empty list would hide that.
-  if (misfit !== undefined && others === 0 && index === undefined) throw misfit;
 }
 
 async function* history(runtime: Runtime, address: Address): ReturnType<Actors["history"]> {
@@ -285,6 +250,7 @@ async function migrateAll(runtime: Runtime, signal: AbortSignal | undefined): Re
         else updateTerms(code, address, record, step.snapshot);
         const committed = (): void => {
           result.migrated += 1;
+          for (const error of step.migratedDates) runtime.report(error, address);
           for (const timer of step.guessedTimers)
             runtime.report(new QuorateError("CONFIG", `${describeActor(address)} has got ${timer}`), address);
         };

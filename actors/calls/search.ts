@@ -1,9 +1,9 @@
-/** Finds actors by a term of their index, without the machine. */
+/** Finds all actors of a kind, or those with a term of their index, without the machine. */
 import { invalid } from "#services/rpc/arguments";
 import type { CallOptions, ListOptions } from "#services/types/public-types";
 import { NewerActorError } from "../errors.ts";
 import { type Address, addressIn } from "../storage/keys.ts";
-import { unlessExpired } from "../storage/actor-record.ts";
+import { type ActorRecord, unlessExpired } from "../storage/actor-record.ts";
 import { type Listed, recordOf, type Records } from "../storage/records.ts";
 import { checkTerm } from "../step/terms.ts";
 
@@ -21,6 +21,20 @@ export interface Search extends Pick<ListOptions, "cursor"> {
 export interface Hit extends Listed {
   /** Continues the search after this actor. */
   readonly cursor: string;
+}
+
+/** Yields all actors but children, in the order of their keys. */
+export async function* allActors({ store, keys }: Records, { cursor, next, onNewer }: Search): AsyncGenerator<Hit> {
+  const listing = store.list({ prefix: keys.roots }, { ...next?.(), cursor });
+  for await (const entry of listing) {
+    const address = addressIn(entry.key);
+    try {
+      yield { address, record: recordOf(entry) as ActorRecord, cursor: listing.cursor };
+    } catch (error) {
+      if (onNewer === undefined || !(error instanceof NewerActorError)) throw error;
+      onNewer(error, address);
+    }
+  }
 }
 
 /**

@@ -95,6 +95,7 @@ export function adaptTimers(restoring: Restoring, snapshot: AnyMachineSnapshot, 
       Object.assign(job, { id, event: { type: id } }, describeTimer(machine, id));
       if (!hasNewDate) continue;
       Object.assign(job, { due: deadlineOf(restoring, snapshot, delay), setAt: now });
+      delete job.causedAt;
       delete job.pastDate;
       delete job.movedTo;
     }

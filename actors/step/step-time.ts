@@ -1,20 +1,33 @@
-/** Tells the user's code the time of the step that runs it. A step is synchronous, so one variable suffices. */
+/** Tells the user's code the times of the step that runs it. A step is synchronous, so one variable suffices. */
+
+interface Running {
+  time: number | undefined;
+  /** Release 0.6 shares the variable, and does not set this field. */
+  causedAt?: number | undefined;
+}
 
 /** The variable is global, because a machine and its worker may load different copies of this module. */
 const key = Symbol.for("quorate.runningStep");
-const running = ((globalThis as { [key]?: { time: number | undefined } })[key] ??= { time: undefined });
+const running: Running = ((globalThis as { [key]?: Running })[key] ??= { time: undefined });
 
 /** Returns undefined outside of a step. The time is whole, like that of a `Date` in the history. */
 export function runningStepTime(): number | undefined {
   return running.time;
 }
 
-export function withStepTime<T>(time: number, work: () => T): T {
-  const outer = running.time;
+/** Returns the time of the step's cause, or undefined outside of a step. */
+export function runningEventTime(): number | undefined {
+  return running.causedAt ?? running.time;
+}
+
+export function withStepTime<T>(time: number, work: () => T, causedAt = time): T {
+  const { time: outerTime, causedAt: outerCause } = running;
   running.time = Math.trunc(time);
+  running.causedAt = Math.trunc(causedAt);
   try {
     return work();
   } finally {
-    running.time = outer;
+    running.time = outerTime;
+    running.causedAt = outerCause;
   }
 }

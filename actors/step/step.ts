@@ -31,7 +31,7 @@ import { describeActor, hasCode, mismatch, notDurable, stepFailed, textOf } from
 import { checkJobs, countJobs } from "../storage/job-limit.ts";
 import { type Address, childAddress } from "../storage/keys.ts";
 import { checkChild, fingerprintsOf, inputPrintOf, isEventOf, isMachine, positionIn } from "./logic.ts";
-import { MovedDates } from "./moved-dates.ts";
+import { MovedDates, watchMigration } from "./moved-dates.ts";
 import { placePastDates } from "./past-dates.ts";
 import { laneOf } from "./policy.ts";
 import {
@@ -82,6 +82,8 @@ export class Step {
   readonly now: number;
   /** Describes each timer that the machine has added to the stored actor, and whose deadline is a guess. */
   readonly guessedTimers: string[] = [];
+  /** Has a report for each pending date that `migrate` has moved. */
+  readonly migratedDates: QuorateError[] = [];
   history: HistoryRecord | undefined;
   snapshot!: AnyMachineSnapshot;
   hasTakenTransition = false;
@@ -135,10 +137,12 @@ export class Step {
       this.#startChild(child);
     };
     const { machine, refs, guessedTimers } = this;
+    const findMoved = record.version < code.version ? watchMigration(address, record, refs) : undefined;
     this.snapshot = withStepTime(now, () =>
       restore({ code, machine, address, record, refs, now, invoke, guessedTimers }),
     );
     this.#value = this.snapshot.value as StateValue;
+    if (findMoved !== undefined) this.migratedDates = findMoved(this.snapshot);
   }
 
   /** Names the job that causes the step, whose chain of past dates the step continues. */
@@ -233,6 +237,7 @@ export class Step {
 
   /** Runs the inline actions and `log`. Only the process that has stored the step calls it (A6). */
   readonly committed = (): void => {
+    for (const error of this.migratedDates) this.#around.report(error, this.address);
     for (const run of this.#afterCommit) run();
     for (const timer of this.guessedTimers) this.#around.warnOnce(`stored actors get ${timer}`);
   };
@@ -269,13 +274,14 @@ export class Step {
     const moved = new MovedDates(record, this.refs, this.snapshot);
     this.#causedAt = causedAt;
     this.#isComputing = true;
+    const transition = (): void => {
+      this.#settle(first(scope));
+      // XState takes the events that an actor sends to itself before any other, so they belong to this step.
+      for (const next of this.#mailbox)
+        if (this.snapshot.status === "active") this.#settle(this.machine.transition(this.snapshot, next, scope));
+    };
     try {
-      withStepTime(this.now, () => {
-        this.#settle(first(scope));
-        // XState takes the events that an actor sends to itself before any other, so they belong to this step.
-        for (const next of this.#mailbox)
-          if (this.snapshot.status === "active") this.#settle(this.machine.transition(this.snapshot, next, scope));
-      });
+      withStepTime(this.now, transition, causedAt);
       this.#checkTimers();
     } catch (cause) {
       if (hasCode(cause, "INVALID_ARGUMENT")) throw cause;
@@ -290,7 +296,10 @@ export class Step {
     this.save();
     placePastDates(record, lastSeq, causedAt, this.#pastDates);
     const loops = reportLoops(record, this.address, lastSeq);
-    for (const error of [...loops, ...moved.find(this.address, this.snapshot, this.now, this.#dates)])
+    for (const error of [
+      ...loops,
+      ...moved.find(this.address, this.snapshot, { setAt: this.now, causedAt }, this.#dates),
+    ])
       this.#afterCommit.push(() => this.#around.report(error, this.address));
     return this;
   }

@@ -29,9 +29,23 @@ export function updateTerms(code: Code, address: Address, record: ActorRecord, s
     // Only an emptied index can be given up, so that a forgotten option does not pass for that decision.
     if (record.terms.length > 0 || record.version >= version) throw new MissingIndexError(address, record);
     delete record.terms;
-  } else if (record.src.length === 0) {
-    record.terms = checkedTerms(address, () => withStepTime(record.at, () => index(snapshot)));
   }
+  const terms = termsOf(code, address, record, snapshot);
+  if (terms !== undefined) record.terms = terms;
+}
+
+/**
+ * Returns the terms of a snapshot, or undefined for a child and without the option `index`.
+ * @throws QuorateError STEP_FAILED if `index` throws; INVALID_ARGUMENT for its result.
+ */
+export function termsOf(
+  { index }: Pick<Code, "index">,
+  address: Address,
+  record: ActorRecord,
+  snapshot: AnyMachineSnapshot,
+): string[] | undefined {
+  if (index === undefined || record.src.length > 0) return undefined;
+  return checkedTerms(address, () => withStepTime(record.at, () => index(snapshot)));
 }
 
 function checkedTerms(address: Address, compute: () => unknown): string[] {

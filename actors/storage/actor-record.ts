@@ -63,6 +63,8 @@ interface TimerBody {
   isUnknown?: true;
   /** The `now` with which `at` has computed the date of this `after`. */
   setAt?: number;
+  /** The `eventTime()` of that step, unless it equals `setAt`. */
+  causedAt?: number;
   /** The date from `at`, if it had passed when the timer was set. */
   pastDate?: number;
   /** The date to which a step has last moved it, or null for an invalid one. The timer does not follow. */

@@ -161,6 +161,8 @@ export class EffectRun {
       const step = runtime.open(address, record);
       const earlier = runtime.catchUp(step, time, call);
       if (earlier !== undefined) return earlier;
+      // The commit of a claim would not make the migration's reports.
+      if (step.migratedDates.length > 0) return { ...changeOf(step.save()), again: true };
       // A migration may have left the state that invoked the promise.
       if (!step.save().record.jobs.includes(job)) return { record };
     } else if (actionNamed(machineOf(runtime.code, address, record), job.name) === undefined) {

@@ -34,7 +34,7 @@ import {
 } from "#actors/calls/overview";
 import { type Job, numberOf, statePaths, unlessExpired } from "#actors/storage/actor-record";
 import { type Listed, Records } from "#actors/storage/records";
-import type { Migrate } from "#actors/types";
+import type { DurableOptions, Migrate } from "#actors/types";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
@@ -394,7 +394,7 @@ async function remove(context: Context, kind?: string, id?: string): Promise<voi
   print(context, { deleted: true }, "deleted\n");
 }
 
-/** Returns the machine of a file that belongs to a stored kind, with the file's exports for migrations. */
+/** Returns the machine of a file that belongs to a stored kind, with the file's exports for migrations and the index. */
 async function loadCode(context: Context, target: string) {
   const [, file = target, name] = /^(.+)#([^#]*)$/s.exec(target) ?? [];
   if (!existsSync(file)) throw new UsageError(`there is no file ${showValue(file)}`);
@@ -415,7 +415,14 @@ async function loadCode(context: Context, target: string) {
   checkChildMigrations(machine, migrateChildren);
   if (version === undefined ? (migrate ?? migrateChildren) !== undefined : !Number.isSafeInteger(version))
     throw new UsageError(`${showValue(file)} must export version as a whole number`);
-  return { machine, version: version as number | undefined, migrate: migrate as Migrate | undefined, migrateChildren };
+  const index = typeof exported["index"] === "function" ? (exported["index"] as DurableOptions["index"]) : undefined;
+  return {
+    machine,
+    index,
+    version: version as number | undefined,
+    migrate: migrate as Migrate | undefined,
+    migrateChildren,
+  };
 }
 
 async function check(context: Context, target = ""): Promise<void> {

@@ -159,6 +159,16 @@ it("check names the actors that a changed machine could not continue, and change
     code: 1,
     err: expect.stringContaining("kind other"),
   });
+  const indexes = [
+    ["({ context }) => context.tags.map(String)", 1],
+    ['() => [""]', 1],
+    ["({ value }) => [value]", 0],
+    ["7", 0],
+  ] as const;
+  for (const [n, [index, code]] of indexes.entries()) {
+    const result = await actors("check", save(`index${n}.mjs`, `${source}${mend} export const index = ${index};`));
+    expect([result.code, result.out.includes('the index of the actor "1"')]).toEqual([code, code === 1]);
+  }
   expect(await one.store.list({ prefix: "actors/door/" }).toArray()).toEqual(before);
 
   const newer = await processOf(cluster(), createMachine({ initial: "a", states: { a: {} } }), {

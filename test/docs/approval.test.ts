@@ -30,7 +30,7 @@ async function submit() {
   return { documents, mails, errors, dueAt, workOff };
 }
 
-it("an approval before the deadline counts after an outage, and the log has the times of the history", async () => {
+it("an approval before the deadline counts after an outage, and the log has the times of the decisions", async () => {
   const { documents, mails, errors, workOff } = await submit();
   await decide(documents, "a", { reviewer: "ann", approves: true });
   await workOff(6.5 * day);
@@ -38,8 +38,9 @@ it("an approval before the deadline counts after an outage, and the log has the 
   await cluster().advance(day);
   expect(await codeOf(decide(documents, "a", { reviewer: "eve", approves: false }))).toBe("ACTOR_FINISHED");
   await workOff();
-  const decisions = (await all(documents.history("a"))).filter(({ event }) => event.type === "DECIDED");
-  const log = decisions.map(({ at }) => ({ at: at.getTime() }));
+  const decisions = (await all(documents.history("a"))).filter(({ event }) => event.type === "DECIDE");
+  // A call is stored within a minute, while each answer of a child has waited for at least a day.
+  const log = decisions.map(({ at }) => ({ at: expect.closeTo(at.getTime(), -6) }));
   expect(await documents.get("a")).toMatchObject({ value: "approved", context: { log } });
   expect([mails, errors]).toEqual([["bob: a"], []]);
 });

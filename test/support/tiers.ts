@@ -6,7 +6,11 @@ export const simulation = "test/**/*.sim.test.ts";
 export const endToEnd = "test/**/*.e2e.test.ts";
 
 /** `npm test` runs these files of the two slow tiers: seeds, planted bugs, the three jobs, a failover, and the gateway. */
-export const simulationSample = ["test/simulation/seeds.sim.test.ts", "test/availability/drawn-worlds.sim.test.ts"];
+export const simulationSample = [
+  "test/simulation/seeds.sim.test.ts",
+  "test/availability/drawn-worlds.sim.test.ts",
+  "test/actors/law/same-end.sim.test.ts",
+];
 export const plantedSample = ["test/planted/sample.sim.test.ts"];
 export const endToEndSample = [
   "test/cli/readme.e2e.test.ts",

@@ -1,5 +1,5 @@
 /** A document that each of its reviewers must approve before a deadline. A reviewer is reminded a day before it. */
-import { at, stepTime } from "quorate/actors";
+import { at, eventTime } from "quorate/actors";
 import { assign, enqueueActions, sendParent, sendTo, setup } from "xstate";
 
 const day = 86_400_000;
@@ -76,7 +76,7 @@ export const document = setup({
           guard: "isAwaited",
           actions: assign(({ context, event: { reviewer, approves } }) => ({
             waitingFor: context.waitingFor.filter((other) => other !== reviewer),
-            log: [...context.log, { reviewer, approves, at: stepTime() }],
+            log: [...context.log, { reviewer, approves, at: eventTime() }],
           })),
         },
         OVERDUE: { guard: "isAwaited", actions: { type: "remind", params: ({ event }) => event } },

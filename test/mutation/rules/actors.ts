@@ -53,8 +53,14 @@ export const actors: readonly Break[] = [
   {
     rule: "A3",
     what: "a timer overtakes the older jobs of its family",
-    edit: ["actors/family/family-order.ts", "!hasFamily(record)", "true"],
+    edit: ["actors/family/family-order.ts", "!hasFamily(actor.record)", "true"],
     test: "test/actors/family/family-order.test.ts",
+  },
+  {
+    rule: "A3",
+    what: "a send overtakes the deadline of a child",
+    edit: ["actors/runtime.ts", 'this.#order.before(step, { kind: "send", due: sentAt }, call)', "undefined"],
+    test: "test/actors/law/cases.test.ts",
   },
   {
     rule: "A4",
