@@ -45,6 +45,7 @@ export type {
  * await orders.start("4711", { input: { total: 30 } });
  * await orders.send("4711", { type: "PAY" }, { once: paymentId });
  */
+// oxlint-disable-next-line no-unused-vars -- A released type parameter stays.
 export function durable<M extends AnyStateMachine, _Indexed = SnapshotFrom<M>>(
   machine: M,
   options: Omit<DurableOptions<M>, "index"> & {

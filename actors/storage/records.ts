@@ -7,8 +7,7 @@ import { pause } from "#common/waits";
 import type { Clock, Random } from "#machines/protocol/ports";
 import { internalsOf } from "#services/cluster/client-internals";
 import { formatArgument, invalid } from "#services/rpc/arguments";
-import { shardIn } from "#services/rpc/tags";
-import type { Atomic, EnsembleClient, Entry } from "#services/types/public-types";
+import type { Atomic, EnsembleClient, Entry, Keyspace } from "#services/types/public-types";
 import { type Call } from "./call.ts";
 import { forgetDiagnoses, isDiagnosed } from "./diagnosis.ts";
 import { DropList, type Room } from "./drop-list.ts";
@@ -141,9 +140,8 @@ export class Records {
   /** Returns the part of the store that has the keys of an actor. */
   async shardOf(address: Address, call: Call): Promise<Shard> {
     if (!this.isKeyspace) return this.store;
-    const internals = internalsOf(this.store);
-    const key = this.keys.actor(address);
-    return internals.withEnsembles(call.next(), async (names) => internals.open(shardIn(names, key)));
+    const name = await (this.store as Keyspace<unknown>).shardOf(this.keys.actor(address), call.next());
+    return internalsOf(this.store).open(name);
   }
 
   /** @param onNewer gets the error for each record of a later release, which is then left out. */
