@@ -21,6 +21,10 @@ export const isForEvent = ({ branches }: Handler): boolean => !branches[0].event
 
 const hasEffect = ({ targets, definition }: TransitionInfo): boolean => targets.length + definition.actions.length > 0;
 
+/** A forbidden transition, as in `on: { cancel: undefined }`, only hides the handlers of its ancestors. */
+export const isForbidding = (handler: Handler): boolean =>
+  isForEvent(handler) && !handler.branches[0].guarded && !hasEffect(handler.branches[0]);
+
 function handlersOf(chart: Chart): Handler[] {
   return chart.transitions
     .filter(({ index, event }) => index === 0 && event !== "" && !event.startsWith("xstate.done.state."))

@@ -6,7 +6,7 @@ import type { Plan } from "../plan/plan.ts";
 import { type Deviation, isNamed } from "../run/difference.ts";
 import { quoted } from "../values.ts";
 import type { HandlerList, ListedHandler } from "./handler-list.ts";
-import { type Handler, Handlers, isForEvent } from "./handlers.ts";
+import { type Handler, Handlers, isForbidding, isForEvent } from "./handlers.ts";
 import type { Replay } from "./replay.ts";
 import { newTransition } from "./wording.ts";
 
@@ -64,6 +64,9 @@ export class Moves {
       for (const leaf of leaves) if (leaf !== listed.source && listed.takers.includes(leaf)) this.#follow(listed, leaf);
     for (const handler of this.#handlers.all)
       for (const leaf of leaves) if (this.#isGainedIn(leaf, handler)) this.#noteGain(handler, leaf);
+    // A new forbidden transition gives no state an event. If it takes one away, that loss is named.
+    for (const handler of this.#handlers.all)
+      if (isForbidding(handler) && this.#hasAncestor(handler)) this.explained.add(handler.branches[0].id);
   }
 
   /** Drops a deviation of the replay that is named here, and blames no ancestor for a handler that a leaf has lost. */
@@ -85,6 +88,10 @@ export class Moves {
       const chain = this.#handlers.chainAt(leaf, old.trigger);
       const isMerged = chain.some(({ targets }) => old.targets.every((path) => targets.includes(path)));
       if (isConcerned && !isMerged) this.#noteLoss(old, leaf, chain);
+      return;
+    }
+    if (isForbidding(heir)) {
+      if (isConcerned) this.#noteLoss(old, leaf, []);
       return;
     }
     const proven = this.#provenHeirs(old);
@@ -142,6 +149,12 @@ export class Moves {
       origins.length > 0 &&
       !this.#isForOtherRegion(leaf, handler, listed) &&
       this.#handlers.isTakenIn(leaf, handler)
+    );
+  }
+
+  #hasAncestor({ source, trigger }: Place): boolean {
+    return this.#handlers.all.some(
+      (one) => one.source !== source && isWithin(source, one.source) && matches(one.trigger, trigger),
     );
   }
 
