@@ -99,7 +99,8 @@ it.each([
     const { messages } = new Runtime({ machine, version: 1, migrate: undefined, keepMs: day }, records, console);
     const { life, jobs } = await read();
     for (const job of jobs) if (job.kind === "message") await messages.deliver("a", life, job, call());
-    for (const type of inputs) await one.actors.send("a", { type });
+    // Only an event from a slow clock overtakes the messages of an earlier one.
+    for (const type of inputs) await operatorOf(one, -day).post({ type });
     await untilIdle(one).then(one.work());
     expect([(await one.actors.get("a"))?.value, await all(one.actors.drops())]).toMatchObject([
       state,

@@ -26,6 +26,16 @@ export const differences = [
     kind: "wrong result",
     reason: "Without a worker, the second event overtook the child's answer to the first.",
   })),
+  ...[
+    ["'CANCEL'", "cancelled"],
+    ["'CHANGE'", "paying"],
+    ["'CHANGE', 'WAIT'", "waiting"],
+  ].map(([inputs, state]) => ({
+    file: "test/actors/drop-list.test.ts",
+    test: `a child's late event after [ ${inputs} ] and its own undefined leads to '${state}'`,
+    kind: "wrong result",
+    reason: "Without a worker, the event overtook an older message of the child.",
+  })),
   {
     file: "test/actors/family/family-order.test.ts",
     test: "only a timer of an actor with a family waits",
