@@ -70,7 +70,7 @@ export type ListedDrop = Dropped & { id: string; actor: string; at: Date };
  * @inline
  */
 export interface DeclaredIndex {
-  readonly "~declared"?: never;
+  readonly "~declared"?: undefined;
 }
 
 export interface DurableOptions<M extends AnyStateMachine = AnyStateMachine> {
