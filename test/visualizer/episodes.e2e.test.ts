@@ -343,12 +343,15 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     await restartUp();
     await page.setViewportSize({ width: 1440, height: 900 });
     const place = await placeOfButtons();
+    // The replay of the join before can take the focus at any time, and would then get the Enter key.
+    const add = (): Promise<void> =>
+      page.getByRole("button", { name: "Add a node", disabled: false }).dispatchEvent("click");
     for (const live of [4, 5, 6, 7]) {
-      await press("Add a node");
+      await add();
       await see(".nodes", `${live} nodes live`);
       expect(await placeOfButtons()).toEqual(place);
     }
-    await press("Add a node");
+    await add();
     await see("[data-tried]", "at most 4 nodes");
     await page.setViewportSize(laptop);
     await savePictures("seven");

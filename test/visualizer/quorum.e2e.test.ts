@@ -56,7 +56,8 @@ const finished = (): Promise<void> =>
 
 /** A button that is off is pressed too, and must do nothing. */
 async function press(name: string): Promise<void> {
-  await page.getByRole("button", { name, exact: true }).press("Enter");
+  // A replay can open and take the focus at any time, and would then get the Enter key.
+  await page.getByRole("button", { name, exact: true }).dispatchEvent("click");
   await finished();
 }
 
