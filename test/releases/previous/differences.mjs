@@ -90,10 +90,4 @@ export const differences = [
     kind: "wording",
     reason: "The report also lists the transitions that its search never took. The exit code is the same.",
   },
-  {
-    file: "test/cli/package.e2e.test.ts",
-    test: "unpacks to at most 16 MB",
-    kind: "wording",
-    reason: "The manual's pictures have grown by 0.7 MB, without which the package would fit.",
-  },
 ];
