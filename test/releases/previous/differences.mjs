@@ -90,4 +90,10 @@ export const differences = [
     kind: "wording",
     reason: "The report also lists the transitions that its search never took. The exit code is the same.",
   },
+  ...["in memory: every case in every state", "on disk: every state and transition"].map((rest) => ({
+    file: "test/coverage/real-peer.e2e.test.ts",
+    test: `a real peer does what its chart says > with its store ${rest}`,
+    kind: "internal",
+    reason: "The test builds the internal PeerHost, whose port for timeouts has gained the method handedOver.",
+  })),
 ];
