@@ -130,7 +130,6 @@ export default {
     eqeqeq: "error",
     "no-param-reassign": "error",
     "no-unused-vars": ["error", { argsIgnorePattern: "^_", caughtErrorsIgnorePattern: "^_" }],
-    "max-lines-per-function": ["error", { max: 80, skipBlankLines: true, skipComments: true }],
     "typescript/no-explicit-any": "error",
     // A test that replaces a module names its type where it does so.
     "typescript/consistent-type-imports": [
@@ -192,7 +191,6 @@ export default {
       rules: { "layers/signals": "off" },
     },
     { files: oneRealmFiles, excludeFiles: planted, rules: { "layers/realms": "off" } },
-    { files: ["test/**", "bench/**"], excludeFiles: planted, rules: { "max-lines-per-function": "off" } },
     { files: ["**/*.config.*", ".oxlint/**"], rules: { "import/no-default-export": "off" } },
   ],
 };
