@@ -219,7 +219,8 @@ export class Runtime implements Surroundings {
             if (next === undefined || !record.jobs.includes(next)) return changeOf(step.save());
             const detour = this.#order.before(step, next, call);
             if (detour !== undefined) return detour;
-            [tried, hasOpened] = [next, true];
+            tried = next;
+            hasOpened = true;
             const change = changeOf(this.#apply(step, next));
             return next.kind === "promise" ? trim(change) : change;
           }),

@@ -43,12 +43,14 @@ export const stored: { items: Readonly<Record<string, string | undefined>> } = {
 export function freeze<T>(nowMs: number, seed: number, step: () => T): T {
   install();
   beat();
-  const [before, items] = [frozen, stored.items];
+  const before = frozen;
+  const items = stored.items;
   frozen = { nowMs: epochMs + nowMs, taken: 0, takenFromNode: 0, takenInBulk: 0, seed };
   try {
     return step();
   } finally {
-    [frozen, stored.items] = [before, items];
+    frozen = before;
+    stored.items = items;
   }
 }
 

@@ -277,14 +277,16 @@ async function listActors(request: ActorSearch, context: CallContext): Promise<s
   const call = new Call(context.clock, timeoutOf(request));
   const search = { cursor: request.cursor ?? undefined, next: () => call.next() };
   const page = new Page("actors", context.maxBytes);
-  let [count, passed] = [0, ""];
+  let count = 0;
+  let passed = "";
   for await (const { address, record, cursor } of actorsWithTerm(context.recordsOf(name), index, search)) {
     if (count === limit) return page.text(passed);
     const id = idOf(address);
     const isSelected =
       (status ?? record.status) === record.status && (state === undefined || statePaths(record.value).includes(state));
     if (isSelected && !page.add(() => JSON.stringify(summaryOf(id, record)), id, cursor)) return page.text(passed);
-    [count, passed] = [count + 1, cursor];
+    count = count + 1;
+    passed = cursor;
   }
   return page.text(null);
 }

@@ -39,7 +39,8 @@ export function claimOf({ user, ensemble, name, ttlMs, secret }: LockOrigin): De
   const hash = createHash("sha384")
     .update(JSON.stringify([user, ensemble, name, ttlMs, secret]))
     .digest();
-  const [session, id] = [hash.toString("hex", 0, 16), hash.toString("hex", 16, 32)];
+  const session = hash.toString("hex", 0, 16);
+  const id = hash.toString("hex", 16, 32);
   return { name, ttlMs, session, id, mark: hash.toString("base64", 32, 44) };
 }
 

@@ -111,7 +111,8 @@ function unescaped(content: string): string | undefined {
  * quotes, and they are found where the second result has a string and the first has a number.
  */
 function withBigints(text: string, parsed: unknown, bigints: readonly Literal[]): unknown {
-  let [quoted, from] = ["", 0];
+  let quoted = "";
+  let from = 0;
   for (const { at, literal } of bigints) {
     quoted += `${text.slice(from, at)}"${literal}"`;
     from = at + literal.length;

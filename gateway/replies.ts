@@ -106,7 +106,8 @@ export class Page {
       throw Object.assign(tooLarge(`the entry ${formatArgument(key)}`, this.#maxBytes), { cursor });
     }
     this.#items.push(json);
-    [this.#bytes, this.#cursor] = [bytes, cursor];
+    this.#bytes = bytes;
+    this.#cursor = cursor;
     return true;
   }
 

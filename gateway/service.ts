@@ -21,7 +21,8 @@ const maxLoggedKinds = 32;
 /** How long a start waits for the server to confirm the subscription. */
 const confirmMs = 5000;
 /** A request that a stopping gateway passes on has these headers: the caller's reply subject, and its wait so far. */
-const [inboxHeader, waitedHeader] = ["Quorate-Inbox", "Quorate-Waited-Ms"];
+const inboxHeader = "Quorate-Inbox";
+const waitedHeader = "Quorate-Waited-Ms";
 const noBytes = new Uint8Array();
 
 interface Incoming {

@@ -236,7 +236,12 @@ export function planOf(options: RunPlanOptions): Required<Schedule> {
 /** Plans a rolling restart of the nodes, as in an upgrade. */
 function planRestarts(names: readonly NodeName[], fromMs: number): Fault[] {
   return names.map((name, at) => ({
-    ...{ id: 300_000 + at, kind: "restart", atMs: fromMs + at * 700, forMs: 300, nodes: [name], amount: 0 },
+    id: 300_000 + at,
+    kind: "restart",
+    atMs: fromMs + at * 700,
+    forMs: 300,
+    nodes: [name],
+    amount: 0,
   }));
 }
 

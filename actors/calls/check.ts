@@ -42,7 +42,8 @@ export async function* checkActors(
     );
   for (const prefix of [records.keys.roots, records.keys.children])
     for await (const { address, record } of records.list(prefix)) {
-      const [id, now] = [idOf(address), records.clock.wall()];
+      const id = idOf(address);
+      const now = records.clock.wall();
       if (unlessExpired(record, now) === undefined) continue;
       // Nothing reads a finished child through its machine.
       if (record.src.length > 0 && record.status !== "active" && record.jobs.length === 0) continue;

@@ -130,7 +130,8 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
 
   return {
     start: async (id, given) => {
-      const [address, call] = [checkedAddress(id), callOf(given, "input")];
+      const address = checkedAddress(id);
+      const call = callOf(given, "input");
       const span = { operation: "step", name: "xstate.init", actor: id } as const;
       const snapshot = await runtime.traced(span, call, () => runtime.start(address, given?.input, call));
       if (chart === undefined) await pause(ports.clock, isFirstStart ? chartWaitMs : 0, undefined, storeChart(call));
@@ -138,7 +139,8 @@ export function createDurable(machine: AnyStateMachine, options: DurableOptions,
       return snapshot;
     },
     send: async (id, event: unknown, given) => {
-      const [address, call] = [checkedAddress(id), callOf(given, "once", "strict")];
+      const address = checkedAddress(id);
+      const call = callOf(given, "once", "strict");
       checkEvent(event);
       checkOnce(given?.once);
       checkStrict(given?.strict);

@@ -40,7 +40,8 @@ async function measureShard(
     ...effects,
     ...paced,
   ]) {
-    const [claimed, { due }] = [claimedBy(key), readWake(key)];
+    const claimed = claimedBy(key);
+    const { due } = readWake(key);
     if (claimed !== undefined) waiting.delete(claimed);
     else if (due <= now || value === true) waiting.set(key, due);
   }

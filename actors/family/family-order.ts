@@ -129,7 +129,8 @@ export class FamilyOrder {
       });
       if (job.kind === "timer" && inner.heardFor === keyOf(owner, job)) hearing.since = job.due;
       await relatives.read(job.kind === "message" ? [owner, job.to] : [owner]);
-      [readings, isUnchanged] = [0, false];
+      readings = 0;
+      isUnchanged = false;
     }
   }
 

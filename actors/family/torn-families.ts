@@ -48,7 +48,8 @@ async function contradiction(records: Records, open: Open, { address, record }: 
   const read = (other: Address) => records.read(other, new Call(records.clock, { timeoutMs: workerTimeoutMs }));
   const relatives = new Map<Address, { readonly stored: ActorRecord; readonly heard: number }>();
   for (const child of spreadChildren(record)) {
-    const [at, name] = [childAddress(address, record.life, child), `its child ${formatArgument(child.id)}`];
+    const at = childAddress(address, record.life, child);
+    const name = `its child ${formatArgument(child.id)}`;
     const stored = await read(at);
     if (stored === undefined) {
       if (isSending(record, at, "start")) continue;

@@ -76,7 +76,8 @@ class Matching {
 
   /** Pairs children and invokes of the same logic: by their id, by their position in a renamed state, or else if unique. */
   pair(): void {
-    const [wanted, stored] = [[...this.#wanted], Array.from(this.#stored, (child) => ({ ...child }))];
+    const wanted = [...this.#wanted];
+    const stored = Array.from(this.#stored, (child) => ({ ...child }));
     const fits = (child: Child, invoke: Invoke): boolean => {
       if (!this.#isSameLogic(child, invoke)) return false;
       if (positionIn(child.id) === undefined || child.inputPrint === inputPrintOf(invoke)) return true;

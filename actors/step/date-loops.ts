@@ -54,7 +54,8 @@ export function noteInput(record: ActorRecord, address: Address, job: Job, from:
 
 function countFiring(record: ActorRecord, job: JobOf<"timer">, date: number): void {
   const { loops = [], seq } = record;
-  const [name, print] = [nameOf(job, record), contextPrint(record) ?? ""];
+  const name = nameOf(job, record);
+  const print = contextPrint(record) ?? "";
   const former = loops.find((loop) => isOf(loop, job, record));
   const count = former?.print === print ? former.count + 1 : 1;
   const others = loops.filter((loop) => loop !== former && (loop.name !== name || loop.print === print));

@@ -101,7 +101,8 @@ export function checkEffects(root: AnyStateMachine, effects: Readonly<Record<str
     if (!(Number.isSafeInteger(attempts) || attempts === Infinity) || attempts < 1)
       throw invalid(`${what}.attempts must be a whole number from 1 on, or Infinity, not ${formatNumber(attempts)}`);
     for (const field of ["delayMs", "maxDelayMs", "timeoutMs"] as const) {
-      const [ms, min] = [policy[field], field === "timeoutMs" ? 1 : 0];
+      const ms = policy[field];
+      const min = field === "timeoutMs" ? 1 : 0;
       if (ms !== undefined && !(typeof ms === "number" && ms >= min && ms <= maxTimeoutMs))
         throw invalid(`${what}.${field} must be from ${min} to ${maxTimeoutMs} milliseconds, not ${formatNumber(ms)}`);
     }

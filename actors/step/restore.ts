@@ -26,7 +26,8 @@ export function machineOf(code: Code, address: Address, record: ActorRecord): An
   checkNotNewer(code, address, record);
   let { machine } = code;
   for (const [depth, stored] of record.src.entries()) {
-    const [wanted, inline] = [record.fingerprints?.[depth] ?? undefined, fingerprintsOf(machine)];
+    const wanted = record.fingerprints?.[depth] ?? undefined;
+    const inline = fingerprintsOf(machine);
     const isMigrated = record.version < code.version && childMigration(code, stored) !== undefined;
     const isInPlace = wanted === undefined || inline.get(stored) === wanted;
     const moved = isInPlace ? [stored] : [...inline.keys()].filter((one) => inline.get(one) === wanted);

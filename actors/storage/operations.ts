@@ -121,7 +121,8 @@ export async function resolveFailing(
 ): Promise<number> {
   let count = 0;
   await records.update(address, call, (stored) => {
-    const [record, now] = [existing(records, address, stored), Math.floor(records.clock.wall())];
+    const record = existing(records, address, stored);
+    const now = Math.floor(records.clock.wall());
     count = 0;
     for (const job of record.jobs) {
       if (job.failure === undefined || (number !== undefined && numberOf(job) !== number)) continue;

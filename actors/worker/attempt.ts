@@ -155,7 +155,8 @@ export class Attempt {
   }
 
   async #record(dropped: Drop): Promise<void> {
-    const [runtime, address] = [this.#runtime, this.#address];
+    const runtime = this.#runtime;
+    const address = this.#address;
     await persist(runtime, this.#givenUp, () => runtime.recordDrop(address, this.#claimed.record.life, dropped)).catch(
       () => runtime.report(droppedError(address, dropped), address),
     );
@@ -262,7 +263,8 @@ export class Attempt {
   readonly #send = (to: Address, event: AnyEventObject): void => {
     checkEvent(event);
     const runtime = this.#runtime;
-    const [stream, packed] = [`${to} ${event.type}`, pack(event)];
+    const stream = `${to} ${event.type}`;
+    const packed = pack(event);
     const number = (this.#sent.get(stream) ?? 0) + 1;
     this.#sent.set(stream, number);
     this.isBrief = false;

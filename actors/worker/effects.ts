@@ -107,7 +107,9 @@ export class EffectRun {
   }
 
   async #take(): Promise<RunResult> {
-    const [runtime, address, wake] = [this.#runtime, this.#address, this.#wake];
+    const runtime = this.#runtime;
+    const address = this.#address;
+    const wake = this.#wake;
     const { records } = runtime;
     const call = runtime.workerCall();
     const known = await records.fetch(address, call);
@@ -117,7 +119,9 @@ export class EffectRun {
       return "done";
     }
     checkNotNewer(runtime.code, address, known.record);
-    const [{ life }, { attempts }, time] = [known.record, job, runtime.now];
+    const { life } = known.record;
+    const { attempts } = job;
+    const time = runtime.now;
     if (job.kind === "promise" && job.outcome !== undefined) {
       const after = await runtime.attempt(address, life, job, (decide) => records.update(address, call, decide));
       return records.keysOf(address, after).has(wake.key) ? "again" : "done";
@@ -156,7 +160,8 @@ export class EffectRun {
 
   /** Claims a job, unless something else must be stored first. */
   #begin(record: ActorRecord, job: EffectJob, time: number, call: Call): Decision {
-    const [runtime, address] = [this.#runtime, this.#address];
+    const runtime = this.#runtime;
+    const address = this.#address;
     if (job.kind === "promise") {
       const step = runtime.open(address, record);
       const earlier = runtime.catchUp(step, time, call);
@@ -249,7 +254,8 @@ export class EffectRun {
   }
 
   async #perform(held: Held): Promise<void> {
-    const [runtime, { job }] = [this.#runtime, held];
+    const runtime = this.#runtime;
+    const { job } = held;
     const attempt = new Attempt(runtime, held, this.#givenUp);
     const { lease, deadlines } = this.#slot;
     const turn = this.#performed === 1 ? this.#slot.turn : undefined;
@@ -314,8 +320,10 @@ export class EffectRun {
     { hasTimedOut }: Attempt,
     call: Call,
   ): Promise<boolean> {
-    const [runtime, address] = [this.#runtime, this.#address];
-    const [endedAt, outcome] = [runtime.now, { status: live.status, value: packOrOmit(live.value) }];
+    const runtime = this.#runtime;
+    const address = this.#address;
+    const endedAt = runtime.now;
+    const outcome = { status: live.status, value: packOrOmit(live.value) };
     const counts = (own: EffectJob): boolean =>
       own.kind === "promise" && own.outcome === undefined && (live.status === "done" || own.attempts === job.attempts);
     const wasCutShort = (job.attempts ?? 1) > (job.failed ?? 0) + 1;

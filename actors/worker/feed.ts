@@ -99,7 +99,8 @@ export class Feed {
   consider(key: string, pauseMs = 0): void {
     if (!this.#isSynced) return;
     const { clock } = this.#records;
-    const [timer, due] = [this.#timers.get(key), this.#known.get(key)];
+    const timer = this.#timers.get(key);
+    const due = this.#known.get(key);
     if (timer !== undefined) clock.clearTimer(timer);
     this.#timers.delete(key);
     if (due === undefined || this.#known.has(claimOf(key)) || claimedBy(key) !== undefined)

@@ -363,8 +363,21 @@ export class InspectedActors {
     observed.history = historyOf(snapshot);
     this.#n += 1;
     this.#queue.push({
-      ...{ node: "", boot: "", n: this.#n, at: Date.now(), actor, machine, kind, before, after: observed.at },
-      ...{ event: "", data: {}, transitions: [], effects: [], cause: "", ...step },
+      node: "",
+      boot: "",
+      n: this.#n,
+      at: Date.now(),
+      actor,
+      machine,
+      kind,
+      before,
+      after: observed.at,
+      event: "",
+      data: {},
+      transitions: [],
+      effects: [],
+      cause: "",
+      ...step,
       context: this.#contextOf(snapshot, options),
     });
     this.#schedule();

@@ -51,7 +51,8 @@ export class BucketConnection {
 
   /** @param work may run several times. @throws QuorateError CONFIG, FORBIDDEN, UNAVAILABLE */
   async call<T>(work: (manager: JetStreamManager) => Promise<T>): Promise<T> {
-    const [untilMs, lastDrop] = [performance.now() + this.address.timeoutMs, this.drops + maxDropsOfCall];
+    const untilMs = performance.now() + this.address.timeoutMs;
+    const lastDrop = this.drops + maxDropsOfCall;
     for (;;) {
       try {
         this.#connection ??= (await this.#dialer.connect()).connection;

@@ -76,7 +76,9 @@ export class BucketReader {
    * @throws QuorateError CONFIG, FORBIDDEN, UNAVAILABLE
    */
   async *messages(start: StreamInfo): AsyncGenerator<StoredMsg> {
-    let [info, readUpTo, count] = [start, 0, 0];
+    let info = start;
+    let readUpTo = 0;
+    let count = 0;
     let untilMs: number | undefined;
     for (;;) {
       for await (const message of this.#range(Math.max(readUpTo + 1, info.state.first_seq), info)) {
@@ -90,7 +92,8 @@ export class BucketReader {
         const message = await this.#connection.call((manager) => this.#next(manager, first));
         isAtEnd = message === null;
         if (message === null) continue;
-        [readUpTo, count] = [message.seq, count + 1];
+        readUpTo = message.seq;
+        count = count + 1;
         yield message;
       }
       const after = await this.#info();

@@ -75,7 +75,8 @@ export class ClusterClock implements Clock {
   }
 
   #countDueBy(atMs: number): number {
-    let [low, high] = [0, this.#timers.length];
+    let low = 0;
+    let high = this.#timers.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#timers[middle] as Timer).dueMs <= atMs) low = middle + 1;

@@ -61,8 +61,18 @@ export class NodeProcess {
     this.#disk = disk.attach(() => new Promise((resolve) => defer(resolve)));
     const storage = new Store(this.#disk, { cluster, node: name });
     this.#running = createNode({
-      ...{ name, cluster, boot, members, settings, ensembles: {}, log: logOf(name), stopsAtOnce: true },
-      ...{ clock: this.#clock, random: systemRandom, bus: this.#bus, storage },
+      name,
+      cluster,
+      boot,
+      members,
+      settings,
+      ensembles: {},
+      log: logOf(name),
+      stopsAtOnce: true,
+      clock: this.#clock,
+      random: systemRandom,
+      bus: this.#bus,
+      storage,
       ...host.functions,
       timeSkips: { skippedMs: host.skippedMs, leaders: this.#leaders },
       vnodes: new MemoryVnodeStore({ disk: vnodeDisk, defer }),

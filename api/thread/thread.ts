@@ -88,7 +88,8 @@ class ThreadNode implements QuorateNode {
     own.unref();
     const workerData: ThreadData = { options, statusPort, statusReady: this.#statusReady };
     this.#worker = new Worker(new URL("./worker.js", import.meta.url), {
-      ...{ workerData, transferList: [statusPort] },
+      workerData,
+      transferList: [statusPort],
       // Do not pass the parent's Node.js flags to the worker. Flags such as `-e` do not apply to it.
       execArgv: [],
     });

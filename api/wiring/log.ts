@@ -9,7 +9,9 @@ const maxBacklogBytes = 1_000_000;
 /** Logs JSON lines to stderr. A line that cannot be written is retried with the next one, so logging never crashes or blocks the process. */
 export function makeLog(level: NonNullable<NodeOptions["logLevel"]>, bindings: Readonly<Record<string, string>>): Log {
   const stderr = pino.destination({
-    ...{ fd: 2, sync: true, maxLength: maxBacklogBytes },
+    fd: 2,
+    sync: true,
+    maxLength: maxBacklogBytes,
     retryEAGAIN: () => false,
   });
   stderr.on("error", () => undefined);

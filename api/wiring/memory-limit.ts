@@ -8,7 +8,8 @@ const maxAgeMs = 10_000;
 
 /** Returns a function that gives the lowest limit of the process's cgroups, or else the memory of the machine, in bytes. */
 export function memoryLimitOf(clock: Pick<Clock, "now">, read = readText): () => number {
-  let [bytes, measuredAtMs] = [Infinity, -Infinity];
+  let bytes = Infinity;
+  let measuredAtMs = -Infinity;
   return () => {
     if (clock.now() - measuredAtMs < maxAgeMs) return bytes;
     measuredAtMs = clock.now();

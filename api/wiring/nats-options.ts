@@ -21,7 +21,11 @@ const number: Rule = {
 };
 
 const credentialRules: Readonly<Record<string, Rule>> = {
-  ...{ user: text, pass: text, token: text, creds: text, nkey: text },
+  user: text,
+  pass: text,
+  token: text,
+  creds: text,
+  nkey: text,
   authenticator: { takes: "a function or a list of functions", accepts: (value) => [value].flat().every(isFunction) },
 };
 
@@ -31,8 +35,15 @@ const clientRules: Readonly<Record<keyof NatsClientOptions, Rule>> = {
     takes: "a subject without wildcards",
     accepts: (value) => typeof value === "string" && !/(^|\.)[*>](\.|$)/.test(value),
   },
-  ...{ ignoreClusterUpdates: flag, noRandomize: flag, verbose: flag, pedantic: flag },
-  ...{ timeout: number, pingInterval: number, maxPingOut: number, reconnectTimeWait: number, reconnectJitter: number },
+  ignoreClusterUpdates: flag,
+  noRandomize: flag,
+  verbose: flag,
+  pedantic: flag,
+  timeout: number,
+  pingInterval: number,
+  maxPingOut: number,
+  reconnectTimeWait: number,
+  reconnectJitter: number,
   reconnectDelayHandler: { takes: "a function", accepts: isFunction },
 };
 

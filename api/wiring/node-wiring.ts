@@ -64,7 +64,8 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       backend,
       onLost: (what) => log.write("warn", what),
     });
-    const [stopKeeping, unlock] = [disk?.keep([storage, vnodes]), releaseDirectory];
+    const stopKeeping = disk?.keep([storage, vnodes]);
+    const unlock = releaseDirectory;
     if (stopKeeping !== undefined) releaseDirectory = () => stopKeeping().then(unlock);
     const node = createNode({
       name,

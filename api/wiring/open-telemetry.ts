@@ -38,7 +38,8 @@ export function hasTracerProvider({ trace, ProxyTracerProvider }: Api): boolean 
 export async function findOpenTelemetry(cluster: string): Promise<Observe | undefined> {
   const api = await loadOpenTelemetry();
   if (api === undefined) return undefined;
-  const [traced, timed] = [tracing(api, cluster), timing(api, cluster)];
+  const traced = tracing(api, cluster);
+  const timed = timing(api, cluster);
   return (command) => {
     const span = traced(command);
     const timer = timed(command);

@@ -77,7 +77,8 @@ interface CheckedRecordings {
  */
 async function checkAgainstOwnRelease(recordings: readonly TraceRecord[][]): Promise<CheckedRecordings> {
   const check = (release: string | null, charts: typeof machines): CheckedRecordings => ({
-    ...{ release, charts },
+    release,
+    charts,
     checks: recordings.map((records) => checkConformance(records, charts)),
   });
   const conforms = ({ checks }: CheckedRecordings): boolean => checks.every(({ faults }) => faults.length === 0);
@@ -121,7 +122,8 @@ export async function readRecording(path: string): Promise<TraceRecord[]> {
 async function readValues(path: string): Promise<unknown[]> {
   const values: unknown[] = [];
   let arrayText: string | undefined;
-  let [number, length] = [0, 0];
+  let number = 0;
+  let length = 0;
   for await (const line of readLines("it", openInput(path), maxDocumentBytes)) {
     number += 1;
     length += line.length + 1;

@@ -369,7 +369,8 @@ async function failingFamily(context: Context, records: Records, address: Addres
 function resolver(how: "retry" | "skip") {
   return async (context: Context, kind?: string, id?: string): Promise<void> => {
     const { flags, terminal } = context;
-    const [records, address] = [recordsOf(context, kind), checkedAddress(id)];
+    const records = recordsOf(context, kind);
+    const address = checkedAddress(id);
     const family = await failingFamily(context, records, address);
     const isChosenOutcome = (job: Job): boolean =>
       isAwaited(job) && job.failure !== undefined && (flags.job ?? numberOf(job)) === numberOf(job);
@@ -388,7 +389,8 @@ function resolver(how: "retry" | "skip") {
 }
 
 async function remove(context: Context, kind?: string, id?: string): Promise<void> {
-  const [records, address] = [recordsOf(context, kind), checkedAddress(id)];
+  const records = recordsOf(context, kind);
+  const address = checkedAddress(id);
   await confirm(context.terminal, context.flags, `Delete the actor ${showValue(id)}, with its jobs and children?`);
   if (!(await deleteActor(records, address, callOf(context)))) throw noSuchActor(address);
   print(context, { deleted: true }, "deleted\n");
@@ -432,7 +434,8 @@ async function check(context: Context, target = ""): Promise<void> {
   const { kind = code.machine.id } = context.flags;
   const records = recordsOf(context, kind);
   await requireKind(context, records, kind);
-  let [checked, misfits] = [0, 0];
+  let checked = 0;
+  let misfits = 0;
   const doubted = new Map<string, number>();
   for await (const { id, problem, doubts = [] } of checkActors(records, code)) {
     checked += 1;

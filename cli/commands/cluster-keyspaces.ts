@@ -58,7 +58,8 @@ export const keyspaceCommands: readonly ClusterCommand[] = [
 function checkReplicas(status: ClusterStatus, name: string, given: number | undefined): void {
   const { enabled, nodes, leaving = [], keyspaces = {}, ensembles } = status;
   const shards = new Map(Object.entries(keyspaces)).get(name)?.shards;
-  const [wanted, staying] = [given ?? defaultShardReplicas, nodes.length - leaving.length];
+  const wanted = given ?? defaultShardReplicas;
+  const staying = nodes.length - leaving.length;
   if (shards === undefined && enabled && wanted > staying) throw invalid(tooFewNodesFor(wanted, staying));
   const other = shards?.flatMap((shard) => ensembles[shard]?.replicas ?? []).find((count) => count !== given);
   if (given !== undefined && other !== undefined)

@@ -103,7 +103,8 @@ async function untilWhole(
   progress: Progress,
 ): Promise<boolean> {
   progress.begin(`placing ${name}`);
-  let [seen, sinceMs] = ["", performance.now()];
+  let seen = "";
+  let sinceMs = performance.now();
   for (;;) {
     const { ensembles, moves = [], paused, health } = await client.status();
     const ensemble = ensembles[name];

@@ -74,7 +74,9 @@ function shownLock({ key, permits, holders, waiting, claimants }: ClaimedLock): 
     session,
     weight,
   }: Partial<Claimant> & { readonly weight: number }): ShownClaim => ({
-    ...{ host: host || null, user: user || null, session: session ?? null },
+    host: host || null,
+    user: user || null,
+    session: session ?? null,
     ...(kind === "lock" && { mode: weight === lockPermits ? "exclusive" : "shared" }),
     ...(kind === "semaphore" && { weight }),
   });
@@ -88,8 +90,12 @@ function shownLock({ key, permits, holders, waiting, claimants }: ClaimedLock): 
     };
   });
   return {
-    ...{ kind, name: nameOfLock(key), ...(kind === "semaphore" && { permits }) },
-    ...{ holders: shownHolders, waiting, waiters: claimants.waiters.map(shownClaim) },
+    kind,
+    name: nameOfLock(key),
+    ...(kind === "semaphore" && { permits }),
+    holders: shownHolders,
+    waiting,
+    waiters: claimants.waiters.map(shownClaim),
   };
 }
 

@@ -103,7 +103,8 @@ async function converse(
   if (isStdinDrained()) throw new UsageError("the shell reads its lines from standard input, so --config cannot");
   const { cluster, target, shared } = sharedConnection(client, options, terminal);
   // In a script, a complaint names the line in which its statement begins.
-  let [lineNumber, firstLine] = [0, 0];
+  let lineNumber = 0;
+  let firstLine = 0;
   const complain = (text: string): void =>
     input.isTerminal ? terminal.out(shown(text)) : terminal.err(withLine(firstLine, shown(text)));
   const session = new ShellSession({

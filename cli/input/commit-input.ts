@@ -104,7 +104,8 @@ function checkUniqueFields(text: string): void {
     if (token === "{") openObjects.push(new Set());
     else if (token === "}") openObjects.pop();
     else if (name !== undefined && colon !== undefined) {
-      const [field, seen] = [JSON.parse(name) as string, openObjects.at(-1)];
+      const field = JSON.parse(name) as string;
+      const seen = openObjects.at(-1);
       if (seen?.has(field) === true)
         throw new UsageError(`an object in the commit has the field ${formatArgument(field)} twice`);
       seen?.add(field);

@@ -150,7 +150,8 @@ export function settingOption(
 ): Record<string, unknown> {
   const at = text.indexOf("=");
   if (at < 1) throw new InvalidArgumentError("It takes NAME=VALUE like tickMs=50.");
-  const [setting, value] = [text.slice(0, at).trim(), text.slice(at + 1).trim()];
+  const setting = text.slice(0, at).trim();
+  const value = text.slice(at + 1).trim();
   const withUnit = setting.endsWith("Ms") ? durationMsOf : setting.endsWith("Bytes") ? sizeBytesOf : undefined;
   const json = /^(?:true|false)$/i.test(value) ? value.toLowerCase() : value;
   return { ...before, [setting]: withUnit?.(value) ?? jsonOrText(json) };

@@ -70,7 +70,8 @@ class Count {
       this.isAbandoned = this.total % 1000 === 0 && systemClock.now() - this.askedAt > abandonedMs;
       if (this.isAbandoned) return;
       const { status, value, at } = record;
-      const [state, paths] = [stateText(value), statePaths(value)];
+      const state = stateText(value);
+      const paths = statePaths(value);
       this.statuses[status] += 1;
       this.isIndexed ||= record.terms !== undefined;
       this.paths.set(state, paths);

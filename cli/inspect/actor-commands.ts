@@ -84,7 +84,8 @@ export function actorCommands(
     "actors.count": reading(
       ["kind", "filter", "state", "text", "index", "page"],
       async (args, call): Promise<ActorCensus> => {
-        const [records, query] = [await recordsOf(args), queryOf(args)];
+        const records = await recordsOf(args);
+        const query = queryOf(args);
         const name = censusName(args, records) + query.index;
         const census = censuses.get(name) ?? new Census();
         censuses.delete(name);

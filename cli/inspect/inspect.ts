@@ -85,7 +85,11 @@ async function openFile({
   try {
     await workbench.open();
     const inspector = await startInspector({
-      ...{ ...forApplications, host, port, clock: systemClock, random: systemRandom },
+      ...forApplications,
+      host,
+      port,
+      clock: systemClock,
+      random: systemRandom,
       log: makeLog("warn", { part: "inspector" }),
       commands: { [workbenchCommand]: workbench.command },
     });

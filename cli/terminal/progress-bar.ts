@@ -87,7 +87,8 @@ export class Progress {
 
   /** Shows the stage, if that is due. A stage that counts nothing calls this instead of `add`. */
   show(share: number | undefined): void {
-    const [nowMs, isBar] = [this.#nowMs(), this.#terminal.isInteractive === true];
+    const nowMs = this.#nowMs();
+    const isBar = this.#terminal.isInteractive === true;
     this.#dueMs ??= isBar ? nowMs : nowMs + firstLineMs;
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + (isBar ? everyMs : lineEveryMs);

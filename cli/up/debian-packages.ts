@@ -107,7 +107,8 @@ async function putInPlace(unpacked: string, home: string, program: string): Prom
 /** @returns the command's standard output. */
 async function run(command: string, args: readonly string[], cwd: string): Promise<string> {
   const child = spawn(command, args, { cwd, stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, LC_ALL: "C" } });
-  let [output, errors] = ["", ""];
+  let output = "";
+  let errors = "";
   child.stdout.on("data", (chunk: Buffer) => (output += chunk.toString()));
   child.stderr.on("data", (chunk: Buffer) => (errors += chunk.toString()));
   const timer = setTimeout(() => child.kill("SIGKILL"), commandTimeoutMs);

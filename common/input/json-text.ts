@@ -78,8 +78,10 @@ function notJson(what: string, fault: JsonFault | undefined): QuorateError {
 }
 
 function faultAt(text: string, offset: number, reason: string): JsonFault {
-  const [before, lineBreak] = [text.slice(0, offset), /\r\n|\n|\r/g];
-  let [line, lineStart] = [1, 0];
+  const before = text.slice(0, offset);
+  const lineBreak = /\r\n|\n|\r/g;
+  let line = 1;
+  let lineStart = 0;
   for (; lineBreak.test(before); line += 1) lineStart = lineBreak.lastIndex;
   return { line, column: before.length - lineStart + 1, reason };
 }

@@ -30,7 +30,9 @@ export async function* splitLines(
   texts: AsyncIterable<string>,
   maxLength = maxLineLength,
 ): AsyncGenerator<string> {
-  let [rest, count, isAfterCr] = ["", 0, false];
+  let rest = "";
+  let count = 0;
+  let isAfterCr = false;
   for await (const chunk of texts) {
     const text = isAfterCr && chunk.startsWith("\n") ? chunk.slice(1) : chunk;
     if (chunk !== "") isAfterCr = chunk.endsWith("\r");
@@ -40,7 +42,8 @@ export async function* splitLines(
       if (rest.length > maxLength) throw tooLong(name, count + 1, maxLength);
       if (index === parts.length - 1) break;
       yield rest;
-      [rest, count] = ["", count + 1];
+      rest = "";
+      count = count + 1;
     }
   }
   if (rest !== "") yield rest;

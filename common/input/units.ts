@@ -16,8 +16,12 @@ const timeUnits: Units = {
 
 const sizeUnits: Units = {
   ...named("b byte bytes", 1),
-  ...{ ...named("k kb", 1e3), ...named("m mb", 1e6), ...named("g gb", 1e9) },
-  ...{ ...named("ki kib", 2 ** 10), ...named("mi mib", 2 ** 20), ...named("gi gib", 2 ** 30) },
+  ...named("k kb", 1e3),
+  ...named("m mb", 1e6),
+  ...named("g gb", 1e9),
+  ...named("ki kib", 2 ** 10),
+  ...named("mi mib", 2 ** 20),
+  ...named("gi gib", 2 ** 30),
 };
 
 /**
@@ -39,7 +43,8 @@ export function sizeBytesOf(text: string): number | undefined {
 function quantityOf(text: string, units: Units): number | undefined {
   const rest = text.trim().toLowerCase();
   if (rest === "" || rest.length > 64) return undefined;
-  let [total, length] = [0, 0];
+  let total = 0;
+  let length = 0;
   for (const [part, number, unit = ""] of rest.matchAll(/(\d+(?:\.\d+)?|\.\d+) ?([a-z]+) ?/gy)) {
     if (!Object.hasOwn(units, unit)) return undefined;
     total += Number(number) * (units[unit] as number);

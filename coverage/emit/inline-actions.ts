@@ -61,7 +61,8 @@ function countInline(actions: readonly unknown[], { machine }: Chart): number {
 export function inlineActionsOf({ taken, expect }: PlanStep, before: readonly string[], chart: Chart): number {
   const ran = expect.effects.filter((effect) => isAnonymous(effect, chart.machine)).length;
   if (ran === 0) return 0;
-  const [old, now] = [new Set(before.flatMap(withAncestors)), new Set(expect.states.flatMap(withAncestors))];
+  const old = new Set(before.flatMap(withAncestors));
+  const now = new Set(expect.states.flatMap(withAncestors));
   const actions = [
     ...taken.flatMap((id) => chart.byId.get(id)?.definition.actions ?? []),
     ...chart.states.flatMap(({ path, node }) =>

@@ -82,7 +82,8 @@ export function readKept(text: string): KeptTest[] {
   for (const node of nodesIn(file))
     if (node.type === "VariableDeclarator") shared.set(nameOf(node.id), textsIn(node.init));
   const labelsOf = (call: Call): string[] => {
-    const [method, texts] = [methodOf(call), call.arguments.flatMap(textsIn)];
+    const method = methodOf(call);
+    const texts = call.arguments.flatMap(textsIn);
     if (method === "after") return texts.map((one) => one.replace(/^([\d.]+) ms/, "wait $1"));
     if (method === "advance") return [`wait ${texts.join(" ")}`];
     if (method === "settle") return [texts.join("=")];

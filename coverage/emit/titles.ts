@@ -68,13 +68,17 @@ function summaryOf({ first, steps }: TestPart, names: Names): string {
       3,
     );
   const moves = steps.flatMap((step, at) => {
-    const [old, now] = [(steps[at - 1]?.expect ?? first).states, step.expect.states];
-    const [left, entered] = [old.filter((one) => !now.includes(one)), now.filter((one) => !old.includes(one))];
+    const old = (steps[at - 1]?.expect ?? first).states;
+    const now = step.expect.states;
+    const left = old.filter((one) => !now.includes(one));
+    const entered = now.filter((one) => !old.includes(one));
     return entered.length === 0 ? [] : [{ step, left: named(left), entered: named(entered) }];
   });
-  const [firstMove, lastMove] = [moves[0], moves.at(-1)];
+  const firstMove = moves[0];
+  const lastMove = moves.at(-1);
   if (firstMove !== undefined && lastMove !== undefined) {
-    const [from, to] = [few(firstMove.left, 2), few(lastMove.entered, 2)];
+    const from = few(firstMove.left, 2);
+    const to = few(lastMove.entered, 2);
     const ends = new Set([...firstMove.left, ...lastMove.entered]);
     const between = moves.flatMap(({ entered }) => entered).filter((name) => !ends.has(name));
     const through = between.length === 0 ? "" : ` through ${few(between, 2)}`;

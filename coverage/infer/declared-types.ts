@@ -263,7 +263,8 @@ function kindIn(value: TypeNode | undefined): Declared["kind"] | undefined {
 
 /** Returns the property names that some files use only for numbers. They type the fields that nothing else does. */
 export function numericNames(nodes: readonly Syntax[]): Set<string> {
-  const [numeric, others] = [new Set<string>(), new Set<string>()];
+  const numeric = new Set<string>();
+  const others = new Set<string>();
   for (const node of nodes.filter(({ type }) => /^(Property|TSPropertySignature)$/.test(type))) {
     const kind = kindIn(one(node, "value") ?? one(node, "typeAnnotation", "typeAnnotation"));
     if (kind !== undefined) (kind === "number" ? numeric : others).add(textOf(node, "key"));

@@ -189,7 +189,8 @@ export class Executor {
 
   /** Whether a step has led to another state, context, timer or actor. */
   hasChanged(before: World, after: World): boolean {
-    const [old, now] = [before.snapshot, after.snapshot];
+    const old = before.snapshot;
+    const now = after.snapshot;
     const isSame =
       isEqual(old.value, now.value) &&
       before.storage === after.storage &&

@@ -478,7 +478,8 @@ class Search {
   /** Returns whether a step brought two compared numbers closer together than any earlier step, and then queues its states. */
   #measure(reached: Reached, key: string, { operands: [left, right], operator, owner }: Comparison): boolean {
     if (typeof left !== "number" || typeof right !== "number" || operator === "call") return false;
-    const [distance, best] = [Math.abs(left - right), this.#distances.get(key)];
+    const distance = Math.abs(left - right);
+    const best = this.#distances.get(key);
     if (distance > (owner === "" ? maxActionDistance : maxRoute * 20) || (best !== undefined && !(distance < best)))
       return false;
     this.#distances.set(key, distance);

@@ -197,7 +197,8 @@ class Rewriter {
 
   /** Copies a node with rewritten children. The child `special` is replaced by `code`. */
   #copy(node: Syntax, special?: Syntax, code = ""): string {
-    let [made, at] = ["", node.start];
+    let made = "";
+    let at = node.start;
     for (const child of childrenOf(node)) {
       // The key and the value of a shorthand property are the same text.
       if (child.start < at) continue;

@@ -127,7 +127,9 @@ function changesOf(chart: Chart, before: unknown, after: unknown, above = ""): s
   if (before === after || !isPlain(before) || !isPlain(after)) return [];
   const { names, literals } = vocabularyOf(chart);
   return Object.keys(above === "" ? after : before).flatMap((name) => {
-    const [old, now, path] = [before[name], after[name], join(above, name)];
+    const old = before[name];
+    const now = after[name];
+    const path = join(above, name);
     if (isEqual(old, now) || (above !== "" && !names.has(name) && !literals.has(name))) return [];
     const isShorter = Array.isArray(old) && Array.isArray(now) && now.length < old.length;
     const value = typeof now === "string" && literals.has(now) ? ` to "${now}"` : "";

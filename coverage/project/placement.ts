@@ -59,7 +59,8 @@ export function typedImportPath(source: string, testPath: string): string {
 
 /** Whether the text of a test file imports this source file. */
 export function importsFile(text: string, source: string, testPath: string): boolean {
-  const [url, path] = [importPath(source, testPath, true), importPath(source, testPath, false)];
+  const url = importPath(source, testPath, true);
+  const path = importPath(source, testPath, false);
   const names: unknown[] = [url, path, path.replace(/\.tsx?$/, ""), path.replace(/tsx?$/, "js")];
   const file = parseFile(text);
   if (file === null) return text.includes(path.replace(/\.\w+$/, ""));

@@ -115,7 +115,8 @@ export function cellTable(
   const cells = events.flatMap((event) =>
     configurations.map((configuration): Cell => {
       const key = `${configuration.id}|${event}`;
-      const [tookOne, tookNone] = [taken.get(key) ?? 0, left.get(key) ?? 0];
+      const tookOne = taken.get(key) ?? 0;
+      const tookNone = left.get(key) ?? 0;
       const kind = kindOf(configuration, event, empty[event] ?? []);
       return {
         configuration: configuration.name,

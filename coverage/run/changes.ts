@@ -41,7 +41,8 @@ export function changesByPath(context: Values, changed: Values, sizeOf: (value: 
     if (keys === null || keys.some((key) => key.includes("."))) return whole;
     const length = Array.isArray(now) && now.length < keys.length ? now.length : undefined;
     const parts = keys.slice(0, length).flatMap((key) => {
-      const [before, after] = [own(old, key), own(now, key)];
+      const before = own(old, key);
+      const after = own(now, key);
       return isEqual(before, after) && !isVague(after)
         ? []
         : describe(before, after, `${path}.${key}`, [...above, now]);

@@ -265,7 +265,8 @@ export class TestChart {
   #assertResult(result: StepResult | undefined): void {
     if (result === undefined) return;
     const { to = [], now = {}, tags = tagsOf(this.#lastChecked), inline = 0 } = result;
-    const [old, current] = [this.#contextOf(this.#lastChecked), this.#contextOf(this.#world)];
+    const old = this.#contextOf(this.#lastChecked);
+    const current = this.#contextOf(this.#world);
     const before = statesOf(this.#lastChecked);
     const entered = statesOf(this.#world).filter((path) => !before.includes(path));
     this.#assertStates(entered, to, "the states that become active");
@@ -374,7 +375,8 @@ export class TestChart {
   }
 
   #assert(found: unknown, wanted: unknown, what: string): void {
-    const [actual, expected] = [this.#known(found), this.#known(wanted)];
+    const actual = this.#known(found);
+    const expected = this.#known(wanted);
     if (!matches(actual, expected)) this.#fail(actual, expected, what);
   }
 

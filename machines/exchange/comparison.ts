@@ -79,11 +79,13 @@ export function answered(state: Comparison, local: TreeAnswer, remote: TreeAnswe
   let { bytes } = state;
   for (let n = 0; n < count; n++) {
     if (local.kind === "segments" && remote.kind === "segments") {
-      const [here, there] = [local.pages[n] as SegmentPage, remote.pages[n] as SegmentPage];
+      const here = local.pages[n] as SegmentPage;
+      const there = remote.pages[n] as SegmentPage;
       bytes += segmentSize(there);
       differences.push(...compareEntries(here.index, here.entries, there.entries));
     } else if (local.kind === "inner" && remote.kind === "inner") {
-      const [here, there] = [local.pages[n] as InnerPage, remote.pages[n] as InnerPage];
+      const here = local.pages[n] as InnerPage;
+      const there = remote.pages[n] as InnerPage;
       bytes += there.length;
       const first = (group.indices[n] as number) * treeWidth;
       for (const slot of differingSlots(here, there, state.pullsOnly)) children.push(first + slot);
@@ -102,12 +104,15 @@ function segmentSize({ entries }: SegmentPage): number {
 }
 
 function differingSlots(here: InnerPage, there: InnerPage, pullsOnly: boolean): number[] {
-  const [localMask, remoteMask] = [maskOf(here), maskOf(there)];
+  const localMask = maskOf(here);
+  const remoteMask = maskOf(there);
   const slots: number[] = [];
-  let [localAt, remoteAt] = [2, 2];
+  let localAt = 2;
+  let remoteAt = 2;
   for (let slot = 0; slot < treeWidth; slot++) {
     const bit = 1 << slot;
-    const [isHere, isThere] = [(localMask & bit) !== 0, (remoteMask & bit) !== 0];
+    const isHere = (localMask & bit) !== 0;
+    const isThere = (remoteMask & bit) !== 0;
     const differs = isHere !== isThere || (isHere && !isSameHash(here, localAt, there, remoteAt));
     if (isHere) localAt += hashBytes;
     if (isThere) remoteAt += hashBytes;

@@ -101,7 +101,8 @@ export function isTrustedBy(
   newer: Pick<Fact, "joined">,
 ): boolean {
   if (!trusted || promised.epoch === 0) return trusted;
-  const [known, reported] = [joinedAt(fact, self), joinedAt(newer, self)];
+  const known = joinedAt(fact, self);
+  const reported = joinedAt(newer, self);
   return sameBallot(known, reported) || (fact.leader === "" && reported.epoch < known.epoch);
 }
 

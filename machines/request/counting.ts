@@ -163,7 +163,8 @@ export function afterNodeGone(
     list: replaced(context.ring, context.list),
     formerList: replaced(context.former ?? context.ring, context.formerList),
   };
-  const [before, after] = [askedPlacements(context), askedPlacements(lists)];
+  const before = askedPlacements(context);
+  const after = askedPlacements(lists);
   const refused = lost
     .filter((one) => after.some((other) => isSameVnode(one, other)))
     .map((one): RingReply => ({ ...one, body: { kind: "error", reason: "offline", stamp: null } }));

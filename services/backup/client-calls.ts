@@ -136,7 +136,8 @@ function guarded<Event>(
 /** Reports the start and the final counts of each stage, and the counts between them at intervals. */
 function throttled(notify: (progress: BackupProgress) => void, clock: Clock): ProgressSink & { flush(): void } {
   let current: BackupProgress = { stage: "", entries: 0, bytes: 0 };
-  let [reported, dueMs] = [current, 0];
+  let reported = current;
+  let dueMs = 0;
   const flush = (): void => {
     if (reported === current) return;
     [reported, dueMs] = [current, clock.now() + progressEveryMs];

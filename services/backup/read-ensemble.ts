@@ -37,8 +37,10 @@ export async function* ensembleLines(
   const damaged = new Set<string>();
   const begin = (): SnapshotSink => {
     for (const spool of spools) spool.close();
-    const [pages, changes] = [new SortedSpool(spoolDirectory), new SortedSpool(spoolDirectory)];
-    [spools, totalBytes] = [[pages, changes], 0];
+    const pages = new SortedSpool(spoolDirectory);
+    const changes = new SortedSpool(spoolDirectory);
+    spools = [pages, changes];
+    totalBytes = 0;
     damaged.clear();
     progress.begin(`reading ${ensemble}`);
     return {
@@ -97,7 +99,8 @@ function readPlacement(
 /** Returns null for a value that a restore could not decode. */
 function dataLine(storedKey: string, stored: Uint8Array): DataLine | null {
   if (isLockKey(storedKey)) return savedLockOf(storedKey, stored);
-  const [key, value] = [userKeyOf(storedKey), valueIn(stored)];
+  const key = userKeyOf(storedKey);
+  const value = valueIn(stored);
   try {
     decodeValue(value, key, true);
   } catch (error) {

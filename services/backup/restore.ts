@@ -277,7 +277,9 @@ async function writeAll(
   { ring, sources }: { readonly ring: boolean; readonly sources: ReadonlyMap<string, unknown> },
   job: Job,
 ): Promise<Written> {
-  let [entries, ringEntries, ringEntriesOutdated] = [0, 0, 0];
+  let entries = 0;
+  let ringEntries = 0;
+  let ringEntriesOutdated = 0;
   let ensemble = "";
   let batch: (DataLine | RingLine)[] = [];
   let batchBytes = 0;

@@ -26,7 +26,8 @@ const headBytes = 8;
 /** The estimated memory of a buffered entry, without its key and value. */
 const entryBytes = 200;
 /** The bounds of the read buffer of one run. Between them, all runs together get the size of the write buffer. */
-const [minReadBytes, maxReadBytes] = [4096, 2 ** 18];
+const minReadBytes = 4096;
+const maxReadBytes = 2 ** 18;
 
 export class SortedSpool {
   readonly #directory: string;
@@ -85,7 +86,9 @@ export class SortedSpool {
       at += value?.length ?? 0;
     }
     this.#append(bytes);
-    const [last, firstKey, lastKey] = [this.#runs.at(-1), entries[0]?.[0] ?? "", entries.at(-1)?.[0] ?? ""];
+    const last = this.#runs.at(-1);
+    const firstKey = entries[0]?.[0] ?? "";
+    const lastKey = entries.at(-1)?.[0] ?? "";
     const start = last?.end ?? 0;
     // Keys that arrive in order extend the last run.
     if (last !== undefined && compareKeys(last.lastKey, firstKey) < 0)
@@ -119,12 +122,14 @@ export class SortedSpool {
     const take = (at: number, length: number): Buffer => {
       const known = cached(at, length);
       if (known !== undefined) return known;
-      [block, blockAt] = [this.#bytesAt(at, Math.min(Math.max(length, readBytes), end - at)), at];
+      block = this.#bytesAt(at, Math.min(Math.max(length, readBytes), end - at));
+      blockAt = at;
       return block.subarray(0, length);
     };
     for (let at = start; at < end;) {
       const head = take(at, headBytes);
-      const [keyBytes, length] = [head.readInt32BE(0), head.readInt32BE(4)];
+      const keyBytes = head.readInt32BE(0);
+      const length = head.readInt32BE(4);
       const valueAt = at + headBytes + keyBytes;
       const key = take(at + headBytes, keyBytes).toString();
       yield { key, value: () => (length < 0 ? null : (cached(valueAt, length) ?? this.#bytesAt(valueAt, length))) };

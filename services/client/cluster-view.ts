@@ -132,8 +132,12 @@ export function summary(cluster: string, all: SurveyReplies): ClusterStatus {
     ...(Object.keys(keyspaces).length > 0 && { keyspaces }),
     ...(leaving.length > 0 && { leaving }),
     ...(rings.length > 0 && { ring: Object.fromEntries(rings.toSorted(([a], [b]) => (a < b ? -1 : 1))) }),
-    ...{ cluster, enabled, nodes: [...nodes].sort(), ensembles: Object.fromEntries(ensembles) },
-    ...{ versions: Object.fromEntries(versions), heldBack },
+    cluster,
+    enabled,
+    nodes: [...nodes].sort(),
+    ensembles: Object.fromEntries(ensembles),
+    versions: Object.fromEntries(versions),
+    heldBack,
     leaderChanges: mergeLeaderChanges([...replies.values()].flatMap(({ leaderChanges }) => leaderChanges)),
   };
   return withPlacement(status, replies);

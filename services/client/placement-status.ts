@@ -33,7 +33,8 @@ export function withPlacement(status: ClusterStatus, replies: SurveyReplies): Cl
 
 function moveStatus(move: PlacementReport["moves"][number], ensemble: EnsembleStatus | undefined): MoveStatus {
   const nodes = nodesOf(move);
-  const [total, part] = [ensemble?.size?.bytes, ensemble?.peers.find(({ node }) => node === nodes.add)?.size?.bytes];
+  const total = ensemble?.size?.bytes;
+  const part = ensemble?.peers.find(({ node }) => node === nodes.add)?.size?.bytes;
   const isKnown = total !== undefined && total > 0 && part !== undefined;
   return { ensemble: move.name, ...nodes, reason: move.reason, ...(isKnown && { copied: Math.min(1, part / total) }) };
 }

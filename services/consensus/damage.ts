@@ -143,7 +143,8 @@ export class PeerDamage {
 
   close(): void {
     for (const timer of [this.#timer, this.#recheckTimer]) if (timer !== null) this.#ports.clock.clearTimer(timer);
-    [this.#timer, this.#recheckTimer] = [null, null];
+    this.#timer = null;
+    this.#recheckTimer = null;
   }
 
   #fetchNext(): void {

@@ -131,7 +131,8 @@ export class PeerObjects {
 
   /** Reads inner pages of the tree for an exchange. The pages include all writes before the call. */
   pages(level: number, indices: readonly number[]): Promise<InnerPage[]> {
-    const [storage, ensemble] = [this.#storage, this.#ensemble];
+    const storage = this.#storage;
+    const ensemble = this.#ensemble;
     return this.#durably(() => storage.hashPages(ensemble).then(() => storage.pages(ensemble, level, indices)));
   }
 

@@ -193,7 +193,11 @@ export class PeerHost {
       fetch: () => void (this.#gate.replicating && !this.#gate.exchanging && this.#send({ type: "writesMissed" })),
     });
     this.#damage = new PeerDamage({
-      ...{ label: this.label, clock, objects: this.#objects, log: options.log, metrics: options.metrics },
+      label: this.label,
+      clock,
+      objects: this.#objects,
+      log: options.log,
+      metrics: options.metrics,
       leader: () => (this.#gate.serving ? this.#kv : null),
       hasOtherMembers: () => membersOf(this.context.fact.views).length > 1,
       isIdleFollower: () => this.#gate.replicating && !this.#gate.exchanging,
@@ -204,7 +208,9 @@ export class PeerHost {
     this.#lease = new Lease(clock, () => this.#beats.renew(this.#lease));
     this.#beats = new PeerBeats({
       liveness: options.liveness,
-      ...{ ensemble, self, clock },
+      ensemble,
+      self,
+      clock,
       context: () => this.context,
       send: (event) => this.#guard(() => this.#send(event)),
       whenSaved: (callback) => (outbox.isSaved(this.#recordLabel) ? callback() : this.#whenDurable(callback)),
@@ -608,7 +614,8 @@ export class PeerHost {
   /** Adds the peer's record to the write batch, if it differs from the last saved one, or `always`. */
   #saveRecord(context: PeerContext, always = false): void {
     const { promised, fact, trusted, restartWaitMs } = context;
-    const [saved, copiedEpoch] = [this.#saved, this.#copiedEpoch];
+    const saved = this.#saved;
+    const copiedEpoch = this.#copiedEpoch;
     invariant(promised.epoch >= (saved?.promised.epoch ?? 0), "R3, R15: the promised epoch never falls");
     const isSaved = !always && saved?.promised === promised && saved.fact === fact && saved.trusted === trusted;
     // A decrease of `restartWaitMs` alone is not saved, because waiting for the longer stored time after a restart is safe.
@@ -735,7 +742,9 @@ export class PeerHost {
     const { fullNodes, liveness } = this.#options;
     if (fullNodes === undefined) return undefined;
     return new PeerRoom({
-      ...{ self: this.self, clock: this.#clock, fullNodes },
+      self: this.self,
+      clock: this.#clock,
+      fullNodes,
       silentNodes: () => liveness.silentNodes(),
       members: () => newestView(this.context.fact),
       successor: () => this.successor(),

@@ -149,7 +149,15 @@ class Node implements RunningNode {
     this.#fullNodes = makeFullNodes(deps, bus);
     this.#peers = new PeerSet({
       fullNodes: this.#fullNodes,
-      ...{ clock, random, storage, tracer, log, settings, outbox, liveness: this.#liveness, metrics: this.#metrics },
+      clock,
+      random,
+      storage,
+      tracer,
+      log,
+      settings,
+      outbox,
+      liveness: this.#liveness,
+      metrics: this.#metrics,
       link: this.#link,
       restartWaits: this.#restartWaits,
       modifiers: modifierTable(deps.modifiers ?? {}),
@@ -164,7 +172,11 @@ class Node implements RunningNode {
       },
     });
     this.#waits = new NodeWaits({
-      ...{ name, clock, settings, manager, peers: this.#peers },
+      name,
+      clock,
+      settings,
+      manager,
+      peers: this.#peers,
       isFixed: (ensemble) => this.#isFixed(ensemble),
       isStopped: () => this.#stopping !== null,
       refusal: () => this.#finalError,
@@ -172,17 +184,29 @@ class Node implements RunningNode {
       storeFailure: () => this.#storeFailure,
     });
     this.#root = new RootClient({
-      ...{ cluster, bus, clock, random },
+      cluster,
+      bus,
+      clock,
+      random,
       timeoutMs: () => this.#settings.requestTimeoutMs,
       clientMemoryMs: () => this.#settings.clientMemoryMs,
     });
     this.#members = new MembersClient({
-      ...{ self: name, bus, clock, manager },
+      self: name,
+      bus,
+      clock,
+      manager,
       timeoutMs: () => this.#settings.changeTimeoutMs,
       local: (ensemble, changes, respond) => this.changeMembers(ensemble, changes, respond),
     });
     this.#calls = new ClusterCalls({
-      ...{ self: name, clock, log, manager, settings, root: this.#root, fullNodes: this.#fullNodes },
+      self: name,
+      clock,
+      log,
+      manager,
+      settings,
+      root: this.#root,
+      fullNodes: this.#fullNodes,
       zone: deps.zone ?? "",
       membership: deps.membership ?? this.#members,
       rootBallot: () => rootBallotOf(this.#peers.get(rootEnsemble)?.gate, storage),
@@ -191,7 +215,10 @@ class Node implements RunningNode {
       waitFor: (...wait) => this.#waits.untilTimeout(...wait),
     });
     this.#access = new AccessControl({
-      ...{ name, clock, settings, manager },
+      name,
+      clock,
+      settings,
+      manager,
       readRules: () => this.#calls.access(),
       confirmed: () => this.#waits.check(),
     });
@@ -225,7 +252,12 @@ class Node implements RunningNode {
   #makeDriver(): PlacementDriver {
     const { name: self, clock, log, membership = this.#members } = this.#deps;
     return new PlacementDriver({
-      ...{ self, clock, log, membership, tracer: this.#tracer, bus: this.#identity.bus },
+      self,
+      clock,
+      log,
+      membership,
+      tracer: this.#tracer,
+      bus: this.#identity.bus,
       settings: () => this.#settings,
       state: () => this.#manager?.state ?? null,
       rootEpoch: () => {
@@ -254,7 +286,10 @@ class Node implements RunningNode {
     const { name, clock, log } = this.#deps;
     return new Supervisor({
       id: `supervisor:${name}`,
-      ...{ clock, log, tracer: this.#tracer, settings: () => this.#settings },
+      clock,
+      log,
+      tracer: this.#tracer,
+      settings: () => this.#settings,
       changed: () => this.#waits.check(),
       children: [
         { name: "router", start: async () => this.#router.open(), stop: async () => this.#router.close() },
@@ -279,8 +314,17 @@ class Node implements RunningNode {
       state: () => this.#manager?.state ?? null,
     });
     return new Router({
-      ...{ name, boot, clock, settings, bus: this.#identity.bus, identity: this.#identity, versions: this.#versions },
-      ...{ tracer: this.#tracer, liveness: this.#liveness, fullNodes: this.#fullNodes, peers: this.#peers },
+      name,
+      boot,
+      clock,
+      settings,
+      bus: this.#identity.bus,
+      identity: this.#identity,
+      versions: this.#versions,
+      tracer: this.#tracer,
+      liveness: this.#liveness,
+      fullNodes: this.#fullNodes,
+      peers: this.#peers,
       ring: () => this.#ring?.host ?? null,
       manager: () => this.#manager,
       outbox: () => this.#outbox,
@@ -321,7 +365,12 @@ class Node implements RunningNode {
     const { name, cluster, boot, clock, random, log, members = [], ensembles } = this.#deps;
     const { bus } = this.#link;
     return new Identity({
-      ...{ node: name, cluster, boot, bus, clock, log },
+      node: name,
+      cluster,
+      boot,
+      bus,
+      clock,
+      log,
       instance: drawId(random, 16),
       versions: this.#versions,
       outbox: () => this.#outbox,
@@ -345,7 +394,9 @@ class Node implements RunningNode {
 
   status(): NodeStatus {
     const { cluster, boot } = this.#deps;
-    const [node, connected, refused] = [this.name, this.#connected, this.#identity.refusedFrames];
+    const node = this.name;
+    const connected = this.#connected;
+    const refused = this.#identity.refusedFrames;
     const versions = Object.fromEntries(this.#identity.versions());
     const peers = [...this.#peers.hosts()].map((peer) => peer.statusWithSize());
     const membership = this.#manager?.status() ?? notLoaded;
@@ -551,7 +602,10 @@ class Node implements RunningNode {
       throw error;
     }
     this.#outbox = new Outbox({
-      ...{ bus, clock, storage, metrics: this.#metrics },
+      bus,
+      clock,
+      storage,
+      metrics: this.#metrics,
       onSent: (node, frame, frames, messages) => this.#sent.add(node, frame, frames, messages.filter(isRemembered)),
       onHung: (ms) => this.#deps.log.write("warn", hungDiskMessage(this.name, ms)),
       onFailure: (error) => this.#storeFailed(error),
@@ -685,7 +739,13 @@ class Node implements RunningNode {
     // A crashed manager may have left its record in the outbox, so the new manager starts only after the outbox's writes are durable.
     await new Promise<void>((resolve) => outbox.whenDurable(resolve));
     const manager = new Manager({
-      ...{ self: name, clock, random, outbox, log, tracer: this.#tracer, root: this.#root },
+      self: name,
+      clock,
+      random,
+      outbox,
+      log,
+      tracer: this.#tracer,
+      root: this.#root,
       record: this.#identity.record,
       features: this.#versions.features,
       members: (this.#deps.members ?? []).toSorted(),
@@ -746,7 +806,11 @@ class Node implements RunningNode {
     this.#obsolete?.close();
     const { clock, log, storage } = this.#deps;
     this.#obsolete = new ObsoleteCopies({
-      ...{ clock, log, storage, outbox, record: this.#identity.record },
+      clock,
+      log,
+      storage,
+      outbox,
+      record: this.#identity.record,
       isSupervised: (id) => this.#peers.isSupervised(id),
       survey: async (name) => [
         ...statusesOf(await this.#root.discovery.surveyOnce(name, this.#timeouts().quorumTimeoutMs), name),

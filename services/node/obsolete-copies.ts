@@ -161,7 +161,8 @@ export class ObsoleteCopies {
   }
 
   async #deleteAll(labels: readonly string[]): Promise<void> {
-    let [hasFailed, isWaiting] = [false, false];
+    let hasFailed = false;
+    let isWaiting = false;
     const attempt = async (label: string): Promise<void> => {
       if (!(await this.#isReleased(label))) return void (isWaiting = true);
       this.#isDeleting = true;

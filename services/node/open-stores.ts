@@ -39,7 +39,9 @@ export function openStorage(options: OpenStorageOptions): Store {
   const { dir, cluster, node, backend, memory, files = nodeFiles, lock = new DirectoryLock(dir) } = options;
   if (backend === "memory") return new Store((memory?.disk ?? new MemoryDisk()).attach(undefined, memory?.db), options);
   const disk = new NodeDisk({
-    ...{ ...options, files, lock },
+    ...options,
+    files,
+    lock,
     backend: backend === "level" ? undefined : backend,
     restartWaitMs: options.restartWaitMs ?? restartWaitMs(defaultSettings),
     makeStore: (at) => openStorage({ dir: at, cluster, node, files, backend: "level" }),

@@ -125,12 +125,15 @@ export class PeerCommands {
    * nodes this is an ordinary recovery, so members that return keep their copies.
    */
   #adopt(ensemble: EnsembleName, mayBeEmpty: boolean): void {
-    const [{ storage }, manager] = [this.#ports, this.#ports.manager()];
+    const { storage } = this.#ports;
+    const manager = this.#ports.manager();
     const state = manager?.state ?? undefined;
-    const [info, member] = [state && ensembleNamed(state, ensemble), state && memberNamed(state, this.#node)];
+    const info = state && ensembleNamed(state, ensemble);
+    const member = state && memberNamed(state, this.#node);
     const noData = new QuorateError("NO_SUCH_ENSEMBLE", `this node holds no data of ensemble ${ensemble}`);
     if (state === undefined || info === undefined || member === undefined) throw noData;
-    const [id, peer] = [ensembleIdOf(info), peerOf(member)];
+    const id = ensembleIdOf(info);
+    const peer = peerOf(member);
     // A root ensemble without data begins with the cluster state of this node.
     if (!mayBeEmpty && ensemble !== rootEnsemble && storage.isEmpty(id)) throw noData;
     const stored = storage.record(peerLabel(id, peer)) ?? {

@@ -277,7 +277,8 @@ export class PeerSet {
       // An operator needs the cluster's commands to make room.
       fullNodes: ensemble === rootEnsemble ? undefined : this.#options.fullNodes,
       timeouts: new PeerTimeouts({
-        ...{ clock, settings },
+        clock,
+        settings,
         writeMs: () => outbox.disk.writeMs,
         usualWriteMs: () => outbox.disk.usualWriteMs,
       }),

@@ -195,8 +195,13 @@ export class RequestDedup {
     if (memory === undefined) {
       if (!this.#hasCapacity(seenAt)) return null;
       memory = {
-        ...{ floor: 0, responses: new InFlight(), settled: new Map() },
-        ...{ forgottenAt: this.#forgottenAt, refusedAt: this.#refusedAt, seenAt, hasReturned: false },
+        floor: 0,
+        responses: new InFlight(),
+        settled: new Map(),
+        forgottenAt: this.#forgottenAt,
+        refusedAt: this.#refusedAt,
+        seenAt,
+        hasReturned: false,
       };
       this.#clients.set(client, memory);
     } else memory.hasReturned = true;

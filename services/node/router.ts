@@ -314,8 +314,15 @@ export class Router {
     return access.whenCurrent(request.timeoutMs, () => {
       if (access.isCurrent) return run({ ...request, timeoutMs: Math.max(1, deadlineMs - clock.now()) });
       return void this.#ports.outbox()?.replyEarly(address, {
-        ...{ type: "ringResponse", id: request.id, end: "UNAVAILABLE", message: access.reason },
-        ...{ part: 1, parts: 1, partitions: 1, replies: [], missing: [] },
+        type: "ringResponse",
+        id: request.id,
+        end: "UNAVAILABLE",
+        message: access.reason,
+        part: 1,
+        parts: 1,
+        partitions: 1,
+        replies: [],
+        missing: [],
       });
     });
   }

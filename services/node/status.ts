@@ -26,8 +26,13 @@ export interface NodeFacts extends Pick<NodeStatus, "node" | "connected" | "memb
 
 /** The membership status that a node reports while its manager is not running. */
 export const notLoaded: MembershipStatus = {
-  ...{ state: "loading", id: null, incarnation: 0, waitsFor: "" },
-  ...{ nodes: [], ensembles: [], holds: [] },
+  state: "loading",
+  id: null,
+  incarnation: 0,
+  waitsFor: "",
+  nodes: [],
+  ensembles: [],
+  holds: [],
 };
 
 export function findingsOf(facts: NodeFacts): Findings {

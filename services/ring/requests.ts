@@ -304,10 +304,18 @@ function formatForInspector(snapshot: unknown): { readonly [key: string]: Json }
   const { context } = snapshot as { readonly context: RequestContext };
   const { op, req, n, required, primaries, replies } = context;
   return {
-    ...{ op, req, n, required, primaries, remaining: remainingOf(context) },
+    op,
+    req,
+    n,
+    required,
+    primaries,
+    remaining: remainingOf(context),
     preferenceList: askedPlacements(context).map(({ partition, node, fallback }) => ({ partition, node, fallback })),
     replies: replies.map(({ partition, node, fallback, body }) => ({
-      ...{ partition, node, fallback, kind: body.kind },
+      partition,
+      node,
+      fallback,
+      kind: body.kind,
       ...(body.kind === "error" && { reason: body.reason }),
     })),
   };

@@ -292,7 +292,17 @@ export class RingHost {
     const { name: self, clock, random, tracer, settings, view, moveEnd, countSent } = this.#options;
     const { supportsHandoff, isNewDirectory } = this.#options;
     this.#handoffs = new Handoffs({
-      ...{ self, clock, random, tracer, settings, view, moveEnd, countSent, replica, supportsHandoff, isNewDirectory },
+      self,
+      clock,
+      random,
+      tracer,
+      settings,
+      view,
+      moveEnd,
+      countSent,
+      replica,
+      supportsHandoff,
+      isNewDirectory,
       space: this.#options.fullNodes.space,
       load: () => this.#load.perSecond,
       send: (node, message) => this.#outbox.send(node, message),
@@ -399,8 +409,14 @@ export class RingHost {
 const nothing = { replies: [], missing: [] } as const;
 
 const pingCommand: VnodeCommand = {
-  ...{ type: "vnodeCommand", req: pingReq, partition: 0, op: "ping", bucket: "ping", key: "ping" },
-  ...{ value: null, stamp: null },
+  type: "vnodeCommand",
+  req: pingReq,
+  partition: 0,
+  op: "ping",
+  bucket: "ping",
+  key: "ping",
+  value: null,
+  stamp: null,
 };
 
 function isCommand(message: VnodeMessage): message is VnodeCommand {

@@ -65,7 +65,8 @@ export class RingOutbox {
 
   #flush(): void {
     if (this.#closed) return;
-    const [nodes, clients] = [this.#nodes, this.#clients];
+    const nodes = this.#nodes;
+    const clients = this.#clients;
     this.#nodes = new Map();
     this.#clients = new Map();
     const { self, toSelf } = this.#options;

@@ -43,7 +43,13 @@ export async function pageOf(
   const { checksum, former, nodes, ring } = view;
   const isOld = replica !== undefined && hasOldLayout(replica);
   const page = (end: RingPage["end"], message: string, entries: RingPage["entries"] = []): RingPage => ({
-    ...{ type: "ringPage", id: scan.id, end, message, entries, nodes, partitions: ring.partitions },
+    type: "ringPage",
+    id: scan.id,
+    end,
+    message,
+    entries,
+    nodes,
+    partitions: ring.partitions,
     // Former owners delete their entries when a move ends, so the end counts as another ring.
     ring: isOld ? byPartition : 2 * checksum + Number(former === undefined),
   });

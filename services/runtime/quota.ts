@@ -110,7 +110,8 @@ export class Quota {
     if (this.#isFlushing || this.#unflushedBytes < this.#window.bytes / unflushedWindows) return;
     this.#isFlushing = true;
     this.#clock.defer(() => {
-      const [bytes, beganMs] = [this.#unflushedBytes, this.#clock.now()];
+      const bytes = this.#unflushedBytes;
+      const beganMs = this.#clock.now();
       const confirmed = (): void => {
         this.#window.replied({ bytes, flightBytes: bytes }, this.#clock.now() - beganMs, betweenNodesMs);
         this.#unflushedBytes -= bytes;

@@ -63,7 +63,8 @@ export class Compaction {
   async round(): Promise<void> {
     const { contents, tuning } = this.#ports;
     const files = this.#oldFiles();
-    const [garbage, { liveBytes }] = [garbageIn(files), contents.usage];
+    const garbage = garbageIn(files);
+    const { liveBytes } = contents.usage;
     const slack = 2 * tuning.checkpointBytes + minGarbageBytes;
     if (garbage <= liveBytes + slack) return;
     const isBehind = garbage > 1.5 * liveBytes + 2 * slack;

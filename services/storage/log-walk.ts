@@ -71,7 +71,8 @@ async function* walkFrom(contents: Contents, walk: Walk, starts: Starts): AsyncG
       if ((bytes += place.length + (place.isLarge ? place.valueBytes : 0)) < stepBytes) continue;
       yield await readStep(contents, walk, step);
       noteMoves(window);
-      [step, bytes] = [[], 0];
+      step = [];
+      bytes = 0;
     }
     // The deletion only frees memory, because the walk of a large store takes long.
     windows.delete(window);

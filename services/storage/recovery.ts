@@ -124,7 +124,8 @@ async function load(
 
 /** Hashes all segments. @returns whether that has changed a sum. */
 async function rehash({ ensembles, db }: Contents): Promise<boolean> {
-  let [isChanged, pages] = [false, 0];
+  let isChanged = false;
+  let pages = 0;
   for (const index of ensembles.values()) {
     const { sum } = index;
     for (let page = 0; page < index.rows.pages; page++) {

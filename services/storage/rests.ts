@@ -14,7 +14,8 @@ export function restsOf(clock: Clock | undefined): Rest | undefined {
   const beganMs = clock.now();
   let sinceMs = beganMs;
   return () => {
-    const [nowMs, workMs] = [clock.now(), clock.now() - sinceMs];
+    const nowMs = clock.now();
+    const workMs = clock.now() - sinceMs;
     sinceMs = nowMs;
     if (nowMs - beganMs < freeMs) return undefined;
     const restMs = Math.min(maxRestMs, restPerWork * workMs);

@@ -53,7 +53,8 @@ export async function start(startup: Startup): Promise<Started> {
   const { dir, files } = disk;
   await files.makeDirectory(dir);
   const distrusted = new Map(await disk.migrate?.());
-  const [peers, metadataFile] = [new PeerRecords(startup.cluster, startup.node), new MetadataFile(files, dir)];
+  const peers = new PeerRecords(startup.cluster, startup.node);
+  const metadataFile = new MetadataFile(files, dir);
   onClose(() => metadataFile.close());
   const { blob, generation, damaged: copies } = await metadataFile.load();
   for (const what of copies) onEvent?.({ type: "copyDamaged", what });
@@ -123,7 +124,14 @@ export async function start(startup: Startup): Promise<Started> {
   onClose(() => highWater.close());
   await files.syncDirectory(dir);
   return {
-    ...{ peers, metadataFile, highWater, contents, log, stored, writer, checkFiles: opened.check },
+    peers,
+    metadataFile,
+    highWater,
+    contents,
+    log,
+    stored,
+    writer,
+    checkFiles: opened.check,
     recheckFiles: opened.recheck,
     report: { fresh: blob === undefined, distrusted },
     damaged: lost === undefined ? damaged : new Set(contents.ensembles.keys()),

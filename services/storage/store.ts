@@ -95,7 +95,9 @@ export class Store implements Storage {
     let opened: Opened | undefined;
     const begin = (): Promise<Started> =>
       start({
-        ...{ ...this.#options, disk: this.#disk, tuning },
+        ...this.#options,
+        disk: this.#disk,
+        tuning,
         onClose: (close) => void closers.unshift(close),
         failed: (error) => void (opened !== undefined && this.#opened === opened && watcher?.failed(error)),
         checkpointed: () => opened?.upkeep.schedule(),
@@ -105,7 +107,9 @@ export class Store implements Storage {
       () => runAll(closers),
     );
     const upkeep = new Upkeep({
-      ...{ ...started, tuning, space: this.#options.space },
+      ...started,
+      tuning,
+      space: this.#options.space,
       memory: this.#options.memorySpace,
       damaged: (ensemble, keys) => this.#reportDamage(opened as Opened, ensemble, keys),
       persist: (objects) => this.#persist(opened as Opened, { records: new Map(), objects, removed: [] }),
@@ -113,7 +117,8 @@ export class Store implements Storage {
     });
     const state = { overlay: new Overlay(), filesChecked: undefined, wasScrubbed: false };
     this.#opened = opened = { ...started, ...state, upkeep, watcher, mayHaveGarbage: true };
-    [this.#peers, this.#closers] = [started.peers, closers];
+    this.#peers = started.peers;
+    this.#closers = closers;
     upkeep.schedule();
     const { clock } = this.#options;
     const delayMs = scrubDelayMs * (1 + Math.floor(started.contents.rowBytes / rowBytesPerDelay));
@@ -218,7 +223,8 @@ export class Store implements Storage {
   }
 
   async hashPages(ensemble: EnsembleName): Promise<void> {
-    const [{ pages }, { db, memory }] = [this.#index(ensemble), this.#requireOpen().contents];
+    const { pages } = this.#index(ensemble);
+    const { db, memory } = this.#requireOpen().contents;
     // Pages that become stale meanwhile are left to the caller's read, so that steady writes cannot keep this from ending.
     for (let left = pages.stalePages; Math.min(left, pages.stalePages) > pagesPerPause; left -= pagesPerPause) {
       pages.refresh(pagesPerPause);
@@ -271,7 +277,8 @@ export class Store implements Storage {
   }
 
   async reclaim(): Promise<void> {
-    const [opened, { space }] = [this.#opened, this.#options];
+    const opened = this.#opened;
+    const { space } = this.#options;
     if (opened === undefined || space === undefined) return;
     if (!opened.mayHaveGarbage) return;
     opened.mayHaveGarbage = false;

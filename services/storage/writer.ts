@@ -146,7 +146,10 @@ export class Writer {
     const { contents, log, stored, tuning } = this.#ports;
     const { usage } = contents;
     // The cut is everything up to the first `await`.
-    [this.#next, this.#weight, usage.freedBytes, usage.changedKeys] = [undefined, 0, 0, 0];
+    this.#next = undefined;
+    this.#weight = 0;
+    usage.freedBytes = 0;
+    usage.changedKeys = 0;
     // A file whose objects are all replaced is ended early, so that it can be removed.
     const durable = this.roll(usage.files.has(log.end.file) ? (3 / 4) * tuning.checkpointBytes : 0);
     const unused = [...log.sizes.keys()].filter((file) => !usage.files.has(file));

@@ -104,7 +104,8 @@ async function findHeader(lines: AsyncIterator<string>, options: SourceOptions):
  * quote is open.
  */
 async function peekRow(ahead: string[], lines: AsyncIterator<string>): Promise<string[]> {
-  let [isOpen, length] = [false, 0];
+  let isOpen = false;
+  let length = 0;
   for (let index = 0; index < maxHeaderLines && length <= maxLineLength; index += 1) {
     if (index === ahead.length) {
       const next = await lines.next();

@@ -49,7 +49,8 @@ async function writeAll(
   write: WriteText,
   progress: ProgressSink,
 ): Promise<number> {
-  let [text, count] = [format.start, 0];
+  let text = format.start;
+  let count = 0;
   for await (const entry of entries) {
     text += format.entry(recordOf(entry), count === 0);
     count += 1;

@@ -135,7 +135,9 @@ export class JsonCursor {
  * chunk, or -1.
  */
 function endFinder(): (chunk: string) => number {
-  let [depth, isInString, isEscaped] = [0, false, false];
+  let depth = 0;
+  let isInString = false;
+  let isEscaped = false;
   return (chunk) => {
     for (let offset = 0; offset < chunk.length; offset += 1) {
       const character = chunk.charAt(offset);

@@ -53,7 +53,8 @@ export class JsonOutline {
 
   #scan(): boolean {
     const { text } = this;
-    let [at, open] = [this.root, -1];
+    let at = this.root;
+    let open = -1;
     const isClosing = (): boolean => open !== -1 && text[at] === (text[open] === "[" ? "]" : "}");
     const skipScalar = (): boolean => {
       const end = text[at] === '"' ? endOfString(text, at) : endOfMatch(literal, text, at);

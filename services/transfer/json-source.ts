@@ -147,7 +147,8 @@ class EtcdOutput {
 /** etcd prints keys and values in base64, and leaves out an empty value. */
 function etcdEntry(fields: unknown, { type, warn }: SourceOptions): Omit<SourceEntry, "place"> {
   const { key: encodedKey, value: encodedValue = "", lease = 0 } = isRecord(fields) ? fields : ({} as never);
-  const [key, value] = [fromBase64(encodedKey), fromBase64(encodedValue)];
+  const key = fromBase64(encodedKey);
+  const value = fromBase64(encodedValue);
   if (key === undefined || value === undefined)
     throw invalid('an entry of etcd has "key" and "value" in base64; for other JSON, use --format object');
   if (type === "json" && value.length === 0)

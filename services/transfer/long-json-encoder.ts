@@ -63,7 +63,8 @@ class Encoder {
     const pieces: { readonly index: number; readonly start: number; end: number }[] = [];
     let count = 0;
     for (const item of outline.partsOf(start)) {
-      const [piece, end] = [pieces.at(-1), outline.endOf(item)];
+      const piece = pieces.at(-1);
+      const end = outline.endOf(item);
       if (piece !== undefined && end - piece.start <= maxPieceLength) piece.end = end;
       else pieces.push({ index: count, start: item, end });
       count += 1;

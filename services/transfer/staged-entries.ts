@@ -87,7 +87,8 @@ export class StagedEntries {
       }
       if (batch.length >= maxBatchEntries || (batch.length > 0 && batchBytes + bytes.length > maxBatchBytes)) {
         yield batch;
-        [batch, batchBytes] = [[], 0];
+        batch = [];
+        batchBytes = 0;
       }
       const value = this.#valueOf(place, key, bytes);
       previous = { entry: { place, key, value, ttlMs, endMs, bytes: bytes.length }, bytes };

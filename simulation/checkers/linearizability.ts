@@ -493,7 +493,8 @@ function relink(entry: HistoryEvent): void {
 function minimize(operations: readonly RecordedOperation[]): RecordedOperation[] {
   const ordered = [...operations].sort((a, b) => a.invokedAt - b.invokedAt);
   const ends = [...new Set(ordered.map((operation) => operation.returnedAt))].sort((a, b) => a - b);
-  let [low, high] = [0, ends.length - 1];
+  let low = 0;
+  let high = ends.length - 1;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (isPossible(until(ordered, ends[middle] as number))) low = middle + 1;

@@ -163,7 +163,8 @@ class OrderSearch {
 
   /** Appends the operation to the order. */
   #take(step: Step): void {
-    const [hash, first] = [this.#hash, this.#first];
+    const hash = this.#hash;
+    const first = this.#first;
     const closed = step.decides?.isClosed === false && !step.decides.isRequired ? [step, step.decides] : [step];
     const read = step.isRequired ? step.reads : [];
     const overwritten = step.writes.map(({ key }) => this.#state[key] as Cell);
@@ -174,7 +175,8 @@ class OrderSearch {
     for (const removed of overwritten) this.#hash = (this.#hash + (hashModulus - removed.hash)) % hashModulus;
     while (this.#required[this.#first]?.isClosed === true) this.#first += 1;
     this.#undo.push(() => {
-      [this.#hash, this.#first] = [hash, first];
+      this.#hash = hash;
+      this.#first = first;
       for (const one of closed) one.isClosed = false;
       for (const cell of read) cell.readers += 1;
       for (const cell of overwritten) this.#state[cell.key] = cell;

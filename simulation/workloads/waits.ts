@@ -29,11 +29,14 @@ export class Waits {
 
   async until(what: string | (() => string), isDone: () => boolean): Promise<void> {
     const cluster = this.#cluster;
-    const [{ network }, calm] = [cluster, { ...calmNetwork }];
+    const { network } = cluster;
+    const calm = { ...calmNetwork };
     let weather: LinkConditions | undefined;
     for (const untilMs = cluster.nowMs + patienceMs; !cluster.isStuck && !isDone();) {
-      if (weather === undefined && cluster.nowMs > untilMs - calmMs)
-        [weather, network.conditions] = [network.conditions, calm];
+      if (weather === undefined && cluster.nowMs > untilMs - calmMs) {
+        weather = network.conditions;
+        network.conditions = calm;
+      }
       await this.pass(cluster.nowMs < untilMs - patienceMs + 200 ? 10 : 100);
       if (cluster.nowMs < untilMs) continue;
       const text = `waited in vain until ${typeof what === "string" ? what : what()}. ${this.#describe()}`;

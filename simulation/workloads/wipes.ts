@@ -106,7 +106,10 @@ class Wipes implements Workload {
   }
 
   async finish(): Promise<void> {
-    const [cluster, waits, ring, entries] = [this.#cluster, this.#waits, this.#ring, this.#entries];
+    const cluster = this.#cluster;
+    const waits = this.#waits;
+    const ring = this.#ring;
+    const entries = this.#entries;
     await this.#untilHealthy();
     ring.stop();
     entries.stop();
@@ -162,7 +165,8 @@ class Wipes implements Workload {
 
   /** Begins a fault or a change that loses no data. It goes on while the operator waits for the verdict. */
   async #trouble(trouble: (typeof troubles)[number]): Promise<void> {
-    const [cluster, random] = [this.#cluster, this.#random];
+    const cluster = this.#cluster;
+    const random = this.#random;
     const node = random.pick(this.#nodes);
     const after = (fromMs: number, toMs: number, run: () => void): void =>
       void cluster.time.after(random.between(fromMs, toMs) * 1000, run);

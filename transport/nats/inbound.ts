@@ -11,7 +11,9 @@ export const maxChunkBytes = 8 * 2 ** 20;
 export const maxLineBytes = 2 ** 20;
 /** The NATS client 3.5 has this limit too. Version 3.3 would collect a message of any size. */
 const maxPayloadBytes = 64 * 2 ** 20;
-const [newline, zero, crlfBytes] = [0x0a, 0x30, 2];
+const newline = 0x0a;
+const zero = 0x30;
+const crlfBytes = 2;
 const nothing = Buffer.alloc(0);
 
 /** Returns the number of bytes that follow a protocol line: the payload and its CRLF after MSG and HMSG, and otherwise 0. */

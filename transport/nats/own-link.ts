@@ -136,7 +136,8 @@ class OwnLink implements Link {
     const onRefusal = (error: Error): void => this.#listener?.error(error);
     const next = await this.#dialer.reconnect(old.endpoint, signal, onRefusal).catch(() => undefined);
     if (next === undefined || signal.aborted) return void next?.socket.destroy();
-    const [from, to] = [formatEndpoint(old.endpoint), formatEndpoint(next.endpoint)];
+    const from = formatEndpoint(old.endpoint);
+    const to = formatEndpoint(next.endpoint);
     const isLossless = this.#open.has(old) && !this.#isSilent(old);
     if (!isLossless) this.#listener?.status("disconnected", from);
     if (signal.aborted) return void next.socket.destroy();

@@ -49,12 +49,28 @@ const common = {
   type: oneOf("atomic", "compound", "parallel", "final", "history"),
 };
 const state = shaped<ChartState>({
-  ...{ ...common, path: text, label: text, parent: text, initial: flag },
-  ...{ tags: texts, entry: texts, exit: texts, invokes: texts },
+  ...common,
+  path: text,
+  label: text,
+  parent: text,
+  initial: flag,
+  tags: texts,
+  entry: texts,
+  exit: texts,
+  invokes: texts,
 });
 const transition = shaped<ChartTransition>({
-  ...{ id: text, source: text, eventType: text, label: text, guard: text, description: text },
-  ...{ targets: texts, actions: texts, kind: oneOf("go", "back", "fault"), reenter: flag, ignored: flag },
+  id: text,
+  source: text,
+  eventType: text,
+  label: text,
+  guard: text,
+  description: text,
+  targets: texts,
+  actions: texts,
+  kind: oneOf("go", "back", "fault"),
+  reenter: flag,
+  ignored: flag,
 });
 const chart = shaped<ChartDefinition>({ ...common, id: text, states: listOf(state), transitions: listOf(transition) });
 

@@ -159,17 +159,20 @@ export class StatelyClient {
 
   #record(actor: RemoteActor, before: readonly string[], part: Pick<TraceRecord, "kind"> & Partial<TraceRecord>): void {
     const record: TraceRecord = {
-      ...{ node: "", boot: "", n: (this.#n += 1), at: this.#time, actor: actor.name, machine: actor.key },
-      ...{
-        event: "",
-        data: {},
-        transitions: [],
-        effects: [],
-        cause: "",
-        before,
-        after: actor.at,
-        context: actor.context,
-      },
+      node: "",
+      boot: "",
+      n: (this.#n += 1),
+      at: this.#time,
+      actor: actor.name,
+      machine: actor.key,
+      event: "",
+      data: {},
+      transitions: [],
+      effects: [],
+      cause: "",
+      before,
+      after: actor.at,
+      context: actor.context,
       ...part,
     };
     this.#take({ type: "records", records: [record], gap: 0 });

@@ -103,7 +103,9 @@ function stateOf(value: unknown, hasTransitions: boolean, depth: number): Config
     .map(({ id, src, onDone, onError, onSnapshot }) => ({
       id: textOf(id),
       src: textOf(src) ?? "inline actor",
-      ...{ onDone: transitionsOf(onDone), onError: transitionsOf(onError), onSnapshot: transitionsOf(onSnapshot) },
+      onDone: transitionsOf(onDone),
+      onError: transitionsOf(onError),
+      onSnapshot: transitionsOf(onSnapshot),
     }));
   return {
     ...state,

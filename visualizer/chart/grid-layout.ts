@@ -28,10 +28,15 @@ function inList({ children }: ChartPart, aspect: number): PartContent {
   const length = heads.reduce((sum, { width }) => sum + width + listGap, 0);
   // A row loses half a state at its end, on average.
   const maxWidth = inset + Math.sqrt(length * rowHeight * aspect) + length / heads.length / 2;
-  let [x, y, width] = [inset, listGap, 0];
+  let x = inset;
+  let y = listGap;
+  let width = 0;
   const cells = children.map((part, at) => {
     const head = heads[at]!;
-    if (x > inset && x + head.width > maxWidth) [x, y] = [inset, y + rowHeight];
+    if (x > inset && x + head.width > maxWidth) {
+      x = inset;
+      y = y + rowHeight;
+    }
     const cell = { part, block: assemble(head, []), at: { x, y, ...head } };
     x += head.width + listGap;
     width = Math.max(width, x);

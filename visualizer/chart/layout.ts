@@ -198,7 +198,8 @@ function elkNode(
       return { id, width: block.width, height: Math.max(block.height, Math.min(14, arrows.length) * 12) };
     return { id, width: Math.max(block.width, Math.min(14, arrows.length) * 34), height: block.height };
   }
-  const [top, left] = [Math.max(headOf(part).height + 6, 14), inset + (indents.get(part.id) ?? 0)];
+  const top = Math.max(headOf(part).height + 6, 14);
+  const left = inset + (indents.get(part.id) ?? 0);
   const upward = upwardEdges(part);
   // When elkjs wraps a chart, it breaks the routes of edges with labels. So each label is then a node between two edges.
   const split = wrapping in options ? part.edges.filter(({ label }) => label.width > 0) : [];
@@ -214,7 +215,8 @@ function elkNode(
     edges: [
       ...part.edges.map((edge) => {
         const { width, height } = edge.label;
-        const [sources, targets] = [endsOf(edge).slice(0, 1), endsOf(edge).slice(1)];
+        const sources = endsOf(edge).slice(0, 1);
+        const targets = endsOf(edge).slice(1);
         if (split.includes(edge)) return { id: edge.id, sources, targets: [`label ${edge.id}`] };
         const labels = width === 0 ? [] : [{ text: edge.id, width, height, layoutOptions: labelOptions }];
         return { id: edge.id, sources, targets, labels };
@@ -253,7 +255,8 @@ function upwardEdges({ children, edges }: ChartPart): Set<Edge> {
   const order = [...initial.flatMap((child) => [...reached.get(child)!]), ...children];
   return new Set(
     edges.filter(({ source, target }) => {
-      const [from, to] = [childOf.get(source)!, childOf.get(target)!];
+      const from = childOf.get(source)!;
+      const to = childOf.get(target)!;
       return order.indexOf(to) < order.indexOf(from) && reached.get(to)!.has(from);
     }),
   );
@@ -261,8 +264,10 @@ function upwardEdges({ children, edges }: ChartPart): Set<Edge> {
 
 function blockOf(part: ChartPart, node: ElkNode, alone: ReadonlyMap<ChartPart, PartContent>): PartContent {
   const frameOf = ({ x = 0, y = 0, width = 0, height = 0 }: Omit<ElkNode, "id">) => ({
-    ...{ x: round(x), y: round(y) },
-    ...{ width: round(width), height: round(height) },
+    x: round(x),
+    y: round(y),
+    width: round(width),
+    height: round(height),
   });
   const children = part.children.map((child, at) => {
     const inner = node.children![at]!;

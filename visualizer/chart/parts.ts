@@ -98,7 +98,8 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     const equals = alike.get(likeness(arrow)) ?? [arrow];
     const sharing = equals.length >= minSharing ? equals : [arrow];
     const [id, [way]] = arrow;
-    const [from, to] = [parts.get(way.from), parts.get(way.to)];
+    const from = parts.get(way.from);
+    const to = parts.get(way.to);
     if (from === undefined || to === undefined || sharing[0] !== arrow) continue;
     const transitions = sharing.flatMap(([, same]) => same.map(({ transition }) => transition));
     const names = sharing.map(([, [one]]) => one.from.split(".").at(-1) ?? "");
@@ -107,7 +108,11 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     // An arrow is drawn as a fault only if all of its transitions are faults.
     const kind = transitions.find((transition) => transition.kind !== "fault")?.kind ?? "fault";
     connect(source, to, {
-      ...{ id, source: source.id, target: to.id, points: [], kind },
+      id,
+      source: source.id,
+      target: to.id,
+      points: [],
+      kind,
       transitions: transitions.map((transition) => transition.id),
       ...(shared !== null && { merged: sharing.slice(1).map(([other]) => other) }),
       label: measureLabel(transitions, view),
@@ -147,7 +152,8 @@ function addChip(id: string, parent: ChartPart, target: ChartPart): ChartPart {
 
 function connect(source: ChartPart, target: ChartPart, edge: Edge): void {
   const around = ({ parent }: ChartPart): ChartPart[] => (parent === null ? [] : [parent, ...around(parent)]);
-  const [left, entered] = [around(source), around(target)];
+  const left = around(source);
+  const entered = around(target);
   left.find((part) => entered.includes(part))?.edges.push(edge);
   for (const part of [...left, ...entered]) if (left.includes(part) !== entered.includes(part)) part.isCrossed = true;
 }

@@ -23,7 +23,8 @@ export interface WordedTransition extends ChartTransition {
 /** Numbers the alternatives of an event in the order in which XState tries them, cuts long guards, and names actors. */
 export function worded(definition: ChartDefinition, maxLength = maxGuardLength): WordedTransition[] {
   const keyOf = ({ source, eventType }: ChartTransition): string => `${source}\n${eventType}`;
-  const [guarded, ranks] = [new Map<string, number>(), new Map<string, number>()];
+  const guarded = new Map<string, number>();
+  const ranks = new Map<string, number>();
   for (const one of definition.transitions)
     if (one.guard !== "" && one.guard !== "else" && one.eventType !== "xstate.route")
       guarded.set(keyOf(one), (guarded.get(keyOf(one)) ?? 0) + 1);

@@ -71,7 +71,8 @@ function managerEpisodes(own: readonly LogEntry[]): Episode[] {
     (entry === steps.at(-1) && placeOf(entry.record.after) === "leaving");
   return runsOf(steps, hasEnded).flatMap((run): Episode[] => {
     const { node, before, after } = run.end.record;
-    const [from, to] = [placeOf(before), placeOf(after)];
+    const from = placeOf(before);
+    const to = placeOf(after);
     const told = (kind: Episode["kind"], title: string, sentence: string): Episode[] => [
       { kind, end: run.end, steps: run.steps, title: `${node} ${title}`, sentence: `${node} ${sentence}.` },
     ];

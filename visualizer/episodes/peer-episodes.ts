@@ -138,7 +138,8 @@ function memberChangeOf(run: Run): Episode {
       .filter((id) => !others.includes(id))
       .map(nodeOf)
       .join(", ");
-  const [added, removed] = [only(now, old), only(old, now)];
+  const added = only(now, old);
+  const removed = only(old, now);
   const stage = membersStageOf(before) ?? "";
   const isDone = stage.endsWith(".leaving") || (stage.endsWith(".settling") && to(end) === "leading");
   const title = isDone ? `The members of ${ensemble} changed` : `A change of ${ensemble} was not finished`;

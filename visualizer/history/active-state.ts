@@ -89,7 +89,8 @@ export function viewsOf(contexts: readonly TraceRecord["context"][]): readonly (
 }
 
 function isNewer(a: TraceRecord["context"], b: TraceRecord["context"]): boolean {
-  const [first, second] = [ballotOf(a), ballotOf(b)];
+  const first = ballotOf(a);
+  const second = ballotOf(b);
   return first.epoch > second.epoch || (first.epoch === second.epoch && first.seq > second.seq);
 }
 

@@ -119,12 +119,16 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     options.controls === true,
   );
   const hub = new Hub({
-    ...{ live, clock: options.clock, commands, values: options.showValues === true },
+    live,
+    clock: options.clock,
+    commands,
+    values: options.showValues === true,
     counts: options.counts?.machines ?? {},
   });
   const watcher = options.bus === null ? null : new ClusterWatcher({ ...options, bus: options.bus }, hub);
   const charts = new Charts({
-    ...{ machines: options.machines, recorded: options.recording?.definitions ?? null },
+    machines: options.machines,
+    recorded: options.recording?.definitions ?? null,
     clock: options.clock,
     changed: () => hub.broadcast(charts.definitions),
   });

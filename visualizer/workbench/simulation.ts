@@ -109,7 +109,8 @@ export class Simulation {
       if (found.length > 0) return this.#append(found);
     }
     // An eventless transition that the last step did not take needs that step again, with other guard results.
-    const [before, last] = [this.path.at(-2), this.path.at(-1) as AppliedMove];
+    const before = this.path.at(-2);
+    const last = this.path.at(-1) as AppliedMove;
     for (const transition of transitions.filter(({ event }) => event === "")) {
       const guards = this.moves.forcing(world, transition, last.move.guards);
       const again =

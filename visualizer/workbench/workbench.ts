@@ -80,7 +80,8 @@ export class Workbench {
   async #load(machine: string): Promise<MachineReply["error"]> {
     this.#loading?.end();
     const next = this.#spare?.hasEnded === false ? this.#spare : new MachineProcess(this.#options.target);
-    [this.#loading, this.#spare] = [next, undefined];
+    this.#loading = next;
+    this.#spare = undefined;
     const { error, chart, files = [] } = await next.call({ type: "load", options: this.#options, machine });
     if (this.#loading !== next || this.#isClosed) return undefined;
     this.#loading = undefined;
@@ -92,7 +93,8 @@ export class Workbench {
     } else {
       if (chart.name !== this.#chart?.name && this.#names.includes(chart.name)) {
         this.#parked.set(this.#chart?.name ?? "", this.#saved);
-        [this.#saved, this.#view] = [this.#parked.get(chart.name) ?? null, notStarted];
+        this.#saved = this.#parked.get(chart.name) ?? null;
+        this.#view = notStarted;
       }
       this.#current?.end();
       [this.#current, this.#names, this.#chart] = [

@@ -446,7 +446,8 @@ function newer<T>(a: T, b: T, compare: Compare<T>): T {
 
 function compareTexts(a: unknown, b: unknown): number {
   if (a === b) return 0;
-  const [one, other] = [JSON.stringify(a), JSON.stringify(b)];
+  const one = JSON.stringify(a);
+  const other = JSON.stringify(b);
   return one === other ? 0 : one < other ? -1 : 1;
 }
 
@@ -649,7 +650,8 @@ export function splitState(state: ClusterState, maxEntries: number): readonly Cl
   const pieces: ClusterState[] = [];
   for (let at = 0; at < Math.max(state.ensembles.length, state.pending.length, 1); at += maxEntries) {
     const base = at === 0 ? first : emptyState(id, enabled);
-    const [ensembles, pending] = [state.ensembles.slice(at, at + maxEntries), state.pending.slice(at, at + maxEntries)];
+    const ensembles = state.ensembles.slice(at, at + maxEntries);
+    const pending = state.pending.slice(at, at + maxEntries);
     pieces.push({ ...base, ensembles, pending });
   }
   return pieces;

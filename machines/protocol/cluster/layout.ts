@@ -49,8 +49,10 @@ export function storedLayout(
   conditionOf: (node: NodeName) => NodeCondition,
 ): Layout {
   const nodes = membersIn(state).map(({ name, leaving }) => ({
-    ...{ name, zone: zoneOf(state, name) },
-    ...{ condition: conditionOf(name), isLeaving: leaving },
+    name,
+    zone: zoneOf(state, name),
+    condition: conditionOf(name),
+    isLeaving: leaving,
   }));
   const up = new Set(
     nodes.flatMap(({ name, condition }) => (condition === "down" || condition === "lost" ? [] : name)),

@@ -61,7 +61,8 @@ export function obstacleTo({ nodes }: Layout, ensemble: PlanEnsemble, source: No
     return mayStart(ensemble, { add: target?.name ?? null, remove: source }, target)
       ? null
       : `a majority needs a complete copy on ${awaited}: start each such node, or give it room`;
-  const [down, up] = [free.filter(isDown), free.filter((node) => !isDown(node))];
+  const down = free.filter(isDown);
+  const up = free.filter((node) => !isDown(node));
   if (up.some(isTarget) && ensemble.bytes === undefined) return "the members still count their data: wait";
   const cramped = up.filter((node) => !fits(ensemble, node, "repair"));
   const withoutMemory = cramped.filter((node) => fits(ensemble, { ...node, memory: undefined }, "repair"));

@@ -384,7 +384,13 @@ function create(
 function newEntry(state: ClusterState, name: string, options: string, generation: number | undefined): EnsembleInfo {
   const deletions = countDeletions(state);
   return {
-    ...{ name, vsn: { epoch: 0, seq: 0 }, leader: "", views: [], created: [], options, deleted: false },
+    name,
+    vsn: { epoch: 0, seq: 0 },
+    leader: "",
+    views: [],
+    created: [],
+    options,
+    deleted: false,
     ...(generation !== undefined && { generation }),
     ...(deletions > 0 && { deletions }),
   };

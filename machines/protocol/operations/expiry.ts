@@ -70,7 +70,8 @@ export function expiryIn(bytes: Uint8Array | null): Expiry | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const session = String.fromCharCode(...bytes.subarray(headBytes, headBytes + (bytes[1] as number)));
   // Clamp the TTL, because a leader of 0.1.0 can report more than the limit.
-  const [ttlMs, second] = [Math.min(timeAt(view, 2), maxTtlMs), timeAt(view, 8)];
+  const ttlMs = Math.min(timeAt(view, 2), maxTtlMs);
+  const second = timeAt(view, 8);
   if (second > maxTtlMs || (session === "" ? ttlMs === 0 : !isName(session))) return null;
   if (session === "" && second > 0) return { ttlMs, session, sessionTtlMs: 0, stamp: second - 1 };
   if (second >= stampedFlag) return { ttlMs, session, sessionTtlMs: second % stampedFlag, stamp: 0 };

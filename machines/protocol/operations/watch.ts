@@ -109,7 +109,9 @@ export function compareVersions(a: string, b: string): number {
   return compareBallots(ballotOf(a), ballotOf(b));
 }
 
-const [dot, digitZero, letterA] = [0x2e, 0x30, 0x61];
+const dot = 0x2e;
+const digitZero = 0x30;
+const letterA = 0x61;
 
 /** Parses a version into the ballot of the write that created it. */
 export function ballotOf(version: string): Ballot {

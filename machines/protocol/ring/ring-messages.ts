@@ -210,7 +210,8 @@ export interface RingResponse {
 
 /** Orders replies by their stamps, newest first. Replies without a stamp follow, and errors come last. */
 export function newestFirst({ body: one }: RingReply, { body: other }: RingReply): number {
-  const [a, b] = [stampOf(one), stampOf(other)];
+  const a = stampOf(one);
+  const b = stampOf(other);
   if (a !== null && b !== null) return compareStamps(b, a);
   return Number(a === null) - Number(b === null) || Number(one.kind === "error") - Number(other.kind === "error");
 }

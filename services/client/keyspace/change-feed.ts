@@ -64,7 +64,8 @@ async function readRound(
 ): Promise<(FeedPage | undefined)[]> {
   const stop = new AbortController();
   const removeAbortListener = onAbort(options.signal, () => stop.abort());
-  let [listed, hasEvent] = [0, false];
+  let listed = 0;
+  let hasEvent = false;
   const read = async (shard: EnsembleName, at: number): Promise<FeedPage | undefined> => {
     const part = parts[at] as string;
     if (!isSynced(part) && (listed += 1) > listedAtOnce) return undefined;
@@ -92,7 +93,8 @@ function merge(first: Place, pages: readonly (FeedPage | undefined)[]): { steps:
   let place = first;
   for (let count = 0; count < pages.length; count += 1) {
     const at = (first.turn + count) % pages.length;
-    const [page, { parts }] = [pages[at], place];
+    const page = pages[at];
+    const { parts } = place;
     if (page === undefined) continue;
     const wasSynced = isSynced(parts[at] as string);
     const after = (cursor: string, synced: boolean): Place => ({

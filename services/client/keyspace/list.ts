@@ -52,7 +52,9 @@ export function mergedListing<T>(
         next === "" || next !== head.next || entries.length === 0,
         "a page with entries advances its shard's cursor",
       );
-      [head.entries, head.at, head.next] = [entries, 0, next === "" ? null : next];
+      head.entries = entries;
+      head.at = 0;
+      head.next = next === "" ? null : next;
       pageCount += 1;
       if (entries.length > 0) return true;
     }
@@ -61,7 +63,8 @@ export function mergedListing<T>(
 
   async function* entries(): AsyncGenerator<Entry<T>, void> {
     // Each iteration of the listing starts from the beginning.
-    [after, pageCount] = [first, 0];
+    after = first;
+    pageCount = 0;
     if (limit === 0) return;
     const all = await directory.use(keyspace, call, async (shards) => {
       const heads = shards.map((shard): Head => ({ shard, entries: [], at: 0, next: first }));

@@ -175,7 +175,8 @@ export class MergedWatch<T> implements Watch<T> {
     }
     // The reader can take queued events after `close`.
     if (this.#stop.signal.aborted) void this.close();
-    [cause.isSynced, cause.hasDelivered] = [false, false];
+    cause.isSynced = false;
+    cause.hasDelivered = false;
     this.#unsynced = this.#parts.filter(({ isSynced }) => !isSynced).length;
     return isNeeded;
   }

@@ -60,7 +60,15 @@ export class Identity {
     this.#filter = new ClusterIdFilter({ ...ports, onForeignBatch: (batch) => this.#onForeignBatch(batch) });
     this.record = new NodeRecord(instance, (bytes) => ports.outbox()?.saveManager(bytes));
     this.#handshake = new Handshake({
-      ...{ node, boot, clock, timeoutMs, refused, accepted, versions, bus: this.bus, record: this.record },
+      node,
+      boot,
+      clock,
+      timeoutMs,
+      refused,
+      accepted,
+      versions,
+      bus: this.bus,
+      record: this.record,
       needsAcceptance: () => this.#followsCleanStop,
       others: () => this.#others(),
     });

@@ -44,7 +44,8 @@ export function isDuplicateCluster(
   other: ClusterState,
   { name, instance }: Pick<ClusterMember, "name" | "instance">,
 ): boolean {
-  const [ownNames, otherNames] = [namesIn(own), namesIn(other)];
+  const ownNames = namesIn(own);
+  const otherNames = namesIn(other);
   return (
     ensembleNamed(own, rootEnsemble)?.created.length === 1 &&
     other.enabled &&

@@ -94,7 +94,12 @@ export class ClusterCalls {
     this.#batches = new RootBatches(ports.clock, (command, timeoutMs) => this.change(command, { timeoutMs }));
     const { self, zone, log, fullNodes, settings, root } = ports;
     this.placement = new PlacementCalls({
-      ...{ self, zone, log, fullNodes, settings, discovery: root.discovery },
+      self,
+      zone,
+      log,
+      fullNodes,
+      settings,
+      discovery: root.discovery,
       state: () => this.#member().state,
       change: (command, options) => this.change(command, options),
     });
@@ -298,7 +303,9 @@ export class ClusterCalls {
     if (node === this.#ports.self) throw invalid(`node ${node} cannot remove itself: ask another node of the cluster`);
     const { clock, waitFor } = this.#ports;
     const ports: RemovalPorts = {
-      ...{ clock, waitFor, ring: this.#ports.ring?.() ?? null },
+      clock,
+      waitFor,
+      ring: this.#ports.ring?.() ?? null,
       isMember: () => (this.#ports.manager()?.state ?? null) !== null,
       state: () => this.#member().state,
       sync: () => this.#syncWithRoot(this.#member().state),

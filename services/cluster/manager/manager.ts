@@ -145,7 +145,9 @@ export class Manager {
       id: `manager:${self}`,
       clock,
       input: {
-        ...{ self, features: options.features, settings: options.settings() },
+        self,
+        features: options.features,
+        settings: options.settings(),
         instance: options.record.instance,
         newId: drawClusterId(options.random, clock.wall()),
       },
@@ -346,7 +348,10 @@ export class Manager {
   #knownClusterMessage(context: ManagerContext): KnownCluster {
     const { self, members, record } = this.#options;
     return {
-      ...{ type: "knownCluster", node: self, instance: record.instance, members },
+      type: "knownCluster",
+      node: self,
+      instance: record.instance,
+      members,
       state: context.record?.state ?? null,
     };
   }

@@ -104,7 +104,12 @@ export class RootClient {
     const failures = this.#failures;
     this.#locator = new Locator({ cluster, bus, clock, random, deadlines: this.#deadlines, failures, nextId });
     this.discovery = new Discovery({
-      ...{ cluster, bus, clock, deadlines: this.#deadlines, failures, nextId },
+      cluster,
+      bus,
+      clock,
+      deadlines: this.#deadlines,
+      failures,
+      nextId,
       timeoutMs: ports.timeoutMs(),
       refusal: () => null,
     });

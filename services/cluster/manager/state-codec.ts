@@ -41,7 +41,8 @@ function ensembleText(info: EnsembleInfo): string {
 
 function stateText(state: ClusterState): string {
   const { id, enabled, members, ...rest } = ordered(state);
-  const [before, after] = [JSON.stringify({ id, enabled, members }), JSON.stringify(rest)];
+  const before = JSON.stringify({ id, enabled, members });
+  const after = JSON.stringify(rest);
   return `${before.slice(0, -1)},"ensembles":[${state.ensembles.map(ensembleText).join(",")}],${after.slice(1)}`;
 }
 

@@ -96,7 +96,8 @@ export class PlacementDriver {
 
   /** Returns null unless this node leads the root ensemble. */
   status(): DriverStatus | null {
-    const [term, state] = [this.#currentTerm(), this.#ports.state()];
+    const term = this.#currentTerm();
+    const state = this.#ports.state();
     if (term === null || state === null) return null;
     const { nodes, ensembles } = this.#storedLayout(term, state);
     return {
@@ -122,7 +123,8 @@ export class PlacementDriver {
   }
 
   onGossipTick(): void {
-    const [term, state] = [this.#currentTerm(), this.#ports.state()];
+    const term = this.#currentTerm();
+    const state = this.#ports.state();
     if (term === null || state === null) return;
     term.watch.heard(this.#ports.self, undefined, this.#ports.isShort());
     if (this.#hasWork(term, state)) this.#run(term);

@@ -35,7 +35,8 @@ export class MoveHost {
     const id = `move:${ensemble}/${self}`;
     const actions = { request: () => this.#sendAfterStep(), withdraw: () => this.#request?.abort() };
     this.#actor = makeChart(hosted(moveMachine, { actions }), {
-      ...{ id, clock },
+      id,
+      clock,
       ended: () => {
         const { value } = this.#actor.getSnapshot();
         if (value === "stopped") return;

@@ -36,7 +36,8 @@ export class StallWatch {
 
   /** Takes all running copies of a survey, and returns the stalled ones. */
   check(copies: readonly RunningCopy[]): RunningCopy[] {
-    const [before, nowMs] = [this.#progress, this.#clock.now()];
+    const before = this.#progress;
+    const nowMs = this.#clock.now();
     this.#progress = new Map();
     return copies.filter(({ ensemble, node, copiedBytes, isJoint }) => {
       const key = [ensemble, node, copiedBytes, isJoint].join(" ");

@@ -68,10 +68,12 @@ export class SurveyedLayout implements Layout {
   }
 
   stageOf(move: Move): MoveStage {
-    const [ensemble, leader] = [find(this.ensembles, move.name), this.#leaders.get(move.name)];
+    const ensemble = find(this.ensembles, move.name);
+    const leader = this.#leaders.get(move.name);
     if (ensemble === undefined || leader === undefined) return "leaderless";
     const [view = []] = leader.views;
-    const [isAdded, isRemoved] = [view.includes(move.add), !view.includes(move.remove)];
+    const isAdded = view.includes(move.add);
+    const isRemoved = !view.includes(move.remove);
     const hasNewView = (move.add === "" || isAdded) && isRemoved;
     if (ensemble.isChanging) return hasNewView ? "joint" : "proposed";
     if (hasNewView) return "done";

@@ -97,7 +97,10 @@ export class ReapBacklog {
 
   advance(): NextPage {
     this.#drop();
-    if (this.#walk === null && this.#needsWalk) [this.#walk, this.#needsWalk] = [{ after: null }, false];
+    if (this.#walk === null && this.#needsWalk) {
+      this.#walk = { after: null };
+      this.#needsWalk = false;
+    }
     if (this.#current.length > 0) return "keys";
     if (this.#walk !== null) return this.hasForgotten ? "keys" : "walk";
     return this.#next.size > 0 ? "pass" : "nothing";
@@ -105,7 +108,9 @@ export class ReapBacklog {
 
   #beginPass(): void {
     for (const key of this.#parked) this.#next.add(key);
-    [this.#current, this.#next, this.#parked] = [[...this.#next], new Set(), []];
+    this.#current = [...this.#next];
+    this.#next = new Set();
+    this.#parked = [];
     this.#nextChars = 0;
   }
 }

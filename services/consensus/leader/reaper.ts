@@ -152,7 +152,8 @@ export class Reaper {
         this.#pageSize = pageEntries;
         return this.#pause(Math.min(2 ** this.#failures++, maxPauseTicks));
       }
-      [this.#floor, this.#failures] = [floor, 0];
+      this.#floor = floor;
+      this.#failures = 0;
       this.#growPage();
       if (held.length < tombstones.length) this.#planRewalk(held.length > 0);
       return this.#finishPage(this.#reap(electorate, held) > 0);

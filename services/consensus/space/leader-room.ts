@@ -54,7 +54,8 @@ export function withRoom({ fullNodes, silentNodes }: LeaderRoomPorts, view: View
 function shortageOf(ports: LeaderRoomPorts, views: Views): Result | null {
   const { fullNodes } = ports;
   for (const view of views) {
-    const [nodes, majority] = [view.map(nodeOf), majorityOf(view)];
+    const nodes = view.map(nodeOf);
+    const majority = majorityOf(view);
     const shortage = fullNodes.shortage(nodes, majority);
     if (shortage !== null) return noSpace(shortage);
     // A silent member may be back in a moment, so the client repeats the write. If the full member had to store it, its disk would run out.

@@ -151,8 +151,12 @@ export class ExpiryClock {
     return this.#ports.leader.submit({ key: expiryClockKey, op: "put", value }, ({ code }) => {
       invariant(this.#waiting === waiting, "R27: one write of the clock runs at a time, so its readings are in order");
       this.#waiting = null;
-      if (code === "ok")
-        [this.#storedAtMs, this.#isKeyStored, this.#isRunning, this.#isConfirmed] = [atMs, true, isInUse, isInUse];
+      if (code === "ok") {
+        this.#storedAtMs = atMs;
+        this.#isKeyStored = true;
+        this.#isRunning = isInUse;
+        this.#isConfirmed = isInUse;
+      }
       for (const one of waiting) one(code === "ok");
     });
   }

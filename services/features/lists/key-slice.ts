@@ -19,7 +19,8 @@ export class KeySlice {
   }
 
   narrow({ start, end }: { readonly start: string; readonly end: string }): void {
-    [this.start, this.end] = [start, end];
+    this.start = start;
+    this.end = end;
   }
 
   noteWrite(key: string, now: ScannedKey | null): void {

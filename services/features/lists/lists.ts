@@ -239,7 +239,11 @@ export class Lists {
   #sliceFor({ start, end, reverse, limit }: PageRequest, maxBytes: number): SliceRequest {
     const { epoch, replication } = this.#ports.leader;
     return {
-      ...{ start, end, reverse, limit, maxBytes },
+      start,
+      end,
+      reverse,
+      limit,
+      maxBytes,
       unsettled: [...replication.unsettled.keys()],
       settledEpoch: replication.isCopied() ? 0 : epoch,
     };

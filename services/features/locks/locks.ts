@@ -280,8 +280,12 @@ export class Locks {
       const holders = this.#liveHolders(this.#records.get(key) ?? freeLock);
       const queue = this.#queues.get(key) ?? [];
       return {
-        ...{ kind: kindOfLock(key) ?? "", name: nameOfLock(key).slice(0, reported.nameLength) },
-        ...{ holders: named(holders), holding: holders.length, queue: named(queue), waiting: queue.length },
+        kind: kindOfLock(key) ?? "",
+        name: nameOfLock(key).slice(0, reported.nameLength),
+        holders: named(holders),
+        holding: holders.length,
+        queue: named(queue),
+        waiting: queue.length,
         details: holders
           .slice(0, reported.details)
           .map(({ session, at }) => ({ host: this.#sessions.get(session)?.host ?? "", grantedAtMs: at ?? null })),

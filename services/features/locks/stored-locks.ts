@@ -18,7 +18,8 @@ export function storedLockLoader(readKeys: ReadKeys, submit: LeaderContext["subm
   let isNeeded = true;
   // This range covers the keys of all kinds of locks that have holders: elections sort first, and semaphores last. "0" is the character after "/", so
   // `end` sorts after every semaphore.
-  const [start, end] = [lockKey("election", ""), lockKey("semaphore", "").replace("/", "0")];
+  const start = lockKey("election", "");
+  const end = lockKey("semaphore", "").replace("/", "0");
   return () => {
     if (!isNeeded) return;
     isNeeded = false;

@@ -85,9 +85,17 @@ export class Claims {
         ? earlier
         : { rank: (this.#lastRank += 1), sinceMs: nowMs, turns: 0 };
     const claim: KeyClaim = {
-      ...{ id, keys, rank, sinceMs, turns },
+      id,
+      keys,
+      rank,
+      sinceMs,
+      turns,
       attemptMs: Math.max(1, attemptMs, earlier?.attemptMs ?? 0),
-      ...{ hasTurn: false, untilMs: nowMs, forgetAtMs: nowMs, ahead: 0, movedAtMs: nowMs },
+      hasTurn: false,
+      untilMs: nowMs,
+      forgetAtMs: nowMs,
+      ahead: 0,
+      movedAtMs: nowMs,
     };
     this.#byId.set(id, claim);
     this.#claimedKeys += keys.all.length;
@@ -121,7 +129,10 @@ export class Claims {
     const nowMs = this.#clock.now();
     const ahead = this.#countAhead(claim.rank, claim.keys, maxCounted);
     const placeMs = (nowMs - claim.movedAtMs) / Math.max(1, claim.ahead - ahead);
-    if (ahead !== claim.ahead) [claim.ahead, claim.movedAtMs] = [ahead, nowMs];
+    if (ahead !== claim.ahead) {
+      claim.ahead = ahead;
+      claim.movedAtMs = nowMs;
+    }
     // The pause is a third of the expected wait, by the time that the queue has lately taken for one place. The next transaction in the queue asks
     // more often, because the keys are idle until it learns of its turn.
     const pauseMs =

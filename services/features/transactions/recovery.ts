@@ -67,7 +67,8 @@ export class Recovery {
     const isQueued = leader.hold(commitRecordKey, clock.now() + (isLostEmpty ? 0 : holdTimeoutMs), (held, release) => {
       const end = (refusal: Result | null): void => {
         invariant(this.#isRunning && this.#refusal !== null, "X1: a recovery ends once, before any request is served");
-        [this.#refusal, this.#isRunning] = [refusal, false];
+        this.#refusal = refusal;
+        this.#isRunning = false;
         release();
       };
       const clear = (): void => {

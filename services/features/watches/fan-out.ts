@@ -161,7 +161,8 @@ export class FanOut {
     this.#pacer.delete(receiver);
     if (this.#lingering.has(receiver)) this.#clock.clearTimer(this.#lingering.get(receiver));
     this.#lingering.delete(receiver);
-    const [id, epoch] = [receiver.id, this.#epoch];
+    const id = receiver.id;
+    const epoch = this.#epoch;
     if (feed.lastCommitted >= first && receiver.wantsBursts === true && !isDropped)
       this.#announceBurst(receiver, feed, first);
     for (const [name, unsent] of feed.unsent) {
@@ -190,7 +191,10 @@ export class FanOut {
   #announceBurst(receiver: Receiver, feed: Feed, first: number): void {
     let length = 0;
     for (const { number } of feed.unsent.values()) if (number >= first) length += 1;
-    const [id, epoch, count, version] = [receiver.id, this.#epoch, (receiver.count += 1), String(length)];
+    const id = receiver.id;
+    const epoch = this.#epoch;
+    const count = (receiver.count += 1);
+    const version = String(length);
     receiver.send({
       type: "change",
       id,

@@ -64,7 +64,15 @@ export class Handoffs {
     this.#options = options;
     this.calls = new NodeCalls(clock, random.below(2 ** 48), options.send);
     this.#host = {
-      ...{ self, clock, tracer, replica, settings, view, countSent, calls: this.calls, sleeps: new Sleeps(clock) },
+      self,
+      clock,
+      tracer,
+      replica,
+      settings,
+      view,
+      countSent,
+      calls: this.calls,
+      sleeps: new Sleeps(clock),
       throttle: new Throttle({ clock, load, fixedRate: () => settings().ringHandoffRate }),
       release: () => (this.#releasing = this.#releasing.then(() => release(this.#host, this.#acknowledgedUpTo))),
     };
@@ -90,7 +98,8 @@ export class Handoffs {
     this.enableIfSupported();
     const { self, replica } = this.#options;
     if (!replica.isLoaded) return;
-    const [before, view] = [this.#view, this.#options.view()];
+    const before = this.#view;
+    const view = this.#options.view();
     const { nodes, checksum, former } = view;
     const isNewRing = checksum !== before?.checksum;
     this.#view = view;

@@ -174,7 +174,8 @@ export class Pass {
     const wanted = this.#lacksMost
       ? all
       : (await calls.ask(this.#to, this.#view, () => ({ kind: "offer", versions }))).flatMap((at) => all[at] ?? []);
-    let [sent, sentBytes] = [0, 0];
+    let sent = 0;
+    let sentBytes = 0;
     for (let rest = wanted; rest.length > 0;) {
       const stored = await this.#store(rest);
       invariant(stored.count > 0, "each message of a batch covers a key");
@@ -196,7 +197,8 @@ export class Pass {
     const { calls, clock, replica } = this.#ports;
     const overdueBeforeMs = clock.wall() - maxLagMs;
     let entries: RingEntry[] = [];
-    let [count, bytes] = [keys.length, 0];
+    let count = keys.length;
+    let bytes = 0;
     const added = await calls.ask(this.#to, this.#view, () => {
       entries = [];
       bytes = 0;

@@ -99,7 +99,8 @@ export class SumTree {
   #summariesIn(span: Span): Summary[] {
     const found: Summary[] = [];
     for (const block of this.blocksIn(span)) {
-      const [from, to] = [Math.max(span.from, block.from), Math.min(span.to, block.from + blockSegments)];
+      const from = Math.max(span.from, block.from);
+      const to = Math.min(span.to, block.from + blockSegments);
       if (to - from === blockSegments) found.push(block);
       else
         for (let segment = from; segment < to; segment += 1) {

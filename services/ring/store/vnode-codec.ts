@@ -9,7 +9,8 @@ import type { VnodeEntry, VnodeRead } from "#machines/protocol/ring/vnode-store"
 
 const headBytes = 22;
 /** The bits of `kind`. */
-const [hasValue, hasReplicas] = [1, 2];
+const hasValue = 1;
+const hasReplicas = 2;
 
 export function vnodeKey(partition: number, key: string): Buffer {
   const bytes = Buffer.allocUnsafe(2 + key.length);

@@ -135,7 +135,8 @@ export class LevelVnodeStore implements VnodeStore {
   }
 
   async reclaim(): Promise<void> {
-    const [db, { space }] = [this.#db, this.#options];
+    const db = this.#db;
+    const { space } = this.#options;
     if (db === undefined || space === undefined || !this.#mayHaveGarbage) return;
     this.#mayHaveGarbage = false;
     const limits = compactionLimitsFor(space, () => this.#db === db);
@@ -165,7 +166,8 @@ export class LevelVnodeStore implements VnodeStore {
   }
 
   async scan(after: VnodePosition, end: number, limit: number): Promise<VnodePage> {
-    const [gt, lt] = [vnodeKey(after.partition, after.key), vnodeKey(end, "")];
+    const gt = vnodeKey(after.partition, after.key);
+    const lt = vnodeKey(end, "");
     const iterator = this.#requireOpen().iterator({ gt, lt, highWaterMarkBytes: maxPageBytes });
     try {
       const found = await iterator.nextv(limit);
@@ -188,7 +190,8 @@ export class LevelVnodeStore implements VnodeStore {
     const db = this.#db;
     if (db === undefined) return;
     this.#db = undefined;
-    const [release, highWater] = [this.#release, this.#highWater];
+    const release = this.#release;
+    const highWater = this.#highWater;
     await runAll([
       () => this.#tail,
       () => this.#reclaiming,

@@ -54,14 +54,16 @@ export async function openTempDirectory(dataDir: string): Promise<TempDirectory>
  * @param isDamaged salvage the records instead, because damaged tables can crash LevelDB (leveldb/table-file.ts).
  */
 export async function openReadCopy(files: Files, path: string, scratch: string, isDamaged: boolean): Promise<ReadCopy> {
-  const [copy, saved] = [join(scratch, "objects"), join(scratch, "saved")];
+  const copy = join(scratch, "objects");
+  const saved = join(scratch, "saved");
   const salvaged = async (): Promise<Database> => new LevelDatabase(await salvageInto(files, path, saved), saved);
   if (isDamaged) return { db: await salvaged(), refused: undefined };
   const missing = await describeMissingLog(files, path);
   if (missing !== undefined) return { db: await salvaged(), refused: missing };
   await mkdir(copy);
   for (const name of await files.list(path)) {
-    const [from, to] = [`${path}/${name}`, join(copy, name)];
+    const from = `${path}/${name}`;
+    const to = join(copy, name);
     // Windows allows symbolic links only to privileged users.
     if (tableName.test(name)) await symlink(await realpath(from), to).catch(() => copyFile(from, to));
     else if (copiedName.test(name)) await writeFile(to, (await files.read(from)) ?? "");

@@ -200,7 +200,9 @@ async function checkFiles(check: Check, isKnown: boolean) {
     report({ part, severity: "damage", where, what });
   const live = await readLiveTables(files, objects);
   const seen = new Set<number>();
-  let [logs, bytes, isDamaged] = [0, 0, false];
+  let logs = 0;
+  let bytes = 0;
+  let isDamaged = false;
   for await (const { name, bytes: size, damages } of checkTables(files, objects)) {
     seen.add(Number.parseInt(name, 10));
     bytes += size;

@@ -60,7 +60,8 @@ async function fromRecords({ db, log, readTail }: OldStore): Promise<StoredObjec
   });
   return {
     async *of(ensemble) {
-      const [writes, prefix] = [writesOf(ensemble), objectPrefix(ensemble)];
+      const writes = writesOf(ensemble);
+      const prefix = objectPrefix(ensemble);
       const waiting = [...writes.keys()].sort((a, b) => compareKeys(b, a));
       function* upTo(bound: string): Generator<Found> {
         while (waiting.length > 0 && compareKeys(waiting.at(-1) as string, bound) <= 0) {

@@ -153,7 +153,8 @@ export class MemoryDisk {
     return {
       get: (key) => records.get(key.toString("latin1")),
       async *scan({ gte, lt }: Range) {
-        const [first, end] = [gte.toString("latin1"), lt.toString("latin1")];
+        const first = gte.toString("latin1");
+        const end = lt.toString("latin1");
         const keys = [...records.keys()].filter((key) => key >= first && key < end).sort();
         const list = keys.map((key): [Buffer, Buffer] => [Buffer.from(key, "latin1"), records.get(key) as Buffer]);
         accessed();

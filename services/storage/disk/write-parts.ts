@@ -7,7 +7,8 @@ const gathered = Buffer.allocUnsafeSlow(8 * maxCopiedBytes);
 
 /** Like `OpenFile.writeSync`, for the concatenation of `parts`. @returns the position after them. */
 export function writeParts(file: Pick<OpenFile, "writeSync">, parts: readonly Uint8Array[], position: number): number {
-  let [end, length] = [position, 0];
+  let end = position;
+  let length = 0;
   const flush = (): void => {
     if (length > 0) file.writeSync(gathered.subarray(0, length), end - length);
     length = 0;

@@ -71,11 +71,14 @@ async function copyObjects(
   const problems = new Map<EnsembleName, string>();
   const damaged = new Set<EnsembleName>();
   let batch: WriteBatch["objects"][number][] = [];
-  let [bytes, objects, batches] = [0, 0, 0];
+  let bytes = 0;
+  let objects = 0;
+  let batches = 0;
   const flush = async (): Promise<void> => {
     await target.persist({ records: new Map(), objects: batch, removed: [] });
     objects += batch.length;
-    [batch, bytes] = [[], 0];
+    batch = [];
+    bytes = 0;
     if (batches++ % batchesPerReport === 0)
       report({ type: "migration", what: `migrated ${objects} of ${Math.max(total, objects)} objects` });
   };

@@ -206,7 +206,8 @@ async function copyOld(files: Files, dir: string, old: string, generation: numbe
 
 async function swap({ dir, files, onEvent }: Migration): Promise<void> {
   const staging = `${dir}/${stagingName}`;
-  const [fresh, old] = [`${staging}/new`, `${staging}/old`];
+  const fresh = `${staging}/new`;
+  const old = `${staging}/old`;
   const has = async (parent: string, name: string): Promise<boolean> => (await files.list(parent)).includes(name);
   const move = async (from: string, name: string, to: string, as = name): Promise<void> => {
     if (!(await has(from, name))) return;

@@ -89,7 +89,8 @@ class Copy {
     for await (const list of readableRecords(db, rangeOf(Buffer.from("o"))))
       for (const [name, record] of list) {
         const keyAt = 2 + (name[1] ?? 0);
-        const [ensemble, key] = [name.toString("latin1", 2, keyAt), name.toString("utf8", keyAt)];
+        const ensemble = name.toString("latin1", 2, keyAt);
+        const key = name.toString("utf8", keyAt);
         const decoded = /^[ -~]+$/.test(ensemble) ? decodeVerified(ensemble, key, record, log.read) : undefined;
         if (decoded?.ok === true && this.#add(ensemble, key, decoded.value)) await this.#flush();
       }
@@ -101,7 +102,8 @@ class Copy {
     const sums = new Map([...this.#target.contents.ensembles.keys()].map((ensemble) => [ensemble, new Sum()]));
     for await (const list of readableRecords(this.#old.db, rangeOf(Buffer.of(segmentKind))))
       for (const [key, record] of list) {
-        const [place, segment] = [segmentPlace(key), decodeSegment(key, record)];
+        const place = segmentPlace(key);
+        const segment = decodeSegment(key, record);
         if (place === undefined || segment === undefined) continue;
         if (!sums.has(place.ensemble)) sums.set(place.ensemble, new Sum());
         sums.get(place.ensemble)?.add(hashOfSegment(segment.content), 0);
@@ -178,7 +180,8 @@ class Copy {
         if (object === null) removed.push({ ensemble, key });
         else objects.push({ ensemble, object });
     this.#pending.clear();
-    [this.#pendingWrites, this.#pendingBytes] = [0, 0];
+    this.#pendingWrites = 0;
+    this.#pendingBytes = 0;
     if (removed.length + objects.length > 0) await this.#target.write({ removed, objects });
   }
 }

@@ -41,7 +41,8 @@ export async function copyOldStore(
   source: OldSource,
   highestTurn: (last: ChainPosition) => number,
 ): Promise<Losses> {
-  const [{ files, dir }, { db, format }] = [disk, source];
+  const { files, dir } = disk;
+  const { db, format } = source;
   const report = (what: string): void => onEvent?.({ type: "migration", what });
   report(`migrating ${dir} from format ${format} to format ${formats.current}`);
   const old = await openOldStore(dir, source);

@@ -79,7 +79,8 @@ export async function openOldStore(dir: string, source: OldSource): Promise<OldS
   const checkpoint = content && (JSON.parse(String(content)) as OldCheckpoint);
   const trees = checkpoint?.trees ?? [];
   return {
-    ...{ db, log },
+    db,
+    log,
     sums: checkpoint && new Map(trees.map(({ ensemble, sum }) => [ensemble, Buffer.from(sum, "hex")])),
     inDoubt: trees.flatMap(({ ensemble, isInDoubt }) => (isInDoubt ? ensemble : [])),
     readTail: async (replay) => {

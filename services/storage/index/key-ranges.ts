@@ -18,7 +18,10 @@ export function selectRows({ rows, sorted }: EnsembleIndex, scan: KeyScan): { se
   const from = sorted.seek(probeKey(scan.start), 0);
   const to = sorted.seek(probeKey(scan.end), 0);
   const selected: Row[] = [];
-  let [last, live, bytes, examined] = [0, 0, 0, 0];
+  let last = 0;
+  let live = 0;
+  let bytes = 0;
+  let examined = 0;
   for (let at = reverse ? sorted.before(to) : from; at >= from && at < to;) {
     const row = sorted.rowAt(at);
     const view = rows.view(row);

@@ -147,7 +147,8 @@ export class Rows {
 
   /** Visits the rows of one page that are in use. That is much faster than any ordered walk. */
   visitPage(page: number, visit: (row: Row, view: DataView, at: number) => void): void {
-    const [view, end] = [this.#views[page] as DataView, this.#ends[page] as number];
+    const view = this.#views[page] as DataView;
+    const end = this.#ends[page] as number;
     for (let at = 0; at < end; at += rowBytesIn(view, at) + trailerBytes)
       if (!hasFlag(view, at, removedFlag)) visit((page << offsetBits) | (at >>> 3), view, at);
   }

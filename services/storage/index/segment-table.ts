@@ -98,10 +98,12 @@ export class SegmentTable {
 
   /** Grows the table for this many rows. */
   reserve(count: number): void {
-    const [rows, old] = [this.#rows, this.#buckets];
+    const rows = this.#rows;
+    const old = this.#buckets;
     const shift = Math.max(0, segmentBits - Math.ceil(Math.log2(count)));
     if (shift >= this.#shift) return;
-    [this.#buckets, this.#shift] = [new Int32Array(segmentCount >>> shift), shift];
+    this.#buckets = new Int32Array(segmentCount >>> shift);
+    this.#shift = shift;
     for (const head of old)
       for (let before = 0, row = head; row !== 0; before = row, row = rows.next(row)) {
         const bucket = this.#bucketOf(row);

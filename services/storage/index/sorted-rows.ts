@@ -122,9 +122,13 @@ export class SortedRows {
       leaves.splice(index + 1, 0, right);
       if (leaf !== undefined) {
         right.rows.set(leaf.rows.subarray(kept));
-        [leaf.count, leaf.summary] = [kept, undefined];
+        leaf.count = kept;
+        leaf.summary = undefined;
       }
-      if (leaf === undefined || slot >= kept) [leaf, slot] = [right, slot - kept];
+      if (leaf === undefined || slot >= kept) {
+        leaf = right;
+        slot = slot - kept;
+      }
     }
     if (slot < leaf.count) leaf.rows.copyWithin(slot + 1, slot, leaf.count);
     leaf.rows[slot] = row;
@@ -135,7 +139,8 @@ export class SortedRows {
   remove(row: Row): void {
     const position = this.#positionOf(row);
     invariant(position < this.end && this.rowAt(position) === row, "each row of an index has its place in the order");
-    const [leaf, slot] = [this.#leafAt(position), position % leafRows];
+    const leaf = this.#leafAt(position);
+    const slot = position % leafRows;
     leaf.rows.copyWithin(slot, slot + 1, leaf.count);
     leaf.count -= 1;
     leaf.summary = undefined;

@@ -184,7 +184,8 @@ async function replace(
   { what: lost, isBlockDamage }: Damage,
   sizes: LevelSizes,
 ): Promise<OpenedDb> {
-  const [salvaged, aside] = [salvagedPath(path), `${path}.damaged`];
+  const salvaged = salvagedPath(path);
+  const aside = `${path}.damaged`;
   await refuseIfLocked(salvaged, owner);
   await files.remove(salvaged);
   const db = await salvageInto(files, path, salvaged);

@@ -87,7 +87,8 @@ function* blocksWithoutIndex(bytes: Buffer): Generator<Block> {
 }
 
 function blockAt(bytes: Buffer, at: number): Handle | undefined {
-  let [next, entries] = [at, 0];
+  let next = at;
+  let entries = 0;
   // The restart offsets begin with a zero word. No entry does, because its key is not empty.
   for (; next + 4 <= bytes.length && bytes.readUInt32LE(next) !== 0; entries++)
     next = readEntry(bytes, next, bytes.length)?.end ?? bytes.length;

@@ -99,7 +99,8 @@ async function acquire(dir: string, processId: number): Promise<Release> {
   if (!existsSync(dir)) await nodeFiles.makeDirectory(dir);
   const real = await realpath(dir);
   const locks = new Locks(dir, real);
-  const [lockPath, ownerPath] = [join(real, lockName), join(real, ownerName)];
+  const lockPath = join(real, lockName);
+  const ownerPath = join(real, ownerName);
   const take = async (): Promise<void> => {
     await locks.takeHostLock();
     const isNew = !existsSync(lockPath);

@@ -48,7 +48,13 @@ export interface ReadFrame extends ChainPosition, LogPlace, Changes {
 }
 
 const magic = Buffer.from("QLOG");
-const [crcAt, chainAt, turnAt, indexLengthAt, bodyLengthAt, indexCrcAt, bodyCrcAt] = [4, 8, 12, 20, 24, 28, 32];
+const crcAt = 4;
+const chainAt = 8;
+const turnAt = 12;
+const indexLengthAt = 20;
+const bodyLengthAt = 24;
+const indexCrcAt = 28;
+const bodyCrcAt = 32;
 export const headerBytes = 36;
 const [dropKind, removeKind, putKind, sumKind] = [0, 1, 2, 3] as const;
 const tailBytes = [4, 0, 20 + hashBytes, hashBytes] as const;
@@ -98,7 +104,8 @@ export class NewFrame implements Changes {
   constructor(changes: Pick<NewFrame, "removed" | "objects">, place: LogPlace, largeBytes: number) {
     ({ removed: this.removed, objects: this.objects } = changes);
     this.place = place;
-    let [bodyAt, bodyBytes] = [headerBytes, 0];
+    let bodyAt = headerBytes;
+    let bodyBytes = 0;
     const count = (kind: number, ensemble: EnsembleName, key: string): void => {
       this.#ensembles.add(ensemble);
       bodyAt += 5 + objectPrefix(ensemble).length + Buffer.byteLength(key) + (tailBytes[kind] as number);
@@ -113,7 +120,8 @@ export class NewFrame implements Changes {
     this.recordsAt = { file: place.file, offset: place.offset + bodyAt };
     const head = (this.head = Buffer.allocUnsafe(bodyAt + bodyBytes));
     for (const { ensemble, key } of this.removed) this.#add(removeKind, ensemble, key);
-    let [recordAt, end] = [bodyAt, head.length];
+    let recordAt = bodyAt;
+    let end = head.length;
     for (const { ensemble, object } of this.objects) {
       const keyAt = this.#at + 5;
       const tailAt = this.#add(putKind, ensemble, object.key);
@@ -150,7 +158,9 @@ export class NewFrame implements Changes {
 
   /** Adds an entry to the index. @returns the offset of its tail, which the caller writes. */
   #add(kind: number, ensemble: EnsembleName, key: string): number {
-    const [{ head }, at, prefix] = [this, this.#at, objectPrefix(ensemble)];
+    const { head } = this;
+    const at = this.#at;
+    const prefix = objectPrefix(ensemble);
     head[at] = kind;
     head.set(prefix, at + 5);
     const keyBytes = prefix.length + writeText(head, key, at + 5 + prefix.length);
@@ -177,7 +187,11 @@ export function* readFrames(file: number, content: Buffer, start = 0): Generator
     if (bytes.length >= bodyAt && crc32(bytes.subarray(headerBytes, bodyAt)) === bytes.readUInt32BE(indexCrcAt))
       yield {
         ...decodeIndex(bytes, bodyAt),
-        ...{ file, offset, bytes, turn: bytes.readDoubleBE(turnAt), chain: bytes.readUInt32BE(chainAt) },
+        file,
+        offset,
+        bytes,
+        turn: bytes.readDoubleBE(turnAt),
+        chain: bytes.readUInt32BE(chainAt),
         recordsAt: { file, offset: offset + bodyAt },
         isStart: length === headerBytes,
         isBodyIntact: bytes.length === length && crc32(bytes.subarray(bodyAt)) === bytes.readUInt32BE(bodyCrcAt),
@@ -197,8 +211,10 @@ function decodeIndex(
   const sums = new Map<EnsembleName, Uint8Array>();
   for (let [at, recordAt] = [headerBytes, bodyAt]; at < bodyAt;) {
     const kind = frame[at] as number;
-    const [keyAt, tailAt] = [at + 7 + (frame[at + 6] as number), at + 5 + frame.readUInt32BE(at + 1)];
-    const [ensemble, key] = [frame.toString("utf8", at + 7, keyAt), frame.toString("utf8", keyAt, tailAt)];
+    const keyAt = at + 7 + (frame[at + 6] as number);
+    const tailAt = at + 5 + frame.readUInt32BE(at + 1);
+    const ensemble = frame.toString("utf8", at + 7, keyAt);
+    const key = frame.toString("utf8", keyAt, tailAt);
     at = tailAt + (tailBytes[kind] as number);
     const hash = frame.subarray(at - hashBytes, at);
     if (kind === dropKind) dropped.push({ ensemble, segment: frame.readUInt32BE(tailAt) });

@@ -250,7 +250,8 @@ class Reader {
     if (flag === 2) this.number();
     const promised: Promised = { epoch: this.number(), candidate: this.text() };
     const head = { ...this.ballot(), leader: this.text(), views: this.views() };
-    const [viewVsn, pendVsn] = [this.ballot(), this.ballot()];
+    const viewVsn = this.ballot();
+    const pendVsn = this.ballot();
     // Skip the ballot of the last completed membership change, which format 3 does not need.
     this.ballot();
     const fact: Fact = { ...head, viewVsn, pendVsn, joined: [], pending: { vsn: this.ballot(), views: this.views() } };

@@ -135,7 +135,9 @@ export class StoredIndex {
     }
     if (next?.indexes.length === 0) {
       replacedBytes = this.#lists.base.bytes + this.#lists.delta.bytes - next.delta.bytes;
-      [this.#lists, this.#next, this.#isCurrent] = [{ base: next.base, delta: next.delta }, undefined, true];
+      this.#lists = { base: next.base, delta: next.delta };
+      this.#next = undefined;
+      this.#isCurrent = true;
     }
     const checkpoint = this.#isCurrent ? { ...position, ...this.#lists, trees: this.#trees() } : undefined;
     return { chunks, checkpoint, replacedBytes };

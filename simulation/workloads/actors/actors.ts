@@ -239,7 +239,8 @@ class Accounts implements Workload, Shop {
 }
 
 async function evidenceOf(records: Records, id: string): Promise<Evidence> {
-  const [address, call] = [checkedAddress(id), new Call(records.clock)];
+  const address = checkedAddress(id);
+  const call = new Call(records.clock);
   const details = await detailsOf(records, address, call);
   const isFailing = (await failingAddresses(records)).some((failing) => failing.startsWith(address));
   const steps = details.status !== "active" || isFailing ? await historyOf(records, address, call) : [];

@@ -42,7 +42,8 @@ export class Customer {
   }
 
   async run(): Promise<void> {
-    const [{ stage, accounts }, random] = [this.#shop, this.#random];
+    const { stage, accounts } = this.#shop;
+    const random = this.#random;
     for (; !stage.isHealed; await pause(this.#client, random.exponential(800))) {
       // Only accounts that keep their id are shared, because a late event could reach the next account of an id.
       const shared = [...accounts.values()].filter(({ id, isStarted }) => isStarted && id.startsWith("kept")).slice(-4);
@@ -86,12 +87,14 @@ export class Customer {
 
   /** @param openUntilMs the time before which the account cannot have closed. */
   async #use(account: Account, openUntilMs: number): Promise<void> {
-    const [{ stage, counts }, random] = [this.#shop, this.#random];
+    const { stage, counts } = this.#shop;
+    const random = this.#random;
     for (let left = random.between(1, 3); left > 0 && account.inputs.length < maxInputs; left -= 1) {
       const once = `input-${account.inputs.length}`;
       const event = this.#drawEvent(`${account.name}/${once}`);
       const input: Input = { event, state: "open", isInTime: false };
-      const [{ losses }, wasLosing] = [stage, stage.isLosing];
+      const { losses } = stage;
+      const wasLosing = stage.isLosing;
       account.inputs.push(input);
       const state = await this.#deliver(account.id, event, once);
       count(counts, `inputs ${state}`);
@@ -102,7 +105,8 @@ export class Customer {
   }
 
   #drawEvent(id: string): AccountEvent {
-    const [{ outside }, random] = [this.#shop, this.#random];
+    const { outside } = this.#shop;
+    const random = this.#random;
     const type = random.pick(["NOTE", "FORWARD"] as const);
     if (outside.has("eventThrows") && random.chance(0.5)) return { type, id };
     if (random.chance(0.3)) return { type, id, text: "hello" };

@@ -68,7 +68,8 @@ export class Auditor {
   /** Checks that a synced watch of every change delivers no other put between the puts of one commit. A delete does not name its commit. */
   async watch(): Promise<void> {
     const ended = new Set<string>();
-    let [current, isSynced] = ["", false];
+    let current = "";
+    let isSynced = false;
     for await (const event of this.#client.ensemble.watch(selector, { changes: "every" })) {
       if (event.type === "reset" || event.type === "synced") {
         [current, isSynced] = ["", event.type === "synced"];

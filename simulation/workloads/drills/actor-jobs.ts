@@ -53,7 +53,9 @@ export async function timers(attempt: Attempt): Promise<void> {
 /** An effect is retried as its policy says, and the events that each attempt sends arrive once. */
 export async function effects(attempt: Attempt): Promise<void> {
   const { random, client } = attempt;
-  const [attempts, failures, fatalAt] = [random.between(1, 4), random.between(0, 4), random.between(1, 6)];
+  const attempts = random.between(1, 4);
+  const failures = random.between(0, 4);
+  const fatalAt = random.between(1, 6);
   const retryAfterMs = random.chance(0.5) ? 300 : undefined;
   const runs: { readonly id: string | undefined; readonly atMs: number }[] = [];
   const task = fromPromise<number, { parent: AnyActorRef }>(async (args) => {

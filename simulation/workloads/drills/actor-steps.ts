@@ -41,7 +41,8 @@ function viewOf(snapshot: AnyMachineSnapshot | undefined): unknown {
 
 export async function steps(attempt: Attempt): Promise<void> {
   const { random } = attempt;
-  const [notes, modelNotes] = [new Set<string>(), new Set<string>()];
+  const notes = new Set<string>();
+  const modelNotes = new Set<string>();
   const slowNote = async (note: string): Promise<void> => {
     await attempt.pause(random.below(40));
     if (random.chance(0.2)) throw new Error("try again");

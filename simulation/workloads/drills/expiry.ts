@@ -50,7 +50,8 @@ export async function ttls(attempt: Attempt): Promise<void> {
 export async function sessionEntries(attempt: Attempt): Promise<void> {
   const { prefix, random } = attempt;
   const owner = attempt.startProcess();
-  const [store, owned] = [attempt.client.ensemble, owner.ensemble];
+  const store = attempt.client.ensemble;
+  const owned = owner.ensemble;
   const [session, heir] = await Promise.all([owned.session({ ttlMs: lockTtlMs }), store.session({ ttlMs: longMs })]);
   await Promise.all(["freed", "moved", "put"].map((name) => owned.put(prefix + name, name, { session })));
   await owned.atomic().put(`${prefix}committed`, "committed", { session }).commit();

@@ -21,7 +21,9 @@ export async function selectors(attempt: Attempt): Promise<void> {
   const keys = names.map((name) => base + name);
   const model: Model = new Map();
   const put = async (key: string): Promise<unknown> => model.set(key, await store.put(key, `v${random.below(1000)}`));
-  const [mirrored, watched, cleared] = [select(attempt, keys), select(attempt, keys), select(attempt, keys)];
+  const mirrored = select(attempt, keys);
+  const watched = select(attempt, keys);
+  const cleared = select(attempt, keys);
   await Promise.all(keys.filter(() => random.chance(0.7)).map(put));
   const mirror = await store.mirror(mirrored.selector);
   const inMirror = (): Model => new Map(Array.from(mirror.entries(), (entry) => [entry.key, entry]));

@@ -67,7 +67,8 @@ class Expiry implements Workload {
   }
 
   begin(): void {
-    const [cluster, random] = [this.#cluster, this.#random];
+    const cluster = this.#cluster;
+    const random = this.#random;
     for (const name of cluster.nodeNames) {
       cluster.setRate(name, 1 + random.pick([-0.999, 0.999]) * defaultSettings.clockDrift);
       cluster.admit(name);
@@ -90,7 +91,8 @@ class Expiry implements Workload {
   }
 
   #jumpWallsLater(): void {
-    const [cluster, random] = [this.#cluster, this.#random];
+    const cluster = this.#cluster;
+    const random = this.#random;
     cluster.time.after(random.exponential(3000) * 1000, () => {
       if (this.#stage.isHealed) return;
       this.#count("wallJumps");

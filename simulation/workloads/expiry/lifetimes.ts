@@ -37,7 +37,8 @@ export function judgeLife(life: Life, read: Reading, gaps: readonly Gap[], clock
   const shortMs = ttlMs - leftMs - (read.answeredMs - life.sentMs);
   if (shortMs > roundingMs) return `${key} with a TTL of ${ttlMs} ms ends ${Math.round(shortMs)} ms early`;
   if (read.expiresInMs === null) return null;
-  let [ledMs, lostMs] = [read.sentMs - life.acknowledgedMs, 0];
+  let ledMs = read.sentMs - life.acknowledgedMs;
+  let lostMs = 0;
   for (const { fromMs, untilMs, lostTermMs } of gaps) {
     if (untilMs < life.sentMs || fromMs > read.answeredMs) continue;
     ledMs -= Math.max(0, Math.min(untilMs, read.sentMs) - Math.max(fromMs, life.acknowledgedMs)) + roundingMs;

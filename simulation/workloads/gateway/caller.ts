@@ -101,12 +101,16 @@ export class Caller {
   }
 
   async #useKeys(): Promise<void> {
-    const [stage, random, { history }] = [this.#stage, this.#random, this.#records];
+    const stage = this.#stage;
+    const random = this.#random;
+    const { history } = this.#records;
     const versions = new Map<string, string>();
     for (; !stage.isHealed; await this.#rest(400)) {
       if (stage.isLosing) continue;
       // A restore or a recovery ends the history of a key.
-      const [id, era, kind] = [history.length, stage.losses, random.pick(kinds)];
+      const id = history.length;
+      const era = stage.losses;
+      const kind = random.pick(kinds);
       const key = `${prefix}${era}/${random.below(3)}`;
       const value = kind === "put" || kind === "create" || kind === "update" ? `v${id}` : "";
       const expected = kind === "update" || kind === "safeDelete" ? (versions.get(key) ?? "0.0") : "";
@@ -153,9 +157,11 @@ export class Caller {
   }
 
   async #takeTurns(): Promise<void> {
-    const [stage, { clock }] = [this.#stage, this.client];
+    const stage = this.#stage;
+    const { clock } = this.client;
     for (; ; await this.#rest(400)) {
-      const [granted, sentMs] = [stage.turns.request(this.client), clock.now()];
+      const granted = stage.turns.request(this.client);
+      const sentMs = clock.now();
       // A request to a gateway that has died is not repeated before its wait is over.
       const grant = await this.#ask<JsonLock>("acquire", {
         name: lockName,
@@ -181,7 +187,8 @@ export class Caller {
 
   async #deleteOldVersion(grant: JsonLock): Promise<void> {
     const { losses } = this.#stage;
-    const [version, newer] = [await this.#putGuarded(grant), await this.#putGuarded(grant)];
+    const version = await this.#putGuarded(grant);
+    const newer = await this.#putGuarded(grant);
     if (version === undefined || newer === undefined) return;
     const reply = await this.#ask("delete", { key: lockName, version, guard: grant.lock });
     if (reply.error === undefined && losses === this.#stage.losses)

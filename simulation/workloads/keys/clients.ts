@@ -84,9 +84,15 @@ export class KeyClients {
     this.#pageReads += 1;
     const plain = { kind: "get", value: "", expected: "" } as const;
     this.operations.push({
-      ...{ id: firstPageRead + this.#pageReads, client, key, ...plain },
-      ...{ invokedAt, returnedAt: this.#cluster.nowMs, outcome: entry === undefined ? "absent" : "ok" },
-      ...{ found: entry === undefined ? "" : ownPart(entry.value), version: entry?.version ?? "" },
+      id: firstPageRead + this.#pageReads,
+      client,
+      key,
+      ...plain,
+      invokedAt,
+      returnedAt: this.#cluster.nowMs,
+      outcome: entry === undefined ? "absent" : "ok",
+      found: entry === undefined ? "" : ownPart(entry.value),
+      version: entry?.version ?? "",
     });
   }
 
@@ -130,7 +136,8 @@ export class KeyClients {
     planned: PlannedOperation,
     done?: (outcome: OperationOutcome, error: unknown) => void,
   ): void {
-    const [kind, key] = [planned.kind, planned.key + this.#era];
+    const kind = planned.kind;
+    const key = planned.key + this.#era;
     const operation: RecordedOperation = {
       id: planned.id,
       client: client.name,

@@ -47,7 +47,8 @@ export class Turns {
   /** Called before a client asks for the lock. @returns the function that takes its grant. */
   request(client: SimulatedClient): (grant: Grant) => void {
     const stage = this.#stage;
-    const [floor, era] = [this.#newest, this.#era];
+    const floor = this.#newest;
+    const era = this.#era;
     if (this.#usedMs === undefined) this.#poll();
     if (!this.#waiting.has(client)) this.#waiting.set(client, stage.cluster.nowMs);
     return (grant) => {

@@ -79,7 +79,8 @@ class Operator implements Workload {
   }
 
   async finish(): Promise<void> {
-    const [{ waits }, entries] = [this.#roster, this.#entries];
+    const { waits } = this.#roster;
+    const entries = this.#entries;
     await this.#roster.untilWhole();
     entries.stop();
     await waits.until("the last writes end", () => entries.isIdle);
@@ -88,7 +89,8 @@ class Operator implements Workload {
   }
 
   async #decommission(random: SeededRandom): Promise<boolean> {
-    const [{ cluster }, roster] = [this.#stage, this.#roster];
+    const { cluster } = this.#stage;
+    const roster = this.#roster;
     if (!roster.canLoseNode) return false;
     await roster.growTo(replicas + 1);
     await roster.remove(random.pick(cluster.present));
@@ -105,7 +107,8 @@ class Operator implements Workload {
 
   /** All disks are lost. The operator forms a new cluster, restores the last backup, and restarts the clients. */
   async #restore(random: SeededRandom): Promise<void> {
-    const [{ cluster, nemesis }, { waits, client, roomy }] = [this.#stage, this.#roster];
+    const { cluster, nemesis } = this.#stage;
+    const { waits, client, roomy } = this.#roster;
     if (this.#saved === undefined) await this.#backUp();
     await waits.pass(random.between(0, 2500));
     if (this.#saved === undefined) return;
@@ -136,7 +139,8 @@ class Operator implements Workload {
 
   /** Two members of an ensemble are lost, while the third is behind. The operator runs `recover --all`. */
   async #recover(random: SeededRandom): Promise<void> {
-    const [stage, { waits }] = [this.#stage, this.#roster];
+    const stage = this.#stage;
+    const { waits } = this.#roster;
     const { cluster } = stage;
     // The manual has the operator start all remaining nodes first, so no other fault may keep one down.
     await waits.until("the other faults end", () => stage.areNodesLeftAlone);
@@ -156,14 +160,17 @@ class Operator implements Workload {
 
   /** All members of a shard are lost. The operator runs `recover --all --empty`, and then `restore --only --merge`. */
   async #loseShard(random: SeededRandom): Promise<boolean> {
-    const [stage, roster] = [this.#stage, this.#roster];
-    const [{ cluster }, { waits }] = [stage, roster];
+    const stage = this.#stage;
+    const roster = this.#roster;
+    const { cluster } = stage;
+    const { waits } = roster;
     if (!roster.canLoseNode) return false;
     await roster.growTo(replicas + random.between(1, 2));
     if (this.#saved === undefined) await this.#backUp();
     await waits.pass(random.between(0, 2500));
     await waits.until("the other faults end", () => stage.areNodesLeftAlone);
-    const [saved, victims] = [this.#saved, await this.#homeMembers()];
+    const saved = this.#saved;
+    const victims = await this.#homeMembers();
     if (saved === undefined || victims.length === 0) return false;
     this.#saved = undefined;
     this.#beginLoss(true);
@@ -193,7 +200,8 @@ class Operator implements Workload {
     victims: readonly NodeName[],
     saved?: Versions,
   ): Promise<{ readonly lost: ReadonlySet<string>; readonly emptied: readonly string[] }> {
-    const [{ cluster }, { waits, client }] = [this.#stage, this.#roster];
+    const { cluster } = this.#stage;
+    const { waits, client } = this.#roster;
     let recoveries: readonly Recovery[] = [];
     await waits.ask(client(), "the status", async (admin) => {
       const status = await statusForRecovery(client().api);

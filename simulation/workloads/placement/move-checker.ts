@@ -87,7 +87,8 @@ export class MoveChecker {
     const stage = stageOf(fact);
     if (stage === "stable") return;
     const [next = [], old = []] = fact.pending.views.map((view) => view.map(nodeOf));
-    const [added, removed] = [next.filter((node) => !old.includes(node)), old.filter((node) => !next.includes(node))];
+    const added = next.filter((node) => !old.includes(node));
+    const removed = old.filter((node) => !next.includes(node));
     const id = `${ensemble} ${fact.pending.vsn.epoch} ${fact.pending.vsn.seq}`;
     const move = `${ensemble} moves from ${old.join()} to ${next.join()}`;
     let proposal = this.#proposals.get(id);
@@ -197,7 +198,9 @@ export class MoveChecker {
 
   /** Of the outages that lasted beyond `sinceMs`. Outages count as one if the node had no time to gossip in between. */
   #longestOutageMs(node: NodeName, sinceMs: number): number {
-    let [longestMs, startMs, endMs] = [0, 0, -Infinity];
+    let longestMs = 0;
+    let startMs = 0;
+    let endMs = -Infinity;
     for (const { fromMs, untilMs } of this.#outages.filter((one) => one.node === node)) {
       if (fromMs - endMs > unheardMs / 3) startMs = fromMs;
       endMs = Math.min(untilMs, this.#options.cluster.nowMs);

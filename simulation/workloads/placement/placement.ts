@@ -93,7 +93,8 @@ class Placement implements Workload {
   }
 
   async setUp(): Promise<void> {
-    const [{ waits, client }, random] = [this.#roster, this.#stage.random("placement/sizes")];
+    const { waits, client } = this.#roster;
+    const random = this.#stage.random("placement/sizes");
     await waits.ask(client(), "the creation", (admin) =>
       Promise.all(ensembles.map((name) => admin.ensureEnsemble(name, { replicas }))),
     );
@@ -208,7 +209,8 @@ class Placement implements Workload {
     const stage = this.#stage;
     const { cluster } = stage;
     if (node === undefined || stage.isHealed || stage.isLosing || !cluster.isUp(node)) return;
-    const [isCut, forMs] = [random.chance(0.3), random.between(leastMs + 100, mostMs)];
+    const isCut = random.chance(0.3);
+    const forMs = random.between(leastMs + 100, mostMs);
     if (isCut) cluster.setConnected(node, false);
     else cluster.crash(node, random.pick([0, 100]));
     stage.disturb(forMs);

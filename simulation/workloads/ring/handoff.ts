@@ -90,7 +90,8 @@ class Handoff implements Workload {
   }
 
   async setUp(): Promise<void> {
-    const [random, history] = [this.#random, this.#history];
+    const random = this.#random;
+    const history = this.#history;
     history.writeAll();
     await this.#waits.until("the first writes end", () => history.isIdle);
     history.start(random.pick([25, 60]));
@@ -118,7 +119,9 @@ class Handoff implements Workload {
   }
 
   async finish(): Promise<void> {
-    const [cluster, random, history] = [this.#cluster, this.#random, this.#history];
+    const cluster = this.#cluster;
+    const random = this.#random;
+    const history = this.#history;
     history.stop();
     const reapsAll = random.chance(0.3);
     const isAtRest = ({ state, transfers, tombstones }: RingStatus): boolean =>
@@ -134,7 +137,8 @@ class Handoff implements Workload {
   // ------------------------------------------------------------------------------------------------------------- events
 
   async #happen(event: FaultKind): Promise<void> {
-    const [cluster, random] = [this.#cluster, this.#random];
+    const cluster = this.#cluster;
+    const random = this.#random;
     const losesData = event === "lostDisk" || event === "lostRing" || event === "ringRemoveDead";
     // The ensembles, too, survive only one loss at a time.
     if (losesData) await this.#waits.until("earlier losses are repaired", () => this.#isWhole());
@@ -225,7 +229,8 @@ class Handoff implements Workload {
 
   /** Watches for a transfer in the next two seconds, and crashes its sender or its receiver. */
   #maybeCrashInTransfer(): void {
-    const [cluster, random] = [this.#cluster, this.#random];
+    const cluster = this.#cluster;
+    const random = this.#random;
     if (!random.chance(0.6)) return;
     const untilMs = cluster.nowMs + 2000;
     const look = (): void => {

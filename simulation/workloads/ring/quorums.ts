@@ -48,7 +48,8 @@ function planFaults(random: SeededRandom, kinds: readonly FaultKind[], { nodes, 
   for (let atMs = warmUpMs; ;) {
     atMs += Math.ceil(random.exponential(random.pick([50, 1500])));
     if (atMs >= endMs) return faults;
-    const [kind, forMs] = [random.pick(kinds), Math.min(endMs - atMs, random.between(20, 3000))];
+    const kind = random.pick(kinds);
+    const forMs = Math.min(endMs - atMs, random.between(20, 3000));
     const amount = kind === "crash" ? 100 : kind === "isolate" ? random.below(2) : 0;
     faults.push({ kind, atMs, forMs, nodes: [random.pick(nodeNamesOf(nodes))], amount });
     atMs += forMs;
@@ -75,7 +76,8 @@ class RingWorkload implements Workload {
   #value = 0;
 
   constructor(stage: Stage) {
-    const [{ cluster, setup }, random] = [stage, stage.random("ring/workload")];
+    const { cluster, setup } = stage;
+    const random = stage.random("ring/workload");
     const counts = setup.quorums ?? { n: 3, r: 2, w: 2 };
     this.#endMs = setup.endMs;
     this.#cluster = cluster;
@@ -152,8 +154,11 @@ class RingWorkload implements Workload {
     const isDelete = this.#random.chance(0.15);
     const value = isDelete ? absent : `v${(this.#value += 1)}`;
     const write: RingWrite = {
-      ...{ key, value, invokedAt: this.#cluster.nowMs },
-      ...{ returnedAt: Number.POSITIVE_INFINITY, isAcknowledged: false },
+      key,
+      value,
+      invokedAt: this.#cluster.nowMs,
+      returnedAt: Number.POSITIVE_INFINITY,
+      isAcknowledged: false,
     };
     this.writes.push(write);
     const ended = (isAcknowledged: boolean): void => {

@@ -95,7 +95,8 @@ function Steps({ steps, current, choose }: StepsProps) {
 function reveal(step: Element | null): void {
   const view = step?.closest(".test-list");
   if (step === null || view === null || view === undefined) return;
-  const [own, around] = [step.getBoundingClientRect(), view.getBoundingClientRect()];
+  const own = step.getBoundingClientRect();
+  const around = view.getBoundingClientRect();
   if (own.top < around.top) view.scrollTop += own.top - around.top;
   else if (own.bottom > around.bottom) view.scrollTop += own.bottom - around.bottom;
 }

@@ -39,18 +39,16 @@ type PlayedStep = Pick<PlannedStep, "event" | "states" | "taken">;
 /** Returns an actor whose last step is this one, for charts that no trace drives. */
 export function actorAfter(step: PlayedStep, before: Pick<PlayedStep, "states"> | undefined, at: number): ActorNow {
   const record: TraceRecord = {
-    ...{
-      node: "now",
-      boot: "",
-      n: at,
-      at: 0,
-      actor: "test",
-      machine: "",
-      data: {},
-      effects: [],
-      cause: "",
-      context: {},
-    },
+    node: "now",
+    boot: "",
+    n: at,
+    at: 0,
+    actor: "test",
+    machine: "",
+    data: {},
+    effects: [],
+    cause: "",
+    context: {},
     kind: at === 0 ? "snapshot" : "step",
     event: step.event,
     transitions: step.taken,

@@ -57,7 +57,8 @@ export const scale = computed(() => {
 export const sight = steady<Rectangle>(() => {
   const step = 100;
   const steps = (pixels: number): number => Math.floor(pixels / scale.value / step) * step;
-  const [{ x, y }, { width, height }] = [offset.value, frame.value];
+  const { x, y } = offset.value;
+  const { width, height } = frame.value;
   return { x: steps(-x) - step, y: steps(-y) - step, width: steps(width) + 4 * step, height: steps(height) + 4 * step };
 });
 
@@ -67,7 +68,8 @@ function moveTo(x: number, y: number, isGliding = false): boolean {
     const spare = frame.peek()[side] - (drawing.peek()?.[side] ?? 0) * scale.peek();
     return Math.round(spare >= -1 ? spare / 2 : Math.min(0, Math.max(spare, wanted)));
   };
-  const [before, next] = [offset.peek(), { x: within(x, "width"), y: within(y, "height"), isGliding }];
+  const before = offset.peek();
+  const next = { x: within(x, "width"), y: within(y, "height"), isGliding };
   if (next.x === before.x && next.y === before.y) return false;
   offset.value = next;
   return true;
@@ -81,7 +83,8 @@ export function panBy(x: number, y: number): boolean {
 
 /** @param around the point of the frame that stays. Without one, the view keeps what it follows in sight. */
 export function zoomBy(factor: number, around?: Point): void {
-  const [before, { x, y }] = [scale.peek(), offset.peek()];
+  const before = scale.peek();
+  const { x, y } = offset.peek();
   const at = around ?? { x: frame.peek().width / 2, y: frame.peek().height / 2 };
   batch(() => {
     zoom.value = Math.min(largest.zoomed, before * factor);
@@ -145,8 +148,10 @@ function aim(isGliding: boolean): void {
     ...around.flat(),
   ];
   const along = (axis: "x" | "y", side: "width" | "height"): number => {
-    const [now, available] = [offset.peek()[axis], frame.peek()[side]];
-    let [from, to] = [Infinity, -Infinity];
+    const now = offset.peek()[axis];
+    const available = frame.peek()[side];
+    let from = Infinity;
+    let to = -Infinity;
     for (const box of boxes) {
       const start = Math.min(from, box[axis] * scale.peek() - margin);
       const end = Math.max(to, (box[axis] + box[side]) * scale.peek() + margin);

@@ -45,7 +45,8 @@ function statusText({ view: shown, layout }: Drawn): string {
 }
 
 export function ChartPane() {
-  const [current, picture] = [chart.value, drawn.value];
+  const current = chart.value;
+  const picture = drawn.value;
   if (current === null) return <section class="pane chart-pane" aria-label="Statechart" />;
   const episode = replayed.value;
   const viewport = (

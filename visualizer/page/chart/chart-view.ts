@@ -99,7 +99,9 @@ export function revealState(path: string): void {
 
 const quickLayout = computed(() => {
   reads(revision.value);
-  const [name, wanted, definition] = [machine.value, view.value, chart.peek()?.definition];
+  const name = machine.value;
+  const wanted = view.value;
+  const definition = chart.peek()?.definition;
   return name === undefined || definition === undefined ? null : gridLayout(definition, wanted);
 });
 
@@ -113,7 +115,9 @@ async function layoutOf(name: string, shown: ChartView): Promise<Drawing | null>
 }
 
 effect(() => {
-  const [name, wanted, { layout: given }] = [machine.value, view.value, opening];
+  const name = machine.value;
+  const wanted = view.value;
+  const { layout: given } = opening;
   if (drawn.peek()?.place !== place.value) [drawn.value, requestedState.value] = [null, null];
   let isWanted = true;
   const show = (drawing: Drawing, layout: Drawn["layout"], shown = wanted): void => {

@@ -105,8 +105,10 @@ function shapesOf({ boxes, edges }: Drawing, first: Rectangle | null) {
 }
 
 function areaOf({ points }: Edge): Rectangle {
-  const [xs, ys] = [points.map(({ x }) => x), points.map(({ y }) => y)];
-  const [x, y] = [Math.min(...xs), Math.min(...ys)];
+  const xs = points.map(({ x }) => x);
+  const ys = points.map(({ y }) => y);
+  const x = Math.min(...xs);
+  const y = Math.min(...ys);
   return { x, y, width: Math.max(...xs) - x + 1, height: Math.max(...ys) - y + 1 };
 }
 
@@ -133,7 +135,8 @@ function Chips({ drawing }: { readonly drawing: Drawing }) {
 }
 
 function Pulses({ drawing }: { readonly drawing: Drawing }) {
-  const [taken, serial] = [lastTaken.value, lastMove.value?.serial];
+  const taken = lastTaken.value;
+  const serial = lastMove.value?.serial;
   return drawing.edges
     .filter((edge) => hasAny(edge, taken))
     .map(({ id, points }) => <path key={`${id} ${serial}`} class="pulse" pathLength={1} d={roundedPath(points)} />);
@@ -208,7 +211,8 @@ function Arrow({ edge }: { readonly edge: Edge }) {
 }
 
 function Label({ edge }: { readonly edge: Edge }) {
-  const [{ label, title, transitions }, mark] = [edge, useMark(edge)];
+  const { label, title, transitions } = edge;
+  const mark = useMark(edge);
   return (
     <g class={`edge-label${mark}`} transform={at(label)} onClick={takeOnClick(transitions)}>
       <title>{withPlaces(title, placesOfTransitions(transitions))}</title>
@@ -324,7 +328,8 @@ const lastSeats = new Map<string, { readonly x: number; readonly y: number; read
 /** Returns a `ref` that, within one replay, moves a node's marker from its last place to this one. */
 function glide(name: string, x: number, y: number): (marker: Element | null) => void {
   return (marker) => {
-    const [episode, last] = [replayed.peek(), lastSeats.get(name)];
+    const episode = replayed.peek();
+    const last = lastSeats.get(name);
     if (marker === null || episode === null) return;
     lastSeats.set(name, { x, y, episode });
     if (last?.episode !== episode || (last.x === x && last.y === y) || reducedMotion.matches) return;

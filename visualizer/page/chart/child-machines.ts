@@ -53,7 +53,8 @@ export const childMachines = computed((): ChildMachine[] => {
 });
 
 function openInFile(child: string | null): void {
-  const [shown, parents] = [chart.peek()?.name ?? "", parentsInFile.peek()];
+  const shown = chart.peek()?.name ?? "";
+  const parents = parentsInFile.peek();
   if (child !== null) openedFrom.set(child, shown);
   void request({
     type: "machine",

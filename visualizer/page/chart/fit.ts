@@ -102,7 +102,10 @@ effect(() => {
 });
 
 effect(() => {
-  const [tried, picture, wanted, definition] = [trial.value, drawn.value, view.value, chart.peek()?.definition];
+  const tried = trial.value;
+  const picture = drawn.value;
+  const wanted = view.value;
+  const definition = chart.peek()?.definition;
   if (tried === null || definition === undefined || picture?.place !== place.peek()) return;
   if (
     picture.layout === "pending" ||

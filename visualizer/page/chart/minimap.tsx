@@ -12,7 +12,9 @@ const maxSize = { width: 160, height: 120 };
 const inset = 8;
 
 export function Minimap({ drawing }: { readonly drawing: Drawing }) {
-  const [{ width, height }, zoom, { x, y }] = [frame.value, scale.value, offset.value];
+  const { width, height } = frame.value;
+  const zoom = scale.value;
+  const { x, y } = offset.value;
   const isLeft = useRef(false);
   if (drawing.width * zoom <= width + 2 && drawing.height * zoom <= height + 2) return null;
   const factor = Math.min(Math.min(maxSize.width, width / 4) / drawing.width, maxSize.height / drawing.height);
@@ -31,7 +33,8 @@ export function Minimap({ drawing }: { readonly drawing: Drawing }) {
     const map = event.currentTarget as Element;
     map.setPointerCapture(event.pointerId);
     const { left, top } = map.getBoundingClientRect();
-    const [pointX, pointY] = [(event.clientX - left) / factor, (event.clientY - top) / factor];
+    const pointX = (event.clientX - left) / factor;
+    const pointY = (event.clientY - top) / factor;
     panBy(width / 2 - pointX * zoom - offset.peek().x, height / 2 - pointY * zoom - offset.peek().y);
   };
   return (

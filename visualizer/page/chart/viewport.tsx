@@ -52,7 +52,8 @@ function takeMove(event: PointerEvent): void {
   const { pointerId } = event;
   const before = pointers.get(pointerId);
   if (before === undefined) return;
-  const [element, now] = [event.currentTarget as Element, pointOf(event)];
+  const element = event.currentTarget as Element;
+  const now = pointOf(event);
   if (!element.hasPointerCapture(pointerId) && distance(before, now) < minDrag) return;
   element.setPointerCapture(pointerId);
   pointers.set(pointerId, now);

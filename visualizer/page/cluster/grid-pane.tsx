@@ -251,7 +251,8 @@ function Cell({
 }) {
   const condition = nodeCondition(node);
   if (actor === undefined) {
-    const [own, state] = [membersIn(row), nodes.value.get(node)?.state];
+    const own = membersIn(row);
+    const state = nodes.value.get(node)?.state;
     const isGone = own.length === 0 ? state === "gone" : own.includes(node) && state !== "live";
     const [gone, none] = isDense.value ? ["×", ""] : [condition === "paused" ? condition : "gone", "none"];
     return (

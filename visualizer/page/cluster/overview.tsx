@@ -139,7 +139,8 @@ const lastChange = steady<ShownChange | null>(() => {
 });
 
 function LastChange() {
-  const [change, lost] = [lastChange.value, lostNode.value];
+  const change = lastChange.value;
+  const lost = lostNode.value;
   // A request changes nothing in the cluster, and a busy ring would hide every other episode.
   const episode = listedEpisodes.value.find(
     ({ kind, end }) => kind !== "request" && kind !== "put" && end.serial <= (cursor.value ?? Infinity),

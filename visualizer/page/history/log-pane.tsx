@@ -188,7 +188,9 @@ function outcomeClass(record: LogEntry["record"]): string {
 }
 
 const Step = memo(({ entry }: { readonly entry: LogEntry }) => {
-  const [{ record }, event, guard] = [entry, eventText(entry), guardText(entry)];
+  const { record } = entry;
+  const event = eventText(entry);
+  const guard = guardText(entry);
   return (
     <>
       <time>{timeText(record.at)}</time>

@@ -201,7 +201,8 @@ function Row({ row, lanes, width, isChosen }: RowProps) {
   // The keys of locks begin with a character that no font has.
   const label = row.label.replace("\0", "");
   const xOf = (lane: string): number => leftMargin.value + (Math.max(0, lanes.indexOf(lane)) + 0.5) * laneWidth.value;
-  const [start, end] = [xOf(from), xOf(to)];
+  const start = xOf(from);
+  const end = xOf(to);
   const isArrow = kind === "message" && start !== end;
   const step = end > start ? 1 : -1;
   const middle = (start + end) / 2;

@@ -65,7 +65,8 @@ function putText(result: Json): string {
 }
 
 async function run({ name, args = {}, done, causes }: Experiment): Promise<void> {
-  const [since, ensemble] = [lastSerial.value, chosenEnsemble.value];
+  const since = lastSerial.value;
+  const ensemble = chosenEnsemble.value;
   replayed.value = awaited.value = null;
   doomed.value = "";
   running.value = name;

@@ -53,7 +53,8 @@ export async function* readClaimedLocks(
       kinds.map((kind) => lockKey(kind, name)).filter((key) => Buffer.byteLength(key) <= maxKeyBytes),
     );
   }
-  let [after, count] = ["", 0];
+  let after = "";
+  let count = 0;
   do {
     const options = { after, reverse: false, values: false, limit: maxListed, locks: true } as const;
     const { entries, next } = await readPage(requests, ensemble, lockRange, options, call);

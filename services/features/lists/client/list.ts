@@ -136,7 +136,8 @@ export function listingOf<T>(
   /** Yields the pages. With `readsAhead`, it requests the next page while the caller processes the current one. */
   async function* pages(readsAhead: boolean): AsyncGenerator<PageReader, void> {
     // Each iteration of the listing starts from the beginning.
-    [after, pageCount] = [first, 0];
+    after = first;
+    pageCount = 0;
     let ahead: Promise<PageReader> | undefined;
     for (let remaining = limit; remaining > 0;) {
       const page = await (ahead ?? read(after, remaining));

@@ -180,7 +180,8 @@ async function* observe(
 ): AsyncGenerator<Leader | undefined, void> {
   checkOptions(options, maxTimeoutMs, [], ignoredByRangeReads);
   const [client, { leaderOf }] = await Promise.all([locks.get(), loadLocks()]);
-  let [last, cursor] = ["", ""];
+  let last = "";
+  let cursor = "";
   while (options.signal?.aborted !== true) {
     const result = await client.holders(ensemble, "election", name, options, cursor).catch((error: unknown) => {
       // The caller's timeout applies only until the first result. After that, transient errors are retried.

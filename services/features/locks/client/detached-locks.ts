@@ -76,7 +76,11 @@ export class DetachedLocks {
     checkedLockKey("lock", name);
     const call = new LongCall(this.#ports, options);
     const fixed = { session, id, ttlMs, value, permits: lockPermits, weight: lockPermits, waits: call.waitLeftMs > 0 };
-    let [renewedMs, ticket, isOpen, isGranted, wasLate] = [0, 0, false, false, false];
+    let renewedMs = 0;
+    let ticket = 0;
+    let isOpen = false;
+    let isGranted = false;
+    let wasLate = false;
     const cancelled = (): Error => requestError("CANCELLED", `waiting for ${formatArgument(name)} was cancelled`);
     const stopListening = this.#ports.locks.onGrant(session, () => {
       isGranted = true;
@@ -85,7 +89,8 @@ export class DetachedLocks {
     // The leader answers a repeated command with the claim's state. So each round also mends a lost grant, a change of
     // leader, and a session that expired while this process was paused.
     const round = async (request: CallOptions): Promise<LockOutcome> => {
-      [renewedMs, isGranted] = [this.#ports.clock.now(), false];
+      renewedMs = this.#ports.clock.now();
+      isGranted = false;
       // The leader refuses this if the claim has an unheard grant from before a recovery. The command drops that grant.
       await this.#renewSession(session, { ttlMs }, request).catch(returnLoss);
       isOpen = true;

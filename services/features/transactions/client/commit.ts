@@ -155,7 +155,8 @@ export class AtomicCommit<T> implements Atomic<T> {
 
   async commit(options?: CommitOptions): Promise<{ readonly versions: ReadonlyMap<string, string> }> {
     if (this.#refusal !== null) throw this.#refusal.error;
-    const [checks, writes] = [[...this.#checks], [...this.#writes.values()]];
+    const checks = [...this.#checks];
+    const writes = [...this.#writes.values()];
     const outcome = await sendCommit(this.#ensemble, this.#ports, { checks, writes }, options);
     if ("failed" in outcome)
       throw conflictError(

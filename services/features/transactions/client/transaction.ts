@@ -150,7 +150,8 @@ export class TransactionCall<T, R> {
       this.#result = await this.#work(attempt.tx);
       await attempt.finish();
     } catch (thrown) {
-      [end, error] = ["threw", thrown];
+      end = "threw";
+      error = thrown;
     }
     // Do not send the commit after the deadline or an abort: it could end with an unknown outcome, whereas now nothing has been written.
     if (this.#isInterrupted || this.#isTooLateToCommit()) return this.#interrupt();

@@ -81,7 +81,8 @@ function* batchesOf(spans: readonly Span[]): Generator<Span[]> {
     characters += span.after.length + span.last.length;
     if (characters < maxCharacters && batch.length < maxKeysPerTurn) continue;
     yield batch;
-    [batch, characters] = [[], 0];
+    batch = [];
+    characters = 0;
   }
   yield batch;
 }

@@ -61,7 +61,8 @@ export class WatchQueue {
     if (replaced !== undefined && this.#last !== null && replaced.number < this.#synced) {
       // The replaced event is an initial entry (one that precedes `synced`). Update it in place, so that it stays before `synced`, and advance the
       // cursor of `synced` to cover this change.
-      [replaced.what, this.#last.place] = [what, place];
+      replaced.what = what;
+      this.#last.place = place;
       return;
     }
     if (replaced !== undefined) this.#unlink(replaced);
@@ -90,7 +91,10 @@ export class WatchQueue {
   }
 
   clear(): void {
-    [this.#first, this.#last, this.#byKey, this.#size] = [null, null, null, 0];
+    this.#first = null;
+    this.#last = null;
+    this.#byKey = null;
+    this.#size = 0;
   }
 
   #replaceable(key: string): QueueLink | undefined {

@@ -338,7 +338,8 @@ export class OpenWatch<T> implements Watch<T> {
     const buffered = (this.#buffered ?? []).filter((change) => change.epoch === epoch && change.count > count);
     this.#count = Math.max(count, epoch === this.#epoch ? this.#count : 0, buffered.at(-1)?.count ?? 0);
     [this.#epoch, this.#history] = [epoch, renewal.history];
-    [this.#buffered, this.#wholeAtCount] = [buffered, 0];
+    this.#buffered = buffered;
+    this.#wholeAtCount = 0;
     // The buffered changes may already have a gap.
     this.#hasGap = new Set(buffered.map((change) => change.count)).size < this.#count - count;
     await this.#inherit(renewal);
@@ -404,7 +405,8 @@ export class OpenWatch<T> implements Watch<T> {
   /** Catches up by comparing all keys. @returns false if not all differences could be queued. */
   async #compareAll(before: Renewal): Promise<boolean> {
     const { history, position = 0 } = before;
-    [this.#place, this.#progress] = [null, null];
+    this.#place = null;
+    this.#progress = null;
     await this.#waitJitter();
     // Start over with `reset` if the known versions are incomplete, or if the reader wants every change: a comparison misses intermediate values.
     if (!this.#known.isComplete || (this.#keepsEveryChange && this.#isSynced)) this.#reset();
@@ -452,8 +454,12 @@ export class OpenWatch<T> implements Watch<T> {
 
   /** Starts over, because the ensemble was deleted and created again. The new ensemble reuses the same counts and versions for different writes. */
   #resetForNewEnsemble(): void {
-    [this.#epoch, this.#place, this.#progress, this.#buffered] = [-1, null, null, []];
-    [this.#newestArrived, this.#newest] = [{ epoch: 0, position: 0 }, zeroBallot];
+    this.#epoch = -1;
+    this.#place = null;
+    this.#progress = null;
+    this.#buffered = [];
+    this.#newestArrived = { epoch: 0, position: 0 };
+    this.#newest = zeroBallot;
     this.#reset();
   }
 
@@ -601,7 +607,8 @@ export class OpenWatch<T> implements Watch<T> {
     const { requests, watches, clock } = this.#ports;
     const renewal = await watches.share(this.id + JSON.stringify(more), () => {
       const { prefix, end } = this.#range;
-      const [lingerMs, latest] = [watches.lingerMs(this.id), !this.#keepsEveryChange];
+      const lingerMs = watches.lingerMs(this.id);
+      const latest = !this.#keepsEveryChange;
       const value = toJsonBytes({
         id: this.id,
         start: startOf(this.#range),
