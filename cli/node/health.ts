@@ -1,5 +1,5 @@
 /** The HTTP endpoints of a node or a gateway for Kubernetes and Prometheus: `/live`, `/ready` and `/metrics`. */
-import { createServer, type ServerResponse } from "node:http";
+import type { ServerResponse } from "node:http";
 import { QuorateError } from "#common/errors";
 import type { Address } from "../input/parse.ts";
 
@@ -45,6 +45,8 @@ export async function serveHealth(
     },
     "/metrics": async () => ({ status: 200, text: node === undefined ? notServing : await node.metrics() }),
   };
+  // An import would read every export of the module, and on Node.js 24 that loads undici and http2.
+  const { createServer } = process.getBuiltinModule("node:http");
   const server = createServer((request, response) => {
     const path = (request.url ?? "").split("?", 1)[0] ?? "";
     const page = Object.hasOwn(pages, path) ? pages[path] : undefined;

@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:fs";
 import { access, mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { cacheDirOf } from "../run/cache-dir.ts";
 
 const aptGet = "/usr/bin/apt-get";
 const dpkg = "/usr/bin/dpkg";
@@ -29,10 +29,7 @@ export interface UnpackOptions {
   readonly progress: (text: string) => void;
 }
 
-/** Returns `quorate` in XDG_CACHE_HOME or ~/.cache. */
-export function cacheDirOf(env: Readonly<Record<string, string | undefined>>): string {
-  return join(env["XDG_CACHE_HOME"] || join(env["HOME"] || homedir(), ".cache"), "quorate");
-}
+export { cacheDirOf };
 
 export async function canRun(path: string): Promise<boolean> {
   return access(path, constants.X_OK).then(

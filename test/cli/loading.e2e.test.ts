@@ -49,7 +49,9 @@ function partsOf(...args: string[]): string[] {
   expect(loaded.filter((url) => tools.test(url))).toEqual([]);
   expect(
     loaded.filter((url) =>
-      /\/dist\/(?!cli\/(main|input\/leading-options|bundled))/.test(url.split("/node_modules/")[0] ?? ""),
+      /\/dist\/(?!cli\/(main|input\/leading-options|run\/(compile-cache|cache-dir)|bundled))/.test(
+        url.split("/node_modules/")[0] ?? "",
+      ),
     ),
   ).toEqual([]);
   const own = loaded

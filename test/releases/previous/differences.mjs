@@ -8,6 +8,12 @@
  * - "speed": the test fails only on a slow machine. It may pass, and is excused only if its error matches `when`.
  */
 export const differences = [
+  {
+    file: "test/cli/loading.e2e.test.ts",
+    test: "a command of a client loads a few files, and no part of a node",
+    kind: "internal",
+    reason: "The test names the files of the build.",
+  },
   ...["a promise", "a child", "a timer without a delay", "a flag that it resets", "raise"].map((way) => ({
     file: "test/actors/date-loops.test.ts",
     test: `a loop through ${way} is reported and slowed down, and takes events`,
