@@ -1,6 +1,6 @@
 /**
  * A cluster that is formed as users form it, and changed while everything else goes wrong (PROTOCOL R12-R14).
- * Longer runs are in docs/internals/RELIABILITY.md.
+ * Longer runs are in docs/internals/SIMULATOR.md.
  */
 import { describe, expect, it } from "vitest";
 import { optionsOf, recode } from "#api/simulation-seed";

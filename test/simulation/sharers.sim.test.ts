@@ -1,4 +1,4 @@
-/** Clients that use locks, lists, watches and expiry in random runs: docs/internals/RELIABILITY.md. */
+/** Clients that use locks, lists, watches and expiry in random runs: docs/internals/SIMULATOR.md. */
 import { expect, it, vi } from "vitest";
 import { KeySlice } from "#services/features/lists/key-slice";
 import { simulate } from "#simulation/run";

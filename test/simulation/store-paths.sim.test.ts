@@ -1,4 +1,4 @@
-/** Random seeds must reach the rare paths of the store, or they prove nothing about them. Source: docs/internals/RELIABILITY.md. */
+/** Random seeds must reach the rare paths of the store, or they prove nothing about them. Source: docs/internals/SIMULATOR.md. */
 import { expect, it, vi } from "vitest";
 import * as logWalk from "#services/storage/log-walk";
 import { Store } from "#services/storage/store";

@@ -1,4 +1,4 @@
-/** The comparison of loads keeps its bounds, and excuses only what is listed. Source: CONTRIBUTING.md, "The gate". */
+/** The comparison of loads keeps its bounds, and excuses only what is listed. Source: docs/internals/GATE.md. */
 import { expect, it } from "vitest";
 import { complaintsAbout } from "./complaints.mjs";
 import { differences } from "./differences.mjs";
