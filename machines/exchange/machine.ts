@@ -57,13 +57,22 @@ function collectReply(context: ExchangeContext, event: ExchangeReplyEvent, enque
   if (end !== null) enqueue.raise(end);
 }
 
-/** A change by an event of the host or of a peer; the ends of rounds change nothing by themselves. */
-const by =
+/** Applies `change` to an event of the host or of a peer. The end of a round changes nothing. */
+const onOuterEvent =
   (change: (context: ExchangeContext, event: ExchangeEvent) => Partial<ExchangeContext>) =>
   ({ context, event }: ExchangeArgs): Partial<ExchangeContext> =>
     event.type === "quorumMet" || event.type === "timeout" ? {} : change(context, event);
 
-const reply = (event: ExchangeArgs["event"]): ExchangeReplyEvent | null => (event.type === "reply" ? event : null);
+/** Makes a guard that holds only for a reply of the peer that is being read. */
+const onPartnerReply =
+  (holds: (context: ExchangeContext, body: ReplyBody) => boolean) =>
+  ({ context, event }: ExchangeArgs): boolean =>
+    event.type === "reply" && steps.isFromPartner(context, event) && holds(context, event.body);
+
+/** Whether the reply to a fetch has no object at all, or reports a wanted one as missing. */
+function lacksWantedObjects({ wanted }: ExchangeContext, body: ReplyBody): boolean {
+  return steps.isObjects(body) && (body.objects.length === 0 || body.missing.some((key) => wanted.includes(key)));
+}
 
 const base = setup({
   types: {
@@ -73,26 +82,14 @@ const base = setup({
   },
   delays: { exchangeTimeout: ({ context }: { context: ExchangeContext }) => context.input.timeoutMs },
   guards: {
-    isAwaited: ({ context, event }: ExchangeArgs) => context.round !== null && reply(event)?.req === context.round.req,
-    isPages: ({ context, event }: ExchangeArgs) => {
-      const from = reply(event);
-      if (from === null || !steps.isFromPartner(context, from)) return false;
-      return steps.pagesIn(context, from.body) !== null;
-    },
-    isObjects: ({ context, event }: ExchangeArgs) => {
-      const from = reply(event);
-      return from !== null && steps.isFromPartner(context, from) && steps.isObjects(from.body);
-    },
-    isWithoutSome: ({ context, event }: ExchangeArgs) => {
-      const from = reply(event);
-      if (from === null || !steps.isFromPartner(context, from) || !steps.isObjects(from.body)) return false;
-      const { objects, missing } = from.body;
-      return objects.length === 0 || missing.some((key) => context.wanted.includes(key));
-    },
-    isRefused: ({ context, event }: ExchangeArgs) => {
-      const from = reply(event);
-      return from !== null && steps.isFromPartner(context, from);
-    },
+    isAwaited: ({ context, event }: ExchangeArgs) =>
+      event.type === "reply" && context.round !== null && event.req === context.round.req,
+    isPages: onPartnerReply((context, body) => steps.pagesIn(context, body) !== null),
+    isObjects: onPartnerReply((_, body) => steps.isObjects(body)),
+    // Recordings and drawings hold this guard's name.
+    isWithoutSome: onPartnerReply(lacksWantedObjects),
+    // The chart tries this guard last, so any other reply of the partner is a refusal.
+    isRefused: onPartnerReply(() => true),
     hasPeers: ({ context }: { context: ExchangeContext }) => context.peers.length > 0,
     hasSurplus: ({ context }: { context: ExchangeContext }) => context.surplus.length > 0,
     hasSurplusBatch: ({ context }: { context: ExchangeContext }) => context.surplus.length >= context.input.pages,
@@ -121,9 +118,9 @@ const exchangeSetup = base.extend({
     choosePeers: assign(({ context }) => steps.choosePeers(context)),
     nextReq: assign({ req: ({ context }) => context.req + 1 }),
     noteTimeout: assign({ reason: "no answer in time" }),
-    noteReason: assign(by((_, event) => ("reason" in event ? { reason: event.reason } : {}))),
+    noteReason: assign(onOuterEvent((_, event) => ("reason" in event ? { reason: event.reason } : {}))),
     noteRefusal: assign(
-      by((context, event) => {
+      onOuterEvent((context, event) => {
         const why = event.type === "reply" && event.body.kind === "nack" ? `: ${event.body.reason}` : "";
         return { reason: `${context.peers[0] ?? "a peer"} refused${why}` };
       }),
@@ -136,10 +133,10 @@ const exchangeSetup = base.extend({
     beginPeer: assign(({ context }) => steps.beginPeer(context)),
     takeQuestion: assign(({ context }) => steps.takeQuestion(context)),
     notePages: assign(
-      by((context, event) => (event.type === "reply" ? { remote: steps.pagesIn(context, event.body) } : {})),
+      onOuterEvent((context, event) => (event.type === "reply" ? { remote: steps.pagesIn(context, event.body) } : {})),
     ),
-    compare: assign(by(steps.compare)),
-    noteStored: assign(by(steps.noteStored)),
+    compare: assign(onOuterEvent(steps.compare)),
+    noteStored: assign(onOuterEvent(steps.noteStored)),
     nextPeer: assign(({ context }) => steps.nextPeer(context)),
   },
 });
@@ -187,6 +184,12 @@ const timesOut = {
     description: "The other peer or its own disk has not answered in time.",
   },
 } as const;
+const noQuorum = {
+  target: "failed",
+  actions: ["noteNoQuorum"],
+  description: "Too few peers have agreed to be read.",
+} as const;
+
 const refusal = {
   guard: "isRefused",
   target: "#exchange.failed",
@@ -217,11 +220,7 @@ export const exchangeMachine = exchangeSetup.createMachine({
       meta: { purpose: "The replica asks to read the data of its leader or, as a new leader, of a majority." },
       entry: ["askPeers"],
       after: {
-        exchangeTimeout: {
-          target: "failed",
-          actions: ["noteNoQuorum"],
-          description: "Too few peers have agreed to be read.",
-        },
+        exchangeTimeout: noQuorum,
       },
       on: {
         reply: [
@@ -237,7 +236,7 @@ export const exchangeMachine = exchangeSetup.createMachine({
           actions: ["choosePeers"],
           description: "It may read the data, and first checks its own hash tree.",
         },
-        timeout: { target: "failed", actions: ["noteNoQuorum"], description: "Too few peers have agreed to be read." },
+        timeout: noQuorum,
       },
     },
     /** Source: riak_ensemble `verify_upper`. */
@@ -358,7 +357,7 @@ export const exchangeMachine = exchangeSetup.createMachine({
             ],
           },
         },
-        /** Waits until they are durable. */
+        /** Waits until the fetched objects are durable. */
         storing: {
           meta: { purpose: "The replica waits until the fetched values are on disk." },
           after: timesOut,
@@ -378,7 +377,7 @@ export const exchangeMachine = exchangeSetup.createMachine({
         },
       },
     },
-    /** Waits until it is gone, durably. */
+    /** Waits until the deletion of the surplus keys is durable. */
     deleting: {
       description: "deletes what its leader does not have",
       meta: { purpose: "A replica that had lost data deletes the keys that its leader does not have." },

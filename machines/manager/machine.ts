@@ -14,7 +14,36 @@ import { assign, setup } from "quorate-xstate";
 import type { ClusterState } from "../protocol/cluster/cluster-state.ts";
 import type { ErrorCode } from "#common/errors";
 import { ignore } from "../ignore.ts";
-import * as c from "./context.ts";
+import {
+  accept,
+  adopt,
+  answerOk,
+  begin,
+  beginEnable,
+  beginJoin,
+  isCurrentJoin,
+  isLeavingBy,
+  isMemberOf,
+  isNews,
+  isOwnPlace,
+  isRemovedBy,
+  isStaying,
+  isTaken,
+  isTarget,
+  joinClusterOf,
+  joinParams,
+  joinWhatIsThere,
+  makeCluster,
+  markRemoved,
+  merge,
+  noteAnswer,
+  propose,
+  refuse,
+  refuseCall,
+  refuseSecondJoin,
+  removedMessage,
+  takeRecord,
+} from "./context.ts";
 import { clusterToJoin, haveAllAccepted, mayAccept, mayPropose, describeBlocker, withAnswer } from "./first-start.ts";
 import type {
   CallAnswerParams,
@@ -53,7 +82,7 @@ const managerSetup = setup({
     gossipInterval: ({ context }) => context.settings.gossipMs,
     /** How long other nodes have to say that the cluster exists already. */
     surveyTime: ({ context }) => context.settings.quorumTimeoutMs,
-    /** All that matter have answered. Others that are up have answered by then, too. */
+    /** How long the node waits for further answers, once it has those that it needs. */
     lastAnswerTime: ({ context }) => context.settings.quorumTimeoutMs / 8,
     callTimeout: ({ context }) => context.change?.timeoutMs ?? 0,
   },
@@ -73,28 +102,28 @@ const managerSetup = setup({
       return mayPropose(after) || clusterToJoin(after) !== undefined;
     }),
     isProposal: on<"clusterAnswered", boolean>((context, { answer }) => mayAccept(context, answer)),
-    hasTakenIn: on<"clusterAnswered", boolean>((context, { answer }) => c.isMemberOf(context, answer.state)),
-    isOwnPlace: on<"clusterAnswered", boolean>(c.isOwnPlace),
-    isTaken: on<"clusterAnswered", boolean>(c.isTaken),
+    hasTakenIn: on<"clusterAnswered", boolean>((context, { answer }) => isMemberOf(context, answer.state)),
+    isOwnPlace: on<"clusterAnswered", boolean>(isOwnPlace),
+    isTaken: on<"clusterAnswered", boolean>(isTaken),
     isTargetEnabled: on<"clusterAnswered", boolean>(
-      (context, event) => c.isTarget(context, event) && event.answer.state?.enabled === true,
+      (context, event) => isTarget(context, event) && event.answer.state?.enabled === true,
     ),
-    isTarget: on<"clusterAnswered", boolean>(c.isTarget),
+    isTarget: on<"clusterAnswered", boolean>(isTarget),
     isTakenIn: on<"joinAnswered", boolean>(
-      (context, event) => c.isCurrentJoin(context, event) && event.code === "ok" && c.isMemberOf(context, event.state),
+      (context, event) => isCurrentJoin(context, event) && event.code === "ok" && isMemberOf(context, event.state),
     ),
     isInDoubt: on<"joinAnswered", boolean>(
-      (context, event) => c.isCurrentJoin(context, event) && (event.code === "ok" || event.code === "UNKNOWN_OUTCOME"),
+      (context, event) => isCurrentJoin(context, event) && (event.code === "ok" || event.code === "UNKNOWN_OUTCOME"),
     ),
-    isCurrentJoin: on<"joinAnswered", boolean>(c.isCurrentJoin),
+    isCurrentJoin: on<"joinAnswered", boolean>(isCurrentJoin),
     isFirstJoin: on<"joinAnswered", boolean>(
-      (context, event) => c.isCurrentJoin(context, event) && context.members.length > 0,
+      (context, event) => isCurrentJoin(context, event) && context.members.length > 0,
     ),
-    namesSelf: withState((context, state) => c.isMemberOf(context, state)),
-    removesSelf: withState(c.isRemovedBy),
-    isStaying: ({ context }) => c.isStaying(context),
-    marksLeaving: withState(c.isLeavingBy),
-    isNews: withState(c.isNews),
+    namesSelf: withState((context, state) => isMemberOf(context, state)),
+    removesSelf: withState(isRemovedBy),
+    isStaying: ({ context }) => isStaying(context),
+    marksLeaving: withState(isLeavingBy),
+    isNews: withState(isNews),
   },
   actions: {
     // effects: carried out by the host
@@ -115,67 +144,85 @@ const managerSetup = setup({
     close: () => {},
 
     // changes
-    takeRecord: assign(on<"loaded", Partial<ManagerContext>>(c.takeRecord)),
+    takeRecord: assign(on<"loaded", Partial<ManagerContext>>(takeRecord)),
     takeSettings: assign(on<"settingsChanged", Partial<ManagerContext>>((_, { settings }) => ({ settings }))),
-    beginEnable: assign(on<"enable", Partial<ManagerContext>>(c.beginEnable)),
-    beginJoin: assign(on<"join", Partial<ManagerContext>>(c.beginJoin)),
+    beginEnable: assign(on<"enable", Partial<ManagerContext>>(beginEnable)),
+    beginJoin: assign(on<"join", Partial<ManagerContext>>(beginJoin)),
     joinCluster: assign(
-      on<"clusterAnswered", Partial<ManagerContext>>((context, { answer }) => c.joinClusterOf(context, answer)),
+      on<"clusterAnswered", Partial<ManagerContext>>((context, { answer }) => joinClusterOf(context, answer)),
     ),
-    joinWhatIsThere: assign(({ context }) => c.joinWhatIsThere(context)),
-    noteAnswer: assign(on<"clusterAnswered", Partial<ManagerContext>>(c.noteAnswer)),
-    propose: assign(({ context }) => c.propose(context)),
-    accept: assign(on<"clusterAnswered", Partial<ManagerContext>>(c.accept)),
-    begin: assign(({ context }) => c.begin(context)),
-    makeCluster: assign(({ context }) => c.makeCluster(context)),
-    adopt: assign(withState(c.adopt)),
+    joinWhatIsThere: assign(({ context }) => joinWhatIsThere(context)),
+    noteAnswer: assign(on<"clusterAnswered", Partial<ManagerContext>>(noteAnswer)),
+    propose: assign(({ context }) => propose(context)),
+    accept: assign(on<"clusterAnswered", Partial<ManagerContext>>(accept)),
+    begin: assign(({ context }) => begin(context)),
+    makeCluster: assign(({ context }) => makeCluster(context)),
+    adopt: assign(withState(adopt)),
     adoptCluster: assign(
       on<"clusterAnswered", Partial<ManagerContext>>((context, { answer }) =>
-        answer.state === null ? {} : c.adopt(context, answer.state),
+        answer.state === null ? {} : adopt(context, answer.state),
       ),
     ),
     adoptAnswer: assign(
       on<"joinAnswered", Partial<ManagerContext>>((context, { state }) =>
-        state === null ? {} : c.adopt(context, state),
+        state === null ? {} : adopt(context, state),
       ),
     ),
-    merge: assign(withState(c.merge)),
-    markRemoved: assign(({ context }) => c.markRemoved(context)),
+    merge: assign(withState(merge)),
+    markRemoved: assign(({ context }) => markRemoved(context)),
     endChange: assign({ change: null, answers: [] }),
   },
 });
 
 // Shared pieces -------------------------------------------------------------------------------------------------------
 
-const answerOk = { type: "answer", params: ({ context }: ManagerArgs) => c.answerOk(context) } as const;
+const confirmChange = { type: "answer", params: ({ context }: ManagerArgs) => answerOk(context) } as const;
 
-function refuse(code: ErrorCode, message: (context: ManagerContext) => string) {
+/** Answers the call whose change is under way with an error. */
+function failChange(code: ErrorCode, message: (context: ManagerContext) => string) {
   return {
     type: "answer",
-    params: ({ context }: ManagerArgs): CallAnswerParams => c.refuse(context, code, message(context)),
+    params: ({ context }: ManagerArgs): CallAnswerParams => refuse(context, code, message(context)),
   } as const;
 }
 
-/** A call that is not begun. */
-function refuseCall(code: ErrorCode, message: (context: ManagerContext) => string) {
+/** Answers a new call with an error, and begins no change. */
+function rejectCall(code: ErrorCode, message: (context: ManagerContext) => string) {
   return {
     type: "answer",
-    params: on<"enable" | "join", CallAnswerParams>((context, event) => c.refuseCall(event, code, message(context))),
+    params: on<"enable" | "join", CallAnswerParams>((context, event) => refuseCall(event, code, message(context))),
   } as const;
 }
 
 const clusterOf = (context: ManagerContext): string => context.record?.state?.id ?? "";
-const refuseSelf = refuseCall("INVALID_ARGUMENT", ({ self }) => `node ${self} cannot join itself; name another node`);
-const refuseBusy = refuseCall(
+const refuseSelf = rejectCall("INVALID_ARGUMENT", ({ self }) => `node ${self} cannot join itself; name another node`);
+const refuseBusy = rejectCall(
   "CHANGE_IN_PROGRESS",
   ({ self }) => `node ${self} is busy with another change; ask again`,
 );
-const refuseEnabled = refuseCall(
+const refuseEnabled = rejectCall(
   "ALREADY_ENABLED",
   (context) => `node ${context.self} is in cluster ${clusterOf(context)}`,
 );
-const refuseRemoved = refuseCall("NOT_A_MEMBER", (context) => c.removedMessage(context.self, clusterOf(context)));
-const refuseLoading = refuseCall("UNAVAILABLE", ({ self }) => `node ${self} is starting; ask again`);
+const refuseRemoved = rejectCall("NOT_A_MEMBER", (context) => removedMessage(context.self, clusterOf(context)));
+const refuseLoading = rejectCall("UNAVAILABLE", ({ self }) => `node ${self} is starting; ask again`);
+
+const busyRefusal = {
+  actions: [refuseBusy],
+  description: "It refuses the call, because another change is under way.",
+} as const;
+
+const loadingRefusal = {
+  actions: [refuseLoading],
+  description: "It refuses the call, because it is still starting.",
+} as const;
+
+const removedRefusal = {
+  actions: [refuseRemoved],
+  description: "It refuses the call, because it was removed.",
+} as const;
+
+const selfJoinRefusal = { guard: "isSelf", actions: [refuseSelf], description: "It refuses to join itself." } as const;
 
 const takenIn = {
   guard: "namesSelf",
@@ -200,11 +247,11 @@ const mergedReport = {
   actions: ["merge", "save", "apply", spreadNews],
   description: "One of its own peers has news, which it saves and tells the other nodes.",
 } as const;
-const begun = { target: "#manager.enabled", actions: ["begin", "save", "apply"] } as const;
 const askAll = { type: "askCluster", params: { node: "" } } as const;
 const allAccepted = {
   guard: "haveAllAccepted",
-  ...begun,
+  target: "#manager.enabled",
+  actions: ["begin", "save", "apply"],
   description: "All first members have accepted the proposal, so the cluster exists.",
 } as const;
 const proposeOrAsk = [
@@ -224,7 +271,7 @@ const proposeOrAsk = [
     description: "There is no cluster to join yet, so it asks again.",
   },
 ] as const;
-/** The first members go on trying. */
+/** A first member has no caller to tell, so it reports the refusal and tries again. */
 const reportRefusal = {
   type: "reportWait",
   params: on<"joinAnswered", WaitParams>((_, { message }) => ({ reason: message })),
@@ -233,6 +280,18 @@ const askTarget = {
   type: "askCluster",
   params: ({ context }: ManagerArgs): AskClusterParams => ({ node: context.change?.target ?? "" }),
 } as const;
+
+const resting = managerSetup.createStateConfig({
+  meta: { purpose: "The node sends its cluster state to other nodes at intervals." },
+  entry: ["gossip"],
+  after: {
+    gossipInterval: {
+      target: "resting",
+      reenter: true,
+      description: "It is time to send its cluster state to other nodes.",
+    },
+  },
+});
 
 export const managerMachine = managerSetup.createMachine({
   id: "manager",
@@ -273,8 +332,8 @@ export const managerMachine = managerSetup.createMachine({
           },
           { target: "disabled", description: "Its disk names no cluster, so it waits to be told which one to join." },
         ],
-        enable: { actions: [refuseLoading], description: "It refuses the call, because it is still starting." },
-        join: { actions: [refuseLoading], description: "It refuses the call, because it is still starting." },
+        enable: loadingRefusal,
+        join: loadingRefusal,
       },
     },
 
@@ -291,7 +350,7 @@ export const managerMachine = managerSetup.createMachine({
           description: "It was asked to create a cluster, and first looks for an existing one.",
         },
         join: [
-          { guard: "isSelf", actions: [refuseSelf], description: "It refuses to join itself." },
+          selfJoinRefusal,
           {
             target: "joining",
             actions: ["beginJoin"],
@@ -311,7 +370,7 @@ export const managerMachine = managerSetup.createMachine({
       after: {
         surveyTime: {
           target: "enabled",
-          actions: ["makeCluster", "save", "apply", answerOk],
+          actions: ["makeCluster", "save", "apply", confirmChange],
           description: "No node has reported a cluster, so it creates one.",
         },
       },
@@ -330,7 +389,7 @@ export const managerMachine = managerSetup.createMachine({
               {
                 type: "answer",
                 params: on<"clusterAnswered", CallAnswerParams>((context, { answer }) =>
-                  c.refuse(
+                  refuse(
                     context,
                     "ALREADY_ENABLED",
                     `${answer.name} is in a cluster ${answer.state?.id} already: a cluster is enabled once, join ${answer.name} instead`,
@@ -342,8 +401,8 @@ export const managerMachine = managerSetup.createMachine({
           },
           ignore,
         ],
-        enable: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
-        join: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        enable: busyRefusal,
+        join: busyRefusal,
         gossiped: [takenIn, ignore],
       },
     },
@@ -394,11 +453,7 @@ export const managerMachine = managerSetup.createMachine({
             actions: ["adoptCluster", "save", "apply"],
             description: "Another node's cluster state lists it as a member.",
           },
-          {
-            guard: "completes",
-            ...begun,
-            description: "All first members have accepted the proposal, so the cluster exists.",
-          },
+          { ...allAccepted, guard: "completes" },
           {
             guard: "isProposal",
             actions: ["accept", "save", "notifyMembers"],
@@ -406,8 +461,8 @@ export const managerMachine = managerSetup.createMachine({
           },
           { actions: ["noteAnswer"], description: "It notes another node's answer." },
         ],
-        enable: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
-        join: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        enable: busyRefusal,
+        join: busyRefusal,
         gossiped: [takenIn, ignore],
       },
     },
@@ -418,16 +473,9 @@ export const managerMachine = managerSetup.createMachine({
       meta: { purpose: "The node asks to become a member of an existing cluster." },
       initial: "asking",
       on: {
-        enable: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
-        join: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
-        gossiped: [
-          {
-            ...takenIn,
-            actions: ["adopt", "save", "apply", answerOk],
-            description: "Another node's cluster state lists it as a member.",
-          },
-          ignore,
-        ],
+        enable: busyRefusal,
+        join: busyRefusal,
+        gossiped: [{ ...takenIn, actions: ["adopt", "save", "apply", confirmChange] }, ignore],
       },
       states: {
         /** Which cluster is the other node in? */
@@ -438,7 +486,7 @@ export const managerMachine = managerSetup.createMachine({
             callTimeout: {
               target: "#manager.disabled",
               actions: [
-                refuse(
+                failChange(
                   "UNAVAILABLE",
                   ({ change }) => `node ${change?.target} did not answer: is it up, and its name right?`,
                 ),
@@ -458,7 +506,7 @@ export const managerMachine = managerSetup.createMachine({
                 guard: "isTarget",
                 target: "#manager.disabled",
                 actions: [
-                  refuse("NOT_ENABLED", ({ change }) => `node ${change?.target} is in no cluster: enable it first`),
+                  failChange("NOT_ENABLED", ({ change }) => `node ${change?.target} is in no cluster: enable it first`),
                 ],
                 description: "The other node is in no cluster.",
               },
@@ -469,13 +517,13 @@ export const managerMachine = managerSetup.createMachine({
         /** The root ensemble decides. */
         requesting: {
           meta: { purpose: "The node waits for the root ensemble, which decides by consensus who is a member." },
-          entry: [{ type: "askRoot", params: ({ context }: ManagerArgs): JoinParams => c.joinParams(context) }],
+          entry: [{ type: "askRoot", params: ({ context }: ManagerArgs): JoinParams => joinParams(context) }],
           on: {
             joinAnswered: [
               {
                 guard: "isTakenIn",
                 target: "#manager.enabled",
-                actions: ["adoptAnswer", "save", "apply", answerOk],
+                actions: ["adoptAnswer", "save", "apply", confirmChange],
                 description: "The root ensemble has admitted it, so it saves the cluster state and can run peers.",
               },
               { guard: "isInDoubt", target: "awaiting", description: "The reply leaves open whether it was admitted." },
@@ -492,7 +540,7 @@ export const managerMachine = managerSetup.createMachine({
                   {
                     type: "answer",
                     params: on<"joinAnswered", CallAnswerParams>((context, { code, message }) =>
-                      c.refuse(context, code === "ok" ? "UNKNOWN_OUTCOME" : code, message),
+                      refuse(context, code === "ok" ? "UNKNOWN_OUTCOME" : code, message),
                     ),
                   },
                 ],
@@ -502,7 +550,7 @@ export const managerMachine = managerSetup.createMachine({
             ],
           },
         },
-        /** Nobody could tell: if it was taken in, gossip will say so. It is not asked for again (PROTOCOL R9). */
+        /** The outcome is unknown. Gossip shows an admission, and the request is not repeated (PROTOCOL R9). */
         awaiting: {
           meta: { purpose: "The node waits for gossip to show whether it was admitted." },
           after: {
@@ -515,7 +563,7 @@ export const managerMachine = managerSetup.createMachine({
               {
                 target: "#manager.disabled",
                 actions: [
-                  refuse(
+                  failChange(
                     "UNKNOWN_OUTCOME",
                     ({ self }) =>
                       `it is not known whether ${self} was taken in; if it was, it will notice by itself. Joining again is safe`,
@@ -539,9 +587,9 @@ export const managerMachine = managerSetup.createMachine({
       on: {
         enable: { actions: [refuseEnabled], description: "It answers that it is in a cluster already." },
         join: [
-          { guard: "isSelf", actions: [refuseSelf], description: "It refuses to join itself." },
+          selfJoinRefusal,
           {
-            actions: [{ type: "answer", params: on<"join", CallAnswerParams>(c.refuseSecondJoin) }],
+            actions: [{ type: "answer", params: on<"join", CallAnswerParams>(refuseSecondJoin) }],
             description: "It answers that it is in a cluster already.",
           },
         ],
@@ -558,19 +606,7 @@ export const managerMachine = managerSetup.createMachine({
         ],
         reported: [mergedReport, ignore],
       },
-      states: {
-        resting: {
-          meta: { purpose: "The node sends its cluster state to other nodes at intervals." },
-          entry: ["gossip"],
-          after: {
-            gossipInterval: {
-              target: "resting",
-              reenter: true,
-              description: "It is time to send its cluster state to other nodes.",
-            },
-          },
-        },
-      },
+      states: { resting },
     },
 
     /** Still a member, but its peers are being moved away. Source: riak_ensemble "Removing a node", which has no such state. */
@@ -580,35 +616,23 @@ export const managerMachine = managerSetup.createMachine({
       tags: ["member"],
       initial: "resting",
       on: {
-        enable: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
-        join: { actions: [refuseBusy], description: "It refuses the call, because another change is under way." },
+        enable: busyRefusal,
+        join: busyRefusal,
         gossiped: [removal, merged, ignore],
         reported: [mergedReport, ignore],
       },
       always: { guard: "isStaying", target: "enabled", description: "Its removal was cancelled." },
-      states: {
-        resting: {
-          meta: { purpose: "The node sends its cluster state to other nodes at intervals." },
-          entry: ["gossip"],
-          after: {
-            gossipInterval: {
-              target: "resting",
-              reenter: true,
-              description: "It is time to send its cluster state to other nodes.",
-            },
-          },
-        },
-      },
+      states: { resting },
     },
 
-    /** For ever: this data directory counts for nothing any more (PROTOCOL P13). */
+    /** The removal is permanent for this data directory (PROTOCOL P13). */
     removed: {
       description: "was removed: fenced",
       meta: { purpose: "The node was removed, and its data directory can never take part again." },
       entry: ["reportRemoval"],
       on: {
-        enable: { actions: [refuseRemoved], description: "It refuses the call, because it was removed." },
-        join: { actions: [refuseRemoved], description: "It refuses the call, because it was removed." },
+        enable: removedRefusal,
+        join: removedRefusal,
       },
     },
 

@@ -7,18 +7,9 @@
  * guards.ts decides who may promise, and who may lead. services/consensus/election-queue.ts limits the elections that a node runs at a time.
  */
 import * as effect from "./effects.ts";
-import {
-  acceptCommitActions,
-  on,
-  peerSetup,
-  promiseActions,
-  refuseCommit,
-  refuseNewEpoch,
-  refusePrepare,
-  removal,
-  repeatPromise,
-} from "./setup.ts";
+import { on, peerSetup, promiseActions, refuseNewEpoch } from "./setup.ts";
 import type { AnswerParams } from "./types.ts";
+import { followOrRefuse, prepareRefusal, repeatPromise, roundTimeout, voteOrRefuse } from "./transitions.ts";
 
 /** Waits for a random time, so that candidates seldom collide. Source: riak_ensemble "Election state". */
 export const election = peerSetup.createStateConfig({
@@ -41,29 +32,8 @@ export const election = peerSetup.createStateConfig({
     ],
   },
   on: {
-    prepare: [
-      repeatPromise,
-      {
-        guard: "mayPromise",
-        target: "prefollow",
-        actions: [...promiseActions],
-        description: "A candidate asks for its vote in a newer epoch, so it promises to follow.",
-      },
-      {
-        actions: [refusePrepare],
-        description: "It refuses to vote: the epoch is not new, or another leader's lease still binds it.",
-      },
-    ],
-    commit: [
-      removal,
-      {
-        guard: "mayAcceptCommit",
-        target: "following",
-        actions: [...acceptCommitActions],
-        description: "A leader's heartbeat has arrived, so it follows that leader.",
-      },
-      { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
-    ],
+    prepare: voteOrRefuse("prefollow"),
+    commit: followOrRefuse("following"),
   },
 });
 
@@ -102,10 +72,7 @@ export const prefollow = peerSetup.createStateConfig({
         actions: [...promiseActions],
         description: "A candidate asks in a still newer epoch, so it votes for that one.",
       },
-      {
-        actions: [refusePrepare],
-        description: "It refuses to vote: the epoch is not new, or another leader's lease still binds it.",
-      },
+      prepareRefusal,
     ],
   },
 });
@@ -116,7 +83,7 @@ export const prepare = peerSetup.createStateConfig({
   meta: { purpose: "The candidate asks the members for their votes: promises to ignore all older epochs." },
   entry: ["becomeCandidate", "saveRecord", "askPrepare"],
   exit: ["closeRound"],
-  after: { quorumTimeout: { actions: ["giveUpRound"], description: "The time for replies is up." } },
+  after: { quorumTimeout: roundTimeout },
   on: {
     quorumMet: [
       {
@@ -151,7 +118,7 @@ export const prelead = peerSetup.createStateConfig({
   meta: { purpose: "The candidate has the votes, and tells the members that its epoch has begun." },
   entry: ["askNewEpoch"],
   exit: ["closeRound"],
-  after: { quorumTimeout: { actions: ["giveUpRound"], description: "The time for replies is up." } },
+  after: { quorumTimeout: roundTimeout },
   on: {
     quorumMet: { target: "leading", description: "A majority has accepted the new epoch, so it leads." },
     timeout: { target: "probe", description: "No majority has accepted the new epoch, so it gives up." },

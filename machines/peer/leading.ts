@@ -13,6 +13,7 @@ import * as effect from "./effects.ts";
 import * as members from "./members.ts";
 import { on, peerSetup, refuseCommit, startExchange, type PeerArgs } from "./setup.ts";
 import type { AnswerParams, ChangeAnswer } from "./types.ts";
+import { commitRefusal, roundTimeout } from "./transitions.ts";
 
 const refuseChange = {
   type: "answerChange",
@@ -28,6 +29,16 @@ const answerChange = (answer: (context: PeerArgs["context"]) => ChangeAnswer) =>
 const handOverOutside = {
   type: "handOver",
   params: ({ context }: PeerArgs) => ({ epoch: context.promised.epoch, successor: members.successorOf(context) }),
+} as const;
+
+const secondChangeRefusal = {
+  actions: [refuseChange],
+  description: "It refuses a second change of members while one is under way.",
+} as const;
+
+const commitNewFact = {
+  target: "committing",
+  description: "The membership has changed, so it tells the followers at once.",
 } as const;
 
 /** PROTOCOL R16, R20: nothing is served before the sync. */
@@ -61,7 +72,7 @@ const tree = peerSetup.createStateConfig({
           actions: [
             {
               type: "answer",
-              params: on<"exchange", AnswerParams>((c, e) => effect.answerExchange(c, e, true)),
+              params: on<"exchange", AnswerParams>((context, event) => effect.answerExchange(context, event, true)),
             },
           ],
           description: "A follower asks to copy its data, and it answers.",
@@ -79,7 +90,7 @@ const commit = peerSetup.createStateConfig({
     committing: {
       meta: { purpose: "The leader has sent a heartbeat, and waits for a majority to acknowledge it." },
       entry: ["askCommit"],
-      after: { quorumTimeout: { actions: ["giveUpRound"], description: "The time for replies is up." } },
+      after: { quorumTimeout: roundTimeout },
       on: {
         quorumMet: [
           {
@@ -89,9 +100,9 @@ const commit = peerSetup.createStateConfig({
               "noteCommitted",
               {
                 type: "renewLease",
-                params: on<"quorumMet", { req: number; grantMs: number }>((c, e) => ({
-                  req: e.req,
-                  grantMs: effect.grantedLeaseMs(c, e.replies),
+                params: on<"quorumMet", { req: number; grantMs: number }>((context, event) => ({
+                  req: event.req,
+                  grantMs: effect.grantedLeaseMs(context, event.replies),
                 })),
               },
             ],
@@ -103,12 +114,8 @@ const commit = peerSetup.createStateConfig({
           target: "#peer.probe",
           description: "No majority has acknowledged its heartbeat, so it stops leading.",
         },
-        // What was asked is out of date: its answers are heard, and its quorum is not waited for.
-        factChanged: {
-          target: "committing",
-          reenter: true,
-          description: "The membership has changed, so it tells the followers at once.",
-        },
+        // The open round has an outdated fact. The leader still notes its replies, but does not wait for its quorum.
+        factChanged: { ...commitNewFact, reenter: true },
       },
     },
     idle: {
@@ -120,17 +127,14 @@ const commit = peerSetup.createStateConfig({
       },
       after: { tick: { target: "committing", description: "The next heartbeat is due." } },
       on: {
-        factChanged: {
-          target: "committing",
-          description: "The membership has changed, so it tells the followers at once.",
-        },
+        factChanged: commitNewFact,
       },
     },
     /** Beats between the nodes stand for its commits. */
     carried: {
       meta: { purpose: "The beats between the nodes renew the leader's lease." },
       entry: ["carryLease"],
-      // Also when the fact changes: before the chart hears of it.
+      // A new fact also ends this state here, before the event `factChanged` arrives.
       always: {
         guard: "isNotCarried",
         target: "idle",
@@ -147,7 +151,7 @@ const commit = peerSetup.createStateConfig({
   },
 });
 
-/** Where a change of the members stands. A new leader goes on where the fact that it adopted stands. */
+/** The stages of a change of members. A new leader continues at the stage of the fact that it has adopted. */
 const views = peerSetup.createStateConfig({
   meta: { purpose: "The leader changes the members, one change at a time." },
   initial: "stable",
@@ -223,7 +227,7 @@ const views = peerSetup.createStateConfig({
             ],
             description: "The change of members was cancelled.",
           },
-          { actions: [refuseChange], description: "It refuses a second change of members while one is under way." },
+          secondChangeRefusal,
         ],
       },
     },
@@ -246,10 +250,7 @@ const views = peerSetup.createStateConfig({
         },
       },
       on: {
-        updateMembers: {
-          actions: [refuseChange],
-          description: "It refuses a second change of members while one is under way.",
-        },
+        updateMembers: secondChangeRefusal,
       },
     },
     /** PROTOCOL R14: both views count until the commit of [new] has its quorum. */
@@ -269,10 +270,7 @@ const views = peerSetup.createStateConfig({
         },
       ],
       on: {
-        updateMembers: {
-          actions: [refuseChange],
-          description: "It refuses a second change of members while one is under way.",
-        },
+        updateMembers: secondChangeRefusal,
       },
     },
     /**
@@ -295,10 +293,7 @@ const views = peerSetup.createStateConfig({
           actions: [handOverOutside, "notifyRemoved"],
           description: "Its last requests are done, so it hands over.",
         },
-        updateMembers: {
-          actions: [refuseChange],
-          description: "It refuses a second change of members while one is under way.",
-        },
+        updateMembers: secondChangeRefusal,
       },
     },
   },
@@ -318,7 +313,7 @@ export const leading = peerSetup.createStateConfig({
         actions: ["noteCommitEpoch", refuseCommit],
         description: "It has heard from a newer leader, so it stops leading.",
       },
-      { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
+      commitRefusal,
     ],
     reply: [
       {
@@ -351,7 +346,7 @@ export const leading = peerSetup.createStateConfig({
       },
       ignore,
     ],
-    // After a pause: without a quorum of trusted members the next leader fails as well.
+    // The peer pauses first, because without a quorum of trusted members the next leader fails as well.
     exchangeFailed: [
       {
         guard: "isCurrentJob",
@@ -365,9 +360,9 @@ export const leading = peerSetup.createStateConfig({
       actions: [
         {
           type: "handOver",
-          params: on<"stepDown", { epoch: number; successor: string }>((c, e) => ({
-            epoch: c.promised.epoch,
-            successor: e.successor,
+          params: on<"stepDown", { epoch: number; successor: string }>((context, event) => ({
+            epoch: context.promised.epoch,
+            successor: event.successor,
           })),
         },
       ],

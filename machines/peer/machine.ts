@@ -5,7 +5,8 @@
  *            probe | pending | election -> prefollow -> following     a peer that follows one
  *            any -> repair -> exchange -> following                  a peer that has lost data: it copies a leader (decision 0015)
  *
- * This file is the chart; election.ts and leading.ts have its larger parts. The other files have events, guards, changes and effects.
+ * This file is the chart; election.ts and leading.ts have its larger parts. transitions.ts has the transitions that
+ * they share. The other files have events, guards, changes and effects.
  * Effects are named actions with plain data. Without a host (`machine.provide`) they do nothing.
  */
 import { ignore } from "../ignore.ts";
@@ -17,55 +18,55 @@ import {
   acceptCommitActions,
   on,
   peerSetup,
-  promiseActions,
   refuseCommit,
   refuseNewEpoch,
   refusePrepare,
-  removal,
-  repeatPromise,
   startExchange,
 } from "./setup.ts";
 import type { AnswerParams } from "./types.ts";
+import { commitRefusal, followOrRefuse, removal, roundTimeout, voteOrRefuse } from "./transitions.ts";
+
+const restOnBeats = {
+  guard: "mayBeCarried",
+  target: "carried",
+  actions: [...acceptCommitActions],
+  description: "It is up to date, so the beats between the nodes can replace this ensemble's heartbeats.",
+} as const;
+
+const copyAgain = {
+  guard: "mustCopyAgain",
+  target: "exchanging",
+  description: "The members have changed since its copy began, so it compares with the leader again.",
+} as const;
+
+const fetchDamaged = {
+  target: "exchanging",
+  description: "It has found damaged values, and fetches them from the leader.",
+} as const;
 
 export const peerMachine = peerSetup.createMachine({
   id: "peer",
   meta: { purpose: "A peer is one node's replica of an ensemble. The peers elect a leader, which orders all writes." },
   context: ({ input }) => change.initialContext(input),
   initial: "setup",
-  // What any state does unless it says otherwise.
+  // These transitions apply in every state that does not override them.
   on: {
     probe: {
       actions: [{ type: "answer", params: on<"probe", AnswerParams>(effect.answerProbe) }],
       description: "Another peer asks who leads, and it tells what it knows.",
     },
     exchange: {
-      actions: [{ type: "answer", params: on<"exchange", AnswerParams>((c, e) => effect.answerExchange(c, e)) }],
+      actions: [
+        {
+          type: "answer",
+          params: on<"exchange", AnswerParams>((context, event) => effect.answerExchange(context, event)),
+        },
+      ],
       description: "Another peer asks to read its data, which only its own new leader may do.",
     },
-    prepare: [
-      repeatPromise,
-      {
-        guard: "mayPromise",
-        target: ".prefollow",
-        actions: [...promiseActions],
-        description: "A candidate asks for its vote in a newer epoch, so it promises to follow.",
-      },
-      {
-        actions: [refusePrepare],
-        description: "It refuses to vote: the epoch is not new, or another leader's lease still binds it.",
-      },
-    ],
+    prepare: voteOrRefuse(".prefollow"),
     newEpoch: { actions: [refuseNewEpoch], description: "It refuses an epoch that it is not waiting for." },
-    commit: [
-      removal,
-      {
-        guard: "mayAcceptCommit",
-        target: ".following",
-        actions: [...acceptCommitActions],
-        description: "A leader's heartbeat has arrived, so it follows that leader.",
-      },
-      { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
-    ],
+    commit: followOrRefuse(".following"),
     reply: {
       guard: "isAwaitedReply",
       actions: ["collectReply"],
@@ -147,7 +148,7 @@ export const peerMachine = peerSetup.createMachine({
           meta: { purpose: "The peer waits for a majority to say who leads." },
           entry: ["askProbe"],
           exit: ["closeRound"],
-          after: { quorumTimeout: { actions: ["giveUpRound"], description: "The time for replies is up." } },
+          after: { quorumTimeout: roundTimeout },
           on: {
             quorumMet: [
               {
@@ -190,7 +191,7 @@ export const peerMachine = peerSetup.createMachine({
       },
     },
 
-    /** In no view: waits to be taken in. Source: riak_ensemble "Pending state". */
+    /** Is in no view, and waits for a leader to add it. Source: riak_ensemble "Pending state". */
     pending: {
       description: "waits to be taken in",
       meta: { purpose: "The peer is not a member yet, and waits for a leader to add it." },
@@ -211,29 +212,8 @@ export const peerMachine = peerSetup.createMachine({
         ],
       },
       on: {
-        prepare: [
-          repeatPromise,
-          {
-            guard: "mayPromise",
-            target: "prefollow",
-            actions: [...promiseActions],
-            description: "A candidate asks for its vote in a newer epoch, so it promises to follow.",
-          },
-          {
-            actions: [refusePrepare],
-            description: "It refuses to vote: the epoch is not new, or another leader's lease still binds it.",
-          },
-        ],
-        commit: [
-          removal,
-          {
-            guard: "mayAcceptCommit",
-            target: "following",
-            actions: [...acceptCommitActions],
-            description: "A leader's heartbeat has arrived, so it follows that leader.",
-          },
-          { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
-        ],
+        prepare: voteOrRefuse("prefollow"),
+        commit: followOrRefuse("following"),
       },
     },
 
@@ -249,7 +229,7 @@ export const peerMachine = peerSetup.createMachine({
       tags: ["replicating"],
       exit: ["cancelExchange"],
       on: {
-        // A removal is taken by what is inside (leader), which is always active.
+        // The region `leader`, which is always active, handles a commit that removes this peer.
         commit: [
           {
             guard: "mayAcceptCommit",
@@ -307,13 +287,7 @@ export const peerMachine = peerSetup.createMachine({
                 },
                 commit: [
                   removal,
-                  {
-                    guard: "mayBeCarried",
-                    target: "carried",
-                    actions: [...acceptCommitActions],
-                    description:
-                      "It is up to date, so the beats between the nodes can replace this ensemble's heartbeats.",
-                  },
+                  restOnBeats,
                   {
                     guard: "isHeartbeat",
                     target: "inContact",
@@ -332,14 +306,7 @@ export const peerMachine = peerSetup.createMachine({
               on: {
                 commit: [
                   removal,
-                  {
-                    guard: "mayBeCarried",
-                    target: "carried",
-                    reenter: true,
-                    actions: [...acceptCommitActions],
-                    description:
-                      "It is up to date, so the beats between the nodes can replace this ensemble's heartbeats.",
-                  },
+                  { ...restOnBeats, reenter: true },
                   {
                     guard: "isHeartbeat",
                     target: "inContact",
@@ -347,7 +314,7 @@ export const peerMachine = peerSetup.createMachine({
                     description: "Something is changing, so it needs the leader's own heartbeats again.",
                   },
                 ],
-                // What is on disk must cover the lease that is granted: the next commit sees to it.
+                // The stored restart wait must cover each granted lease. The next commit stores the new one.
                 settingsChanged: {
                   target: "inContact",
                   actions: ["takeSettings"],
@@ -390,17 +357,8 @@ export const peerMachine = peerSetup.createMachine({
                   },
                   ignore,
                 ],
-                commit: {
-                  guard: "mustCopyAgain",
-                  target: "exchanging",
-                  reenter: true,
-                  description: "The members have changed since its copy began, so it compares with the leader again.",
-                },
-                objectsDamaged: {
-                  target: "exchanging",
-                  reenter: true,
-                  description: "It has found damaged values, and fetches them from the leader.",
-                },
+                commit: { ...copyAgain, reenter: true },
+                objectsDamaged: { ...fetchDamaged, reenter: true },
               },
             },
             waiting: {
@@ -413,15 +371,8 @@ export const peerMachine = peerSetup.createMachine({
             ready: {
               meta: { purpose: "The follower has a complete copy of the data." },
               on: {
-                commit: {
-                  guard: "mustCopyAgain",
-                  target: "exchanging",
-                  description: "The members have changed since its copy began, so it compares with the leader again.",
-                },
-                objectsDamaged: {
-                  target: "exchanging",
-                  description: "It has found damaged values, and fetches them from the leader.",
-                },
+                commit: copyAgain,
+                objectsDamaged: fetchDamaged,
                 writesMissed: {
                   target: "exchanging",
                   description: "It has missed writes, and fetches them from the leader.",
@@ -461,17 +412,23 @@ export const peerMachine = peerSetup.createMachine({
           ignore,
         ],
         prepare: { actions: [refusePrepare], description: "It does not vote during a repair." },
-        // Its promises count, whatever its data is worth (PROTOCOL R21): or else a leader with one member down would lose its quorum.
+        // The peer acknowledges commits even with damaged data (PROTOCOL R21). Otherwise a leader with one member down
+        // would lose its quorum.
         commit: [
           {
             guard: "mayAcceptCommit",
             actions: [...acceptCommitActions],
             description: "It acknowledges the heartbeat, so that the leader keeps its majority.",
           },
-          { actions: [refuseCommit], description: "It refuses an outdated heartbeat." },
+          commitRefusal,
         ],
         exchange: {
-          actions: [{ type: "answer", params: on<"exchange", AnswerParams>((c, e) => effect.nack(c, e, "untrusted")) }],
+          actions: [
+            {
+              type: "answer",
+              params: on<"exchange", AnswerParams>((context, event) => effect.nack(context, event, "untrusted")),
+            },
+          ],
           description: "Nobody may read its data during a repair.",
         },
         treeCorrupted: ignore,

@@ -1,5 +1,5 @@
 /**
- * What the peer's chart is made of: delays, guards, changes and effects by name, and the pieces that several states share.
+ * What the peer's chart is made of: delays, guards, changes and effects by name, and the actions that several states share.
  * The chart itself is machine.ts. Effects do nothing here: the host provides them (`machine.provide`).
  */
 import { assign, setup } from "quorate-xstate";
@@ -286,37 +286,30 @@ export const peerSetup = base.extend({
   },
 });
 
-// Shared pieces of the chart ------------------------------------------------------------------------------------------
+// Shared actions of the chart -----------------------------------------------------------------------------------------
 
-const answerPromise = { type: "answer", params: on<"prepare", AnswerParams>(effect.answerPromise) } as const;
+export const answerPromise = { type: "answer", params: on<"prepare", AnswerParams>(effect.answerPromise) } as const;
 export const refusePrepare = { type: "answer", params: on<"prepare", AnswerParams>(effect.refusePrepare) } as const;
 export const refuseNewEpoch = {
   type: "answer",
-  params: on<"newEpoch", AnswerParams>((c, e) => effect.nack(c, e, e.epoch < c.promised.epoch ? "epoch" : "state")),
+  params: on<"newEpoch", AnswerParams>((context, event) =>
+    effect.nack(context, event, event.epoch < context.promised.epoch ? "epoch" : "state"),
+  ),
 } as const;
 export const refuseCommit = {
   type: "answer",
-  params: on<"commit", AnswerParams>((c, e) => effect.nack(c, e, e.fact.epoch < c.promised.epoch ? "epoch" : "state")),
+  params: on<"commit", AnswerParams>((context, event) =>
+    effect.nack(context, event, event.fact.epoch < context.promised.epoch ? "epoch" : "state"),
+  ),
 } as const;
-const answerCommit = { type: "answer", params: on<"commit", AnswerParams>(effect.answerCommit) } as const;
+export const answerCommit = { type: "answer", params: on<"commit", AnswerParams>(effect.answerCommit) } as const;
 const promiseLease = {
   type: "promiseLease",
   params: ({ context }: PeerArgs) => ({ id: context.leasePromise?.id ?? 0, ms: context.settings.leaseMs }),
 } as const;
 
-export const repeatPromise = {
-  guard: "isRepeatedPromise",
-  actions: [answerPromise],
-  description: "The same candidate asks again, so it repeats its promise.",
-} as const;
 export const promiseActions = ["makePromise", "saveRecord", answerPromise] as const;
 export const acceptCommitActions = ["acceptCommit", "saveRecord", promiseLease, answerCommit] as const;
-/** A commit that says that this peer is a member no more: it is answered, so that nobody goes on telling, and the peer stops. */
-export const removal = {
-  guard: "isRemoval",
-  actions: ["acceptCommit", "saveRecord", answerCommit, "raiseRemoved"],
-  description: "The leader says that it is no longer a member.",
-} as const;
 export const startExchange = (purpose: "sync" | "copy") =>
   ({
     type: "startExchange",
