@@ -1,7 +1,7 @@
 /** Maps a key to its shard. The mapping is a stored format: with another one, existing keys would not be found. */
-import { crc32 } from "node:zlib";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { formatArgument, invalid } from "./arguments.ts";
+import { crcOfText } from "../runtime/crc.ts";
 
 /** Returns the text between the first `{` and the next `}`, or undefined if there is none, as Redis Cluster does. */
 export function explicitTagOf(text: string): string | undefined {
@@ -17,25 +17,7 @@ export function tagOf(key: string): string {
 
 /** The number of a key's shard is the CRC-32 of its tag in UTF-8, modulo the number of shards. */
 export function shardIn<Shard = EnsembleName>(shards: readonly Shard[], key: string): Shard {
-  return shards[hashOf(tagOf(key)) % shards.length] as Shard;
-}
-
-const crcTable = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit += 1) crc = (crc >>> 1) ^ (crc & 1 ? 0xed_b8_83_20 : 0);
-  return crc;
-});
-
-/** Returns the CRC-32. For a short ASCII text, the call into zlib would cost more than the computation. */
-function hashOf(tag: string): number {
-  if (tag.length > 64) return crc32(tag);
-  let crc = -1;
-  for (let at = 0; at < tag.length; at += 1) {
-    const unit = tag.charCodeAt(at);
-    if (unit > 0x7f) return crc32(tag);
-    crc = (crc >>> 8) ^ (crcTable[(crc ^ unit) & 0xff] as number);
-  }
-  return ~crc >>> 0;
+  return shards[crcOfText(tagOf(key)) % shards.length] as Shard;
 }
 
 /**

@@ -3,29 +3,16 @@
  * time of a native call, and a put needs about twenty such operations on each node.
  */
 import { crc32 } from "node:zlib";
+import { crcTable } from "../../runtime/crc.ts";
 
 /** Above this length, the native Node.js function is faster. */
 const shortLength = 64;
-
-const crcTable = Int32Array.from({ length: 256 }, (_, byte) => ~crc32(Uint8Array.of(byte), 0xff_ff_ff_ff));
 
 /** Equivalent to `crc32` of node:zlib, for `bytes[start, end)`. `before` is the CRC to continue from. */
 export function crcOfBytes(bytes: Uint8Array, start = 0, before = 0, end = bytes.length): number {
   if (end - start > shortLength) return crc32(end - start === bytes.length ? bytes : viewOf(bytes, start, end), before);
   let crc = ~before;
   for (let at = start; at < end; at++) crc = (crcTable[(crc ^ (bytes[at] as number)) & 255] as number) ^ (crc >>> 8);
-  return ~crc >>> 0;
-}
-
-/** Equivalent to `crc32` of node:zlib, for a string. `before` is the CRC to continue from. */
-export function crcOfText(text: string, before = 0): number {
-  if (text.length > shortLength) return crc32(text, before);
-  let crc = ~before;
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at);
-    if (unit > 127) return crc32(text, before);
-    crc = (crcTable[(crc ^ unit) & 255] as number) ^ (crc >>> 8);
-  }
   return ~crc >>> 0;
 }
 

@@ -14,8 +14,9 @@ import { invariant } from "#common/errors";
 import type { EnsembleName } from "#machines/protocol/identifiers";
 import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/consensus/object";
 import type { ReadResult } from "#machines/protocol/ports";
-import { crcOfBytes, crcOfText, writeText } from "./bytes.ts";
+import { crcOfBytes, writeText } from "./bytes.ts";
 import { hasContentHash, sameHash } from "./content-hash.ts";
+import { crcOfText } from "../../runtime/crc.ts";
 
 /** A decoded value, or a description of why decoding failed. */
 export type Decoded<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly what: string };

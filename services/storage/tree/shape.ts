@@ -1,6 +1,7 @@
 /** Maps keys to segments, and numbers the pages of a tree. */
 import { treeWidth } from "#machines/protocol/consensus/tree";
-import { crcOfBytes, crcOfText } from "../objects/bytes.ts";
+import { crcOfBytes } from "../objects/bytes.ts";
+import { crcOfText } from "../../runtime/crc.ts";
 
 /** The number of bits of a key's CRC-32 that select its segment. */
 const segmentBits = 20;

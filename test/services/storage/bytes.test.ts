@@ -2,7 +2,8 @@
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { copyBytes, crcOfBytes, crcOfText, writeText } from "#services/storage/objects/bytes";
+import { copyBytes, crcOfBytes, writeText } from "#services/storage/objects/bytes";
+import { crcOfText } from "#services/runtime/crc";
 
 it("texts are summed and written as by Node.js", () => {
   const unit = fc.constantFrom("a", "\0", "\x7f", "\x80", "é", "😀", "\ud800");
