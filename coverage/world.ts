@@ -16,7 +16,7 @@ import {
   type SendToParams,
   type SpawnParams,
 } from "#common/xstate-internals";
-import { isDeliveryExact } from "./delivery.ts";
+import { isDeliveryExact } from "./compat/delivery.ts";
 import { freeze, stored } from "./freeze.ts";
 import { isCheckName, stubChecks } from "./actions.ts";
 import { activePaths, originalOf, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";

@@ -1,97 +1,14 @@
 /** Finds what a chart has gained since its tests were written, apart from what only a better search has found. */
-import { type Chart, formatStubs, type TransitionInfo } from "../chart.ts";
-import { withSimpleDelivery } from "../delivery.ts";
+import { formatStubs, type TransitionInfo } from "../chart.ts";
+import { withSimpleDelivery } from "../compat/delivery.ts";
 import { fieldsOf } from "../emit/assertions.ts";
-import { isOfEarlierRelease, triesEveryGuard } from "../emit/read-test-file.ts";
-import { classField } from "../infer/error-classes.ts";
-import { syntaxOfGuard } from "../infer/functions.ts";
-import { findModel } from "../infer/infer-model.ts";
-import { attempt } from "../infer/recording-proxy.ts";
 import { item } from "../plan/items.ts";
-import { type Plan, planCoverage, type PlanStep, repeatTests } from "../plan/plan.ts";
+import type { PlanStep } from "../plan/plan.ts";
 import { readFields, type Shape } from "../run/known-fields.ts";
-import { isMap, isRecord, isSet, literal } from "../values.ts";
-import type { Replay } from "./replay.ts";
-import type { Script } from "./script.ts";
+import { isMap, isRecord, isSet } from "../values.ts";
 import { listedName, untestedIn } from "./untested.ts";
-
-export interface Evidence {
-  readonly text: string;
-  readonly script: Script;
-  readonly replay: Replay;
-  readonly today: Plan;
-  readonly isInferred: boolean;
-  readonly effort: number;
-}
-
-const itemsOf = ({ tests }: Pick<Plan, "tests">): string[] => tests.flatMap(({ covers }) => covers);
-
-/** The generator that wrote a file has tried the file's own payloads, so it would have found what they reach. */
-function reachedWithOwnPayloads({ text, script, today, isInferred }: Evidence): string[] {
-  const { abstract, limits, waits } = today.model;
-  const bounds = isInferred ? { abstract, limits, waits: triesEveryGuard(text) ? waits : undefined } : { limits };
-  return (
-    attempt(() => itemsOf(planCoverage({ ...script.model, ...bounds }, { cover: ["transitions", "guards"] }))) ?? []
-  );
-}
-
-const payloadOf = (step: PlanStep): object | undefined =>
-  step.kind === "send" ? step.event : step.kind === "settle" ? step.outcome : undefined;
-
-/** Releases before 0.6.0 made no errors of a class, and solved only three guards of one event that share their code. */
-function wasOutOfReach(step: PlanStep, chart: Chart): boolean {
-  const sharesCode = ({ id, index }: TransitionInfo): boolean => {
-    const outlineOf = (one: string): string =>
-      syntaxOfGuard(chart.guardOf(one), chart.machine)
-        .map(({ type }) => type)
-        .join();
-    return index >= 3 && outlineOf(id) === outlineOf(id.replace(/\d+$/, String(index - 1)));
-  };
-  return (
-    literal(payloadOf(step)).includes(classField) ||
-    step.taken.flatMap((id) => chart.byId.get(id) ?? []).some(sharesCode)
-  );
-}
-
-const isFlat = (step: PlanStep): boolean =>
-  Object.values(payloadOf(step) ?? {}).every((value) => typeof value !== "object" || value === null);
-
-/**
- * Lists what every release since 0.4.0 would have reached. Those read fewer types of objects and of the input, so that
- * is what today's search reaches with flat payloads, or without reading any types.
- */
-function reachedByEarlierSearch({ text, script, replay, today, effort }: Evidence): string[] {
-  const { chart, known } = replay;
-  const { model, routes } = findModel(script.model.machine, { effort });
-  const flat = today.tests.filter(({ input, steps }) => input === undefined && steps.every(isFlat));
-  // A file does not name its release, but an error of a class shows that it is not older than 0.6.0.
-  const mayBeOlder = !text.includes(classField);
-  const isUnknown = ({ taken }: PlanStep): boolean => taken.some((id) => !known.has(item.transition(id)));
-  return [...flat, ...(attempt(() => repeatTests(model, routes)) ?? [])].flatMap(({ steps, covers }) => {
-    const end = steps.findIndex((step) => mayBeOlder && isUnknown(step) && wasOutOfReach(step, chart));
-    return end === -1 ? covers : steps.slice(0, end).flatMap((step) => step.covers ?? []);
-  });
-}
-
-/** A file without a list of untested transitions lacks a transition if its own release would have tested it. */
-function gainedSinceUnlisted(evidence: Evidence, open: readonly TransitionInfo[]): TransitionInfo[] {
-  const { text, replay, today, isInferred } = evidence;
-  const own = new Set(reachedWithOwnPayloads(evidence));
-  // Even a search that cannot satisfy a guard writes a step in which that guard fails.
-  const hasRefusals = triesEveryGuard(text) && today.cover.includes("guards");
-  const isOwn = ({ id }: TransitionInfo): boolean => {
-    const refusal = item.guard(id, "", false);
-    return own.has(item.transition(id)) || (hasRefusals && own.has(refusal) && !replay.known.has(refusal));
-  };
-  const isSearched = isInferred && triesEveryGuard(text) && !open.every(isOwn);
-  const found = new Set(isSearched ? reachedByEarlierSearch(evidence) : []);
-  // The search of 0.3.0 solved fewer guards, but its files have a step for each guard of the states that they reach.
-  const isUntried = ({ id, source }: TransitionInfo): boolean =>
-    (source === "" || replay.known.has(item.state(source))) && !replay.known.has(item.guard(id, "", false));
-  return open.filter(
-    (one) => isOwn(one) || (found.has(item.transition(one.id)) && (!isOfEarlierRelease(text) || isUntried(one))),
-  );
-}
+import { gainedSinceUnlisted } from "../compat/unlisted-gains.ts";
+import { type Evidence, itemsOf, reachedWithOwnPayloads } from "./evidence.ts";
 
 /** Splits the transitions that today's plan takes and the file does not. The file's search may have `missed` some. */
 export function untestedTransitions(evidence: Evidence): { gained: TransitionInfo[]; missed: TransitionInfo[] } {

@@ -1,7 +1,8 @@
 /** Reads a generated test file of any release as data: its model, its checks, and its steps with what they expect. */
 import { runInThisContext } from "node:vm";
 import { childOf } from "../children.ts";
-import { callsIn, isStandalone, methodOf, readKept, testsIn } from "../emit/read-test-file.ts";
+import { isStandalone } from "../compat/file-formats.ts";
+import { callsIn, methodOf, readKept, testsIn } from "../emit/read-test-file.ts";
 import { seeded } from "../freeze.ts";
 import { chainsIn } from "../infer/closures.ts";
 import { machineIn } from "../infer/machine-factories.ts";

@@ -3,6 +3,7 @@ import type { KeptTest } from "../plan/plan.ts";
 import { nameOf, namesAlong, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
 import { times } from "../run/test-model.ts";
 import type { Source } from "./imports.ts";
+import { isStandalone, readStandalone } from "../compat/file-formats.ts";
 
 type Call = Extract<Syntax, { type: "CallExpression" }>;
 
@@ -49,21 +50,6 @@ export function machineNameIn(text: string, { name, child = [] }: Pick<Source, "
   return isSame ? argumentsOf("describe")[0] : undefined;
 }
 
-/** Whether a file has the standalone format of the first release, which includes its own harness and does not import this package. */
-export function isStandalone(text: string): boolean {
-  return text.startsWith("// @ts-nocheck: written by quorate coverage, do not edit.");
-}
-
-/** Whether a release before 0.4.0 has written a file. */
-export function isOfEarlierRelease(text: string): boolean {
-  return /^\/\/ @ts-nocheck: written by /m.test(text);
-}
-
-/**
- * Since 0.3.0, a file asserts each step in its own call, and has a step for each guard of the states that it reaches.
- */
-export const triesEveryGuard = (text: string): boolean => !isStandalone(text) && !/^\s*chart\.is\(/m.test(text);
-
 /** Returns the input sequence of each test in a generated file, for `PlanOptions.keep`. */
 export function readKept(text: string): KeptTest[] {
   if (isStandalone(text)) return readStandalone(text);
@@ -101,18 +87,4 @@ export function readKept(text: string): KeptTest[] {
   const isPart = ({ start, labels }: KeptTest, at: number): boolean =>
     kept.slice(at + 1).some((other) => other.start === start && labels.every((label, n) => other.labels[n] === label));
   return kept.filter((test, at) => !isPart(test, at));
-}
-
-function readStandalone(text: string): KeptTest[] {
-  return text
-    .split(/^ {2}it\(/m)
-    .slice(1)
-    .map((body) => {
-      const start = /\); \/\/ start ("(?:[^"\\]|\\.)*")$/m.exec(body)?.[1] ?? '""';
-      const steps = [...body.matchAll(/^ {4}chart\.(?:advance\(|(?:send|ignore|settle)\(("(?:[^"\\]|\\.)*"))/gm)];
-      return {
-        start: JSON.parse(start) as string,
-        labels: steps.map(([, label = '"advance"']) => JSON.parse(label) as string),
-      };
-    });
 }

@@ -3,7 +3,7 @@
  */
 import { compareTests } from "../compare/compare.ts";
 import { untestedIn } from "../compare/untested.ts";
-import { isOfEarlierRelease } from "../emit/read-test-file.ts";
+import { isOfEarlierRelease } from "../compat/file-formats.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Difference } from "../run/difference.ts";
 import { Secrets } from "../secrets.ts";

@@ -16,7 +16,8 @@ import { importPath, importsFile, leftoversOf, pathsThatRun, typedImportPath } f
 import { reserve, undoIfStopped } from "./provisional-files.ts";
 import { withSkipped } from "./skipped.ts";
 import { type Outcome, runWritten } from "./written.ts";
-import { hasForeignTests, isOfEarlierRelease, skippedIn } from "../emit/read-test-file.ts";
+import { isOfEarlierRelease } from "../compat/file-formats.ts";
+import { hasForeignTests, skippedIn } from "../emit/read-test-file.ts";
 import { hasOwnModel } from "./load.ts";
 import { hasSameTests, isEdited, withChecksum } from "./meaning.ts";
 import { writtenTests, writtenViolations } from "../emit/emit.ts";

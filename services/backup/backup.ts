@@ -10,7 +10,7 @@ import { Gaps } from "./gaps.ts";
 import { type Job, step } from "./job.ts";
 import { refuseShard } from "./keyspaces.ts";
 import type { Output } from "./output-file.ts";
-import { handlesReceipts } from "./releases.ts";
+import { handlesReceipts } from "./compat.ts";
 import { ensembleLines, type SourceOptions } from "./read-ensemble.ts";
 import { type OpenedRing, openRing, surveyRing } from "./read-ring.ts";
 import { someOf } from "./wording.ts";

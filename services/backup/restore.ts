@@ -29,7 +29,7 @@ import {
 } from "./file-format.ts";
 import { type Job, repeat, step } from "./job.ts";
 import { receiversOf, type Target, targetsOf, savedEnsembles } from "./keyspaces.ts";
-import { handlesReceipts } from "./releases.ts";
+import { handlesReceipts } from "./compat.ts";
 import { type AccessPlan, applyAccess, planAccess } from "./restore-access.ts";
 import { restoreDataLine } from "./restore-data.ts";
 import { filledMark } from "./restore-mark.ts";

@@ -13,6 +13,7 @@ import type { ClusterStatus, EnsembleStatus } from "../types/public-types.ts";
 import { statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
 import { layoutOf, warningsOfPlacement } from "./placement-status.ts";
 import { hasLostMajority, lostMajority } from "./recovery-plan.ts";
+import { findingsOfEarlierRelease } from "./compat.ts";
 
 /** A member's findings of these kinds follow from a problem of its whole ensemble, if there is one. */
 const consequences = new Set(["member-not-ready", "members-changing"]);
@@ -164,19 +165,6 @@ function nodeFindings(reply: Located): Findings {
     message: message.startsWith(`${node} `) ? `node ${message}` : `node ${node}: ${message}`,
   });
   return { problems: findings.problems.map(named), warnings: findings.warnings.map(named) };
-}
-
-/** Nodes of earlier releases send no list. Their states stand in for it, so that a rolling upgrade can wait for the verdict. */
-function findingsOfEarlierRelease({ node, peers, ring }: Located): Findings {
-  const problems = peers.flatMap(({ ensemble, state, trusted }): Finding[] => {
-    const follows = /^(?:leading|following)/.test(state);
-    const text = follows ? "does not have all data yet" : `does not follow the leader (${state})`;
-    return follows && trusted ? [] : [{ kind: "member-not-ready", ensemble, message: `${ensemble} ${text}` }];
-  });
-  if (ring?.state === "loading" || ring?.state === "refilling")
-    problems.push({ kind: "ring-not-ready", message: `its part of the ring is still ${ring.state}` });
-  const message = `${node} runs an earlier release, which reports only the states of its replicas`;
-  return { problems, warnings: [{ kind: "earlier-release", message }] };
 }
 
 /** Reports each node that answers and knows of no problem, while handoffs bring it writes that it has missed. */

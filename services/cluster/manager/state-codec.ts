@@ -13,6 +13,7 @@ import {
 import { QuorateError } from "#common/errors";
 import type { Placement } from "#machines/protocol/cluster/placement";
 import type { RootCommand } from "#machines/protocol/cluster/root-operations";
+import { withLegacyBackend } from "./compat.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true });
@@ -75,15 +76,6 @@ export interface RootRequest {
 
 export function encodeRequest({ cluster, command }: RootRequest): Uint8Array {
   return encoder.encode(JSON.stringify({ cluster, command: withLegacyBackend(command) }));
-}
-
-/** Adds the `backend` field, which a root leader of an older version requires. */
-function withLegacyBackend(command: RootCommand): object {
-  if (command.type === "batch") return { ...command, commands: command.commands.map(withLegacyBackend) };
-  if (command.type === "createEnsemble") return { ...command, backend: legacyBackend };
-  if (!("known" in command)) return command;
-  const ensembles = command.known.ensembles.map((info) => ({ ...info, backend: legacyBackend }));
-  return { ...command, known: { ...command.known, ensembles } };
 }
 
 /** @throws QuorateError INVALID_ARGUMENT if the request is malformed. */

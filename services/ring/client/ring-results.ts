@@ -15,6 +15,7 @@ import { decodeValue } from "../../rpc/values/values.ts";
 import type { VnodeAnswer, VnodeResult } from "../../types/public-types.ts";
 import { RingError } from "./ring-error.ts";
 import type { RingCommand, RingResult } from "./ring-requests.ts";
+import { comparableResults } from "./compat.ts";
 
 export type RingCall = Pick<RingCommand, "op" | "bucket" | "key" | "value" | "own">;
 
@@ -49,16 +50,6 @@ export function resultsOf(key: RingTerm, { partitions, replies }: NonNullable<Ri
     .filter((one) => quorum.includes(one))
     .toSorted(newestFirst)
     .map((one) => answerOf(key, partitions, one) as VnodeResult);
-}
-
-/**
- * Returns the results, without any stamps if a node of 0.6.0 has reported none. Otherwise a rolling upgrade would put
- * the node first that has just restarted, and has missed the most writes.
- */
-function comparableResults(replies: readonly RingReply[]): RingReply[] {
-  const results = replies.flatMap(({ body, ...place }) => (body.kind === "result" ? { ...place, body } : []));
-  if (results.every(({ body }) => body.stamp !== undefined)) return results;
-  return results.map((one) => ({ ...one, body: { ...one.body, stamp: null } }));
 }
 
 function answerOf<T>(

@@ -1,12 +1,6 @@
 /** Builds the object that `client.ring(bucket)` returns. Most calls return one reply for each vnode. */
 import { QuorateError } from "#common/errors";
-import {
-  callKindOf,
-  commandsAwaitFinalize,
-  errorCodeOf,
-  hasEffects,
-  newestFirst,
-} from "#machines/protocol/ring/ring-messages";
+import { callKindOf, errorCodeOf, hasEffects, newestFirst } from "#machines/protocol/ring/ring-messages";
 import { maxPartitions } from "#machines/protocol/ring/ring";
 import { compareStamps, type Stamp, StampClock } from "#machines/protocol/ring/ring-stamp";
 import { isAtom, type RingTerm } from "#machines/protocol/ring/ring-key";
@@ -36,6 +30,7 @@ import {
   toRingError,
 } from "./ring-results.ts";
 import { decodeValue, encodeValue } from "../../rpc/values/values.ts";
+import { ofOwnCommand } from "./compat.ts";
 
 export interface RingPorts extends KeyListPorts {
   readonly requests: RingRequests;
@@ -307,10 +302,4 @@ function winnerIn({ replies }: NonNullable<RingResult>): Stamp | undefined {
     if (body.kind === "superseded" && (winner === undefined || compareStamps(body.stamp, winner) > 0))
       winner = body.stamp;
   return winner;
-}
-
-/** A coordinator of an earlier release takes an own command for a ping, so its success is a refusal. */
-function ofOwnCommand({ own }: RingCall, result: RingResult): RingResult {
-  if (own === undefined || result?.replies.some(({ body }) => body.kind === "ok") !== true) return result;
-  return { ...result, end: "INVALID_ARGUMENT", message: commandsAwaitFinalize, replies: [], missing: [] };
 }
