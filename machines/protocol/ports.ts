@@ -216,63 +216,89 @@ export interface StorageWatcher {
   failed(error: unknown): void;
 }
 
-/**
- * A node's store. Reads see every resolved and every pending `persist`. One batch is persisted at a time. The store
- * knows an ensemble by its id (ensemble-id.ts), also in the labels of peers.
- */
-export interface Storage {
-  /** @throws QuorateError LOCKED, CORRUPT, CONFIG. */
-  open(watcher?: StorageWatcher): Promise<OpenReport>;
+/** Reads the records of the peers and of the manager. */
+export interface RecordReader {
   record(peerLabel: string): PeerRecord | undefined;
   /** The labels of all peer records. */
   labels(): readonly string[];
   manager(): Uint8Array | undefined;
+}
+
+/** Reads an ensemble's objects, by key or in key order. */
+export interface ObjectReader {
   /** Reads an object, and verifies its checksum, and its ballot and content hash against its tree entry. */
   read(ensemble: EnsembleName, key: string): ReadResult;
   /** Whether a `read` of this key would go to the disk, although this turn's budget for that is exhausted. */
-  delaysRead?(ensemble: EnsembleName, key: string): boolean;
-  readonly pacing?: ReadPacing;
-  /** Like `read`, but returns only the tree entry, and does not read the object. */
-  leaf(ensemble: EnsembleName, key: string): LeafResult;
-  /** Returns at most `limit` tree entries after the key `after`, ordered by segment and then by key. */
-  entries(ensemble: EnsembleName, after: string | null, limit: number): LeafEntry[];
+  delaysRead(ensemble: EnsembleName, key: string): boolean;
+  readonly pacing: ReadPacing;
   /** Reads the first keys of a range in key order, as they are at the time of the call. */
   scan(ensemble: EnsembleName, keys: KeyScan): Promise<ScanResult>;
   /** Returns the checksum of the keys with a value in each range. It sees each key at some time during the call. */
   sums(ensemble: EnsembleName, ranges: readonly KeyRange[]): Promise<KeySum[]>;
+  /** The deadlines in the ensemble's index, or undefined while it has no index. */
+  deadlines(ensemble: EnsembleName): KeyDeadlines | undefined;
   /** Returns upper bounds for the ballots of the objects: the highest one, and the highest one of an earlier epoch. */
   newestBallots(ensemble: EnsembleName): readonly Ballot[];
-  /** Whether the store has found damaged objects. `verify` identifies them. */
-  hasDamage?(ensemble: EnsembleName): boolean;
-  /** The size of the ensemble's objects, or undefined while the store is closed. */
-  size?(ensemble: EnsembleName): EnsembleSize | undefined;
-  /** The memory that the indexes of all ensembles take. */
-  indexBytes?(): number;
-  /** The size of the rows in the ensemble's index, which has a limit. It is 0 while the store is closed. */
-  rowBytes?(ensemble: EnsembleName): number;
-  /** The deadlines in the ensemble's index, or undefined while it has no index. */
-  deadlines?(ensemble: EnsembleName): KeyDeadlines | undefined;
-  /** The time since all stored data was last verified, or else since the store was opened. */
-  scrubAgeMs?(): number | undefined;
   /** Whether the ensemble has no object, not even a tombstone. */
   isEmpty(ensemble: EnsembleName): boolean;
+  /** Whether the store has found damaged objects. `verify` identifies them. */
+  hasDamage(ensemble: EnsembleName): boolean;
+  /**
+   * Reads every object. @returns the keys whose objects are missing or damaged. Their tree entries identify the lost
+   * objects.
+   */
+  verify(ensemble: EnsembleName): Promise<string[]>;
+}
+
+/** Reads an ensemble's hash tree, without its objects. */
+export interface TreeReader {
+  /** Like `read`, but returns only the tree entry, and does not read the object. */
+  leaf(ensemble: EnsembleName, key: string): LeafResult;
+  /** Returns at most `limit` tree entries after the key `after`, ordered by segment and then by key. */
+  entries(ensemble: EnsembleName, after: string | null, limit: number): LeafEntry[];
   /** Reads inner pages (tree.ts). They reflect every batch that was passed to `persist`. */
   pages(ensemble: EnsembleName, level: number, indices: readonly number[]): InnerPage[];
   /** Reads segments with their entries. */
   segments(ensemble: EnsembleName, indices: readonly number[]): SegmentPage[];
-  /** Hashes the inner pages above changed segments in small steps. Otherwise the next call of `pages` does all of that at once. */
-  hashPages(ensemble: EnsembleName): Promise<void>;
-  /** Reads every object. @returns the keys whose objects are missing or damaged. Their tree entries identify the lost objects. */
-  verify(ensemble: EnsembleName): Promise<string[]>;
   /**
-   * Frees the disk space and the memory that an ensemble without objects still takes. It does nothing if the ensemble has an object.
-   * @param hasRemoved the caller has just removed its last objects.
+   * Hashes the inner pages above changed segments in small steps. Otherwise the next call of `pages` does all of that
+   * at once.
    */
-  release?(ensemble: EnsembleName, hasRemoved: boolean): Promise<void>;
-  /** Frees the disk space of replaced and deleted values, for as long as the disk is nearly full. It does nothing while the store is closed. */
-  reclaim?(): Promise<void>;
+  hashPages(ensemble: EnsembleName): Promise<void>;
+}
+
+/** The figures of a store, for limits, findings and metrics. */
+export interface StorageStatistics {
+  /** The size of the ensemble's objects, or undefined while the store is closed. */
+  size(ensemble: EnsembleName): EnsembleSize | undefined;
+  /** The memory that the indexes of all ensembles take. */
+  indexBytes(): number;
+  /** The size of the rows in the ensemble's index, which has a limit. It is 0 while the store is closed. */
+  rowBytes(ensemble: EnsembleName): number;
+  /** The time since all stored data was last verified, or else since the store was opened. */
+  scrubAgeMs(): number | undefined;
+}
+
+/**
+ * A node's store. Reads see every resolved and every pending `persist`. One batch is persisted at a time. The store
+ * knows an ensemble by its id (ensemble-id.ts), also in the labels of peers.
+ */
+export interface Storage extends RecordReader, ObjectReader, TreeReader, StorageStatistics {
+  /** @throws QuorateError LOCKED, CORRUPT, CONFIG. */
+  open(watcher?: StorageWatcher): Promise<OpenReport>;
   /** Resolves when the batch is durable. @throws the disk's error, after which the node stops serving. */
   persist(batch: WriteBatch): Promise<void>;
+  /**
+   * Frees the disk space and the memory that an ensemble without objects still takes. It does nothing if the ensemble
+   * has an object.
+   * @param hasRemoved the caller has just removed its last objects.
+   */
+  release(ensemble: EnsembleName, hasRemoved: boolean): Promise<void>;
+  /**
+   * Frees the disk space of replaced and deleted values, for as long as the disk is nearly full. It does nothing while
+   * the store is closed.
+   */
+  reclaim(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -29,7 +29,6 @@ export interface ObjectObserver {
 }
 
 const lost: ReadResult = { kind: "damaged", what: "the leader had no intact copy of the object" };
-const unpaced: ReadPacing = { isOverdrawn: false, wait: (_, run) => run(true), cancel: () => undefined };
 
 export class PeerObjects {
   readonly reapFloor: ReapFloor = new ReapFloor(this);
@@ -59,14 +58,11 @@ export class PeerObjects {
 
   /** See `Storage.delaysRead`. */
   delaysRead(key: string): boolean {
-    return (
-      this.#storage.delaysRead?.(this.#ensemble, key) === true &&
-      this.#outbox.pending(this.#ensemble, key) === undefined
-    );
+    return this.#storage.delaysRead(this.#ensemble, key) && this.#outbox.pending(this.#ensemble, key) === undefined;
   }
 
   get pacing(): ReadPacing {
-    return this.#storage.pacing ?? unpaced;
+    return this.#storage.pacing;
   }
 
   /** Returns the key's ballot and content hash from the tree. That is enough to order a write, and much cheaper than reading the object. */
@@ -106,17 +102,17 @@ export class PeerObjects {
 
   /** See `Storage.deadlines`. */
   get deadlines(): KeyDeadlines | undefined {
-    return this.#storage.deadlines?.(this.#ensemble);
+    return this.#storage.deadlines(this.#ensemble);
   }
 
   /** The number of stored tombstones. */
   get tombstones(): number {
-    return this.#storage.size?.(this.#ensemble)?.tombstones ?? 0;
+    return this.#storage.size(this.#ensemble)?.tombstones ?? 0;
   }
 
   /** See `Storage.rowBytes`. */
   rowBytes(): number {
-    return this.#storage.rowBytes?.(this.#ensemble) ?? 0;
+    return this.#storage.rowBytes(this.#ensemble);
   }
 
   /** See `Storage.newestBallots`. */

@@ -1,8 +1,10 @@
 /**
- * The peer host runs one peer's statechart, performs its effects, and lets the data plane work only in the states that allow it.
+ * The peer host runs one peer's statechart, performs its effects, and lets the data plane work only in the states that
+ * allow it.
  *
- * The host makes no lifecycle decision. It turns messages into events of the chart, and the chart's effects into writes and messages in the outbox.
- * The lease, the exchange and the leader's data plane exist only while the chart is in a state that needs them.
+ * The host makes no lifecycle decision. It turns messages into events of the chart, and the chart's effects into writes
+ * and messages in the outbox. The lease, the exchange and the leader's data plane exist only while the chart is in a
+ * state that needs them.
  */
 import type { Actor } from "xstate";
 import { leaseMachine } from "#machines/lease/machine";
@@ -25,12 +27,10 @@ import {
   noPromise,
   type Fact,
   type PeerRecord,
-  type View,
 } from "#machines/protocol/consensus/fact";
 import { nodeOf, peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import type { ClientRequest, PeerMessage, PeerStatus, Reply, ReplyBody } from "#machines/protocol/messages";
-import type { Clock, Log, Storage } from "#machines/protocol/ports";
-import type { ExchangeAsk } from "#machines/exchange/types";
+import type { Clock } from "#machines/protocol/ports";
 import { castAll } from "#machines/protocol/consensus/quorum-messaging";
 import { drainTimeoutMs, type Settings } from "#machines/protocol/settings";
 import { dataViews, exchangeViews, newestView, stageOf, type ViewChange } from "#machines/protocol/consensus/views";
@@ -44,79 +44,32 @@ import { answerFetch } from "./transfer/fetch-reply.ts";
 import type { Requester } from "./leader/operation.ts";
 import { Lease } from "./lease/lease.ts";
 import { readInstant, type Instant } from "../runtime/instant.ts";
-import { ExchangeRunner } from "./exchange-runner.ts";
-import type { PeerEnvironment, PeerFeatures } from "./feature-interfaces.ts";
-import type { ModifierTable } from "./leader/modifiers.ts";
-import type { NodeHeartbeats } from "./heartbeats/node-heartbeats.ts";
-import type { ByteBudget } from "../runtime/byte-budget.ts";
-import type { Metrics } from "../runtime/metrics.ts";
-import type { Outbox } from "../runtime/outbox.ts";
-import type { Tracer } from "../runtime/tracer.ts";
-import type { ElectionQueue } from "./election-queue.ts";
-import { extendTimeouts, lateWriteMs, type Timeouts } from "./timeouts.ts";
+import type { PeerFeatures } from "./feature-interfaces.ts";
+import { extendTimeouts, lateWriteMs } from "./timeouts.ts";
 import { guardedClock } from "./guarded-clock.ts";
 import { MemberChanges, type MembersOutcome } from "./member-changes.ts";
 import { PeerObjects } from "./objects.ts";
 import { PeerBeats } from "./heartbeats/heartbeat-coalescing.ts";
-import { CopyProgress } from "./copy-progress.ts";
 import { PeerDamage } from "./damage.ts";
 import { isComplete, readinessOf, type Readiness } from "./readiness.ts";
-import type { FullNodes } from "../storage/space/full-nodes.ts";
 import { PeerRoom } from "./space/peer-room.ts";
 import { missedWritesFeature } from "#machines/protocol/consensus/lag";
-import type { LinkDelays } from "../runtime/link/link-delays.ts";
 import { patientClock } from "../runtime/link/patient-clock.ts";
-import { Followers, type FollowersPorts } from "./progress/followers.ts";
-import { MissedWrites } from "./progress/missed-writes.ts";
+import { Followers } from "./progress/followers.ts";
 import { peerDelays } from "./ticks.ts";
+import { PeerExchange } from "./peer-exchange.ts";
+import type { NodeServices, PeerHostOptions } from "./peer-host-options.ts";
 
-export interface PeerHostOptions {
-  readonly ensemble: EnsembleId;
-  readonly self: PeerId;
-  readonly members: View;
-  /** The first members start with this promised epoch, so every leader has a higher one. The default is 0. */
-  readonly firstEpoch?: number;
-  readonly clock: Clock;
-  readonly outbox: Outbox;
-  readonly liveness: NodeHeartbeats;
-  readonly elections: ElectionQueue;
-  readonly timeouts: Timeouts;
-  readonly budget: ByteBudget;
-  readonly backlogs: FollowersPorts["backlogs"];
-  readonly link: Pick<LinkDelays, "extensionMs">;
-  /** If it is undefined, full disks refuse no write of this ensemble. */
-  readonly fullNodes?: FullNodes | undefined;
-  /** Creates the peer's features. `() => noFeatures` runs the core alone. */
-  createFeatures(peer: PeerEnvironment): PeerFeatures;
-  readonly storage: Storage;
-  readonly tracer: Tracer;
-  readonly log: Log;
-  readonly metrics: Pick<Metrics, "elections" | "damages" | "repairs" | "quorumRounds">;
-  /** The reason why the store distrusts this peer's objects (damage or lost writes), or null. It overrides `trusted` in the peer's record. */
-  readonly distrusted: string | null;
-  /** An operator has recovered the ensemble from this peer. The peer verifies its data before it takes part. */
-  readonly isRecovered?: boolean;
-  /** The first request id of this peer. The host uses the 2^44 ids from here on. */
-  readonly firstReq: number;
-  readonly seed: number;
-  maxReplyBytes(): number;
-  /** The functions that a `modify` request can name. */
-  readonly modifiers: ModifierTable;
-  /** Whether all members support this protocol feature. See machines/protocol/cluster/features.ts. */
-  uses(feature: string): boolean;
-  readonly lacks?: PeerEnvironment["lacks"];
-  settings(): Settings;
-  crashed(error: unknown): void;
-  /** Called when the peer's state, leader, epoch or readiness has changed. */
-  changed(): void;
-  /** Called when the peer has learned of its removal, and has stopped. Its stored record is kept, because a peer must never forget its promises. */
-  removed(): void;
-}
-
-/** The chart, the exchange and the data plane each use their own range of request ids, so the id of a reply identifies its receiver. */
+/**
+ * The chart, the exchange and the data plane each use their own range of request ids, so the id of a reply identifies
+ * its receiver.
+ */
 const exchangeReqs = 2 ** 42;
 const kvReqs = 2 ** 43;
-/** The host keeps the send times of this many recent rounds, because a lease counts from the send time of its commit message. */
+/**
+ * The host keeps the send times of this many recent rounds, because a lease counts from the send time of its commit
+ * message.
+ */
 const sentRounds = 8;
 
 export class PeerHost {
@@ -128,6 +81,7 @@ export class PeerHost {
   readonly label: string;
   /** The event that the chart is handling, or null if a timer has caused the step. */
   cause: PeerEvent | null = null;
+  readonly #node: NodeServices;
   readonly #options: PeerHostOptions;
   readonly #recordLabel: string;
   /** The node's clock, wrapped so that an exception in a callback crashes only this peer. */
@@ -135,38 +89,34 @@ export class PeerHost {
   readonly #objects: PeerObjects;
   readonly #features: PeerFeatures;
   readonly #lease: Lease;
-  readonly #exchange: ExchangeRunner;
+  readonly #exchange: PeerExchange;
   readonly #actor: Actor<typeof peerMachine>;
   readonly #leaseActor: Actor<typeof leaseMachine>;
   readonly #unfollow: (() => void)[] = [];
   readonly #follower: FollowerPorts;
   readonly #beats: PeerBeats;
   readonly #damage: PeerDamage;
-  readonly #copy: CopyProgress;
   readonly #room: PeerRoom | undefined;
   readonly #changes = new MemberChanges(() => this.#gate.leader);
-  readonly #missed: MissedWrites;
   #kv: KvLeader | null = null;
   #followers: Followers | null = null;
   #gate: Gate = closedGate;
   #readiness: Readiness = "checking";
   #saved: PeerRecord | null = null;
-  /** The job number of the exchange that the chart has requested, or null after the chart has cancelled it. */
-  #wantedJob: number | null = null;
   #sentAt: { readonly req: number; readonly at: Instant; readonly ask: AskParams["ask"] }[] = [];
   /** The last fact of this leader that a quorum has accepted. */
   #committed: Fact | null = null;
   /** The epoch of the newest fact that this peer had before it became the leader. */
   #previousEpoch = 0;
-  /** See machines/protocol/consensus/copied-epoch.ts. It is stored in the peer's record. */
-  #copiedEpoch = 0;
   #nextKvReq: number;
   #stopped = false;
 
-  constructor(options: PeerHostOptions) {
-    const { ensemble, self, outbox, storage } = options;
+  constructor(node: NodeServices, options: PeerHostOptions) {
+    const { outbox, storage, maxReplyBytes } = node;
+    const { ensemble, self, settings, uses, lacks } = options;
+    this.#node = node;
     this.#options = options;
-    const clock = guardedClock(options.clock, (run) => this.#guard(run));
+    const clock = guardedClock(node.clock, (run) => this.#guard(run));
     this.#clock = clock;
     this.ensemble = ensembleNameOf(ensemble);
     this.id = ensemble;
@@ -175,8 +125,7 @@ export class PeerHost {
     this.#recordLabel = peerLabel(ensemble, self);
     this.#nextKvReq = options.firstReq + kvReqs;
     this.#objects = new PeerObjects(ensemble, storage, outbox);
-    const { settings, maxReplyBytes, uses, lacks } = options;
-    this.#features = options.createFeatures({
+    this.#features = node.createFeatures({
       label: this.label,
       ensembleId: this.id,
       uses,
@@ -187,17 +136,12 @@ export class PeerHost {
       maxReplyBytes,
     });
     this.#objects.observe(this.#features.objectObserver);
-    this.#copy = new CopyProgress(this.label, clock, options.log);
-    this.#missed = new MissedWrites({
-      clock,
-      fetch: () => void (this.#gate.replicating && !this.#gate.exchanging && this.#send({ type: "writesMissed" })),
-    });
     this.#damage = new PeerDamage({
       label: this.label,
       clock,
       objects: this.#objects,
-      log: options.log,
-      metrics: options.metrics,
+      log: node.log,
+      metrics: node.metrics,
       leader: () => (this.#gate.serving ? this.#kv : null),
       hasOtherMembers: () => membersOf(this.context.fact.views).length > 1,
       isIdleFollower: () => this.#gate.replicating && !this.#gate.exchanging,
@@ -207,7 +151,7 @@ export class PeerHost {
     });
     this.#lease = new Lease(clock, () => this.#beats.renew(this.#lease));
     this.#beats = new PeerBeats({
-      liveness: options.liveness,
+      liveness: node.liveness,
       ensemble,
       self,
       clock,
@@ -216,7 +160,26 @@ export class PeerHost {
       whenSaved: (callback) => (outbox.isSaved(this.#recordLabel) ? callback() : this.#whenDurable(callback)),
     });
     this.#room = this.#makeRoom();
-    this.#exchange = this.#makeExchange();
+    this.#exchange = new PeerExchange(node, {
+      ensemble,
+      self,
+      label: this.label,
+      firstReq: options.firstReq + exchangeReqs,
+      clock,
+      objects: this.#objects,
+      damage: this.#damage,
+      room: this.#room?.replica,
+      uses,
+      gate: () => this.#gate,
+      context: () => this.context,
+      timeouts: () => this.timeouts,
+      isEstablished: () => this.isEstablished,
+      send: (event) => this.#send(event),
+      saveRecord: (always) => this.#saveRecord(this.context, always),
+      whenDurable: (callback) => this.#whenDurable(callback),
+      guard: (run) => this.#guard(run),
+      crashed: (error) => this.#crash(error),
+    });
     this.#actor = this.#makeActor();
     this.#leaseActor = makeChart(hosted(leaseMachine, { actions: {} }), {
       id: `lease:${this.label}`,
@@ -237,20 +200,19 @@ export class PeerHost {
       isLost: (key) => this.#kv?.isLost(key) === true,
       isBackedUp: () => outbox.isBackedUp,
       missed: (epoch, req) => {
-        const copiedReq = this.#missed.note(epoch, req);
+        const copiedReq = this.#exchange.noteMissed(epoch, req);
         if (this.#noteReadiness()) options.changed();
         return copiedReq;
       },
-      maxReplyBytes: () => options.maxReplyBytes(),
+      maxReplyBytes: () => node.maxReplyBytes(),
     };
   }
 
   start(): void {
-    const { tracer } = this.#options;
+    const { tracer } = this.#node;
     this.#unfollow.push(
       tracer.follow(`peer:${this.label}`, "peer", this.#actor, () => ({})),
-      // Inspectors of every release accept the machine name `locks` without a chart.
-      tracer.report(`size:${this.label}`, "locks", () => this.#reportSize()),
+      tracer.report(`size:${this.label}`, () => this.#reportSize()),
       tracer.follow(`lease:${this.label}`, "lease", this.#leaseActor, () => ({ leader: this.#gate.leader })),
     );
     this.#leaseActor.start();
@@ -285,21 +247,21 @@ export class PeerHost {
 
   /** Only the leader reports to inspectors, so that an ensemble takes one record. */
   #reportSize(): Record<string, number> | undefined {
-    const size = this.#gate.serving ? this.#options.storage.size?.(this.id) : undefined;
+    const size = this.#gate.serving ? this.#node.storage.size(this.id) : undefined;
     return size && { ...size };
   }
 
   /** Like `status`, for operators. */
   statusWithSize(): PeerStatus {
-    const size = this.#options.storage.size?.(this.id);
+    const size = this.#node.storage.size(this.id);
     const lags = this.#followers?.lags();
     const hasLostData = this.#gate.readable && !this.#gate.trusted;
     return { ...this.status(), ...(size && { size }), ...(lags && { lags }), ...(hasLostData && { hasLostData }) };
   }
 
   /**
-   * The newest fact that a quorum has accepted from this leader; null before the first one, and on a follower. Managers stop the peers that this fact
-   * no longer lists, so it must never be a fact that only the leader knows.
+   * The newest fact that a quorum has accepted from this leader; null before the first one, and on a follower. Managers
+   * stop the peers that this fact no longer lists, so it must never be a fact that only the leader knows.
    */
   get committed(): Fact | null {
     return this.#committed;
@@ -358,7 +320,7 @@ export class PeerHost {
 
   /** Whether a follower is late with a put. A follower whose disk hangs still answers beats. */
   isStalled(peer: PeerId): boolean {
-    return (this.#followers?.waitMs(peer) ?? 0) > lateWriteMs(this.timeouts) + this.#options.link.extensionMs();
+    return (this.#followers?.waitMs(peer) ?? 0) > lateWriteMs(this.timeouts) + this.#node.link.extensionMs();
   }
 
   /** Whether this peer leads, and a quorum without it stores much faster than its write from `sinceMs` (R31). */
@@ -367,14 +329,18 @@ export class PeerHost {
     return this.#followers !== null && this.context.fact.views.every((view) => hasQuorum(view, outruns));
   }
 
-  /** Takes the keys of damaged objects that the store has found in the background. The peer keeps its role (PROTOCOL P11). */
+  /**
+   * Takes the keys of damaged objects that the store has found in the background. The peer keeps its role (PROTOCOL
+   * P11).
+   */
   objectsDamaged(keys: readonly string[]): void {
     this.#guard(() => this.#damage.foundByStore(keys));
   }
 
   /**
    * Gives up the leadership after the running operations have ended.
-   * @param aboveEpoch if this is above its epoch, the peer names no successor, and stands for election above it. A candidate may skip any epochs.
+   * @param aboveEpoch if this is above its epoch, the peer names no successor, and stands for election above it. A
+   * candidate may skip any epochs.
    * @param successor the member that is to lead next. By default the peer chooses one.
    * @returns false if this peer does not lead.
    */
@@ -392,8 +358,8 @@ export class PeerHost {
   }
 
   /**
-   * Adds and removes members. `respond` is called once, with `ok` when a quorum has accepted the new view as the only one. The change continues even
-   * if its caller has stopped waiting. Source: riak_ensemble `update_members`.
+   * Adds and removes members. `respond` is called once, with `ok` when a quorum has accepted the new view as the only
+   * one. The change continues even if its caller has stopped waiting. Source: riak_ensemble `update_members`.
    */
   updateMembers(changes: readonly ViewChange[], respond: (outcome: MembersOutcome) => void): void {
     if (this.#gate.state !== "leading") {
@@ -403,7 +369,10 @@ export class PeerHost {
     return this.#guard(() => this.#send({ type: "updateMembers", id: this.#changes.open(respond), changes }));
   }
 
-  /** Ends the wait of PROTOCOL R11 after a restart. The caller knows that no earlier lease is in force. A promise made since the restart stays. */
+  /**
+   * Ends the wait of PROTOCOL R11 after a restart. The caller knows that no earlier lease is in force. A promise made
+   * since the restart stays.
+   */
   endRestartWait(): void {
     this.#clock.defer(() => {
       const { leasePromise } = this.context;
@@ -445,7 +414,10 @@ export class PeerHost {
     }
   }
 
-  /** Handles a message for which the bus found no receiver. It counts as an `offline` nack and, if it was for the leader, as the leader's loss. */
+  /**
+   * Handles a message for which the bus found no receiver. It counts as an `offline` nack and, if it was for the
+   * leader, as the leader's loss.
+   */
   undelivered(message: PeerMessage): void {
     if (this.#stopped) return;
     const nack = offlineNack(message);
@@ -453,7 +425,9 @@ export class PeerHost {
     if (message.to === this.#gate.leader) this.#send({ type: "leaderGone", leader: message.to });
   }
 
-  /** Passes a client's request to the data plane, or redirects it. `respond` is called once, unless this peer crashes. */
+  /**
+   * Passes a client's request to the data plane, or redirects it. `respond` is called once, unless this peer crashes.
+   */
   request(request: ClientRequest, respond: (result: Result) => void, requester: Requester = {}): void {
     const kv = this.#kv;
     if (kv === null) this.asked();
@@ -461,7 +435,7 @@ export class PeerHost {
       return respond(redirected(`${this.label} does not serve this request: it is ${this.#gate.state}`));
     try {
       const { user = "", sendGrant, sendChange, writable } = requester;
-      const deadline = this.#options.clock.now() + request.timeoutMs;
+      const deadline = this.#node.clock.now() + request.timeoutMs;
       return kv.submit({ request, deadline, respond, user, sendGrant, sendChange, writable });
     } catch (error) {
       return this.#crash(error);
@@ -476,11 +450,12 @@ export class PeerHost {
   // ------------------------------------------------------------------------------------------------------- the chart
 
   #makeActor(): Actor<typeof peerMachine> {
+    const node = this.#node;
     const options = this.#options;
     const machine = hosted(peerMachine, {
       actions: {
-        // A crashed earlier run of this peer may have left a promise in the outbox. So the peer's stored record is read only after the outbox's
-        // writes are durable (PROTOCOL R7, R15).
+        // A crashed earlier run of this peer may have left a promise in the outbox. So the peer's stored record is read
+        // only after the outbox's writes are durable (PROTOCOL R7, R15).
         open: () => this.#whenDurable(() => this.#begin()),
         close: () => {},
         ask: (_, params: AskParams) => this.#ask(params),
@@ -490,32 +465,32 @@ export class PeerHost {
         joinBeats: ({ context }) => this.#beats.join(context),
         leaveBeats: () => this.#beats.leave(),
         carryLease: () => this.#leaseActor.send({ type: "carried" }),
-        startExchange: (_, params: ExchangeParams) => this.#wantExchange(params),
-        cancelExchange: () => this.#cancelExchange(),
-        startRepair: (_, { job }: { readonly job: number }) => this.#clock.defer(() => this.#repair(job)),
+        startExchange: (_, params: ExchangeParams) => this.#exchange.start(params),
+        cancelExchange: () => this.#exchange.cancel(),
+        startRepair: (_, { job }: { readonly job: number }) => this.#clock.defer(() => this.#exchange.repair(job)),
         lead: ({ context }, { epoch }: { readonly epoch: number }) => this.#lead(context, epoch),
         resign: () => this.#resign(),
         renewLease: (_, { req, grantMs }: { readonly req: number; readonly grantMs: number }) =>
           this.#renewLease(req, grantMs),
         handOver: ({ context }, { epoch, successor }: { readonly epoch: number; readonly successor: string }) => {
           const cast = castAll({ type: "handover", epoch, successor } as const, this.self, context.fact.views);
-          const send = options.outbox.disk.isOverdue ? "sendEarly" : "send";
-          for (const to of cast.to) options.outbox[send]({ ensemble: this.id, from: this.self, to, ...cast.message });
+          const send = node.outbox.disk.isOverdue ? "sendEarly" : "send";
+          for (const to of cast.to) node.outbox[send]({ ensemble: this.id, from: this.self, to, ...cast.message });
         },
         drain: () => this.#kv?.drain(() => this.#send({ type: "drained" })),
         answerChange: (_, answer: ChangeAnswer) => this.#changes.answer(answer),
         // `removed` stops the chart, so it must not run within the chart's step.
         notifyRemoved: () => this.#clock.defer(() => options.removed()),
       },
-      delays: peerDelays(this.#clock, options.elections, this.#options.timeouts),
+      delays: peerDelays(this.#clock, node.elections, this.#options.timeouts),
     });
     return makeChart(machine, {
       id: `peer:${this.label}`,
-      // When the timer of the state `election` fires, this peer becomes a candidate. So that timer's callback first waits in the node's election
-      // queue, which limits the concurrent elections.
+      // When the timer of the state `election` fires, this peer becomes a candidate. So that timer's callback first
+      // waits in the node's election queue, which limits the concurrent elections.
       clock: guardedClock(
         patientClock(this.#clock, (delayMs) => this.#queueingMs(delayMs)),
-        (run) => (this.#gate.state === "election" ? options.elections.add(this.#beats, () => this.#guard(run)) : run()),
+        (run) => (this.#gate.state === "election" ? node.elections.add(this.#beats, () => this.#guard(run)) : run()),
       ),
       input: { self: this.self, settings: options.settings(), firstReq: options.firstReq, seed: options.seed },
       stepped: () => this.#stepped(),
@@ -523,9 +498,12 @@ export class PeerHost {
     });
   }
 
-  /** Returns the time that a timer of the chart waits for full links. Only the timeouts that would depose a leader do. */
+  /**
+   * Returns the time that a timer of the chart waits for full links. Only the timeouts that would depose a leader do.
+   */
   #queueingMs(delayMs: number): number {
-    const { link, settings } = this.#options;
+    const { link } = this.#node;
+    const { settings } = this.#options;
     const { replicating, leader } = this.#gate;
     if (replicating) return delayMs >= settings().followerTimeoutMs ? link.extensionMs(nodeOf(leader)) : 0;
     if (this.#kv === null || !this.#actor.getSnapshot().matches({ leading: { commit: "committing" } })) return 0;
@@ -551,7 +529,7 @@ export class PeerHost {
   }
 
   #whenDurable(callback: () => void): void {
-    this.#options.outbox.whenDurable(() => this.#guard(callback));
+    this.#node.outbox.whenDurable(() => this.#guard(callback));
   }
 
   /** The current context of the peer's chart. */
@@ -572,7 +550,7 @@ export class PeerHost {
     this.#damage.schedule();
     reapLate(this.#follower);
     if (!this.#noteReadiness() && !hasMoved(before, this.#gate)) return;
-    this.#options.elections.moved(this.#beats, this.#gate.state, this.#gate.serving);
+    this.#node.elections.moved(this.#beats, this.#gate.state, this.#gate.serving);
     this.#options.changed();
   }
 
@@ -583,30 +561,31 @@ export class PeerHost {
       ensemble: this.ensemble,
       gate: this.#gate,
       context: this.context,
-      hasUnfinishedCopy: this.#copy.isUnfinished || this.#missed.lacksWrites,
+      hasUnfinishedCopy: this.#exchange.hasUnfinishedCopy,
       isFetchingDamage: this.#damage.isRepairing,
     });
     return this.#readiness !== before;
   }
 
   /**
-   * Reads the peer's stored record, and passes it to the chart. An untrusted peer verifies all its data before it copies a leader, because a loss
-   * in the log can leave tree entries without objects, which a comparison of trees does not find.
+   * Reads the peer's stored record, and passes it to the chart. An untrusted peer verifies all its data before it
+   * copies a leader, because a loss in the log can leave tree entries without objects, which a comparison of trees does
+   * not find.
    */
   #begin(): void {
-    const { storage, members, distrusted, settings, isRecovered, firstEpoch = 0 } = this.#options;
+    const { storage } = this.#node;
+    const { members, distrusted, settings, isRecovered, firstEpoch = 0 } = this.#options;
     const found = storage.record(this.#recordLabel);
-    // A new peer has acknowledged no write, so it cannot have lost one and starts as trusted. But objects without a peer record mean that the record
-    // was lost, and the peer starts as untrusted.
+    // A new peer has acknowledged no write, so it cannot have lost one and starts as trusted. But objects without a
+    // peer record mean that the record was lost, and the peer starts as untrusted.
     const isEmpty = storage.isEmpty(this.id);
     this.#features.objectObserver.started();
     const promised = members.includes(this.self) ? { ...noPromise, epoch: firstEpoch } : noPromise;
     const record = found ?? { promised, fact: initialFact(members), trusted: isEmpty, restartWaitMs: 0 };
     this.#saved = record;
-    this.#copiedEpoch = found?.copiedEpoch ?? 0;
+    this.#exchange.copiedEpoch = found?.copiedEpoch ?? 0;
     this.#send({ type: "ready", record: distrusted === null ? record : { ...record, trusted: false } });
-    const isChecked =
-      found !== undefined && (settings().treeValidation === "always" || storage.hasDamage?.(this.id) === true);
+    const isChecked = found !== undefined && (settings().treeValidation === "always" || storage.hasDamage(this.id));
     if (distrusted !== null || found?.trusted === false || isChecked || isRecovered === true)
       this.#send({ type: "treeCorrupted", reason: distrusted ?? "checked at the start" });
   }
@@ -615,50 +594,54 @@ export class PeerHost {
   #saveRecord(context: PeerContext, always = false): void {
     const { promised, fact, trusted, restartWaitMs } = context;
     const saved = this.#saved;
-    const copiedEpoch = this.#copiedEpoch;
+    const copiedEpoch = this.#exchange.copiedEpoch;
     invariant(promised.epoch >= (saved?.promised.epoch ?? 0), "R3, R15: the promised epoch never falls");
     const isSaved = !always && saved?.promised === promised && saved.fact === fact && saved.trusted === trusted;
-    // A decrease of `restartWaitMs` alone is not saved, because waiting for the longer stored time after a restart is safe.
+    // A decrease of `restartWaitMs` alone is not saved, because waiting for the longer stored time after a restart is
+    // safe.
     if (isSaved && restartWaitMs <= saved.restartWaitMs && copiedEpoch === (saved.copiedEpoch ?? 0)) return;
     this.#saved = { promised, fact, trusted, restartWaitMs, ...(copiedEpoch > 0 && { copiedEpoch }) };
-    this.#options.outbox.saveRecord(this.#recordLabel, this.#saved);
+    this.#node.outbox.saveRecord(this.#recordLabel, this.#saved);
   }
 
   #ask({ req, to, ask }: AskParams): void {
-    if (this.#sentAt.push({ req, at: readInstant(this.#options.clock), ask }) > sentRounds) this.#sentAt.shift();
+    if (this.#sentAt.push({ req, at: readInstant(this.#node.clock), ask }) > sentRounds) this.#sentAt.shift();
     const { id: ensemble, self: from } = this;
-    // Keep the spread last. With fields after it, V8 creates a hidden class for each object, which takes 50 times as long.
+    // Keep the spread last. With fields after it, V8 creates a hidden class for each object, which takes 50 times as
+    // long.
     for (const peer of to) this.#post({ ensemble, from, to: peer, req, ...ask }, ask.type === "commit");
   }
 
   #post(message: PeerMessage, isControl: boolean): void {
-    if (isControl) this.#options.outbox.sendControl(this.#recordLabel, message);
-    else this.#options.outbox.send(message);
+    if (isControl) this.#node.outbox.sendControl(this.#recordLabel, message);
+    else this.#node.outbox.send(message);
   }
 
   #reply(to: PeerId, req: number, epoch: number, answer: ReplyBody): void {
     let body = answer;
     // A member that reads this peer's data needs to know how to weigh it. The chart holds neither number.
-    if (body.kind === "objects") body = { ...body, copiedEpoch: this.#copiedEpoch };
+    if (body.kind === "objects") body = { ...body, copiedEpoch: this.#exchange.copiedEpoch };
     else if (body.kind === "exchanging")
       body = {
         ...body,
-        copiedEpoch: this.#copiedEpoch,
+        copiedEpoch: this.#exchange.copiedEpoch,
         reapFloor: this.#objects.reapFloor.seqIn(epoch),
         nextReq: this.#followers?.offer(to),
       };
-    // The reply to a progress check has a `copiedReq`, and must not overtake the acknowledgements of puts (PROTOCOL R28).
+    // The reply to a progress check has a `copiedReq`, and must not overtake the acknowledgements of puts (PROTOCOL
+    // R28).
     const isControl = body.kind === "granted" || (body.kind === "ok" && body.copiedReq === undefined);
     this.#post({ type: "reply", ensemble: this.id, from: this.self, to, req, epoch, body }, isControl);
   }
 
   #receiveReply(message: Reply): void {
     const { from, req, epoch, body } = message;
-    const { firstReq, clock } = this.#options;
+    const { clock } = this.#node;
+    const { firstReq } = this.#options;
     if (req >= firstReq + kvReqs) {
       this.#followers?.reply(from, req, epoch, body);
       this.#kv?.reply(from, req, epoch, body);
-    } else if (req >= firstReq + exchangeReqs) this.#exchange.reply(from, req, epoch, body);
+    } else if (req >= firstReq + exchangeReqs) this.#exchange.reply(message);
     else {
       const sent = this.#gate.serving ? undefined : this.#sentAt.find((round) => round.req === req);
       if (sent !== undefined) this.#options.timeouts.replied(clock.now() - sent.at.now);
@@ -669,7 +652,7 @@ export class PeerHost {
   // ----------------------------------------------------------------------------------------------------------- effects
 
   #lead(context: PeerContext, epoch: number): void {
-    const { outbox, metrics, log, tracer } = this.#options;
+    const { outbox, metrics, log, tracer } = this.#node;
     const { promised, trusted } = context;
     invariant(this.#kv === null, "R6: the leader of the previous epoch has stopped");
     invariant(promised.epoch === epoch && promised.candidate === this.self, "R15: a leader has its own promise");
@@ -683,7 +666,7 @@ export class PeerHost {
       clock: this.#clock,
       lease: this.#lease,
       objects: this.#objects,
-      budget: this.#options.budget,
+      budget: this.#node.budget,
       admit: this.#room?.admit,
       keyRoom: this.#room,
       modifiers: this.#options.modifiers,
@@ -692,7 +675,7 @@ export class PeerHost {
         isStable: () => this.#gate.serving && isStable(this.context),
         isServing: () => this.#gate.serving,
         isCopied: () =>
-          this.#copiedEpoch === epoch
+          this.#exchange.copiedEpoch === epoch
             ? isCopiedByQuorum(this.context)
             : isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
         higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
@@ -718,13 +701,14 @@ export class PeerHost {
       },
       uses: (feature) => this.#options.uses(feature),
       settings: () => this.#options.settings(),
-      timeouts: () => extendTimeouts(this.timeouts, this.#options.link.extensionMs()),
+      timeouts: () => extendTimeouts(this.timeouts, this.#node.link.extensionMs()),
       createFeatures: (leader) => this.#features.lead(leader, this.#previousEpoch),
     });
   }
 
   #makeFollowers(epoch: number): Followers {
-    const { outbox, backlogs, liveness, uses } = this.#options;
+    const { outbox, backlogs, liveness } = this.#node;
+    const { uses } = this.#options;
     return new Followers({
       clock: this.#clock,
       epoch,
@@ -739,7 +723,8 @@ export class PeerHost {
   }
 
   #makeRoom(): PeerRoom | undefined {
-    const { fullNodes, liveness } = this.#options;
+    const { liveness } = this.#node;
+    const { fullNodes } = this.#options;
     if (fullNodes === undefined) return undefined;
     return new PeerRoom({
       self: this.self,
@@ -753,7 +738,10 @@ export class PeerHost {
     });
   }
 
-  /** Stops the data plane at once (PROTOCOL R6). The lease is released first, so that no aborted operation is answered under it. */
+  /**
+   * Stops the data plane at once (PROTOCOL R6). The lease is released first, so that no aborted operation is answered
+   * under it.
+   */
   #resign(): void {
     this.#lease.release();
     this.#leaseActor.send({ type: "released" });
@@ -777,102 +765,6 @@ export class PeerHost {
     if (leftMs > 0) this.#leaseActor.send({ type: "granted", durationMs: leftMs });
   }
 
-  #makeExchange(): ExchangeRunner {
-    const options = this.#options;
-    return new ExchangeRunner(
-      {
-        self: this.self,
-        ensemble: this.id,
-        label: this.label,
-        clock: patientClock(this.#clock, () => options.link.extensionMs()),
-        maxReplyBytes: options.maxReplyBytes,
-        objects: this.#objects,
-        damagedKeys: this.#damage.keys,
-        room: this.#room?.replica,
-        tracer: options.tracer,
-        timeoutMs: () => this.timeouts.exchangeTimeoutMs,
-        copiedEpoch: () => this.#copiedEpoch,
-        isRepairSource: () => this.isEstablished,
-        ask: (params: ExchangeAsk) => {
-          for (const to of params.to)
-            options.outbox.send({ ensemble: this.id, from: this.self, to, req: params.req, ...params.ask });
-        },
-        whenDurable: (callback) => this.#whenDurable(callback),
-        repaired: () => void (options.metrics.repairs += 1),
-        fetched: (objects) => this.#copy.fetched(objects),
-        complete: (params, base, offeredReq) => {
-          this.#missed.exchangeCompleted(offeredReq);
-          this.#completeExchange(params, base);
-        },
-        failed: (job, reason, holder) => {
-          options.log.write("debug", "exchange failed", { peer: this.label, reason });
-          if (holder === undefined) this.#send({ type: "exchangeFailed", job, reason });
-          else this.#yieldTo(holder, job, reason);
-        },
-        damaged: (reason) => this.#damage.foundInTree(reason),
-        crashed: (error) => this.#crash(error),
-      },
-      options.firstReq + exchangeReqs,
-    );
-  }
-
-  /**
-   * Stores the copied epoch before the chart reports the copy, or serves (PROTOCOL R24). A follower stores it exactly if its leader has, and a leader
-   * if any member that it has read has one. So it does not matter when each node learns that the feature is enabled.
-   */
-  #completeExchange({ job, epoch, sync }: ExchangeParams, base: number): void {
-    if (sync ? base > 0 || this.#options.uses("copied-epochs") : base === epoch) this.#copiedEpoch = epoch;
-    // The copy may rest on puts that are not durable yet. Saving the record holds its report back until they are (R12).
-    this.#saveRecord(this.context, !sync);
-    this.#copy.finished();
-    this.#send({ type: "exchangeComplete", job });
-  }
-
-  /**
-   * Hands the leadership to the member whose damaged object has stopped this leader's sync. That member can serve all other keys, whereas this peer
-   * could win and fail every further election (PROTOCOL R26). A member that is far ahead can serve sooner too (R29). The pause limits
-   * the rate of elections if that member fails as well.
-   */
-  #yieldTo(successor: PeerId, job: number, reason: string): void {
-    const stepDown = (): void => {
-      if (this.#wantedJob === job) this.#send({ type: "stepDown", reason, successor });
-    };
-    this.#clock.setTimer(stepDown, this.timeouts.probeDelayMs);
-  }
-
-  #wantExchange(params: ExchangeParams): void {
-    this.#wantedJob = params.job;
-    this.#clock.defer(() => {
-      // The chart may have left the state that requested the exchange.
-      if (this.#wantedJob !== params.job) return;
-      this.#missed.exchangeBegan(params.epoch);
-      // A follower's exchange that starts before the leader's first commit message is not recorded as a copy of that leader, and node heartbeats
-      // cover only peers with such a copy. So the exchange fails here, and the chart retries it.
-      if (params.sync || this.context.copy.runningSeq > 0) this.#exchange.start(params);
-      else this.#send({ type: "exchangeFailed", job: params.job, reason: "the leader has sent no commit yet" });
-    });
-  }
-
-  #cancelExchange(): void {
-    this.#wantedJob = null;
-    this.#exchange.cancel();
-  }
-
-  /** Verifies all data. Damaged objects are fetched from the leader later. */
-  #repair(job: number): void {
-    this.#objects.verify().then(
-      (keys) => this.#guard(() => this.#verified(job, keys)),
-      (error: unknown) => this.#crash(error),
-    );
-  }
-
-  #verified(job: number, damagedKeys: readonly string[]): void {
-    if (this.#gate.state !== "repair" || this.context.job !== job) return;
-    this.#damage.verified(damagedKeys);
-    // The index is complete, so a verification cannot find that a key is lost. Only the start of the store can.
-    this.#whenDurable(() => this.#send({ type: "repairComplete", job, isWhole: true }));
-  }
-
   #crash(error: unknown): void {
     if (this.#stopped) return;
     this.#dispose();
@@ -882,7 +774,7 @@ export class PeerHost {
   #dispose(): void {
     this.#stopped = true;
     this.#gate = closedGate;
-    this.#cancelExchange();
+    this.#exchange.cancel();
     this.#resign();
     this.#features.close();
     this.#changes.close();
@@ -890,12 +782,14 @@ export class PeerHost {
     this.#leaseActor.stop();
     this.#actor.stop();
     this.#beats.close();
-    this.#options.elections.moved(this.#beats, closedGate.state, false);
+    this.#node.elections.moved(this.#beats, closedGate.state, false);
     for (const unfollow of this.#unfollow) unfollow();
   }
 }
 
-/** Builds the nack that stands in for the reply of an offline receiver. @returns null if the message expects no reply. */
+/**
+ * Builds the nack that stands in for the reply of an offline receiver. @returns null if the message expects no reply.
+ */
 function offlineNack(message: PeerMessage): Reply | null {
   if (!("req" in message) || message.type === "reply") return null;
   const { ensemble, from, to, req } = message;

@@ -51,7 +51,7 @@ export function nodeFeatures(
     const recent = new RecentWrites(() => hasWatchedKey(peer.objects));
     const index = new KeyIndex(peer.objects, peer.clock);
     let locks: LockOperations | null = null;
-    const stopReporting = tracer.report(`locks:${peer.label}`, "locks", () => locks?.report());
+    const stopReporting = tracer.report(`locks:${peer.label}`, () => locks?.report());
     return {
       objectObserver: {
         changed(key, before, after) {

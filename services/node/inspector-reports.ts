@@ -16,13 +16,11 @@ export interface ReportPorts {
   state(): ClusterState | null;
 }
 
-/** Inspectors of every release accept this machine name without a chart. */
-const chartless = "locks";
 const maxEnsembles = 1000;
 
 export function reportToInspectors(tracer: Tracer, ports: ReportPorts): void {
   const { name, metrics, space } = ports;
-  tracer.report(`vitals:${name}`, chartless, (): NodeVitals => {
+  tracer.report(`vitals:${name}`, (): NodeVitals => {
     const disk = space?.size && {
       freeBytes: space.size.freeBytes,
       totalBytes: space.size.totalBytes,
@@ -36,7 +34,7 @@ export function reportToInspectors(tracer: Tracer, ports: ReportPorts): void {
     };
   });
   // Each line has the name of an ensemble, and then those of its nodes.
-  tracer.report(`members:${name}`, chartless, () => {
+  tracer.report(`members:${name}`, () => {
     const state = ports.state();
     if (state === null) return undefined;
     const ensembles = state.ensembles.filter(({ deleted, shards }) => !deleted && shards === undefined);

@@ -24,7 +24,7 @@ export function memoryFindings(
   peers: readonly PeerFacts[],
 ): Partial<Findings> {
   const ofEnsembles = peers.flatMap((peer) => [
-    ...ensembleWarnings(peer.ensemble, storage.rowBytes?.(peer.id) ?? 0),
+    ...ensembleWarnings(peer.ensemble, storage.rowBytes(peer.id)),
     ...reapWarnings(peer, storage),
   ]);
   return { warnings: [...memoryWarnings(name, memorySpace), ...ofEnsembles] };
@@ -56,7 +56,7 @@ export function memoryWarnings(node: NodeName, memory: MemorySpace | undefined):
 }
 
 function reapWarnings({ ensemble, id, reapBlockers }: PeerFacts, storage: MemorySources["storage"]): Finding[] {
-  const tombstones = reapBlockers.length === 0 ? 0 : (storage.size?.(id)?.tombstones ?? 0);
+  const tombstones = reapBlockers.length === 0 ? 0 : (storage.size(id)?.tombstones ?? 0);
   if (tombstones < minBlockedTombstones) return [];
   const cause = `until all members confirm them, and waits for ${reapBlockers.map(nodeOf).join(", ")}`;
   const remedy = "Start that node, let it finish its copy, or remove it";

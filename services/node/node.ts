@@ -1,20 +1,16 @@
 /**
- * A node assembles its parts under one supervisor, and implements the public calls. Source: riak_ensemble "Process hierarchy".
+ * A node assembles its parts under one supervisor, and implements the public calls. Source: riak_ensemble "Process
+ * hierarchy".
  *
- * The supervisor starts router, storage, peers, manager and ring in this order, with the strategy rest-for-one. Each peer has its own supervisor, so
- * that its crash never stops another peer.
+ * The supervisor starts router, storage, peers, manager and ring in this order, with the strategy rest-for-one. Each
+ * peer has its own supervisor, so that its crash never stops another peer.
  */
-import { type Ballot, compareBallots } from "#machines/protocol/consensus/ballot";
-import { ensembleNamed, rootEnsemble, wantedPeers } from "#machines/protocol/cluster/cluster-state";
-import { firstEpochOf } from "#machines/protocol/cluster/deleted-ensembles";
-import { type EnsembleId, ensembleIdOf, ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
+import type { Ballot } from "#machines/protocol/consensus/ballot";
+import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
 import { QuorateError } from "#common/errors";
 import type { Finding } from "#machines/protocol/cluster/health";
-import { usesPlacement } from "#machines/protocol/cluster/layout";
-import type { PlacementReport } from "#machines/protocol/cluster/placement";
-import { nodeOf, peerLabel, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
-import { includesPeer } from "#machines/protocol/consensus/views";
-import type { OpenReport } from "#machines/protocol/ports";
+import { peerLabel, type EnsembleName, type NodeName } from "#machines/protocol/identifiers";
 import type { Settings } from "#machines/protocol/settings";
 import { drainTimeoutMs, makeSettings } from "#machines/protocol/settings";
 import { ownVersions, type Versions } from "#machines/protocol/cluster/features";
@@ -25,25 +21,22 @@ import { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
 import { PlacementDriver } from "../cluster/placement/driver.ts";
 import { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
 import type { FullNodes } from "../storage/space/full-nodes.ts";
-import { Manager } from "../cluster/manager/manager.ts";
-import { isPresent, type PeerChange, type PeerPlacement } from "../cluster/manager/membership.ts";
+import type { Manager } from "../cluster/manager/manager.ts";
+import type { PeerChange } from "../cluster/manager/membership.ts";
 import { MembersClient } from "../cluster/manager/members-client.ts";
-import { noPeer, notInCluster, type MembersOutcome } from "../consensus/member-changes.ts";
+import type { MembersOutcome } from "../consensus/member-changes.ts";
 import { diskExtensionMs, extendTimeouts } from "../consensus/timeouts.ts";
 import { rootBallotOf, RootClient } from "../cluster/manager/root.ts";
 import { AccessControl } from "./access-control.ts";
 import { diskFindings, hungDiskFindings, hungDiskMessage } from "./disk-findings.ts";
 import { memoryFindings } from "./memory-findings.ts";
 import { NodeWaits } from "./readiness.ts";
-import { statusesOf } from "../rpc/discovery/discovery.ts";
 import { Metrics } from "../runtime/metrics.ts";
 import { reportToInspectors } from "./inspector-reports.ts";
-import { ObsoleteCopies } from "./obsolete-copies.ts";
 import { LinkDelays } from "../runtime/link/link-delays.ts";
-import { Outbox } from "../runtime/outbox.ts";
-import { PeerSet, type PeerSetOptions } from "./peer-set.ts";
+import type { Outbox } from "../runtime/outbox.ts";
+import { PeerSet } from "./peer-set.ts";
 import { AdminRequests } from "./admin-requests.ts";
-import { fixedMembersLack, fixedMembersUse, type MemberVersions } from "./fixed-features.ts";
 import { PeerCommands } from "./peer-commands.ts";
 import { countCopying, findingsOf, type NodeFacts, notLoaded } from "./status.ts";
 import type {
@@ -55,7 +48,6 @@ import type {
   NodeStatus,
   ReplicaCount,
 } from "../types/public-types.ts";
-import { messageOf } from "#common/realms";
 import { isShortOfRoom, makeFullNodes, storeMetrics } from "./room-reports.ts";
 import { Quota } from "../runtime/quota.ts";
 import { RequestMemories, RequestDedup } from "./request-dedup.ts";
@@ -64,16 +56,24 @@ import { RingPart } from "../ring/ring-part.ts";
 import { ringOfEnsembles } from "../ring/static-ring.ts";
 import { ShardKeys } from "./shard-keys.ts";
 import { Router } from "./router.ts";
-import { isRemembered, SentFrames } from "../runtime/sent-frames.ts";
+import { SentFrames } from "../runtime/sent-frames.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import { publishTrace, Tracer } from "../runtime/tracer.ts";
 import type { NodeDeps, RunningNode, PeerToRun } from "./types.ts";
 import { modifierTable } from "./user-modifiers.ts";
+import { ManagerPart } from "./manager-part.ts";
+import { PeersPart } from "./peers-part.ts";
+import { StoragePart } from "./storage-part.ts";
 
 /** The codes of errors that no restart can repair. They make the node's start fail. */
 const finalErrors = new Set([
-  ...["LOCKED", "CORRUPT", "CONFIG"],
-  ...["NOT_A_MEMBER", "DUPLICATE_NODE", "STALE_DATA", "SPLIT_CLUSTER"],
+  "LOCKED",
+  "CORRUPT",
+  "CONFIG",
+  "NOT_A_MEMBER",
+  "DUPLICATE_NODE",
+  "STALE_DATA",
+  "SPLIT_CLUSTER",
 ]);
 
 export function createNode(deps: NodeDeps): RunningNode {
@@ -97,24 +97,17 @@ class Node implements RunningNode {
   readonly #access: AccessControl;
   readonly #calls: ClusterCalls;
   readonly #driver: PlacementDriver;
-  readonly #ring: RingPart | null;
+  readonly #storagePart: StoragePart;
+  readonly #peersPart: PeersPart;
+  readonly #managerPart: ManagerPart;
+  readonly #ringPart: RingPart | null;
   readonly #root: RootClient;
   readonly #members: MembersClient;
-  /** The peers of ensembles with fixed members that this node has to run: from the configuration, from a leader's invitation, or from `want`. */
-  readonly #wanted = new Map<EnsembleName, PeerToRun>();
-  #runsPeers = false;
-  /** Null while the manager is not running. */
-  #obsolete: ObsoleteCopies | null = null;
   readonly #restartWaits = new RestartWaits((node) => this.#identity.isAcceptedBy(node));
   readonly #sent = new SentFrames();
-  #manager: Manager | undefined;
-  #outbox: Outbox | null = null;
-  #report: OpenReport = { fresh: true, distrusted: new Map() };
-  #hasOpened = false;
-  /** The reason why the store is closed, from a failed write until it has opened again. */
-  #storeFailure: string | null = null;
   /**
-   * The time since which this boot has owned the node's name: it has locked the directory, and the cluster knows no other directory under that name.
+   * The time since which this boot has owned the node's name: it has locked the directory, and the cluster knows no
+   * other directory under that name.
    */
   #ownsNameSinceMs: number | null = null;
   #connected = true;
@@ -130,11 +123,20 @@ class Node implements RunningNode {
     this.#settings = deps.settings;
     this.#metrics = new Metrics(clock, log);
     const settings = (): Settings => this.#settings;
-    const manager = (): Manager | undefined => this.#manager;
-    const outbox = (): Outbox | null => this.#outbox;
+    const manager = (): Manager | undefined => this.#managerPart.manager;
     this.#versions = deps.versions ?? ownVersions;
     this.#link = new LinkDelays(deps.bus, clock);
     this.#identity = this.#makeIdentity();
+    this.#storagePart = new StoragePart(deps, {
+      identity: this.#identity,
+      metrics: this.#metrics,
+      sent: this.#sent,
+      finalError: () => this.#finalError,
+      opened: (openedAtMs, isFirst) => this.#storeOpened(openedAtMs, isFirst),
+      startFailed: (error) => this.#noteFinal(error),
+      damaged: (id, keys) => this.#peers.withId(id)?.objectsDamaged(keys),
+      crashed: (error) => this.#supervisor.failed("storage", error),
+    });
     const { bus } = this.#identity;
     this.#tracer = new Tracer({
       node: name,
@@ -143,33 +145,18 @@ class Node implements RunningNode {
       sink: deps.trace,
       publish: (batch) => publishTrace(bus, log, batch),
     });
-    const tracer = this.#tracer;
     this.#liveness = this.#makeHeartbeats();
     this.#quota = new Quota(clock, () => deps.bus.flush());
     this.#fullNodes = makeFullNodes(deps, bus);
-    this.#peers = new PeerSet({
-      fullNodes: this.#fullNodes,
-      clock,
-      random,
-      storage,
-      tracer,
-      log,
-      settings,
-      outbox,
+    this.#peers = this.#makePeerSet();
+    this.#peersPart = new PeersPart(deps, {
+      peers: this.#peers,
       liveness: this.#liveness,
-      metrics: this.#metrics,
-      link: this.#link,
-      restartWaits: this.#restartWaits,
-      modifiers: modifierTable(deps.modifiers ?? {}),
-      maxFrameBytes: () => bus.maxFrameBytes,
-      ...this.#featureChecks(),
-      timeSkips: deps.timeSkips,
-      report: () => this.#report,
-      changed: () => this.#peersChanged(),
-      removed: (id, peer, fact) => {
-        this.want(ensembleNameOf(id), { peer, members: [] }, "stop");
-        this.#obsolete?.removed(peerLabel(id, peer), fact);
-      },
+      identity: this.#identity,
+      versions: this.#versions,
+      manager,
+      isStoppingCleanly: () => this.#stopping !== null && this.#finalError === null && deps.stopsAtOnce !== true,
+      recordCleanStop: () => this.#recordCleanStop(),
     });
     this.#waits = new NodeWaits({
       name,
@@ -177,11 +164,11 @@ class Node implements RunningNode {
       settings,
       manager,
       peers: this.#peers,
-      isFixed: (ensemble) => this.#isFixed(ensemble),
+      isFixed: (ensemble) => this.#peersPart.isFixed(ensemble),
       isStopped: () => this.#stopping !== null,
       refusal: () => this.#finalError,
       awaitsRules: () => this.#awaitsRules(),
-      storeFailure: () => this.#storeFailure,
+      storeFailure: () => this.#storagePart.failure,
     });
     this.#root = new RootClient({
       cluster,
@@ -210,8 +197,8 @@ class Node implements RunningNode {
       zone: deps.zone ?? "",
       membership: deps.membership ?? this.#members,
       rootBallot: () => rootBallotOf(this.#peers.get(rootEnsemble)?.gate, storage),
-      placements: () => this.#placements(),
-      ring: () => this.#ring?.host ?? null,
+      placements: () => this.#peersPart.placements(),
+      ring: () => this.#ringPart?.host ?? null,
       waitFor: (...wait) => this.#waits.untilTimeout(...wait),
     });
     this.#access = new AccessControl({
@@ -223,9 +210,33 @@ class Node implements RunningNode {
       confirmed: () => this.#waits.check(),
     });
     this.#driver = this.#makeDriver();
-    this.#ring = this.#makeRing();
+    this.#managerPart = this.#makeManagerPart();
+    this.#ringPart = this.#makeRingPart();
     this.#router = this.#makeRouter();
     this.#supervisor = this.#makeSupervisor();
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ wiring
+
+  #makeIdentity(): Identity {
+    const { name, cluster, boot, clock, random, log, members = [], ensembles } = this.#deps;
+    const { bus } = this.#link;
+    return new Identity({
+      node: name,
+      cluster,
+      boot,
+      bus,
+      clock,
+      log,
+      instance: drawId(random, 16),
+      versions: this.#versions,
+      outbox: () => this.#storagePart.outbox,
+      others: () => [...members, ...Object.values(ensembles).flatMap((ensemble) => ensemble.members)],
+      timeoutMs: () => this.#settings.quorumTimeoutMs,
+      growMs: () => this.#settings.directoryAgeMs,
+      refused: (error) => this.#refuse(error),
+      accepted: () => this.#restartWaits.checkAll(),
+    });
   }
 
   #makeHeartbeats(): NodeHeartbeats {
@@ -242,10 +253,40 @@ class Node implements RunningNode {
       boot,
       clock,
       tracer: this.#tracer,
-      outbox: () => this.#outbox,
+      outbox: () => this.#storagePart.outbox,
       link: this.#link,
       settings: () => this.#timeouts(),
       crashed: (error) => this.#supervisor.failed("peers", error),
+    });
+  }
+
+  #makePeerSet(): PeerSet {
+    const { clock, random, storage, log, modifiers, timeSkips } = this.#deps;
+    const { bus } = this.#identity;
+    return new PeerSet({
+      fullNodes: this.#fullNodes,
+      clock,
+      random,
+      storage,
+      tracer: this.#tracer,
+      log,
+      settings: () => this.#settings,
+      outbox: () => this.#storagePart.outbox,
+      liveness: this.#liveness,
+      metrics: this.#metrics,
+      link: this.#link,
+      restartWaits: this.#restartWaits,
+      modifiers: modifierTable(modifiers ?? {}),
+      maxFrameBytes: () => bus.maxFrameBytes,
+      uses: (ensemble, feature) => this.#peersPart.uses(ensemble, feature),
+      lacks: (ensemble, feature) => this.#peersPart.lacks(ensemble, feature),
+      timeSkips,
+      report: () => this.#storagePart.report,
+      changed: () => this.#peersChanged(),
+      removed: (id, peer, fact) => {
+        this.want(ensembleNameOf(id), { peer, members: [] }, "stop");
+        this.#managerPart.obsolete?.removed(peerLabel(id, peer), fact);
+      },
     });
   }
 
@@ -259,7 +300,7 @@ class Node implements RunningNode {
       tracer: this.#tracer,
       bus: this.#identity.bus,
       settings: () => this.#settings,
-      state: () => this.#manager?.state ?? null,
+      state: () => this.#managerPart.state,
       rootEpoch: () => {
         const gate = this.#peers.get(rootEnsemble)?.gate;
         return gate?.serving === true && this.#stopping === null ? gate.epoch : null;
@@ -270,35 +311,57 @@ class Node implements RunningNode {
     });
   }
 
-  #placementReport(): PlacementReport | undefined {
-    const state = this.#manager?.state ?? null;
-    if (state === null || !usesPlacement(state)) return undefined;
-    const led = this.#placements().map(({ ensemble }) => ensemble);
-    const idle = this.#obsolete?.report((id) => this.#peers.withId(id) !== undefined) ?? {
-      leftOut: [],
-      kept: [],
-      isDeleting: false,
-    };
-    return this.#calls.placement.report(state, led, idle, this.#driver.status());
+  #makeManagerPart(): ManagerPart {
+    return new ManagerPart(this.#deps, {
+      tracer: this.#tracer,
+      root: this.#root,
+      features: this.#versions.features,
+      identity: this.#identity,
+      peers: this.#peers,
+      peersPart: this.#peersPart,
+      access: this.#access,
+      calls: this.#calls,
+      driver: this.#driver,
+      settings: () => this.#settings,
+      outbox: () => this.#storagePart.outbox,
+      surveyTimeoutMs: () => this.#timeouts().quorumTimeoutMs,
+      changed: (outbox) => this.#managerChanged(outbox),
+      startFailed: (error) => this.#noteFinal(error),
+      crashed: (error) => this.#supervisor.failed("manager", error),
+      // A removed node stops listening, because another process may take its name.
+      removed: () => {
+        this.#router.close();
+        this.#identity.close();
+      },
+    });
   }
 
-  #makeSupervisor(): Supervisor {
-    const { name, clock, log } = this.#deps;
-    return new Supervisor({
-      id: `supervisor:${name}`,
-      clock,
-      log,
-      tracer: this.#tracer,
-      settings: () => this.#settings,
-      changed: () => this.#waits.check(),
-      children: [
-        { name: "router", start: async () => this.#router.open(), stop: async () => this.#router.close() },
-        { name: "storage", start: () => this.#openStorage(), stop: () => this.#closeStorage() },
-        { name: "peers", start: async () => this.#startPeers(), stop: () => this.#stopPeers() },
-        { name: "manager", start: () => this.#startManager(), stop: async () => this.#stopManager() },
-        ...(this.#ring === null ? [] : [this.#ring.child]),
-      ],
-    });
+  #makeRingPart(): RingPart | null {
+    const { name, ensembles, vnodes: store, clock, random, log } = this.#deps;
+    const { bus } = this.#identity;
+    if (store === undefined) return null;
+    const fixed = ringOfEnsembles(ensembles, this.#settings);
+    const parts = { name, store, bus, clock, random, log, tracer: this.#tracer, settings: () => this.#settings };
+    const moveEnd = {
+      isLeader: () => this.#peers.get(rootEnsemble)?.gate.serving === true,
+      finish: (vsn: Ballot) => this.#calls.ringMoved(vsn),
+    };
+    const supportsHandoff = (node: NodeName): boolean =>
+      (node === name ? this.#versions : this.#identity.versions().get(node))?.features.includes(ringHandoffFeature) ===
+      true;
+    return new RingPart(
+      {
+        ...parts,
+        fullNodes: this.#fullNodes,
+        moveEnd,
+        supportsHandoff,
+        isNewDirectory: () => this.#storagePart.report.fresh,
+        metrics: this.#metrics,
+        handlers: this.#deps.vnodeCommands ?? {},
+        onHung: (ms) => log.write("warn", hungDiskMessage(name, ms)),
+      },
+      fixed,
+    );
   }
 
   #makeRouter(): Router {
@@ -311,7 +374,7 @@ class Node implements RunningNode {
       space: this.#deps.space,
       memorySpace: this.#deps.memorySpace,
       uptimeMs,
-      state: () => this.#manager?.state ?? null,
+      state: () => this.#managerPart.state,
     });
     return new Router({
       name,
@@ -325,13 +388,13 @@ class Node implements RunningNode {
       liveness: this.#liveness,
       fullNodes: this.#fullNodes,
       peers: this.#peers,
-      ring: () => this.#ring?.host ?? null,
-      manager: () => this.#manager,
-      outbox: () => this.#outbox,
+      ring: () => this.#ringPart?.host ?? null,
+      manager: () => this.#managerPart.manager,
+      outbox: () => this.#storagePart.outbox,
       memories: new RequestMemories(() => new RequestDedup(clock, settings)),
-      storeFailure: () => this.#storeFailure,
-      findings: () => findingsOf(this.#facts(this.#manager?.status() ?? notLoaded)),
-      placement: () => this.#placementReport(),
+      storeFailure: () => this.#storagePart.failure,
+      findings: () => findingsOf(this.#facts(this.#managerPart.manager?.status() ?? notLoaded)),
+      placement: () => this.#managerPart.placementReport(),
       uptimeMs,
       admin: new AdminRequests({
         bus: this.#identity.bus,
@@ -339,21 +402,22 @@ class Node implements RunningNode {
         driver: this.#driver,
         commands: new PeerCommands(name, this.#peers, this.#waits, {
           storage,
-          manager: () => this.#manager,
-          obsolete: () => this.#obsolete,
+          manager: () => this.#managerPart.manager,
+          obsolete: () => this.#managerPart.obsolete,
         }),
-        outbox: () => this.#outbox,
-        storeFailure: () => this.#storeFailure,
+        outbox: () => this.#storagePart.outbox,
+        storeFailure: () => this.#storagePart.failure,
         changeMembers: (ensemble, changes, respond) => this.changeMembers(ensemble, changes, respond),
       }),
       link: this.#link,
       quota: this.#quota,
       access: this.#access,
-      shardKeys: new ShardKeys(storage, () => this.#manager?.state ?? null),
+      shardKeys: new ShardKeys(storage, () => this.#managerPart.state),
       sent: this.#sent,
       metrics: this.#metrics,
-      recordOf: (ensemble, peer) => (this.#outbox === null ? undefined : storage.record(peerLabel(ensemble, peer))),
-      invited: (ensemble, peer) => this.#invited(ensemble, peer),
+      recordOf: (ensemble, peer) =>
+        this.#storagePart.outbox === null ? undefined : storage.record(peerLabel(ensemble, peer)),
+      invited: (ensemble, peer) => this.#peersPart.invited(ensemble, peer),
       connected: (isConnected) => {
         if (this.#connected && !isConnected) this.#metrics.connectionLosses += 1;
         this.#connected = isConnected;
@@ -361,26 +425,26 @@ class Node implements RunningNode {
     });
   }
 
-  #makeIdentity(): Identity {
-    const { name, cluster, boot, clock, random, log, members = [], ensembles } = this.#deps;
-    const { bus } = this.#link;
-    return new Identity({
-      node: name,
-      cluster,
-      boot,
-      bus,
+  #makeSupervisor(): Supervisor {
+    const { name, clock, log } = this.#deps;
+    return new Supervisor({
+      id: `supervisor:${name}`,
       clock,
       log,
-      instance: drawId(random, 16),
-      versions: this.#versions,
-      outbox: () => this.#outbox,
-      others: () => [...members, ...Object.values(ensembles).flatMap((ensemble) => ensemble.members)],
-      timeoutMs: () => this.#settings.quorumTimeoutMs,
-      growMs: () => this.#settings.directoryAgeMs,
-      refused: (error) => this.#refuse(error),
-      accepted: () => this.#restartWaits.checkAll(),
+      tracer: this.#tracer,
+      settings: () => this.#settings,
+      changed: () => this.#waits.check(),
+      children: [
+        { name: "router", start: async () => this.#router.open(), stop: async () => this.#router.close() },
+        this.#storagePart.child,
+        this.#peersPart.child,
+        this.#managerPart.child,
+        ...(this.#ringPart === null ? [] : [this.#ringPart.child]),
+      ],
     });
   }
+
+  // ------------------------------------------------------------------------------------------------------------- calls
 
   async start(): Promise<void> {
     this.#supervisor.start();
@@ -399,8 +463,8 @@ class Node implements RunningNode {
     const refused = this.#identity.refusedFrames;
     const versions = Object.fromEntries(this.#identity.versions());
     const peers = [...this.#peers.hosts()].map((peer) => peer.statusWithSize());
-    const membership = this.#manager?.status() ?? notLoaded;
-    const ring = this.#ring?.host;
+    const membership = this.#managerPart.manager?.status() ?? notLoaded;
+    const ring = this.#ringPart?.host;
     const { problems, warnings } = findingsOf(this.#facts(membership));
     return {
       node,
@@ -421,11 +485,11 @@ class Node implements RunningNode {
     const status = this.status();
     const traffic = this.#deps.bus.traffic?.() ?? { sent: 0, received: 0 };
     const { space, storage } = this.#deps;
-    const indexBytes = storage.indexBytes?.();
+    const indexBytes = storage.indexBytes();
     const disk = space?.size && { freeBytes: space.size.freeBytes, reserveBytes: space.reserveBytes };
     const copying = countCopying(this.#facts(status.membership));
     return (
-      this.#metrics.format(status, traffic, copying, this.#ring?.sent, disk, indexBytes) +
+      this.#metrics.format(status, traffic, copying, this.#ringPart?.sent, disk, indexBytes) +
       storeMetrics(this.#deps) +
       this.#driver.metrics()
     );
@@ -438,14 +502,17 @@ class Node implements RunningNode {
       connected: this.#connected,
       peers,
       membership,
-      fixed: [...this.#wanted.keys()],
+      fixed: this.#peersPart.wanted,
       awaitsRules: this.#awaitsRules(),
       failure: this.#failure(),
       parts: [
         diskFindings(this.name, this.#deps.space),
         memoryFindings(this.#deps, peers),
-        this.#ring?.findings() ?? {},
-        hungDiskFindings(this.name, Math.max(this.#outbox?.disk.hungMs ?? 0, this.#ring?.host.hungMs ?? 0)),
+        this.#ringPart?.findings() ?? {},
+        hungDiskFindings(
+          this.name,
+          Math.max(this.#storagePart.outbox?.disk.hungMs ?? 0, this.#ringPart?.host.hungMs ?? 0),
+        ),
         this.#peers.recentElections.findings(this.#deps.clock.now()),
       ],
     };
@@ -454,11 +521,11 @@ class Node implements RunningNode {
   #failure(): Finding | null {
     const end = this.#finalError?.message ?? (this.#stopping === null ? null : `${this.name} stops`);
     if (end !== null) return { kind: "node-stopping", message: end };
-    return this.#storeFailure === null ? null : { kind: "store-failed", message: this.#storeFailure };
+    return this.#storagePart.failure === null ? null : { kind: "store-failed", message: this.#storagePart.failure };
   }
 
   #awaitsRules(): string | null {
-    return this.#manager === undefined || this.#access.isCurrent ? null : this.#access.reason;
+    return this.#managerPart.manager === undefined || this.#access.isCurrent ? null : this.#access.reason;
   }
 
   isTrusted(ensemble: EnsembleName): boolean {
@@ -467,7 +534,7 @@ class Node implements RunningNode {
 
   /** Returns the settings, with timeouts that are extended for this node's disk. */
   #timeouts(): Settings {
-    return extendTimeouts(this.#settings, diskExtensionMs(this.#outbox?.disk.writeMs ?? 0));
+    return extendTimeouts(this.#settings, diskExtensionMs(this.#storagePart.outbox?.disk.writeMs ?? 0));
   }
 
   enable(options?: CallOptions): Promise<void> {
@@ -533,11 +600,23 @@ class Node implements RunningNode {
   configure(settings: Partial<Settings>): void {
     this.#settings = makeSettings({ ...this.#settings, ...settings });
     for (const peer of this.#peers.hosts()) peer.settingsChanged(this.#settings);
-    this.#manager?.settingsChanged(this.#settings);
+    this.#managerPart.manager?.settingsChanged(this.#settings);
+  }
+
+  want(ensemble: EnsembleName, wanted: PeerToRun, what: "start" | "stop"): void {
+    this.#peersPart.want(ensemble, wanted, what);
+  }
+
+  changeMembers(
+    ensemble: EnsembleName,
+    changes: readonly PeerChange[],
+    respond: (outcome: MembersOutcome) => void,
+  ): void {
+    this.#peersPart.changeMembers(ensemble, changes, respond);
   }
 
   failStore(error: unknown): void {
-    this.#storeFailed(error);
+    this.#storagePart.fail(error);
   }
 
   stop(): Promise<void> {
@@ -573,77 +652,12 @@ class Node implements RunningNode {
     const hasSuccessors = await this.#peers.handOver("the node stops", (condition) =>
       this.#waits.untilTimeout(condition, handOverTimeoutMs),
     );
-    // The node keeps running for one more tick, because a new leader may need this node's data for its sync, and would step down without a reply.
+    // The node keeps running for one more tick, because a new leader may need this node's data for its sync, and would
+    // step down without a reply.
     if (hasSuccessors) await this.#waits.untilTimeout(() => false, this.#settings.tickMs);
     await this.#router.refuseRequests();
-    if (this.#manager?.phase !== "removed") this.#identity.grow();
-    await this.#outbox?.drained();
-  }
-
-  async #openStorage(): Promise<void> {
-    const { storage, clock } = this.#deps;
-    const { bus } = this.#identity;
-    let openedAtMs: number;
-    try {
-      this.#report = await storage.open({
-        damaged: (id, keys) => this.#peers.withId(id)?.objectsDamaged(keys),
-        failed: (error) => this.#storeFailed(error),
-      });
-      openedAtMs = clock.now();
-      await this.#identity.begin(storage);
-      // A node whose identity was rejected must not announce itself, because the rightful owner of its name could stop in response.
-      if (this.#finalError !== null) throw this.#finalError;
-    } catch (error) {
-      // If the store has opened before, a CONFIG error is retried, because the disk may just be full, or unavailable for some seconds.
-      const mayPass = this.#hasOpened && error instanceof QuorateError && error.code === "CONFIG";
-      if (!mayPass) this.#noteFinal(error);
-      if (this.#hasOpened) this.#noteStoreFailure(error);
-      await this.#closeStorage();
-      throw error;
-    }
-    this.#outbox = new Outbox({
-      bus,
-      clock,
-      storage,
-      metrics: this.#metrics,
-      onSent: (node, frame, frames, messages) => this.#sent.add(node, frame, frames, messages.filter(isRemembered)),
-      onHung: (ms) => this.#deps.log.write("warn", hungDiskMessage(this.name, ms)),
-      onFailure: (error) => this.#storeFailed(error),
-      onRefused: (channel, message, error) =>
-        this.#deps.log.write("error", "the bus refused a message", {
-          channel: channel.kind,
-          type: message.type,
-          error: String(error),
-        }),
-    });
-    if (!this.#hasOpened && this.#identity.followsCleanStop) this.#restartWaits.allow(storage.labels());
-    this.#hasOpened = true;
-    this.#storeFailure = null;
-    if (Object.keys(this.#deps.ensembles).length > 0 || this.#identity.record.manager?.phase === "member")
-      this.#ownsNameSinceMs ??= openedAtMs;
-    this.#router.listenToNodes();
-    this.#identity.announce();
-  }
-
-  async #closeStorage(): Promise<void> {
-    this.#outbox?.close();
-    this.#outbox = null;
-    await this.#deps.storage.close().catch((error: unknown) => {
-      this.#deps.log.write("error", "closing the store failed", { error: String(error) });
-    });
-  }
-
-  /** Closes the outbox first, so that a failure that both the store and a commit report restarts the store once. */
-  #storeFailed(error: unknown): void {
-    if (this.#outbox === null) return;
-    this.#outbox.close();
-    this.#noteStoreFailure(error);
-    this.#supervisor.failed("storage", error);
-  }
-
-  #noteStoreFailure(error: unknown): void {
-    const cause = messageOf(error);
-    this.#storeFailure = `${this.name} cannot write to its disk: ${cause.slice(0, 400)}`;
+    if (this.#managerPart.manager?.phase !== "removed") this.#identity.grow();
+    await this.#storagePart.outbox?.drained();
   }
 
   #noteFinal(error: unknown): void {
@@ -652,239 +666,39 @@ class Node implements RunningNode {
     this.#waits.check();
   }
 
-  #startPeers(): void {
-    const { ensembles, storage } = this.#deps;
-    for (const [ensemble, { members }] of Object.entries(ensembles)) {
-      const record = storage.record(peerLabel(ensemble, this.name));
-      // The stored fact takes precedence over the configured members, since the membership may have changed.
-      const isMine = record === undefined ? members.includes(this.name) : includesPeer(record.fact, this.name);
-      if (isMine && !this.#wanted.has(ensemble)) this.#wanted.set(ensemble, { peer: this.name, members });
-    }
-    this.#runsPeers = true;
-    this.#liveness.open();
-    for (const [ensemble, { peer, members }] of this.#wanted) this.#peers.start(ensemble, peer, members);
-  }
-
-  async #stopPeers(): Promise<void> {
-    this.#runsPeers = false;
-    await this.#peers.stopAll();
-    this.#liveness.close();
-    if (this.#stopping !== null && this.#finalError === null && this.#deps.stopsAtOnce !== true)
-      await this.#recordCleanStop();
-  }
-
-  /** Waits out the leases of the stopped peers, and records that, so that the next start need not wait (PROTOCOL R11). */
+  /**
+   * Waits out the leases of the stopped peers, and records that, so that the next start need not wait (PROTOCOL R11).
+   */
   async #recordCleanStop(): Promise<void> {
     const { storage, clock, boot } = this.#deps;
     // A node without peers must not answer: clients would conclude that their ensembles do not exist.
     this.#router.close();
-    await this.#outbox?.drained();
-    if (this.#storeFailure !== null || !(await outlastLeases(storage, clock))) return;
+    await this.#storagePart.outbox?.drained();
+    if (this.#storagePart.failure !== null || !(await outlastLeases(storage, clock))) return;
     this.#identity.record.saveOutlastedLeases(boot);
-    await this.#outbox?.drained();
+    await this.#storagePart.outbox?.drained();
   }
 
-  want(ensemble: EnsembleName, wanted: PeerToRun, what: "start" | "stop"): void {
-    const running = this.#peers.running.get(ensemble) ?? this.#wanted.get(ensemble)?.peer;
-    if (what === "stop") {
-      if (running !== wanted.peer) return;
-      this.#wanted.delete(ensemble);
-      this.#peers.drop(ensemble);
-      return;
+  #storeOpened(openedAtMs: number, isFirst: boolean): void {
+    if (isFirst && this.#identity.followsCleanStop) this.#restartWaits.allow(this.#deps.storage.labels());
+    if (Object.keys(this.#deps.ensembles).length > 0 || this.#identity.record.manager?.phase === "member")
+      this.#ownsNameSinceMs ??= openedAtMs;
+    this.#router.listenToNodes();
+    this.#identity.announce();
+  }
+
+  #managerChanged(outbox: Outbox): void {
+    const saved = this.#identity.record.manager;
+    if (saved?.phase === "member") {
+      this.#ownsNameSinceMs ??= this.#deps.clock.now();
+      this.#ringPart?.follow(saved.state, (callback) => outbox.whenDurable(callback));
     }
-    if (running !== undefined) return;
-    this.#wanted.set(ensemble, wanted);
-    // While the store is closed the peer is only recorded, and `#startPeers` starts it later.
-    if (this.#runsPeers) this.#peers.start(ensemble, wanted.peer, wanted.members);
-  }
-
-  /**
-   * Starts a local peer that a leader's commit message names as a member. Unless the ensemble has fixed members, the cluster state must list the peer
-   * too. This covers a peer that the manager has not started because its stored record shows an earlier removal.
-   */
-  #invited(id: EnsembleId, peer: PeerId): void {
-    if (!this.#runsPeers) return;
-    if (this.#isFixed(id)) return this.want(id, { peer, members: [] }, "start");
-    const state = this.#manager?.state ?? null;
-    const info = state === null ? undefined : ensembleNamed(state, ensembleNameOf(id));
-    if (state === null || info === undefined || ensembleIdOf(info) !== id) return;
-    const [wanted] = wantedPeers({ ...state, ensembles: [info] }, this.name);
-    if (wanted?.peer === peer) this.#peers.start(id, peer, []);
-  }
-
-  changeMembers(
-    ensemble: EnsembleName,
-    changes: readonly PeerChange[],
-    respond: (outcome: MembersOutcome) => void,
-  ): void {
-    const peer = this.#peers.get(ensemble);
-    if (peer === undefined) return respond(noPeer(this.name, ensemble));
-    const unknownNodeChange = changes.find((change) => change.op === "add" && !this.#knowsNode(ensemble, change.peer));
-    if (unknownNodeChange !== undefined) return respond(notInCluster(unknownNodeChange.peer, peer.gate.leader));
-    return peer.updateMembers(changes, respond);
-  }
-
-  /** Whether this peer's node is in the cluster. No other node may become a member (PROTOCOL P12). */
-  #knowsNode(ensemble: EnsembleName, peer: PeerId): boolean {
-    const { knowsNode = () => true } = this.#deps;
-    if (this.#isFixed(ensemble)) return knowsNode(nodeOf(peer));
-    const state = this.#manager?.state ?? null;
-    return state !== null && isPresent(state, peer);
-  }
-
-  async #startManager(): Promise<void> {
-    const { name, clock, random, storage, log } = this.#deps;
-    const outbox = this.#outbox;
-    if (outbox === null) throw new QuorateError("CLOSED", "the store is closed");
-    // A crashed manager may have left its record in the outbox, so the new manager starts only after the outbox's writes are durable.
-    await new Promise<void>((resolve) => outbox.whenDurable(resolve));
-    const manager = new Manager({
-      self: name,
-      clock,
-      random,
-      outbox,
-      log,
-      tracer: this.#tracer,
-      root: this.#root,
-      record: this.#identity.record,
-      features: this.#versions.features,
-      members: (this.#deps.members ?? []).toSorted(),
-      peers: {
-        running: () => new Map([...this.#peers.running].filter(([ensemble]) => !this.#isFixed(ensemble))),
-        start: (info, peer, members, vsn) => {
-          if (this.#isFixed(info.name)) return;
-          const record = storage.record(peerLabel(ensembleIdOf(info), peer));
-          // A removed peer is not restarted by gossip that is older than its removal.
-          if (record !== undefined && !includesPeer(record.fact, peer) && compareBallots(vsn, record.fact) <= 0) return;
-          this.#peers.start(ensembleIdOf(info), peer, members, firstEpochOf(info));
-        },
-        stop: (ensemble) => void this.#peers.stop(ensemble).then(() => this.#manager?.apply()),
-        drop: (ensemble) => void (this.#isFixed(ensemble) || this.#peers.drop(ensemble)),
-        applied: () => this.#obsolete?.check(),
-        placements: () => this.#placements(),
-        hosts: () => this.#peers.hosts(),
-      },
-      settings: () => this.#settings,
-      identify: (id) => this.#identity.bus.identify(id),
-      changed: () => {
-        const saved = this.#identity.record.manager;
-        if (saved?.phase === "member") {
-          this.#ownsNameSinceMs ??= clock.now();
-          this.#ring?.follow(saved.state, (callback) => outbox.whenDurable(callback));
-        }
-        this.#waits.check();
-      },
-      crashed: (error) => {
-        this.#access.managerStopped();
-        this.#manager = undefined;
-        this.#supervisor.failed("manager", error);
-      },
-      // A removed node stops listening, because another process may take its name.
-      removed: () => {
-        this.#router.close();
-        this.#identity.close();
-      },
-      onGossipTick: () => {
-        this.#calls.onGossipTick();
-        this.#driver.onGossipTick();
-      },
-      heard: (node, boot, isShort) => this.#driver.heard(node, boot, isShort),
-      isShort: () => isShortOfRoom(this.#deps),
-    });
-    try {
-      manager.start();
-    } catch (error) {
-      this.#noteFinal(error);
-      throw error;
-    }
-    this.#manager = manager;
-    this.#access.managerStarted();
-    this.#startDeletingCopies(outbox);
-  }
-
-  #startDeletingCopies(outbox: Outbox): void {
-    this.#obsolete?.close();
-    const { clock, log, storage } = this.#deps;
-    this.#obsolete = new ObsoleteCopies({
-      clock,
-      log,
-      storage,
-      outbox,
-      record: this.#identity.record,
-      isSupervised: (id) => this.#peers.isSupervised(id),
-      survey: async (name) => [
-        ...statusesOf(await this.#root.discovery.surveyOnce(name, this.#timeouts().quorumTimeoutMs), name),
-      ],
-      isFixed: (ensemble) => this.#isFixed(ensemble),
-    });
-    this.#obsolete.check();
-  }
-
-  #stopManager(): void {
-    this.#driver.stop();
-    this.#obsolete?.close();
-    this.#obsolete = null;
-    this.#access.managerStopped();
-    this.#manager?.stop();
-    this.#manager = undefined;
-  }
-
-  // -------------------------------------------------------------------------------------------------------------- ring
-
-  #makeRing(): RingPart | null {
-    const { name, ensembles, vnodes: store, clock, random, log } = this.#deps;
-    const { bus } = this.#identity;
-    if (store === undefined) return null;
-    const fixed = ringOfEnsembles(ensembles, this.#settings);
-    const parts = { name, store, bus, clock, random, log, tracer: this.#tracer, settings: () => this.#settings };
-    const moveEnd = {
-      isLeader: () => this.#peers.get(rootEnsemble)?.gate.serving === true,
-      finish: (vsn: Ballot) => this.#calls.ringMoved(vsn),
-    };
-    const supportsHandoff = (node: NodeName): boolean =>
-      (node === name ? this.#versions : this.#identity.versions().get(node))?.features.includes(ringHandoffFeature) ===
-      true;
-    return new RingPart(
-      {
-        ...parts,
-        fullNodes: this.#fullNodes,
-        moveEnd,
-        supportsHandoff,
-        isNewDirectory: () => this.#report.fresh,
-        metrics: this.#metrics,
-        handlers: this.#deps.vnodeCommands ?? {},
-        onHung: (ms) => log.write("warn", hungDiskMessage(name, ms)),
-      },
-      fixed,
-    );
-  }
-
-  #isFixed(ensemble: EnsembleName): boolean {
-    return Object.hasOwn(this.#deps.ensembles, ensemble);
-  }
-
-  #featureChecks(): Pick<PeerSetOptions, "uses" | "lacks"> {
-    const versionsOf = (ensemble: EnsembleName): MemberVersions => {
-      const announced = this.#identity.versions();
-      const members = this.#peers.get(ensemble)?.context.fact.views.flat().map(nodeOf) ?? [];
-      return members.map((node) => (node === this.name ? this.#versions : announced.get(node)));
-    };
-    return {
-      uses: (ensemble, feature) =>
-        this.#isFixed(ensemble)
-          ? fixedMembersUse(feature, () => versionsOf(ensemble))
-          : this.#manager?.uses(feature) === true,
-      lacks: (ensemble, feature) => this.#isFixed(ensemble) && fixedMembersLack(feature, versionsOf(ensemble)),
-    };
-  }
-
-  #placements(): readonly PeerPlacement[] {
-    return this.#peers.placements().filter(({ ensemble }) => !this.#isFixed(ensemble));
+    this.#waits.check();
   }
 
   #peersChanged(): void {
     this.#router.peersChanged();
-    this.#manager?.peersChanged();
+    this.#managerPart.manager?.peersChanged();
     this.#waits.check();
   }
 }

@@ -212,7 +212,7 @@ export class ObsoleteCopies {
       keys += count;
       await this.#pause(pauseMs);
     }
-    await this.#ifObsolete(label, () => storage.release?.(id, keys > 0));
+    await this.#ifObsolete(label, () => storage.release(id, keys > 0));
     await this.#ifObsolete(label, (verdict) => {
       this.#discarded.delete(label);
       this.#removals.delete(label);

@@ -28,7 +28,8 @@ import type { TimeSkips } from "../features/expiry/time-skips.ts";
 import { RecentElections } from "./election-findings.ts";
 import { nodeFeatures } from "./features.ts";
 import { ElectionQueue, maxElections } from "../consensus/election-queue.ts";
-import { PeerHost, type PeerHostOptions } from "../consensus/peer-host.ts";
+import { PeerHost } from "../consensus/peer-host.ts";
+import type { NodeServices, PeerHostOptions } from "../consensus/peer-host-options.ts";
 import { Supervisor } from "../runtime/supervision.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 
@@ -80,16 +81,26 @@ export class PeerSet {
   readonly #recovered = new Set<string>();
   /** Maps a peer's label to the reason why the store distrusted its data at the last opening. An operator's recovery removes the peer's entry. */
   #distrusted: { readonly report: OpenReport; readonly reasons: Map<string, string> } | null = null;
-  readonly #budget: ByteBudget;
-  readonly #createFeatures: PeerHostOptions["createFeatures"];
-  readonly #backlogs: PeerHostOptions["backlogs"] = new Map();
-  readonly #elections: ElectionQueue;
+  /** The outbox is not among these, because each opening of the store has its own. */
+  readonly #services: Omit<NodeServices, "outbox">;
   #leaderChanges: readonly LeaderChange[] = [];
 
   constructor(options: PeerSetOptions) {
-    this.#elections = new ElectionQueue(options.clock, options.random);
-    this.#budget = new ByteBudget(options.clock, () => inFlightLimit(options.fullNodes.space), options.link);
-    this.#createFeatures = nodeFeatures(options.tracer, options.timeSkips);
+    const { clock, random, storage, tracer, log, metrics, liveness, link, maxFrameBytes } = options;
+    this.#services = {
+      clock,
+      storage,
+      tracer,
+      log,
+      metrics,
+      liveness,
+      link,
+      backlogs: new Map(),
+      elections: new ElectionQueue(clock, random),
+      budget: new ByteBudget(clock, () => inFlightLimit(options.fullNodes.space), link),
+      createFeatures: nodeFeatures(tracer, options.timeSkips),
+      maxReplyBytes: () => Math.floor(maxFrameBytes() / 2),
+    };
     this.#options = options;
   }
 
@@ -254,26 +265,17 @@ export class PeerSet {
     first: Pick<PeerHostOptions, "members" | "firstEpoch">,
     supervisor: Supervisor,
   ): PeerHost {
-    const { clock, random, storage, log, tracer, liveness, modifiers, settings, maxFrameBytes, metrics } =
-      this.#options;
+    const { clock, random, log, modifiers, settings } = this.#options;
     const outbox = this.#options.outbox();
     if (outbox === null) throw new QuorateError("CLOSED", "the store is closed");
     const ensemble = ensembleNameOf(id);
     const label = peerLabel(id, self);
     const logLeader = leaderLog(log, clock, (change) => this.#remember(change));
-    const host: PeerHost = new PeerHost({
+    const node = { outbox, ...this.#services };
+    const host: PeerHost = new PeerHost(node, {
       ensemble: id,
       self,
       ...first,
-      clock,
-      outbox,
-      storage,
-      tracer,
-      liveness,
-      link: this.#options.link,
-      backlogs: this.#backlogs,
-      elections: this.#elections,
-      budget: this.#budget,
       // An operator needs the cluster's commands to make room.
       fullNodes: ensemble === rootEnsemble ? undefined : this.#options.fullNodes,
       timeouts: new PeerTimeouts({
@@ -282,9 +284,6 @@ export class PeerSet {
         writeMs: () => outbox.disk.writeMs,
         usualWriteMs: () => outbox.disk.usualWriteMs,
       }),
-      createFeatures: this.#createFeatures,
-      log,
-      metrics,
       distrusted: this.#distrustReasons().get(label) ?? null,
       isRecovered: this.#recovered.delete(label),
       // The first request id is random, so that replies to an earlier boot match no open request. It stays below 2^50.
@@ -292,7 +291,6 @@ export class PeerSet {
       seed: random.below(2 ** 32),
       uses: (feature) => this.#options.uses(ensemble, feature),
       lacks: (feature) => this.#options.lacks(ensemble, feature),
-      maxReplyBytes: () => Math.floor(maxFrameBytes() / 2),
       modifiers: ensemble === rootEnsemble ? rootModifiers : modifiers,
       settings: () => settingsFor(ensemble, settings()),
       crashed: (error) => {
@@ -315,9 +313,8 @@ export class PeerSet {
 
   #remember(change: LeaderChange): void {
     this.recentElections.add(change.ensemble, this.#options.clock.now());
-    // The changes of leader are reported under the machine name `locks`, because inspectors of every release accept that name without a chart.
     if (this.#leaderChanges.length === 0)
-      this.#options.tracer.report(`leaders:${change.seenBy}`, "locks", () => ({ changes: this.#leaderChanges }));
+      this.#options.tracer.report(`leaders:${change.seenBy}`, () => ({ changes: this.#leaderChanges }));
     this.#leaderChanges = [...this.#leaderChanges, change].slice(-maxLeaderChanges);
   }
 

@@ -7,7 +7,7 @@
  */
 import { membersOf } from "#machines/protocol/consensus/fact";
 import { type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
-import type { Clock, Storage } from "#machines/protocol/ports";
+import type { Clock, RecordReader } from "#machines/protocol/ports";
 import type { PeerHost } from "../consensus/peer-host.ts";
 
 /** A stop does not wait for longer leases than this, because a service manager might kill the process meanwhile. */
@@ -17,7 +17,7 @@ const maxStopWaitMs = 5000;
  * Waits for the longest lease that any peer record allows for. No peer may run, and all records must be durable.
  * @returns false, at once, if there is no such lease or if it is too long.
  */
-export async function outlastLeases(storage: Storage, clock: Clock): Promise<boolean> {
+export async function outlastLeases(storage: RecordReader, clock: Clock): Promise<boolean> {
   const waitMs = storage.labels().reduce((max, label) => Math.max(max, storage.record(label)?.restartWaitMs ?? 0), 0);
   if (waitMs === 0 || waitMs > maxStopWaitMs) return false;
   const untilMs = clock.now() + waitMs;

@@ -42,7 +42,7 @@ export function isShortOfRoom({ space, memorySpace }: NodeDeps): boolean {
 
 export function storeMetrics({ memorySpace: memory, storage }: NodeDeps): string {
   const limitBytes = memory === undefined || memory.limitBytes === Infinity ? 0 : memory.limitBytes;
-  const ageSeconds = Math.floor((storage.scrubAgeMs?.() ?? 0) / 1000);
+  const ageSeconds = Math.floor((storage.scrubAgeMs() ?? 0) / 1000);
   return [
     gauge("quorate_memory_used_bytes", "Anonymous memory of the node's process.", memory?.usedBytes ?? 0),
     gauge("quorate_memory_limit_bytes", "Memory that the process may use, or 0 if that is unknown.", limitBytes),

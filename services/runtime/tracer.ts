@@ -45,7 +45,6 @@ interface TracedActor {
 }
 
 interface StatusSource {
-  readonly machine: string;
   readonly read: () => TraceRecord["context"] | undefined;
   wasTraced: boolean;
 }
@@ -58,6 +57,8 @@ const publishEveryMs = 20;
 /** An empty batch is published at this interval, so that inspectors know that the node is alive. */
 const heartbeatMs = 1000;
 const maxWatchMs = 60_000;
+/** Every report has this machine name, because inspectors of every release accept it without a chart. */
+const chartlessMachine = "locks";
 /**
  * The maximum number of data plane messages traced in each wall-clock second. It is high enough for all messages of a single put. Under load, each
  * node traces the first messages of each second and only counts the rest, so the nodes mostly trace the same requests.
@@ -110,8 +111,8 @@ export class Tracer {
    * Registers a component that has no chart, but whose status inspectors show. `read` is called only when an inspector requests the trace.
    * @returns a function that unregisters the component.
    */
-  report(id: string, machine: string, read: StatusSource["read"]): () => void {
-    const report = { machine, read, wasTraced: false };
+  report(id: string, read: StatusSource["read"]): () => void {
+    const report = { read, wasTraced: false };
     this.#reports.set(id, report);
     return () => {
       if (this.#reports.get(id) === report) this.#reports.delete(id);
@@ -231,7 +232,7 @@ export class Tracer {
       const context = report.read();
       // An empty context clears the status that was reported last.
       if (context !== undefined || report.wasTraced)
-        this.#recordWithoutChart({ actor, machine: report.machine, kind: "snapshot", context: context ?? {} });
+        this.#recordWithoutChart({ actor, machine: chartlessMachine, kind: "snapshot", context: context ?? {} });
       report.wasTraced = context !== undefined;
     }
     this.#arm(publishEveryMs);

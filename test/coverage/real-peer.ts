@@ -18,10 +18,12 @@ import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import { Outbox } from "#services/runtime/outbox";
 import { ElectionQueue } from "#services/consensus/election-queue";
 import { PeerHost } from "#services/consensus/peer-host";
+import type { NodeServices } from "#services/consensus/peer-host-options";
 import { Tracer } from "#services/runtime/tracer";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { damagedKey, hostInput, hostSettings } from "./models/peer-host.ts";
+import { BareStorage } from "#test/services/runtime/bare-storage";
 
 let damages = 0;
 const label = "demo/a";
@@ -50,7 +52,7 @@ export interface RealPeerOptions {
 }
 
 /** A store whose first commit and whose repairs wait for the test. */
-class GatedStorage implements Storage {
+class GatedStorage extends BareStorage implements Storage {
   readonly #inner: Storage;
   /** Makes the store show objects, but no record. */
   hasLostRecord = false;
@@ -64,6 +66,7 @@ class GatedStorage implements Storage {
   readonly #reads = new Set<Promise<unknown>>();
 
   constructor(inner: Storage) {
+    super();
     this.#inner = inner;
     this.#gate = new Promise((resolve) => (this.#release = resolve));
   }
@@ -220,7 +223,22 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         crashed: (error) => void crashes.push(error),
       });
       liveness.open();
-      const host: PeerHost = new PeerHost({
+      const node: NodeServices = {
+        clock,
+        outbox,
+        liveness,
+        elections: new ElectionQueue(clock, { below: () => 0 }),
+        budget: new ByteBudget(clock),
+        backlogs: new Map(),
+        link: { extensionMs: () => 0 },
+        storage,
+        tracer,
+        log: { write: () => undefined },
+        metrics: { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 },
+        createFeatures: nodeFeatures(tracer),
+        maxReplyBytes: () => 100_000,
+      };
+      const host: PeerHost = new PeerHost(node, {
         // The plan advances time by the chart's own delays. test/scenarios/slow-disks.sim.test.ts covers their extension.
         timeouts: {
           current: () => host.context.settings,
@@ -229,28 +247,15 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
           observe() {},
           replied() {},
         },
-        createFeatures: nodeFeatures(tracer),
-        backlogs: new Map(),
-        link: { extensionMs: () => 0 },
-        budget: new ByteBudget(clock),
         ensemble: "demo",
         self: "a",
         members,
-        clock,
-        outbox,
-        storage,
-        tracer,
-        liveness,
-        log: { write: () => undefined },
-        metrics: { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 },
         modifiers: new Map(),
         // The host stores a copied epoch by itself, so the chart cannot predict that part of the record.
         uses: (feature) => feature !== "copied-epochs",
-        elections: new ElectionQueue(clock, { below: () => 0 }),
         distrusted: null,
         firstReq: hostInput.firstReq,
         seed: hostInput.seed,
-        maxReplyBytes: () => 100_000,
         settings: () => settings.now,
         crashed: (error) => void crashes.push(error),
         changed: () => undefined,

@@ -8,7 +8,7 @@ import { type EnsembleId, isEnsembleId } from "#machines/protocol/cluster/ensemb
 import { QuorateError } from "#common/errors";
 import { isName } from "#machines/protocol/identifiers";
 import type { Start } from "#machines/protocol/messages";
-import type { Storage } from "#machines/protocol/ports";
+import type { RecordReader } from "#machines/protocol/ports";
 import { parseManagerRecord, managerRecordText, parseJson } from "../manager/state-codec.ts";
 
 interface Content {
@@ -103,7 +103,7 @@ export class NodeRecord {
    * Loads the record from storage, discarding changes that did not become durable.
    * @throws QuorateError CONFIG, CORRUPT
    */
-  read(storage: Storage): void {
+  read(storage: RecordReader): void {
     const bytes = storage.manager();
     const { instance } = this.#content;
     this.#content = bytes === undefined ? emptyContent(instance) : decode(bytes);

@@ -12,7 +12,7 @@ import {
 } from "#machines/protocol/cluster/cluster-state";
 import { invariant, QuorateError } from "#common/errors";
 import { applyRootCommand, type RootCommand } from "#machines/protocol/cluster/root-operations";
-import type { Batch, Bus, Clock, Random, Storage, Subscription } from "#machines/protocol/ports";
+import type { Batch, Bus, Clock, Random, TreeReader, Subscription } from "#machines/protocol/ports";
 import { Deadlines } from "../../rpc/timeouts/deadlines.ts";
 import { commandOf, throwFailure } from "../../rpc/command.ts";
 import { Locator } from "../../rpc/discovery/locator.ts";
@@ -61,7 +61,7 @@ export const rootModifier: ByteModifier = (value, argument, vsn) => {
  * Returns a token that changes with each write of the cluster state and with each new leader. Null unless this node is
  * the serving leader of the root ensemble.
  */
-export function rootBallotOf(gate: Gate | undefined, storage: Storage): string | null {
+export function rootBallotOf(gate: Gate | undefined, storage: TreeReader): string | null {
   if (gate?.serving !== true) return null;
   try {
     const leaf = storage.leaf(rootEnsemble, clusterKey);

@@ -6,7 +6,7 @@ import type { DiskSpace } from "./disk-space.ts";
 export interface SpaceKeeperOptions {
   readonly space: DiskSpace;
   readonly ballast: Ballast;
-  readonly stores: readonly Pick<Storage, "reclaim">[];
+  readonly stores: readonly Partial<Pick<Storage, "reclaim">>[];
   readonly clock: Clock;
   readonly log: Log;
 }

@@ -275,11 +275,7 @@ export const protocol: readonly Break[] = [
   {
     rule: "R12",
     what: "a follower reports a copy that rests on puts which are not durable",
-    edit: [
-      "services/consensus/peer-host.ts",
-      "this.#saveRecord(this.context, !sync)",
-      "this.#saveRecord(this.context)",
-    ],
+    edit: ["services/consensus/peer-exchange.ts", "saveRecord(!sync)", "saveRecord(false)"],
     test: "test/services/consensus/host-rules.test.ts",
   },
   {
@@ -364,7 +360,7 @@ export const protocol: readonly Break[] = [
     edit: [
       "services/consensus/peer-host.ts",
       "if (isControl) this",
-      'if (message.type === "prepare") this.#options.outbox.sendEarly(message); else $&',
+      'if (message.type === "prepare") this.#node.outbox.sendEarly(message); else $&',
     ],
     test: "test/services/consensus/host-rules.test.ts",
   },
@@ -619,7 +615,7 @@ export const protocol: readonly Break[] = [
   {
     rule: "R26",
     what: "a new leader does not hand over to the member with the newer object",
-    edit: ["services/consensus/peer-host.ts", "if (holder === undefined)", "if (true)"],
+    edit: ["services/consensus/peer-exchange.ts", "if (holder === undefined)", "if (true)"],
     test: "test/services/consensus/host-rules.test.ts",
   },
   {
@@ -663,7 +659,7 @@ export const protocol: readonly Break[] = [
   {
     rule: "R28",
     what: "a member that has missed a put is ready",
-    edit: ["services/consensus/peer-host.ts", "|| this.#missed.lacksWrites", ""],
+    edit: ["services/consensus/peer-exchange.ts", "|| this.#missed.lacksWrites", ""],
     test: "test/services/consensus/host-rules.test.ts",
   },
   {

@@ -96,10 +96,15 @@ export const differences = [
     kind: "wording",
     reason: "The report also lists the transitions that its search never took. The exit code is the same.",
   },
-  ...["in memory: every case in every state", "on disk: every state and transition"].map((rest) => ({
+  ...[
+    "with its store in memory: every case in every state",
+    "with its store on disk: every state and transition",
+    "and one that does not is found out",
+    "over a NATS server: every state",
+  ].map((rest) => ({
     file: "test/coverage/real-peer.e2e.test.ts",
-    test: `a real peer does what its chart says > with its store ${rest}`,
+    test: `a real peer does what its chart says > ${rest}`,
     kind: "internal",
-    reason: "The test builds the internal PeerHost, whose port for timeouts has gained the method handedOver.",
+    reason: "The test builds the internal PeerHost, which takes its node's services as an argument of their own.",
   })),
 ];

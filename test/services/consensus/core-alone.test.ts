@@ -10,6 +10,7 @@ import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import { internalGet } from "#services/consensus/leader/operation";
 import type { Result } from "#services/consensus/leader/results";
 import { PeerHost } from "#services/consensus/peer-host";
+import type { NodeServices } from "#services/consensus/peer-host-options";
 import { PeerTimeouts } from "#services/consensus/timeouts";
 import { ByteBudget } from "#services/runtime/byte-budget";
 import { Outbox } from "#services/runtime/outbox";
@@ -34,20 +35,35 @@ async function startPeer(self: string, clock: VirtualClock, network: MemoryNetwo
     ...{ name: self, boot: "1", clock, tracer, settings },
     ...{ outbox: () => outbox, crashed: fail },
   });
-  const host = new PeerHost({
-    ...{ ensemble: "demo", self, members, clock, outbox, storage, tracer, liveness, settings },
-    createFeatures: () => noFeatures,
-    timeouts: new PeerTimeouts({ clock, settings, writeMs: () => 0, usualWriteMs: () => 0 }),
+  const node: NodeServices = {
+    clock,
+    outbox,
+    liveness,
     elections: new ElectionQueue(clock, { below: () => 0 }),
+    budget: new ByteBudget(clock),
     backlogs: new Map(),
     link: { extensionMs: () => 0 },
-    budget: new ByteBudget(clock),
-    modifiers: new Map(),
+    storage,
+    tracer,
     log: { write: () => undefined },
     metrics: { elections: 0, damages: 0, repairs: 0, quorumRounds: 0 },
-    ...{ distrusted: null, firstReq: 1, seed: members.indexOf(self) + 1 },
-    ...{ uses: () => true, maxReplyBytes: () => 100_000 },
-    ...{ crashed: fail, changed: () => undefined, removed: () => undefined },
+    createFeatures: () => noFeatures,
+    maxReplyBytes: () => 100_000,
+  };
+  const host = new PeerHost(node, {
+    ensemble: "demo",
+    self,
+    members,
+    settings,
+    timeouts: new PeerTimeouts({ clock, settings, writeMs: () => 0, usualWriteMs: () => 0 }),
+    modifiers: new Map(),
+    distrusted: null,
+    firstReq: 1,
+    seed: members.indexOf(self) + 1,
+    uses: () => true,
+    crashed: fail,
+    changed: () => undefined,
+    removed: () => undefined,
   });
   const inbox = bus.subscribe({ kind: "peer", node: self }, (batch) => {
     liveness.seen(batch);

@@ -9,6 +9,7 @@ import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import type { Outbox } from "#services/runtime/outbox";
 import { ElectionQueue } from "#services/consensus/election-queue";
 import { PeerHost } from "#services/consensus/peer-host";
+import type { NodeServices } from "#services/consensus/peer-host-options";
 import { PeerTimeouts } from "#services/consensus/timeouts";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -55,34 +56,36 @@ export class HostHarness {
       ...{ name: "a", boot: "1", clock: this.clock, tracer, settings: () => this.settings, outbox: () => this.outbox },
       crashed: (error) => void this.crashes.push(error),
     });
-    this.host = new PeerHost({
+    const node: NodeServices = {
+      clock: this.clock,
+      outbox: this.outbox,
+      liveness: this.liveness,
+      elections: new ElectionQueue(this.clock, { below: () => 0 }),
+      budget: new ByteBudget(this.clock),
+      backlogs: new Map(),
+      link: { extensionMs: () => this.linkMs },
+      storage: this.storage,
+      tracer,
+      log: { write: (_, line) => void this.lines.push(line) },
+      metrics: this.metrics,
+      createFeatures: nodeFeatures(tracer),
+      maxReplyBytes: () => 100_000,
+    };
+    this.host = new PeerHost(node, {
       timeouts: new PeerTimeouts({
         clock: this.clock,
         settings: () => this.settings,
         writeMs: () => 0,
         usualWriteMs: () => 0,
       }),
-      createFeatures: nodeFeatures(tracer),
-      backlogs: new Map(),
-      link: { extensionMs: () => this.linkMs },
-      budget: new ByteBudget(this.clock),
       modifiers: new Map(),
       uses: () => true,
-      elections: new ElectionQueue(this.clock, { below: () => 0 }),
       ensemble: "demo",
       self: "a",
       members,
-      clock: this.clock,
-      outbox: this.outbox,
-      storage: this.storage,
-      tracer,
-      liveness: this.liveness,
-      log: { write: (_, line) => void this.lines.push(line) },
-      metrics: this.metrics,
       distrusted: found.distrusted,
       firstReq: 1,
       seed: 1,
-      maxReplyBytes: () => 100_000,
       settings: () => this.settings,
       crashed: (error) => void this.crashes.push(error),
       changed: () => void (this.changes += 1),

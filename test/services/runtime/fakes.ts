@@ -21,6 +21,7 @@ import { EnsembleIndex } from "#services/storage/index/ensemble-index";
 import { addToSum, selectRows } from "#services/storage/index/key-ranges";
 import { StoreUsage } from "#services/storage/index/usage";
 import { contentHash } from "#services/storage/objects/content-hash";
+import { BareStorage } from "./bare-storage.ts";
 
 export class FakeBus implements Bus {
   readonly address = "nodes.r1";
@@ -67,7 +68,7 @@ interface Waiting {
 }
 
 /** Commits wait for the test, unless `instant`. */
-export class FakeStorage implements Storage {
+export class FakeStorage extends BareStorage implements Storage {
   instant = false;
   readonly commits: Waiting[] = [];
   readonly records = new Map<string, PeerRecord>();

@@ -160,7 +160,7 @@ it("a report goes to inspectors only, and is taken back once", async () => {
   const sunk: TraceRecord[] = [];
   const tracer = make((record) => void sunk.push(record));
   const answers = [undefined, { held: 1 }, undefined, undefined];
-  tracer.report("locks:demo/n", "locks", () => answers.shift());
+  tracer.report("locks:demo/n", () => answers.shift());
   while (answers.length > 0) ask(tracer);
   await clock.advance(100);
   expect(records().map(({ context }) => context)).toEqual([{ held: 1 }, {}]);

@@ -1,0 +1,181 @@
+/**
+ * Runs the manager as a child of the node's supervisor, and with it the deletion of obsolete copies. Each start uses a
+ * new `Manager`.
+ */
+import { compareBallots } from "#machines/protocol/consensus/ballot";
+import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
+import { firstEpochOf } from "#machines/protocol/cluster/deleted-ensembles";
+import { ensembleIdOf } from "#machines/protocol/cluster/ensemble-id";
+import { QuorateError } from "#common/errors";
+import { usesPlacement } from "#machines/protocol/cluster/layout";
+import type { PlacementReport } from "#machines/protocol/cluster/placement";
+import { peerLabel } from "#machines/protocol/identifiers";
+import { includesPeer } from "#machines/protocol/consensus/views";
+import type { Identity } from "../cluster/identity/identity.ts";
+import type { ClusterCalls } from "../cluster/manager/cluster-calls.ts";
+import type { PlacementDriver } from "../cluster/placement/driver.ts";
+import { Manager, type ManagerOptions } from "../cluster/manager/manager.ts";
+import type { AccessControl } from "./access-control.ts";
+import { statusesOf } from "../rpc/discovery/discovery.ts";
+import { ObsoleteCopies } from "./obsolete-copies.ts";
+import type { Outbox } from "../runtime/outbox.ts";
+import type { PeerSet } from "./peer-set.ts";
+import { isShortOfRoom } from "./room-reports.ts";
+import type { Child } from "../runtime/supervision.ts";
+import type { NodeDeps } from "./types.ts";
+import type { PeersPart } from "./peers-part.ts";
+
+export interface ManagerPartPorts extends Pick<
+  ManagerOptions,
+  "tracer" | "root" | "features" | "settings" | "removed" | "crashed"
+> {
+  readonly identity: Identity;
+  readonly peers: PeerSet;
+  readonly peersPart: Pick<PeersPart, "isFixed" | "placements">;
+  readonly access: AccessControl;
+  readonly calls: ClusterCalls;
+  readonly driver: PlacementDriver;
+  /** Returns the outbox, or null while the store is closed. */
+  outbox(): Outbox | null;
+  surveyTimeoutMs(): number;
+  /** Called after each step of the manager's chart, with the outbox that writes its record. */
+  changed(outbox: Outbox): void;
+  /** Called with an error of the start that may be final. */
+  startFailed(error: unknown): void;
+}
+
+export class ManagerPart {
+  readonly child: Child = { name: "manager", start: () => this.#start(), stop: async () => this.#stop() };
+  readonly #deps: NodeDeps;
+  readonly #ports: ManagerPartPorts;
+  #manager: Manager | undefined;
+  #obsolete: ObsoleteCopies | null = null;
+
+  constructor(deps: NodeDeps, ports: ManagerPartPorts) {
+    this.#deps = deps;
+    this.#ports = ports;
+  }
+
+  /** The manager, or undefined while it is not running. */
+  get manager(): Manager | undefined {
+    return this.#manager;
+  }
+
+  /** The cluster state, or null while the manager is not running or knows none. */
+  get state(): ClusterState | null {
+    return this.#manager?.state ?? null;
+  }
+
+  /** What deletes the obsolete copies, or null while this part is stopped. */
+  get obsolete(): ObsoleteCopies | null {
+    return this.#obsolete;
+  }
+
+  placementReport(): PlacementReport | undefined {
+    const { peers, peersPart, calls, driver } = this.#ports;
+    const { state } = this;
+    if (state === null || !usesPlacement(state)) return undefined;
+    const led = peersPart.placements().map(({ ensemble }) => ensemble);
+    const idle = this.#obsolete?.report((id) => peers.withId(id) !== undefined) ?? {
+      leftOut: [],
+      kept: [],
+      isDeleting: false,
+    };
+    return calls.placement.report(state, led, idle, driver.status());
+  }
+
+  async #start(): Promise<void> {
+    const { name, clock, random, log } = this.#deps;
+    const { tracer, root, features, settings, removed, identity, access, calls, driver } = this.#ports;
+    const outbox = this.#ports.outbox();
+    if (outbox === null) throw new QuorateError("CLOSED", "the store is closed");
+    // A crashed manager may have left its record in the outbox, so the new manager starts only after the outbox's
+    // writes are durable.
+    await new Promise<void>((resolve) => outbox.whenDurable(resolve));
+    const manager = new Manager({
+      self: name,
+      clock,
+      random,
+      outbox,
+      log,
+      tracer,
+      root,
+      record: identity.record,
+      features,
+      members: (this.#deps.members ?? []).toSorted(),
+      peers: this.#managedPeers(),
+      settings,
+      identify: (id) => identity.bus.identify(id),
+      changed: () => this.#ports.changed(outbox),
+      crashed: (error) => {
+        access.managerStopped();
+        this.#manager = undefined;
+        this.#ports.crashed(error);
+      },
+      removed,
+      onGossipTick: () => {
+        calls.onGossipTick();
+        driver.onGossipTick();
+      },
+      heard: (node, boot, isShort) => driver.heard(node, boot, isShort),
+      isShort: () => isShortOfRoom(this.#deps),
+    });
+    try {
+      manager.start();
+    } catch (error) {
+      this.#ports.startFailed(error);
+      throw error;
+    }
+    this.#manager = manager;
+    access.managerStarted();
+    this.#startDeletingCopies(outbox);
+  }
+
+  /** Returns the manager's view of the peers, which leaves out the ensembles with fixed members. */
+  #managedPeers(): ManagerOptions["peers"] {
+    const { storage } = this.#deps;
+    const { peers, peersPart } = this.#ports;
+    return {
+      running: () => new Map([...peers.running].filter(([ensemble]) => !peersPart.isFixed(ensemble))),
+      start: (info, peer, members, vsn) => {
+        if (peersPart.isFixed(info.name)) return;
+        const record = storage.record(peerLabel(ensembleIdOf(info), peer));
+        // A removed peer is not restarted by gossip that is older than its removal.
+        if (record !== undefined && !includesPeer(record.fact, peer) && compareBallots(vsn, record.fact) <= 0) return;
+        peers.start(ensembleIdOf(info), peer, members, firstEpochOf(info));
+      },
+      stop: (ensemble) => void peers.stop(ensemble).then(() => this.#manager?.apply()),
+      drop: (ensemble) => void (peersPart.isFixed(ensemble) || peers.drop(ensemble)),
+      applied: () => this.#obsolete?.check(),
+      placements: () => peersPart.placements(),
+      hosts: () => peers.hosts(),
+    };
+  }
+
+  #startDeletingCopies(outbox: Outbox): void {
+    this.#obsolete?.close();
+    const { clock, log, storage } = this.#deps;
+    const { identity, peers, peersPart, root, surveyTimeoutMs } = this.#ports;
+    this.#obsolete = new ObsoleteCopies({
+      clock,
+      log,
+      storage,
+      outbox,
+      record: identity.record,
+      isSupervised: (id) => peers.isSupervised(id),
+      survey: async (name) => [...statusesOf(await root.discovery.surveyOnce(name, surveyTimeoutMs()), name)],
+      isFixed: (ensemble) => peersPart.isFixed(ensemble),
+    });
+    this.#obsolete.check();
+  }
+
+  #stop(): void {
+    const { driver, access } = this.#ports;
+    driver.stop();
+    this.#obsolete?.close();
+    this.#obsolete = null;
+    access.managerStopped();
+    this.#manager?.stop();
+    this.#manager = undefined;
+  }
+}

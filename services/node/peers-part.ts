@@ -1,0 +1,148 @@
+/**
+ * Runs the node's peers and their heartbeats, as a child of the node's supervisor. This part decides which peers of
+ * ensembles with fixed members run. The manager decides that for the ensembles of the cluster state.
+ */
+import { ensembleNamed, wantedPeers } from "#machines/protocol/cluster/cluster-state";
+import { type EnsembleId, ensembleIdOf, ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
+import { nodeOf, peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
+import { includesPeer } from "#machines/protocol/consensus/views";
+import type { Versions } from "#machines/protocol/cluster/features";
+import type { Identity } from "../cluster/identity/identity.ts";
+import type { NodeHeartbeats } from "../consensus/heartbeats/node-heartbeats.ts";
+import type { Manager } from "../cluster/manager/manager.ts";
+import { isPresent, type PeerChange, type PeerPlacement } from "../cluster/manager/membership.ts";
+import { noPeer, notInCluster, type MembersOutcome } from "../consensus/member-changes.ts";
+import type { PeerSet } from "./peer-set.ts";
+import { fixedMembersLack, fixedMembersUse, type MemberVersions } from "./fixed-features.ts";
+import type { Child } from "../runtime/supervision.ts";
+import type { NodeDeps, PeerToRun } from "./types.ts";
+
+export interface PeersPartPorts {
+  readonly peers: PeerSet;
+  readonly liveness: NodeHeartbeats;
+  readonly identity: Identity;
+  readonly versions: Versions;
+  manager(): Manager | undefined;
+  /** Whether the node itself is stopping, without an error, and may take the time to wait out its leases. */
+  isStoppingCleanly(): boolean;
+  recordCleanStop(): Promise<void>;
+}
+
+export class PeersPart {
+  readonly child: Child = { name: "peers", start: async () => this.#start(), stop: () => this.#stop() };
+  readonly #deps: NodeDeps;
+  readonly #ports: PeersPartPorts;
+  readonly #peers: PeerSet;
+  /**
+   * The peers of ensembles with fixed members that this node has to run: from the configuration, from a leader's
+   * invitation, or from `want`.
+   */
+  readonly #wanted = new Map<EnsembleName, PeerToRun>();
+  #isRunning = false;
+
+  constructor(deps: NodeDeps, ports: PeersPartPorts) {
+    this.#deps = deps;
+    this.#ports = ports;
+    this.#peers = ports.peers;
+  }
+
+  /** The ensembles with fixed members of which this node has to run a peer. */
+  get wanted(): EnsembleName[] {
+    return [...this.#wanted.keys()];
+  }
+
+  isFixed(ensemble: EnsembleName): boolean {
+    return Object.hasOwn(this.#deps.ensembles, ensemble);
+  }
+
+  /** Like `PeerSet.placements`, without the ensembles with fixed members. */
+  placements(): readonly PeerPlacement[] {
+    return this.#peers.placements().filter(({ ensemble }) => !this.isFixed(ensemble));
+  }
+
+  want(ensemble: EnsembleName, wanted: PeerToRun, what: "start" | "stop"): void {
+    const running = this.#peers.running.get(ensemble) ?? this.#wanted.get(ensemble)?.peer;
+    if (what === "stop") {
+      if (running !== wanted.peer) return;
+      this.#wanted.delete(ensemble);
+      this.#peers.drop(ensemble);
+      return;
+    }
+    if (running !== undefined) return;
+    this.#wanted.set(ensemble, wanted);
+    // While the store is closed the peer is only recorded, and `#start` starts it later.
+    if (this.#isRunning) this.#peers.start(ensemble, wanted.peer, wanted.members);
+  }
+
+  /**
+   * Starts a local peer that a leader's commit message names as a member. Unless the ensemble has fixed members, the
+   * cluster state must list the peer too. This covers a peer that the manager has not started because its stored record
+   * shows an earlier removal.
+   */
+  invited(id: EnsembleId, peer: PeerId): void {
+    if (!this.#isRunning) return;
+    if (this.isFixed(id)) return this.want(id, { peer, members: [] }, "start");
+    const state = this.#ports.manager()?.state ?? null;
+    const info = state === null ? undefined : ensembleNamed(state, ensembleNameOf(id));
+    if (state === null || info === undefined || ensembleIdOf(info) !== id) return;
+    const [wanted] = wantedPeers({ ...state, ensembles: [info] }, this.#deps.name);
+    if (wanted?.peer === peer) this.#peers.start(id, peer, []);
+  }
+
+  changeMembers(
+    ensemble: EnsembleName,
+    changes: readonly PeerChange[],
+    respond: (outcome: MembersOutcome) => void,
+  ): void {
+    const peer = this.#peers.get(ensemble);
+    if (peer === undefined) return respond(noPeer(this.#deps.name, ensemble));
+    const unknownNodeChange = changes.find((change) => change.op === "add" && !this.#knowsNode(ensemble, change.peer));
+    if (unknownNodeChange !== undefined) return respond(notInCluster(unknownNodeChange.peer, peer.gate.leader));
+    return peer.updateMembers(changes, respond);
+  }
+
+  /** Whether all members of the ensemble support this protocol feature. */
+  uses(ensemble: EnsembleName, feature: string): boolean {
+    if (this.isFixed(ensemble)) return fixedMembersUse(feature, () => this.#versionsOf(ensemble));
+    return this.#ports.manager()?.uses(feature) === true;
+  }
+
+  /** Whether a member of the ensemble has announced a release without this feature. */
+  lacks(ensemble: EnsembleName, feature: string): boolean {
+    return this.isFixed(ensemble) && fixedMembersLack(feature, this.#versionsOf(ensemble));
+  }
+
+  #versionsOf(ensemble: EnsembleName): MemberVersions {
+    const announced = this.#ports.identity.versions();
+    const members = this.#peers.get(ensemble)?.context.fact.views.flat().map(nodeOf) ?? [];
+    return members.map((node) => (node === this.#deps.name ? this.#ports.versions : announced.get(node)));
+  }
+
+  /** Whether this peer's node is in the cluster. No other node may become a member (PROTOCOL P12). */
+  #knowsNode(ensemble: EnsembleName, peer: PeerId): boolean {
+    const { knowsNode = () => true } = this.#deps;
+    if (this.isFixed(ensemble)) return knowsNode(nodeOf(peer));
+    const state = this.#ports.manager()?.state ?? null;
+    return state !== null && isPresent(state, peer);
+  }
+
+  #start(): void {
+    const { name, ensembles, storage } = this.#deps;
+    for (const [ensemble, { members }] of Object.entries(ensembles)) {
+      const record = storage.record(peerLabel(ensemble, name));
+      // The stored fact takes precedence over the configured members, since the membership may have changed.
+      const isMine = record === undefined ? members.includes(name) : includesPeer(record.fact, name);
+      if (isMine && !this.#wanted.has(ensemble)) this.#wanted.set(ensemble, { peer: name, members });
+    }
+    this.#isRunning = true;
+    this.#ports.liveness.open();
+    for (const [ensemble, { peer, members }] of this.#wanted) this.#peers.start(ensemble, peer, members);
+  }
+
+  async #stop(): Promise<void> {
+    this.#isRunning = false;
+    await this.#peers.stopAll();
+    this.#ports.liveness.close();
+    if (this.#ports.isStoppingCleanly()) await this.#ports.recordCleanStop();
+  }
+}
