@@ -66,7 +66,7 @@ export async function removeNode(
   const deadlineMs = ports.clock.now() + timeoutMs;
   const leftMs = (): number => deadlineMs - ports.clock.now();
   const rest = (): CallOptions => ({ ...(signal && { signal }), timeoutMs: Math.max(1, leftMs()) });
-  const state = await ports.sync();
+  const state = await firstState(ports, leftMs, signal);
   const leavingMember = memberNamed(state, node);
   if (leavingMember === undefined) throw new QuorateError("NOT_IN_CLUSTER", `node ${node} is not in the cluster`);
   if (ports.ring !== null) await ports.ring.checkRemoval(node);
@@ -86,6 +86,22 @@ export async function removeNode(
         throw isOutdated || awaitsOnlyRing(ports.state(), node)
           ? stillHoldsError(ports.state(), node, progress)
           : error;
+    }
+    await ports.waitFor(() => false, replanMs, signal);
+  }
+}
+
+/** The sync is an idempotent write of the root ensemble, so it is repeated if a change of leader hides its outcome. */
+async function firstState(
+  ports: RemovalPorts,
+  leftMs: () => number,
+  signal: AbortSignal | undefined,
+): Promise<ClusterState> {
+  for (;;) {
+    try {
+      return await ports.sync();
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.code !== "UNKNOWN_OUTCOME" || leftMs() <= replanMs) throw error;
     }
     await ports.waitFor(() => false, replanMs, signal);
   }
