@@ -29,8 +29,11 @@ export function vitestStep(start, tag) {
       durations.push({ file, ms: endTime - startTime });
       const tests = assertionResults.filter(({ tags }) => tag === undefined || tags.includes(tag));
       if (tests.length === 0) problems.push(`no test has run: ${file}`);
-      for (const { status, fullName } of tests)
+      for (const { status, fullName, failureMessages } of tests) {
         if (status !== "passed") problems.push(`${status}: ${file}: ${fullName}`);
+        // The summary is often all that a reader sees of a long log.
+        for (const message of failureMessages ?? []) problems.push(`  ${message.split("\n", 1)[0]?.slice(0, 900)}`);
+      }
     }
     if (problems.length > 0) throw new Error(problems.join("\n"));
   };

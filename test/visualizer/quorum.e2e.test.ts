@@ -16,7 +16,6 @@ import { sized } from "#test/support/short-run";
 import { faultsOf } from "./faults.ts";
 import { command } from "./inspect-process.ts";
 import { settingFlags, startUp, type UpProcess } from "./up-process.ts";
-import { showView } from "./views.ts";
 
 const names = ["n1", "n2", "n3"];
 const seed = Number(process.env["QUORATE_SEED"] ?? 1);
@@ -31,19 +30,31 @@ const errors: string[] = [];
 /** What the test has done to the nodes. */
 const done = { dead: new Set<string>(), paused: new Set<string>(), "cut off": new Set<string>() };
 const added: string[] = [];
+const commands = new Map<number, string>();
 /** Once a node was wiped or added, the faults alone no longer tell whether there is a majority. */
 let haveMembersChanged = false;
 
 const conditionOf = (node: string): string => Object.entries(done).find(([, nodes]) => nodes.has(node))?.[0] ?? "live";
-const see = (selector: string, hasText: string | RegExp = ""): Promise<void> =>
-  page.locator(selector, { hasText }).first().waitFor();
 const attributes = (selector: string, name: string): Promise<string[]> =>
   page.locator(selector).evaluateAll((all, wanted) => all.map((one) => one.getAttribute(wanted) ?? ""), name);
-const settled = <T>(check: () => Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 120_000, interval: 300 });
+const settled = <T>(check: () => Promise<T>): Promise<T> =>
+  vi.waitFor(check, { timeout: 120_000, interval: 300 }).catch(explain);
+
+/** Adds what the page and `up` say to an error, in its first line. */
+async function explain(error: Error): Promise<never> {
+  const said = await page.locator("[data-tried], [data-health], dialog").allInnerTexts();
+  const seats = await attributes("[data-seat]", "data-condition");
+  const state = JSON.stringify({ errors, seats, said, up: up.output().slice(-200) });
+  throw new Error(`${error.message.replaceAll(/\s+/g, " ").slice(0, 160)} ${state}`, { cause: error });
+}
+
+const see = (selector: string, hasText: string | RegExp = ""): Promise<void> =>
+  page.locator(selector, { hasText }).first().waitFor().catch(explain);
 
 /** The page chooses the node of a button, so the test reads that from the command that the page sends. */
 function noteCommand(frame: string): void {
-  const { name, args: { node = "" } = {} } = JSON.parse(frame) as { name?: string; args?: { node?: string } };
+  const { id, name, args: { node = "" } = {} } = JSON.parse(frame);
+  commands.set(id, name);
   if (name === "node.kill") done.dead.add(node);
   if (name === "node.pause") done.paused.add(node);
   if (name === "node.cut") done["cut off"].add(node);
@@ -51,8 +62,19 @@ function noteCommand(frame: string): void {
   if (name === "cluster.heal") for (const nodes of Object.values(done)) nodes.clear();
 }
 
+/** The page's own report of a command can vanish at once, so the test reads the server's answer. */
+function noteAnswer(frame: string): void {
+  if (!frame.startsWith('{"type":"done"')) return;
+  const { id, ok, result } = JSON.parse(frame);
+  if (ok && commands.get(id) === "node.add") added.push(result);
+  if (ok && commands.get(id) === "node.remove") added.pop();
+}
+
 const finished = (): Promise<void> =>
-  page.locator("[data-tried]", { hasText: /Working|Checking/ }).waitFor({ state: "detached" });
+  page
+    .locator("[data-tried]", { hasText: /Working|Checking/ })
+    .waitFor({ state: "detached" })
+    .catch(explain);
 
 /** A button that is off is pressed too, and must do nothing. */
 async function press(name: string): Promise<void> {
@@ -61,11 +83,16 @@ async function press(name: string): Promise<void> {
   await finished();
 }
 
+async function showView(view: string): Promise<void> {
+  await page.locator(`[data-view="${view}"]`).dispatchEvent("click");
+  await see(`main.view-${view}`);
+}
+
 async function control(name: string): Promise<void> {
-  await showView(page, "controls");
+  await showView("controls");
   await page.locator(`[data-control="${name}"]`).click();
   await see('[data-said]:not([data-said=""])');
-  await showView(page, "cluster");
+  await showView("cluster");
 }
 
 /** The page may refuse each of these, as it does while there are faults. */
@@ -75,19 +102,19 @@ const memberButtons: Record<string, () => Promise<void>> = {
     await page.evaluate("new Promise(requestAnimationFrame)");
     const confirmation = page.locator('dialog [value="wipe"]');
     if (!(await confirmation.isVisible())) return;
-    await confirmation.press("Enter");
-    await see("[data-tried]", /\S/);
+    await confirmation.dispatchEvent("click");
+    // The dialog goes when the command begins.
+    await confirmation.waitFor({ state: "detached" });
     await finished();
   },
   async add() {
     if (added.length > 0) return;
     await press("Add a node");
-    added.push((await page.locator('[data-try="node.remove"]').innerText()).replace("Remove ", ""));
+    await settled(async () => expect(added).toHaveLength(1));
   },
   async remove() {
     if (added.length === 0) return;
     await press(`Remove ${added[0]}`);
-    if (!(await page.locator('[data-tried="false"]').isVisible())) added.pop();
   },
 };
 
@@ -122,7 +149,7 @@ function expectAgreement(): Promise<string | null> {
 async function expectKeyCounts(): Promise<void> {
   const sentences = await page.locator(".episodes").innerText();
   expect(sentences).not.toMatch(/(n\d) [a-z ]+, and \1 was elected/);
-  await showView(page, "chart");
+  await showView("chart");
   await settled(async () => {
     const keys: string[] = [];
     for await (const { key } of client.ensemble("demo").list()) keys.push(key);
@@ -130,15 +157,15 @@ async function expectKeyCounts(): Promise<void> {
     for (const [, copied = ""] of sentences.matchAll(/copied ([\d,]+) keys? of demo/g))
       expect(Number(copied.replaceAll(",", ""))).toBeLessThanOrEqual(keys.length);
   });
-  await showView(page, "cluster");
+  await showView("cluster");
 }
 
 async function heal(): Promise<void> {
-  await showView(page, "cluster");
+  await showView("cluster");
   await press("Heal everything");
   await see('[data-tried="true"]', "All nodes run");
   await expectAgreement();
-  await eventually("the cluster is healthy", async () => (await client.health()).healthy);
+  await eventually("the cluster is healthy", async () => (await client.health()).healthy).catch(explain);
   // So many faults in a row earn the warning of frequent elections, which is true.
   await see("[data-health] .verdict", /Healthy|Frequent elections/);
 }
@@ -187,7 +214,10 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     browser = await launchChromium();
     page = await browser.context.newPage();
     page.on("pageerror", (error) => errors.push(String(error)));
-    page.on("websocket", (socket) => socket.on("framesent", ({ payload }) => noteCommand(String(payload))));
+    page.on("websocket", (socket) => {
+      socket.on("framesent", ({ payload }) => noteCommand(String(payload)));
+      socket.on("framereceived", ({ payload }) => noteAnswer(String(payload)));
+    });
     await page.emulateMedia({ reducedMotion: "reduce" });
     await page.goto(up.url);
   });
@@ -206,11 +236,11 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     }
     await page.locator('[data-edge="*->repair"]').dispatchEvent("pointerenter");
     await see(".arrow-name", "treeCorrupted");
-    await showView(page, "keys");
+    await showView("keys");
     await see("[data-values-hidden]", "--show-values");
     await putSurely(client.ensemble("demo"), "a", 0);
     await see('[data-key="a"]');
-    await showView(page, "sequence");
+    await showView("sequence");
     await see('[data-label="put a"]');
     expect((await attributes("[data-label]", "data-label")).join()).not.toMatch(/\b(list|watch)\b/);
   });
@@ -272,7 +302,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     expect(await expectAgreement()).toBeNull();
     await see('[aria-label="Last change"]', "has lost its leader");
     await page.reload();
-    await showView(page, "controls");
+    await showView("controls");
     for (const node of done["cut off"]) await see(`[data-cut="${node}"]:checked`);
     await page.locator('[name="delay"]').fill("1");
     await control("network");
@@ -303,8 +333,9 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
   });
 
   it("advises its own button after a kill, which also works if the node was started by hand", async () => {
+    const printed = up.output().length;
     await control("kill n3");
-    await eventually("n3 has ended", () => /n3 ended.*"Heal everything".*\n$/.test(up.output()));
+    await eventually("n3 has ended", () => /n3 ended.*"Heal everything".*\n/.test(up.output().slice(printed)));
     expect(up.output()).not.toContain("start it again with");
     const args = ["node", "--nats", up.servers, "--name", "n3", "--cluster", "demo", "--members", names.join()];
     const node = spawn(
