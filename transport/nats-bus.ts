@@ -19,6 +19,7 @@ import type {
   Random,
   Subscription,
 } from "#machines/protocol/ports";
+import { BeatDecoder, BeatEncoder } from "./beat-frames.ts";
 import { encodeFrame, FrameReader, splitMessages } from "./codec.ts";
 import type { NatsCredentials } from "./nats/credentials.ts";
 import type { NatsClientOptions } from "./nats/dialer.ts";
@@ -148,6 +149,7 @@ class NatsBus implements Bus {
   /** The callers that wait in `flush`. The NATS client never answers them if their connection closes. */
   readonly #flushes = new Set<() => void>();
   readonly #traffic = { sent: 0, received: 0 };
+  readonly #beats = new BeatEncoder();
   #maxPayload = 1024 * 1024;
   #cluster = "";
   #frame = 0;
@@ -195,29 +197,33 @@ class NatsBus implements Bus {
 
   publish(channel: Channel, messages: readonly Message[]): { readonly frame: number; readonly frames: number } {
     const subject = this.#subjects.of(channel);
-    const split = splitMessages(messages, this.maxFrameBytes);
     const frame = this.#frame + 1;
+    const { name, boot } = this.#options;
+    const connection = isAnswerable(channel) ? this.#id : undefined;
+    const header = { cluster: this.#cluster, sender: name, boot, frame, connection };
+    const { maxFrameBytes } = this;
+    const beat = channel.kind === "peer" ? this.#beats.encode(channel.node, header, messages) : undefined;
+    const split = beat !== undefined && beat.length <= maxFrameBytes ? [beat] : splitMessages(messages, maxFrameBytes);
     this.#frame += split.length;
     // While disconnected the client would queue: a lossy network drops instead, and the protocol asks again.
     if (this.#status !== "connected") return { frame, frames: split.length };
-    const { name, boot } = this.#options;
-    const connection = isAnswerable(channel) ? this.#id : undefined;
-    for (let index = 0; index < split.length; index += 1) {
-      const header = { cluster: this.#cluster, sender: name, boot, frame: frame + index, connection };
-      const bytes = encodeFrame(header, split[index] as unknown[]);
-      sentFrameBytes.publish(bytes.length);
-      const reply = isReported(channel)
-        ? { reply: this.#subjects.lostFrame(this.#lost, channel, frame + index) }
-        : undefined;
-      try {
-        // The NATS client refuses a Buffer if the global Uint8Array is that of another realm, as under jsdom.
-        this.#link.connection.publish(subject, localBytes(bytes), reply);
-        this.#traffic.sent += bytes.length;
-      } catch {
-        // The connection is closed or draining, and the link reports that. The frame is lost.
-      }
+    for (const content of split) {
+      this.#send(channel, subject, header.frame, Array.isArray(content) ? encodeFrame(header, content) : content);
+      header.frame += 1;
     }
     return { frame, frames: split.length };
+  }
+
+  #send(channel: Channel, subject: string, frame: number, bytes: Uint8Array): void {
+    sentFrameBytes.publish(bytes.length);
+    const reply = isReported(channel) ? { reply: this.#subjects.lostFrame(this.#lost, channel, frame) } : undefined;
+    try {
+      // The NATS client refuses a Buffer if the global Uint8Array is that of another realm, as under jsdom.
+      this.#link.connection.publish(subject, localBytes(bytes), reply);
+      this.#traffic.sent += bytes.length;
+    } catch {
+      // The connection is closed or draining, and the link reports that. The frame is lost.
+    }
   }
 
   listen(events: Partial<BusEvents>): Subscription {
@@ -261,17 +267,21 @@ class NatsBus implements Bus {
 
   #subscribe(pattern: string, channel: Channel, onBatch: (batch: Batch) => void): Inbox {
     const reader = new FrameReader(this.#options.clock);
+    const beats = new BeatDecoder();
     const subscription = this.#link.subscriptions.add(pattern, (message) => {
       const { subject, data } = message;
       this.#traffic.received += data.length;
       const user = this.#subjects.userIn(channel, subject);
       if (user === null) return undefined;
+      const repeated = beats.decode(data, user);
+      if (repeated !== undefined) return onBatch(repeated);
       const decoded = reader.read(data, largestFrame + slackBytes, user);
       // A malformed frame names nobody that can be believed: the subject has to do.
       if (!decoded.ok)
         return this.#malformed.add(subject, (count) => this.#options.onMalformed?.(subject, decoded.reason, count));
       if (decoded.part !== undefined) return undefined;
       if (decoded.skipped > 0) this.#newer.add(subject, (count) => this.#options.onNewer?.(subject, count));
+      else if (channel.kind === "peer") beats.learn(decoded.batch);
       return onBatch(decoded.batch);
     });
     return {

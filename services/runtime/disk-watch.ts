@@ -25,6 +25,10 @@ export class DiskWatch {
     this.#clock = clock;
   }
 
+  get isWriting(): boolean {
+    return this.#sinceMs !== null;
+  }
+
   /** The median of the recent writes, which a few hangs do not raise. */
   get usualWriteMs(): number {
     return Math.min(this.writeMs, this.#samplesMs.toSorted()[windowSize / 2] ?? 0);
@@ -68,6 +72,11 @@ export class DiskWatch {
       return true;
     }
     return false;
+  }
+
+  /** Ages the samples in place of `tick`, while no write runs. */
+  rest(): void {
+    this.#estimate(this.#clock.now());
   }
 
   /**

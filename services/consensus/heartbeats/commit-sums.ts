@@ -25,12 +25,29 @@ export function bucketOf(ensemble: EnsembleName): number {
   return Number.parseInt(hash("sha256", ensemble, "hex").slice(0, 2), 16) % beatBuckets;
 }
 
+/** The bit set in which every bucket is equal. It is shared, so nobody may change it. */
+export const allEqual: Uint8Array = new Uint8Array(beatBuckets / 8).fill(255);
+
 export class Buckets {
   /** The checksums of all buckets, concatenated. */
   readonly sums = new Uint8Array(beatBuckets * beatSumBytes);
+  /** An array that never changes, and that equals `sums`. It is null if none is known. */
+  #copy: Uint8Array | null = null;
+
+  /** Returns a copy of the checksums: the same array, until they change. */
+  snapshot(): Uint8Array {
+    return (this.#copy ??= this.sums.slice());
+  }
+
+  /** Whether all buckets equal another node's. An array that has matched is not compared again. */
+  matches(sums: Uint8Array): boolean {
+    if (sums !== this.#copy && Buffer.compare(this.sums, sums) === 0) this.#copy = sums;
+    return sums === this.#copy;
+  }
 
   /** XORs the hash of a commit into its bucket. A second call with the same text removes the commit again. */
   toggle(bucket: number, text: string): void {
+    this.#copy = null;
     const hashed = Buffer.from(hash("sha256", text, "hex"), "hex");
     const from = bucket * beatSumBytes;
     for (let at = 0; at < beatSumBytes; at += 1)

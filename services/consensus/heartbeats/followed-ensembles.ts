@@ -5,7 +5,7 @@
 import { invariant } from "#common/errors";
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import { beatBuckets } from "#machines/protocol/messages";
-import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./commit-sums.ts";
+import { allEqual, bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./commit-sums.ts";
 
 export interface Follower {
   readonly ensemble: EnsembleName;
@@ -53,6 +53,16 @@ export class FollowedEnsembles {
    */
   readonly #joining = new Map<FollowedEnsemble, number>();
   #beatAt = -Infinity;
+  /** No bucket's contact is older than this time. */
+  #allMatchedAt = -Infinity;
+  /** No bucket's promise ends after this time. */
+  #promisedUntil = -Infinity;
+
+  /** The time until which all followed leaders are known to have been alive. */
+  get heardAt(): number {
+    if (this.#entries.size === 0) return Infinity;
+    return this.#lost.size > 0 ? -Infinity : this.#allMatchedAt;
+  }
 
   /** Whether local peers rely on the other node's heartbeats, and none has arrived since `sinceMs`. */
   missesBeat(sinceMs: number): boolean {
@@ -95,9 +105,15 @@ export class FollowedEnsembles {
 
   /** Handles a heartbeat. @returns a bit set of the matching buckets. The peers in them grant their leaders a lease of `leaseMs`. */
   compare(sums: Uint8Array, now: number, leaseMs: number): Uint8Array {
-    const equal = this.#equalTo(sums);
     this.#beatAt = now;
     const contact: Contact = { at: now, promisedUntil: now + leaseMs };
+    this.#promisedUntil = Math.max(this.#promisedUntil, contact.promisedUntil);
+    if (contact.promisedUntil === this.#promisedUntil && this.#joining.size === 0 && this.#buckets.matches(sums)) {
+      this.#allMatchedAt = now;
+      this.#contacts.fill(contact);
+      return allEqual;
+    }
+    const equal = this.#equalTo(sums);
     for (let bucket = 0; bucket < beatBuckets; bucket += 1) {
       if (!isEqualIn(equal, bucket)) continue;
       // An earlier promise stays in force if it ends later.
@@ -136,7 +152,7 @@ export class FollowedEnsembles {
 
   /** Notifies the peers whose leader is lost, or has sent neither a matching heartbeat nor a commit message for `timeoutMs`. */
   sweep(now: number, timeoutMs: number): void {
-    if (this.#entries.size === 0) return;
+    if (now - this.heardAt < timeoutMs) return;
     const isLate = (at: number): boolean => now - at >= timeoutMs;
     const late = this.#contacts.map(({ at }) => isLate(at));
     if (this.#lost.size === 0 && !late.includes(true)) return;

@@ -30,6 +30,12 @@ interface LedEnsemble {
   dueAt: number;
 }
 
+/** The lease of a reply, and the sequence number of its heartbeat. */
+interface Granted {
+  readonly number: number;
+  readonly grant: Grant;
+}
+
 /** The send times of this many recent heartbeats are kept. */
 const remembered = 16;
 /** At most this many leaders are told to send a commit message at a time. Hundreds at once would miss their timeouts. */
@@ -41,8 +47,10 @@ export class LedEnsembles {
   readonly #buckets = new Buckets();
   readonly #entries = new Map<EnsembleName, LedEnsemble>();
   readonly #sent = new Map<number, Instant>();
-  /** For each checksum bucket, the lease granted by the newest reply in which the bucket matched, and that heartbeat's sequence number. */
-  readonly #granted = new Map<number, { readonly number: number; readonly grant: Grant }>();
+  /** For each bucket, the newest reply in which it matched while another one did not. */
+  readonly #granted = new Map<number, Granted>();
+  /** The newest reply in which all buckets matched. */
+  #grantedAll: Granted | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -82,7 +90,7 @@ export class LedEnsembles {
   beat(number: number): Uint8Array {
     this.#sent.set(number, readInstant(this.#clock));
     this.#sent.delete(number - remembered);
-    return this.#buckets.sums.slice();
+    return this.#buckets.snapshot();
   }
 
   /**
@@ -97,10 +105,13 @@ export class LedEnsembles {
     this.roundTrip.record(sent.now, this.#clock);
     // The lease counts from the time at which the heartbeat was sent (PROTOCOL R19).
     const granted = { number, grant: { sent, leaseMs } };
+    if (equal.every((bits) => bits === 255)) {
+      if ((this.#grantedAll?.number ?? 0) < number) this.#grantedAll = granted;
+      return [];
+    }
     for (let bucket = 0; bucket < beatBuckets; bucket += 1)
       if (isEqualIn(equal, bucket) && (this.#granted.get(bucket)?.number ?? 0) < number)
         this.#granted.set(bucket, granted);
-    if (equal.every((bits) => bits === 255)) return [];
     const due = [...this.#entries.values()]
       .filter(({ bucket, commit, since }) => commit !== null && since <= number && !isEqualIn(equal, bucket))
       .sort((a, b) => a.dueAt - b.dueAt || a.bucket - b.bucket)
@@ -113,7 +124,8 @@ export class LedEnsembles {
   grantOf(ensemble: EnsembleName): Grant | null {
     const entry = this.#entries.get(ensemble);
     if (entry === undefined || entry.commit === null) return null;
-    const granted = this.#granted.get(entry.bucket);
+    const own = this.#granted.get(entry.bucket);
+    const granted = (own?.number ?? 0) > (this.#grantedAll?.number ?? 0) ? own : this.#grantedAll;
     return granted !== undefined && granted.number >= entry.since ? granted.grant : null;
   }
 }

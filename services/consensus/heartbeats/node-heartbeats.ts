@@ -76,6 +76,10 @@ export class NodeHeartbeats {
   /** The leaders that have not been notified yet that a node is silent or has returned. */
   readonly #leadersToNotify = new Map<EnsembleName, CarriedLeader>();
   #timer: TimerHandle | null = null;
+  /** The time of the tick after the last one that ran. */
+  #nextTickMs = 0;
+  /** How many ticks from `#nextTickMs` on the timer leaves out. */
+  #skippedTicks = 0;
   /** The sequence number of the last heartbeat that was sent. */
   #number = 0;
 
@@ -114,6 +118,7 @@ export class NodeHeartbeats {
       const commit: CarriedCommit = { ensemble, leader: self, member, ballot: fact };
       this.#pair(node).led.set(leader, acked.includes(member) ? commit : null, this.#number + 1);
     }
+    this.#wake();
   }
 
   /** Unregisters an ensemble that this node no longer leads. */
@@ -153,6 +158,7 @@ export class NodeHeartbeats {
   /** Registers a follower that has accepted this commit message. Heartbeats may replace its leader's later commit messages. */
   follow(follower: Follower, commit: CarriedCommit): void {
     this.#pair(nodeOf(commit.leader)).followed.add(follower, commit);
+    this.#wake();
   }
 
   /** Unregisters a follower, which then needs its leader's own commit messages again. */
@@ -181,6 +187,7 @@ export class NodeHeartbeats {
     if (this.#boots.get(sender) === boot) return;
     this.#boots.set(sender, boot);
     this.#pairs.get(sender)?.followed.lose();
+    this.#wake();
   }
 
   receive(batch: Batch, message: Beat | BeatReply): void {
@@ -196,6 +203,7 @@ export class NodeHeartbeats {
     const equal = this.#pair(sender).followed.compare(sums, this.#clock.now(), leaseMs);
     // The wire format has whole milliseconds. Rounding down grants the leader no more than the followers have promised.
     this.#options.outbox()?.sendBeat(sender, { type: "beatReply", boot, number, leaseMs: Math.floor(leaseMs), equal });
+    this.#sleepIfIdle();
   }
 
   #receiveReply({ sender }: Batch, { boot, number, leaseMs, equal }: BeatReply): void {
@@ -214,6 +222,7 @@ export class NodeHeartbeats {
     if (pair === undefined) return;
     pair.actor.send({ type: "undelivered" });
     pair.followed.lose();
+    this.#wake();
   }
 
   #pair(node: NodeName): Pair {
@@ -250,8 +259,48 @@ export class NodeHeartbeats {
   }
 
   #arm(): void {
-    const pauseMs = pauseUntilTick(this.#clock.now(), this.#options.settings().tickMs);
+    const nowMs = this.#clock.now();
+    const pauseMs = pauseUntilTick(nowMs, this.#options.settings().tickMs);
+    this.#nextTickMs = nowMs + pauseMs;
+    this.#skippedTicks = 0;
     this.#timer = this.#clock.setTimer(() => this.#tick(), pauseMs);
+  }
+
+  /** Returns the time before which no heartbeat can be missing, and no local peer needs a notice. */
+  #quietUntilMs(): number {
+    if (this.#leadersToNotify.size > 0) return -Infinity;
+    const { tickMs, followerTimeoutMs } = this.#options.settings();
+    let heardAt = Infinity;
+    for (const { followed } of this.#pairs.values()) heardAt = Math.min(heardAt, followed.heardAt);
+    return heardAt + Math.min(lateTicks * tickMs, followerTimeoutMs / 2);
+  }
+
+  /**
+   * Leaves out the ticks in which a node that only follows would do nothing. While heartbeats arrive, it therefore
+   * wakes only for them. It notices a missing one in the same tick as if it had not slept.
+   */
+  #sleepIfIdle(): void {
+    for (const pair of this.#pairs.values()) if (!pair.led.isEmpty || !isIn(pair, "unused")) return;
+    const untilMs = this.#quietUntilMs();
+    const disk = this.#options.outbox()?.disk;
+    if (!Number.isFinite(untilMs) || disk?.isWriting !== false) return this.#wake();
+    disk.rest();
+    this.#skipTicksBefore(untilMs);
+  }
+
+  #wake(): void {
+    if (this.#skippedTicks > 0) this.#skipTicksBefore(-Infinity);
+  }
+
+  #skipTicksBefore(untilMs: number): void {
+    const nowMs = this.#clock.now();
+    const { tickMs } = this.#options.settings();
+    const ticksBefore = (atMs: number): number => Math.ceil((atMs - this.#nextTickMs) / tickMs);
+    const skipped = Math.max(0, ticksBefore(untilMs), Math.min(this.#skippedTicks, ticksBefore(nowMs)));
+    if (this.#timer === null || skipped === this.#skippedTicks) return;
+    this.#skippedTicks = skipped;
+    this.#options.clock.clearTimer(this.#timer);
+    this.#timer = this.#clock.setTimer(() => this.#tick(), Math.max(0, this.#nextTickMs + skipped * tickMs - nowMs));
   }
 
   #tick(): void {
@@ -263,6 +312,7 @@ export class NodeHeartbeats {
     if (disk?.tick(lateWriteMs(settings) / tickMs, isOutrun) === true) this.#options.diskLate?.(disk.isOverdue);
     this.#number += 1;
     for (const pair of this.#pairs.values()) this.#beat(pair);
+    if (this.#clock.now() < this.#quietUntilMs()) return;
     // The check for silent leaders is deferred, so that heartbeats that queued up during a pause of this process are handled first.
     this.#clock.defer(() => {
       for (const pair of this.#pairs.values()) this.#sweep(pair, followerTimeoutMs);
