@@ -29,6 +29,8 @@ import { type OnSent, publishAll, push } from "./publish.ts";
  * work in parallel with this node, and need no large buffers.
  */
 const maxEarlyBytes = 40_000;
+/** The value of a put counts with this share, because each frame costs its follower a write and an fsync. */
+const putShare = 1 / 4;
 const messageOverhead = 40;
 /** What `withNextTurn` has collected waits at most this long for a turn that has other work. */
 export const maxHoldBackMs = 2;
@@ -200,7 +202,7 @@ export class Outbox {
   /** Sends the message by the end of the turn, without waiting for the disk. */
   sendEarly(message: PeerMessage): void {
     push(this.#early, nodeOf(message.to), message);
-    this.#addEarly(message.type === "put" ? message.object.value : null);
+    this.#addEarly(message.type === "put" ? putShare * (message.object.value?.length ?? 0) : 0);
     this.#schedule();
   }
 
@@ -233,12 +235,12 @@ export class Outbox {
    */
   replyEarly(client: string, message: Message): void {
     push(this.#earlyReplies, client, message);
-    this.#addEarly(message.type === "response" || message.type === "change" ? message.value : null);
+    this.#addEarly(message.type === "response" || message.type === "change" ? (message.value?.length ?? 0) : 0);
     this.#scheduleEnd();
   }
 
-  #addEarly(value: Uint8Array | null): void {
-    this.#earlyBytes += messageOverhead + (value?.length ?? 0);
+  #addEarly(valueBytes: number): void {
+    this.#earlyBytes += messageOverhead + valueBytes;
     if (this.#earlyBytes >= maxEarlyBytes && !this.#closed) this.#publishEarly();
   }
 
