@@ -1,6 +1,6 @@
 /** The memory of a simulated node: its real indexes, and what an application in its process takes. */
 import { MemorySpace } from "#services/storage/space/memory-space";
-import { spaceTickMs } from "#services/storage/space/space-keeper";
+import { urgentRoundMs } from "#services/runtime/housekeeping";
 import type { ProcessClock } from "./clock.ts";
 
 /** The least limit. It is far below the setting's minimum, so that a few dozen keys fill it. */
@@ -16,9 +16,9 @@ export function memoryOf(limitBytes: number, clock: ProcessClock, usedBytes: () 
     minLimitBytes: minMemoryBytes,
   });
   const tick = (): void => {
-    clock.setTimer(tick, spaceTickMs);
+    clock.setTimer(tick, urgentRoundMs);
     memory.tick();
   };
-  clock.setTimer(tick, spaceTickMs);
+  clock.setTimer(tick, urgentRoundMs);
   return memory;
 }

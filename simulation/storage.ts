@@ -8,7 +8,7 @@ import type { OpenReport, ReadResult, StorageWatcher, WriteBatch } from "#machin
 import { isPlaceholder } from "#services/consensus/placeholder";
 import type { AttachedDisk } from "#services/storage/disk/memory-disk";
 import { DiskSpace, type VolumeSize } from "#services/storage/space/disk-space";
-import { spaceTickMs } from "#services/storage/space/space-keeper";
+import { urgentRoundMs } from "#services/runtime/housekeeping";
 import type { StorageOptions, Tuning } from "#services/storage/storage-options";
 import { Store } from "#services/storage/store";
 import type { ProcessClock } from "./clock.ts";
@@ -81,7 +81,7 @@ export class SimulatedStorage extends Store {
     let isReclaiming = false;
     const reclaimed = (): void => void (isReclaiming = false);
     const tick = (): void => {
-      this.#process.clock.setTimer(tick, spaceTickMs);
+      this.#process.clock.setTimer(tick, urgentRoundMs);
       if (!this.#process.isServing) return;
       space.tick();
       if (!space.isTight || isReclaiming) return;

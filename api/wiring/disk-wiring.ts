@@ -1,6 +1,7 @@
 /** Connects the gauge of a data directory's file system to the real disk and clock. */
 import type { Log } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
+import type { Housekeeping } from "#services/runtime/housekeeping";
 import type { Files } from "#services/storage/disk/files";
 import { Ballast } from "#services/storage/space/ballast";
 import { DiskSpace } from "#services/storage/space/disk-space";
@@ -15,8 +16,19 @@ export interface WiredDisk {
 }
 
 /** Call this before the directory is locked, because even the lock needs the room that the ballast may have to give. */
-export async function wireDisk(dir: string, files: Files, settings: Settings, log: Log): Promise<WiredDisk> {
-  const space = new DiskSpace({ volume: volumeOf(dir), clock: systemClock, reserveBytes: settings.diskReserveBytes });
+export async function wireDisk(
+  dir: string,
+  files: Files,
+  settings: Settings,
+  log: Log,
+  housekeeping: Housekeeping,
+): Promise<WiredDisk> {
+  const space = new DiskSpace({
+    volume: volumeOf(dir),
+    clock: systemClock,
+    reserveBytes: settings.diskReserveBytes,
+    onWrite: (bytes) => housekeeping.wrote(bytes),
+  });
   const ballast = new Ballast(files, dir, space);
   space.measure();
   // If the directory is not usable, the lock reports why.
@@ -24,7 +36,7 @@ export async function wireDisk(dir: string, files: Files, settings: Settings, lo
   return {
     space,
     keep: (stores) => {
-      const keeper = new SpaceKeeper({ space, ballast, stores, clock: systemClock, log });
+      const keeper = new SpaceKeeper({ space, ballast, stores, clock: systemClock, log, housekeeping });
       keeper.start();
       return () => keeper.stop();
     },

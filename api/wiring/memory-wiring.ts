@@ -1,12 +1,11 @@
 /** Connects the gauge of a node's memory to the real process, and collects garbage where V8 would wait too long. */
-import { clearInterval, setInterval } from "node:timers";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Log } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
 import { inMebibytes } from "#services/node/disk-findings";
 import { MemorySpace } from "#services/storage/space/memory-space";
-import { spaceTickMs } from "#services/storage/space/space-keeper";
+import { Housekeeping } from "#services/runtime/housekeeping";
 import { anonymousBytes, memoryLimitOf } from "./memory-limit.ts";
 import { ownProcess } from "./own-process.ts";
 import { systemClock } from "./system-ports.ts";
@@ -23,7 +22,11 @@ const restPerWork = 8;
 /** Near the limit, a process that does not grow is collected at this interval. */
 const idleMs = 10_000;
 
-export function wireMemory({ memoryLimitBytes = 0 }: Settings, log: Log): WiredMemory {
+export function wireMemory(
+  { memoryLimitBytes = 0 }: Settings,
+  log: Log,
+  housekeeping: Housekeeping = new Housekeeping(systemClock),
+): WiredMemory {
   const { isDedicated } = ownProcess;
   const isShared = !isDedicated && memoryLimitBytes === 0;
   const memorySpace = new MemorySpace({
@@ -35,8 +38,11 @@ export function wireMemory({ memoryLimitBytes = 0 }: Settings, log: Log): WiredM
   if (isDedicated) ownProcess.limitBytes = memorySpace.workingLimitBytes;
   if (isDedicated) warnIfTight(memorySpace, log);
   if (!isShared) memorySpace.listen(collectorFor(memorySpace));
-  const timer = setInterval(() => memorySpace.tick(), spaceTickMs).unref();
-  return { memorySpace, stop: () => clearInterval(timer) };
+  const stop = housekeeping.add(() => {
+    memorySpace.tick();
+    return memorySpace.isFull || memorySpace.usedBytes > memorySpace.workingLimitBytes / 2 ? "urgent" : "calm";
+  });
+  return { memorySpace, stop };
 }
 
 /** The setting still applies, because the machine may have swap space. */

@@ -1,5 +1,4 @@
 /** Assembles a node from the production storage, clock and log, on the bus that the caller provides. */
-import { clearInterval, setInterval } from "node:timers";
 import { existsSync } from "node:fs";
 import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
 import type { Log } from "#machines/protocol/ports";
@@ -8,6 +7,7 @@ import { enterCluster } from "#services/node/join-cluster";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
 import type { NodeOptions, QuorateNode } from "#services/types/public-types";
+import { calmRoundMs, Housekeeping } from "#services/runtime/housekeeping";
 import { openIfVolatile } from "#services/storage/database/user-backend";
 import { DirectoryGuard } from "#services/storage/disk/directory-guard";
 import { DirectoryLock } from "#services/storage/lock/directory-lock";
@@ -16,11 +16,11 @@ import { reportingFiles } from "#services/storage/disk/node-files";
 import { openStorage, type OpenStorageOptions, openVnodes } from "#services/node/open-stores";
 import { logOf, type MakeBus } from "./assemble-client.ts";
 import { wireDisk } from "./disk-wiring.ts";
-import { watchEventLoop } from "./event-loop.ts";
+import { EventLoopWatch } from "./event-loop.ts";
 import { makeLog } from "./log.ts";
 import { wireMemory } from "./memory-wiring.ts";
 import { toPublicNode } from "./public-node.ts";
-import { makeId, systemClock, systemRandom } from "./system-ports.ts";
+import { backgroundTimers, createClock, makeId, systemClock, systemRandom } from "./system-ports.ts";
 
 /** @throws QuorateError like `startNode`. The bus and the directory lock are released in that case. */
 export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Promise<QuorateNode> {
@@ -32,12 +32,15 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
   const bus = await makeBus(name, boot, log, nodesUser);
   const lock = new DirectoryLock(dataDir);
   let releaseDirectory: (() => Promise<void>) | undefined;
-  const { memorySpace, stop: stopMeasuring } = wireMemory(settings, log);
+  const loop = new EventLoopWatch(log, systemClock);
+  const housekeeping = new Housekeeping(createClock(backgroundTimers, systemClock.wall, loop.timerFired), calmRoundMs);
+  const unwatch = housekeeping.add(loop.measure);
+  const { memorySpace, stop: stopMeasuring } = wireMemory(settings, log, housekeeping);
   try {
     const { backend, db } = await chooseBackend(options, log);
     const guard = new DirectoryGuard(dataDir);
     const files = guard.protect(reportingFiles((path, what) => log.write("warn", `${path} ${what}`)));
-    const disk = backend === "memory" ? undefined : await wireDisk(dataDir, files, settings, log);
+    const disk = backend === "memory" ? undefined : await wireDisk(dataDir, files, settings, log, housekeeping);
     // The node locks its directory before it serves any request. It keeps the lock while it reopens its store after a disk error.
     if (backend !== "memory") releaseDirectory = await lock.hold();
     const space = disk?.space;
@@ -77,7 +80,7 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       modifiers: options.modifiers ?? {},
       vnodeCommands: options.vnodeCommands ?? {},
       settings,
-      clock: systemClock,
+      clock: createClock(globalThis, systemClock.wall, loop.timerFired),
       random: systemRandom,
       bus,
       storage,
@@ -89,17 +92,19 @@ export async function assembleNode(options: NodeOptions, makeBus: MakeBus): Prom
       log,
     });
     await node.start();
-    const unguard = backend === "memory" ? undefined : await watchDirectory(guard, node);
-    const unwatch = watchEventLoop(log, settings.followerTimeoutMs / 2);
+    const unguard = backend === "memory" ? undefined : await watchDirectory(guard, node, housekeeping);
+    loop.warnFrom(settings.followerTimeoutMs / 2);
     const leaving = new AbortController();
     if (options.join !== undefined) void join(node, options.join, leaving.signal, log);
     return toPublicNode(node, bus, () => {
+      loop.warnFrom(Infinity);
       unwatch();
       stopMeasuring();
       unguard?.();
       leaving.abort();
     });
   } catch (error) {
+    unwatch();
     stopMeasuring();
     await Promise.allSettled([releaseDirectory?.(), bus.close()]);
     throw error;
@@ -118,14 +123,18 @@ async function chooseBackend(
   return { backend, db };
 }
 
-const directoryCheckMs = 1000;
-
 /** Closes the node's stores when its directory is lost. @returns a function that ends the watch. */
-async function watchDirectory(guard: DirectoryGuard, node: RunningNode): Promise<() => void> {
+async function watchDirectory(
+  guard: DirectoryGuard,
+  node: RunningNode,
+  housekeeping: Housekeeping,
+): Promise<() => void> {
   const fail = (error: unknown): void => node.failStore(error);
   await guard.arm().catch(fail);
-  const timer = setInterval(() => void guard.check().catch(fail), directoryCheckMs).unref();
-  return () => clearInterval(timer);
+  return housekeeping.add(() => {
+    guard.poll().catch(fail);
+    return "calm";
+  });
 }
 
 /** Joins the cluster, without a timeout. A permanent failure is logged. */

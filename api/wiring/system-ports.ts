@@ -1,7 +1,7 @@
 /** The production clock and random numbers. machines/protocol/ports.ts specifies both ports. */
 import { randomBytes, randomInt } from "node:crypto";
 import { performance } from "node:perf_hooks";
-import { setImmediate } from "node:timers";
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import type { Clock, Random } from "#machines/protocol/ports";
 
 /** The longest delay that a timer of Node.js takes; a longer one would fire at once. */
@@ -16,23 +16,28 @@ interface SystemTimer {
 /** Jest's jsdom environment has no global `setImmediate`. */
 type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout"> & { readonly setImmediate?: typeof setImmediate };
 
-/** Returns a clock on real time. It looks up the functions of `timers` at each call. */
-export function createClock(timers: Timers, wall: () => number): Clock {
+/**
+ * Returns a clock on real time. It looks up the functions of `timers` at each call.
+ * @param onFire gets the lateness of each timer.
+ */
+export function createClock(timers: Timers, wall: () => number, onFire?: (lateMs: number) => void): Clock {
   const arm = (timer: SystemTimer, delayMs: number): void => {
-    timer.timeout = timers.setTimeout(fire, Math.min(Math.max(delayMs, 0), maxTimerMs), timer);
+    // Node.js would drop the fraction, and the timer would then often need a second wake-up.
+    timer.timeout = timers.setTimeout(fire, Math.min(Math.max(Math.ceil(delayMs), 0), maxTimerMs), timer);
   };
   const fire = (timer: SystemTimer): void => {
     const leftMs = timer.dueMs - performance.now();
     // A Node.js timer can fire up to a millisecond early, and a very long delay takes several timers.
     if (leftMs >= 1) return arm(timer, leftMs);
     timer.timeout = null;
+    onFire?.(-leftMs);
     return timer.callback();
   };
   return {
     now: () => performance.now(),
     wall,
     setTimer: (callback, delayMs) => {
-      const timer: SystemTimer = { callback, dueMs: performance.now() + delayMs, timeout: null };
+      const timer: SystemTimer = { callback, dueMs: performance.now() + Math.max(delayMs, 0), timeout: null };
       arm(timer, delayMs);
       return timer;
     },
@@ -48,6 +53,12 @@ export function createClock(timers: Timers, wall: () => number): Clock {
 }
 
 export const systemClock: Clock = createClock(globalThis, () => Date.now());
+
+/** These timers do not keep the process alive. */
+export const backgroundTimers = {
+  setTimeout: (...args: Parameters<typeof setTimeout>) => setTimeout(...args).unref(),
+  clearTimeout,
+} as unknown as Timers;
 
 export const systemRandom: Random = {
   // The largest bound of randomInt is 2 ** 48 - 1, and the port allows 2 ** 48.

@@ -6,17 +6,11 @@ import { electionDelayMs } from "#machines/peer/context";
 import type { PeerContext } from "#machines/peer/types";
 import type { Clock } from "#machines/protocol/ports";
 import { drainTimeoutMs } from "#machines/protocol/settings";
+import { pauseUntilTick } from "../runtime/grid.ts";
 import type { ElectionQueue } from "./election-queue.ts";
 import type { Timeouts } from "./timeouts.ts";
 
-/** The minimum delay until the next tick, as a fraction of the period. Without it, a timer that fires early would cause a second tick at once. */
-const minShare = 1 / 4;
-
-/** Returns the milliseconds from `nowMs` to the next multiple of `tickMs` that is at least a quarter of a period away. */
-export function pauseUntilTick(nowMs: number, tickMs: number): number {
-  const left = tickMs - (nowMs % tickMs);
-  return left < tickMs * minShare ? left + tickMs : left;
-}
+export { pauseUntilTick };
 
 type DelayArgs = { readonly context: PeerContext };
 

@@ -3,32 +3,12 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { expect, it, vi } from "vitest";
-import { watchEventLoop } from "#api/wiring/event-loop";
+import { expect, it } from "vitest";
 import { findNatsServer } from "#cli/up/nats-server";
 import { startTestNats } from "#test/support/nats-server";
 
 const root = join(import.meta.dirname, "../..");
-
-function compute(ms: number): void {
-  const untilMs = performance.now() + ms;
-  while (performance.now() < untilMs);
-}
-
-it("is told once, with its cause", async () => {
-  const lines: string[] = [];
-  const stop = watchEventLoop({ write: (level, message) => void lines.push(`${level} ${message}`) }, 200);
-  await delay(100);
-  compute(600);
-  await vi.waitFor(() => expect(lines).toHaveLength(1), { timeout: 600_000 });
-  expect(lines[0]).toMatch(/^warn the node stood still for \d+ ms: /);
-  compute(600);
-  await delay(100);
-  expect(lines).toHaveLength(1);
-  stop();
-});
 
 /** Prints what it finds. */
 const program = `
@@ -62,6 +42,30 @@ it.skipIf((await findNatsServer()) === null)("does not stop a node in a thread o
     const args = ["--input-type=module", "-e", program, nats.url, directory];
     const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
     expect(stdout.trim().split("\n")).toEqual(["CONFIG", "ENSEMBLE_EXISTS", "the same leader", "ok", "CLOSED"]);
+  } finally {
+    await nats.stop();
+    rmSync(directory, { recursive: true, force: true });
+  }
+});
+
+/** The node's overdue timers run before the program's new one. */
+const stallingProgram = `
+  import { startNode } from "quorate";
+  const [servers, dataDir] = process.argv.slice(1);
+  const log = { write: (level, message) => message.includes("stood still") && console.log(level, message) };
+  const node = await startNode({ name: "n1", cluster: "t", servers, dataDir, members: ["n1"], log });
+  for (const untilMs = performance.now() + 1500; performance.now() < untilMs;);
+  await new Promise((resolve) => setTimeout(resolve));
+  await node.stop();
+`;
+
+it.skipIf((await findNatsServer()) === null)("is reported by a node in the same thread", async () => {
+  const nats = await startTestNats();
+  const directory = mkdtempSync(join(tmpdir(), "quorate-stall-"));
+  try {
+    const args = ["--input-type=module", "-e", stallingProgram, nats.url, directory];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
+    expect(stdout).toMatch(/^warn the node stood still for \d+ ms: /);
   } finally {
     await nats.stop();
     rmSync(directory, { recursive: true, force: true });

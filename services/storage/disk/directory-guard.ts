@@ -15,16 +15,24 @@ const parts = ["owner.lock", ...metadataFileNames, "high-water", "log", "objects
 /** ESTALE is the error of NFS for a file that another host has removed. */
 const goneCodes = new Set(["ENOENT", "ENOTDIR", "ESTALE"]);
 const remedy = "Stop the node, and put it back if you can: a start without it counts as a lost disk";
+/** The target of a link, a mount, or a file system with coarse times can change a part and not its directory. */
+export const pollsPerCheck = 10;
 
 export class DirectoryGuard {
+  readonly #dir: string;
   readonly #paths: readonly string[];
   readonly #known = new Map<string, string>();
+  /** The directory's inode and change time before the last check of `poll`. */
+  #stamp: string | undefined;
+  #polls = 0;
+  #isPolling = false;
   #isArmed = false;
   #loss: QuorateError | undefined;
   /** Serializes checks with the store's own renames and removals. */
   #tail: Promise<unknown> = Promise.resolve();
 
   constructor(dir: string) {
+    this.#dir = dir;
     this.#paths = parts.map((name) => `${dir}/${name}`);
   }
 
@@ -40,6 +48,26 @@ export class DirectoryGuard {
   /** @throws QuorateError CONFIG if a part is gone or is another file. After that, every call throws. */
   check(): Promise<void> {
     return this.#checked(async () => undefined);
+  }
+
+  /**
+   * Does what `check` does, but mostly with one system call, because removing or replacing a part changes the directory
+   * itself. On a disk that hangs, only one poll takes a thread of the pool.
+   */
+  async poll(): Promise<void> {
+    if (this.#loss !== undefined) throw this.#loss;
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    try {
+      const found = await stat(this.#dir, { bigint: true }).catch(() => undefined);
+      const stamp = found && `${found.dev}:${found.ino}:${found.ctimeNs}`;
+      this.#polls += 1;
+      if (stamp !== undefined && stamp === this.#stamp && this.#polls % pollsPerCheck !== 0) return;
+      this.#stamp = stamp;
+      await this.check();
+    } finally {
+      this.#isPolling = false;
+    }
   }
 
   /**

@@ -26,6 +26,7 @@ export interface DiskSpaceOptions {
   readonly clock: Clock;
   /** The setting `diskReserveBytes`. */
   readonly reserveBytes: number;
+  readonly onWrite?: (bytes: number) => void;
 }
 
 interface Sample {
@@ -130,6 +131,7 @@ export class DiskSpace {
 
   /** Counts bytes that have reached the file system, whether they were admitted or not. */
   wrote(bytes: number): void {
+    this.#options.onWrite?.(bytes);
     this.#writtenBytes += bytes;
     this.#pendingBytes = Math.max(0, this.#pendingBytes - bytes);
     const stepBytes = shares.step * this.reserveBytes;

@@ -1,5 +1,6 @@
 /** Measures a node's disk periodically, keeps its ballast, and makes its stores free their garbage while the disk is nearly full. */
-import type { Clock, Log, Storage, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, Log, Storage } from "#machines/protocol/ports";
+import { Housekeeping } from "../../runtime/housekeeping.ts";
 import type { Ballast } from "./ballast.ts";
 import type { DiskSpace } from "./disk-space.ts";
 
@@ -9,15 +10,15 @@ export interface SpaceKeeperOptions {
   readonly stores: readonly Partial<Pick<Storage, "reclaim">>[];
   readonly clock: Clock;
   readonly log: Log;
+  readonly housekeeping?: Housekeeping;
 }
 
-export const spaceTickMs = 250;
 /** After the stores have freed space, they rest for as long as that took, and at least for this long. */
 const minRestMs = 500;
 
 export class SpaceKeeper {
   readonly #options: SpaceKeeperOptions;
-  #timer: TimerHandle | null = null;
+  #endChore: (() => void) | undefined;
   #adjusting: Promise<void> | undefined;
   #restsUntilMs = 0;
 
@@ -26,8 +27,16 @@ export class SpaceKeeper {
   }
 
   start(): void {
+    const { space, clock, housekeeping = new Housekeeping(clock) } = this.#options;
+    this.#endChore = housekeeping.add(() => {
+      this.#tick();
+      return space.isTight ? "urgent" : "calm";
+    });
+    this.#tick();
+  }
+
+  #tick(): void {
     const { space, clock } = this.#options;
-    this.#timer = clock.setTimer(() => this.start(), spaceTickMs);
     space.tick();
     this.#adjusting ??= this.#adjustBallast().finally(() => (this.#adjusting = undefined));
     if (space.isTight && clock.now() >= this.#restsUntilMs) void this.#reclaim();
@@ -35,7 +44,7 @@ export class SpaceKeeper {
 
   /** Resolves when the ballast is left alone. A store ends its own work when it closes. */
   async stop(): Promise<void> {
-    if (this.#timer !== null) this.#options.clock.clearTimer(this.#timer);
+    this.#endChore?.();
     await this.#adjusting;
   }
 

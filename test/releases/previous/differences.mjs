@@ -14,6 +14,25 @@ export const differences = [
     kind: "internal",
     reason: "The test names the files of the build.",
   },
+  {
+    file: "test/api/event-loop.e2e.test.ts",
+    test: "is told once, with its cause",
+    kind: "internal",
+    reason: "The watch of the event loop has no timer of its own, and gets the lateness of the node's.",
+  },
+  ...[
+    "under a limit of 384 MiB, the young generation grows to 32 MiB",
+    "under a limit of 512 MiB, the young generation grows to 32 MiB",
+    "under a limit of 1024 MiB, the young generation grows to 64 MiB",
+    "under a limit of 4096 MiB, the young generation grows to 128 MiB",
+    "dead buffers take little of 256 MiB if V8 has the flag, and no V8 prints an error",
+    "dead buffers take little of 512 MiB if V8 has the flag, and no V8 prints an error",
+  ].map((test) => ({
+    file: "test/cli/heap-growth.e2e.test.ts",
+    test,
+    kind: "internal",
+    reason: "The test replaces setInterval, but the heap is tuned after each collection.",
+  })),
   ...["a promise", "a child", "a timer without a delay", "a flag that it resets", "raise"].map((way) => ({
     file: "test/actors/date-loops.test.ts",
     test: `a loop through ${way} is reported and slowed down, and takes events`,
