@@ -344,6 +344,8 @@ const imports = {
       ExportNamedDeclaration: (node) => check(node.source),
       ExportAllDeclaration: (node) => {
         check(node.source);
+        // The main entry has all names of the client's entry, which lists them.
+        if (path === "api/quorate.ts" && node.source.value === "./client.ts") return;
         if (/^(common|machines|services|transport|coverage|simulation|actors|gateway|api|cli|visualizer)\//.test(path))
           context.report({ node, message: "no barrels: name what is exported" });
       },
