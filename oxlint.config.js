@@ -2,6 +2,7 @@
  * Linter settings. The layer table is in .oxlint/layers.js; test/gates proves that each rule here fires on a planted
  * violation, and that the run over the repository reads every source file.
  */
+import { sourceFolders } from "./scripts/manifest.mjs";
 
 /** Time, randomness and the like come in through ports (machines/protocol/ports.ts). */
 const bannedGlobals = [
@@ -80,21 +81,7 @@ const oneRealmFiles = [
   "bench/**",
 ];
 
-const layers = [
-  "common",
-  "machines",
-  "services",
-  "transport",
-  "visualizer",
-  "coverage",
-  "simulation",
-  "actors",
-  "gateway",
-  "api",
-  "cli",
-  "test",
-  "bench",
-];
+const layers = [...sourceFolders, "test"];
 /** A planted file below test/fixtures/gates/ is judged as if it stood at the root. */
 const everywhere = (paths) => paths.flatMap((path) => [path, `test/fixtures/gates/${path}`]);
 

@@ -7,10 +7,11 @@
  * with a `/` prefix. The first entry whose path matches a file decides.
  */
 import { posix } from "node:path";
+import { productFolders } from "../scripts/manifest.mjs";
 
 const files = ["node:fs", "node:fs/promises"];
 
-/** Every layer may import the files at the top of common/, which are pure. The readers in common/input need Node.js. */
+/** Every layer may import the files at the top of common/. Only dist-path.ts and common/input need Node.js. */
 const pureCommon = /^#common\/[^/]+$/;
 
 /** @type {readonly { path: RegExp, name: string, layers: readonly string[], packages: readonly string[] | "any", within?: string }[]} */
@@ -22,6 +23,7 @@ export const layerTable = [
     packages: ["jsonc-parser", "node:stream", "node:v8", ...files],
   },
   { name: "common", path: /^common\/xstate-(internals|conflicts)\.ts$/, layers: [], packages: ["xstate"] },
+  { name: "common", path: /^common\/dist-path\.ts$/, layers: [], packages: ["node:path", "node:url"] },
   { name: "common", path: /^common\//, layers: [], packages: [] },
   // One module loads msgpackr, in the build that an application's extensions do not reach.
   {
@@ -346,7 +348,7 @@ const imports = {
         check(node.source);
         // The main entry has all names of the client's entry, which lists them.
         if (path === "api/quorate.ts" && node.source.value === "./client.ts") return;
-        if (/^(common|machines|services|transport|coverage|simulation|actors|gateway|api|cli|visualizer)\//.test(path))
+        if (productFolders.some((folder) => path.startsWith(`${folder}/`)))
           context.report({ node, message: "no barrels: name what is exported" });
       },
       ImportExpression: (node) => check(node.source),

@@ -1,5 +1,6 @@
 /** Runs a node in a worker thread, for `startNode({ thread: true })`, so that the application's code cannot block it. This is the parent's side. */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { distPath } from "#common/dist-path";
 import { type ErrorCode, QuorateError } from "#common/errors";
 import { onAbort } from "#common/waits";
 import { checkOptions } from "#services/rpc/arguments";
@@ -87,7 +88,7 @@ class ThreadNode implements QuorateNode {
     const { port1: own, port2: statusPort } = this.#status;
     own.unref();
     const workerData: ThreadData = { options, statusPort, statusReady: this.#statusReady };
-    this.#worker = new Worker(new URL("./worker.js", import.meta.url), {
+    this.#worker = new Worker(distPath("api/thread/worker.js"), {
       workerData,
       transferList: [statusPort],
       // Do not pass the parent's Node.js flags to the worker. Flags such as `-e` do not apply to it.

@@ -1,6 +1,7 @@
 /** `quorate coverage`: plans tests for a chart, runs them on it, reports, and writes them as files. */
 import { existsSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { coverageEntry, recordEntry } from "#coverage/emit/package-names";
 import { UsageError } from "#common/coded-error";
 import { criteria, type Criterion } from "#coverage/criteria";
 import { runners } from "#coverage/emit/imports";
@@ -25,7 +26,7 @@ interface CoverageFlags extends Omit<RecordingOptions, "report">, PlanOptions {
 }
 
 const examples = `
-FILE is JavaScript or TypeScript. It exports a machine or a model (defineModel of quorate/coverage); with several, name
+FILE is JavaScript or TypeScript. It exports a machine or a model (defineModel of ${coverageEntry}); with several, name
 one: FILE#EXPORT. Several files, or a folder, select all the machines in them. An import that cannot load here is
 replaced by an inert stand-in, and the report names it.
 
@@ -38,7 +39,7 @@ Examples:
   quorate coverage test/door.model.js --report svg > door.svg
   quorate coverage src/door.js --report recording > door.ndjson && quorate inspect --recording door.ndjson
   quorate coverage --recording run1.jsonl run2.jsonl --counts all.json
-  QUORATE_COVERAGE=seen NODE_OPTIONS="--import quorate/record" npm test
+  QUORATE_COVERAGE=seen NODE_OPTIONS="--import ${recordEntry}" npm test
   quorate coverage src/door.js --merge seen             what of the chart those tests went through
 
 Exit codes: 0 ok, 1 a rule is violated, a threshold is not met, a file is stale, the machine does not start or cannot

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
+import { distPath } from "#common/dist-path";
 import { QuorateError } from "#common/errors";
 import { formatCommandLine } from "#api/wiring/nats-urls";
 import { askOnTerminal } from "../terminal/confirm.ts";
@@ -10,11 +11,11 @@ import { exitCodes, printError, type Terminal } from "../terminal/output.ts";
 import { StandardOutput } from "../terminal/standard-output.ts";
 import { argumentWarnings } from "../input/argument-warnings.ts";
 
-/** The manifest is two or three folders up, as this module runs from the sources, from dist/ or from a bundle. */
+/** The manifest is among the built files in the package quorate-coverage, and otherwise above them. */
 function packageVersion(): string {
-  for (const path of ["../../package.json", "../../../package.json"]) {
+  for (const path of ["package.json", "../package.json"]) {
     try {
-      return (JSON.parse(readFileSync(new URL(path, import.meta.url), "utf8")) as { version: string }).version;
+      return (JSON.parse(readFileSync(distPath(path), "utf8")) as { version: string }).version;
     } catch {
       continue;
     }

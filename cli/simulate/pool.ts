@@ -1,5 +1,6 @@
 /** Runs many seeds, on this thread or on several. Results arrive in the order in which runs end. */
 import { Worker } from "node:worker_threads";
+import { distPath } from "#common/dist-path";
 import { InvariantError } from "#common/errors";
 import { runSeed, type Seed, type SeedFlags, type SeedRun } from "#api/simulation-seed";
 
@@ -56,10 +57,10 @@ async function runOnThreads(seeds: readonly Seed[], { flags, jobs, ended, signal
       worker.on("exit", () => resolve());
       next();
     });
-  const workerUrl = new URL("./worker.js", import.meta.url);
+  const script = distPath("cli/simulate/worker.js");
   try {
     for (let index = 0; index < Math.min(jobs, seeds.length); index += 1)
-      workers.push(new Worker(workerUrl, { workerData: flags, resourceLimits }));
+      workers.push(new Worker(script, { workerData: flags, resourceLimits }));
     await Promise.all(workers.map(work));
   } finally {
     signal.removeEventListener("abort", end);

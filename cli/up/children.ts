@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { distPath } from "#common/dist-path";
 import { isErrorCode, QuorateError } from "#common/errors";
 import type { NodeFaults } from "../node/fault-bus.ts";
 import type { NodeReport } from "../node/parent.ts";
@@ -44,7 +45,7 @@ const stopTimeoutMs = 10_000;
 const lockTimeoutMs = 15_000;
 const lockPauseMs = 200;
 
-const mainFile = join(import.meta.dirname, "../main.js");
+const mainFile = distPath("cli/main.js");
 
 /**
  * Resolves when the process has opened its store.

@@ -1,4 +1,5 @@
 /** Prints the part of a generated file that imports the machine, for each test runner. */
+import { coverageEntry } from "./package-names.ts";
 import { hasFixedLocale } from "../freeze.ts";
 import { keyLiteral, literal } from "../values.ts";
 
@@ -91,9 +92,9 @@ export function importsOf(
       : `import { ${names.join(", ")} } from "${module}";`;
   const imports = [
     ...(needsBrowser === true
-      ? [isCommonJs ? 'require("quorate/coverage/browser");' : 'import "quorate/coverage/browser";']
+      ? [isCommonJs ? `require("${coverageEntry}/browser");` : `import "${coverageEntry}/browser";`]
       : []),
-    importing(used.sort(), "quorate/coverage"),
+    importing(used.sort(), coverageEntry),
     ...(runner === undefined ? [] : [importing(ofRunner, runner === "jest" ? "@jest/globals" : runner)]),
   ];
   const parent = runner === "jest" ? "String(expect.getState().testPath)" : "import.meta.url";

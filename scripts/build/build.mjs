@@ -8,28 +8,17 @@ import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { root, sourceFolders } from "../manifest.mjs";
 import { untrackedPaths, withConfigExcluding } from "../untracked.mjs";
 import { binOf } from "./bins.mjs";
+import { copyDeclarations } from "./declarations.mjs";
+import { modulesOfOpenFolders, probed, programs, publicEntries } from "./entries.mjs";
 
-const root = join(import.meta.dirname, "../..");
-const sources = [
-  "common",
-  "machines",
-  "services",
-  "transport",
-  "visualizer",
-  "coverage",
-  "simulation",
-  "actors",
-  "gateway",
-  "api",
-  "cli",
-  "bench",
-];
 /** The coverage package gets copies of the last five. */
 const otherInputs = [
   "package.json",
   "package-lock.json",
+  "scripts/manifest.mjs",
   "tsconfig.json",
   "tsconfig.build.json",
   "LICENSE",
@@ -40,10 +29,10 @@ const otherInputs = [
 ];
 const stamp = join(root, "dist/.sources");
 const isImplicit = process.argv.includes("--if-changed");
-const leftOut = isImplicit ? untrackedPaths().filter((path) => sources.includes(path.split("/")[0])) : [];
+const leftOut = isImplicit ? untrackedPaths().filter((path) => sourceFolders.includes(path.split("/")[0])) : [];
 
 function hashOfSources() {
-  const inFolders = [...sources, "scripts/build"].flatMap((folder) =>
+  const inFolders = [...sourceFolders, "scripts/build"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, String(name))),
   );
   const hash = createHash("sha256").update(leftOut.join("\0"));
@@ -71,7 +60,7 @@ async function together(...steps) {
 
 /** Files of removed sources must not get into the package. Only the drawings stay: they are slow to make, and are stored under a hash of their chart. */
 function clean() {
-  const drawings = join(root, "dist/visualizer/drawings.json");
+  const drawings = join(root, "dist/visualizer/drawings.json.gz");
   const kept = existsSync(drawings) ? readFileSync(drawings) : undefined;
   rmSync(join(root, "dist"), { recursive: true, force: true });
   if (kept === undefined) return;
@@ -81,31 +70,34 @@ function clean() {
 
 /** The CommonJS build has copied exactly the declarations that the package's entries reach. */
 function removePrivateDeclarations() {
-  for (const folder of sources)
+  for (const folder of sourceFolders)
     for (const name of readdirSync(join(root, "dist", folder), { recursive: true, encoding: "utf8" }))
       if (name.endsWith(".d.ts") && !existsSync(join(root, "dist/cjs", folder, name)))
         rmSync(join(root, "dist", folder, name));
+}
+
+async function buildModules() {
+  const { bundle } = await import("./bundle.mjs");
+  await bundle({
+    dir: join(root, "dist"),
+    entries: publicEntries,
+    moduleEntries: [...programs, ...probed, ...modulesOfOpenFolders(leftOut)],
+  });
+  const draw = 'await (await import("./dist/visualizer/chart/drawings.js")).writeDrawings()';
+  await node("--input-type=module", "--eval", draw);
 }
 
 async function build() {
   const vite = (config) => node(binOf("vite", "vite"), "build", "--config", config);
   const tsc = (config) => node(binOf("typescript", "tsc"), "-p", config);
   clean();
-  await together(withConfigExcluding("tsconfig.build.json", leftOut, tsc), vite("visualizer/page/vite.config.ts"));
-  await node("scripts/build/compact.mjs", "dist");
   await together(
-    node(
-      "--input-type=module",
-      "--eval",
-      'await (await import("./dist/visualizer/chart/drawings.js")).writeDrawings()',
-    ),
-    node("scripts/build/coverage-package.mjs"),
-    node("scripts/build/commonjs.mjs"),
-    vite("scripts/build/bundle.config.ts"),
+    withConfigExcluding("tsconfig.build.json", leftOut, tsc),
+    vite("visualizer/page/vite.config.ts"),
+    buildModules(),
   );
-  // Each of these steps overwrites or removes files that the steps before it read.
-  await vite("scripts/build/testing.config.ts");
-  await node("scripts/build/merge-client.mjs");
+  await node("scripts/build/coverage-package.mjs");
+  copyDeclarations(publicEntries, join(root, "dist/cjs"));
   removePrivateDeclarations();
   // Links that an earlier release's installation has made point to this file.
   chmodSync(join(root, "dist/cli/main.js"), 0o755);

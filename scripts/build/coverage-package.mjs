@@ -1,74 +1,35 @@
 /**
- * Makes dist/quorate-coverage: a small package of what tests of statecharts need, from the files that are built. It has no part of
- * the store, so that NATS and LevelDB are not installed.
+ * Makes dist/quorate-coverage: a small package of what tests of statecharts need. It has no part of the store, so that
+ * NATS and LevelDB are not installed.
  */
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, posix, relative } from "node:path";
-import { transformSync } from "esbuild";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join, posix } from "node:path";
+import { manifest as whole, root } from "../manifest.mjs";
+import { bundle } from "./bundle.mjs";
+import { copyDeclarations } from "./declarations.mjs";
 
-const root = join(import.meta.dirname, "../..");
-const dist = join(root, "dist");
-const out = join(dist, "quorate-coverage");
 const name = "quorate-coverage";
+const out = join(root, "dist", name);
 /** The entries that a written test imports. */
-const required = ["coverage/coverage.js", "coverage/browser.js"];
-const entries = ["cli/coverage/main.js", "api/record.js", "coverage/project/loader/compiler-thread.js"];
+const required = ["coverage/coverage", "coverage/browser"];
 const packages = ["@sveltejs/acorn-typescript", "acorn", "commander", "esbuild", "quorate-xstate", "xstate"];
-/** What needs a cluster. The command says so. */
-const left = new Set(["cli/charts/recording.js"]);
 
-const files = new Set();
-function add(file) {
-  if (files.has(file) || left.has(file)) return;
-  files.add(file);
-  // Nobody imports the command.
-  const isTyped = !file.startsWith("cli/");
-  for (const one of [file, ...(isTyped ? [file.replace(/\.js$/, ".d.ts")] : [])]) {
-    const path = join(dist, one);
-    if (!existsSync(path)) continue;
-    const text = readFileSync(path, "utf8");
-    for (const [, from] of text.matchAll(/(?:\bfrom\s+|\bimport\s*\(?\s*)"([#.][^"]+)"/g)) {
-      const to = from.startsWith("#") ? `${from.slice(1)}.js` : relative(dist, join(dirname(path), from));
-      if (existsSync(join(dist, to))) add(to.replace(/\.d\.ts$/, ".js"));
-    }
-    const own = text
-      .replaceAll(/quorate(\\?)\/coverage/g, name)
-      .replaceAll(/(--import |from ")quorate\/record/g, `$1${name}/record`);
-    mkdirSync(dirname(join(out, one)), { recursive: true });
-    writeFileSync(join(out, one), own);
-  }
-}
+await bundle({
+  dir: out,
+  entries: required,
+  moduleEntries: ["cli/coverage/main", "api/record", "coverage/project/loader/compiler-thread"],
+  // This module needs a cluster, and the command says so.
+  missing: ["cli/charts/recording"],
+  define: { QUORATE_SMALL_PACKAGE: JSON.stringify(name) },
+});
+copyDeclarations([...required, "api/record"], out);
 
-/**
- * Jest cannot require an ES module, so each file has a copy in cjs/. Node.js matches `module-sync` and never loads it.
- * A module finds its thread beside its original, so `import.meta.url` keeps naming that.
- */
-function addCommonJs(file) {
-  const up = (to) => `./${posix.relative(posix.dirname(`cjs/${file}`), to)}`;
-  const text = readFileSync(join(out, file), "utf8")
-    .replaceAll(/(\bfrom\s+|\bimport\s*\(?\s*)"#([^"]+)"/g, (_, before, to) => `${before}"${up(`cjs/${to}.js`)}"`)
-    .replaceAll(
-      /(?<!")import\.meta\.url/g,
-      `require("node:url").pathToFileURL(require("node:path").join(__dirname, "${up(file)}")).href`,
-    );
-  const { code } = transformSync(text, { format: "cjs", platform: "node", supported: { "dynamic-import": false } });
-  mkdirSync(dirname(join(out, "cjs", file)), { recursive: true });
-  writeFileSync(join(out, "cjs", file), code);
-}
-
-rmSync(out, { recursive: true, force: true });
-for (const entry of required) add(entry);
-for (const file of files) addCommonJs(file.replaceAll("\\", "/"));
-writeFileSync(join(out, "cjs/package.json"), `${JSON.stringify({ type: "commonjs" })}\n`);
-for (const entry of entries) add(entry);
-
-const { version, license, engines, dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+const { version, license, engines, dependencies } = whole;
 const entry = (file) => ({
   types: `./${file}.d.ts`,
-  ...(required.includes(`${file}.js`) && { require: { "module-sync": `./${file}.js`, default: `./cjs/${file}.js` } }),
+  ...(required.includes(file) && { require: { "module-sync": `./${file}.js`, default: `./cjs/${file}.js` } }),
   default: `./${file}.js`,
 });
-const folders = new Set([...files].map((file) => file.split("/")[0]));
 const manifest = {
   name,
   version,
@@ -86,7 +47,6 @@ const manifest = {
     "./record": entry("api/record"),
     "./package.json": "./package.json",
   },
-  imports: Object.fromEntries([...folders].map((folder) => [`#${folder}/*`, `./${folder}/*.js`])),
   dependencies: Object.fromEntries(packages.map((one) => [one, dependencies[one]])),
   // A narrower range would make npm refuse a project that has another version.
   peerDependencies: { elkjs: "*" },

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const main = join(root, "dist/cli/main.js");
+const dist = new URL("../../dist/", import.meta.url).href;
 
 let dir: string;
 beforeEach(() => {
@@ -19,15 +20,17 @@ function loadedBy(...args: string[]): string[] {
   return loadedByNode(main, ...args);
 }
 
-/** The files that Node.js has run, and the modules that the build has merged into them. */
+/** The modules in a built file, each by the URL that a file of its own would have. The bundler names them in comments. */
+function modulesIn(url: string): string[] {
+  const comments = readFileSync(new URL(url), "utf8").matchAll(/^\/\/(?:#region)? ([\w/-]+)\.ts$/gm);
+  return Array.from(comments, ([, name]) => `${dist}${name}.js`);
+}
+
+/** The modules of this package, and the files of others, that Node.js has run. */
 function loadedByNode(...args: string[]): string[] {
-  return filesRunBy(...args).flatMap((url) => {
-    const text = url.includes("/dist/api/merged/") ? readFileSync(new URL(url), "utf8") : "";
-    return [
-      url,
-      ...Array.from(text.matchAll(/^\/\/(?:#region)? (dist\/.*)$/gm), ([, path]) => `file://${root}${path}`),
-    ];
-  });
+  const loaded = filesRunBy(...args).flatMap((url) => (url.startsWith(dist) ? modulesIn(url) : url));
+  expect(loaded).toContain(`${dist}common/errors.js`);
+  return loaded;
 }
 
 /** Files that Node.js has run, as it counts coverage. */
@@ -43,37 +46,23 @@ function filesRunBy(...args: string[]): string[] {
 
 const tools = /\/(dist\/(visualizer|coverage|simulation)|node_modules\/(elkjs|ws|esbuild))\//;
 
-/** Of this package, without those that draw charts, simulate and measure coverage. */
-function partsOf(...args: string[]): string[] {
-  const loaded = loadedBy(...args);
-  expect(loaded.filter((url) => tools.test(url))).toEqual([]);
-  expect(
-    loaded.filter((url) =>
-      /\/dist\/(?!cli\/(main|input\/leading-options|run\/(compile-cache|cache-dir)|bundled))/.test(
-        url.split("/node_modules/")[0] ?? "",
-      ),
-    ),
-  ).toEqual([]);
-  const own = loaded
-    .filter((url) => url.includes("/dist/cli/bundled"))
-    .map((url) => readFileSync(new URL(url), "utf8"));
-  return ["Requests", "KvLeader", "NodeDisk", "SimulatedDisk"].filter((name) =>
-    own.some((text) => text.includes(`${name} = class`)),
-  );
-}
+const ownFilesRunBy = (...args: string[]): string[] => filesRunBy(...args).filter((url) => url.startsWith(dist));
 
 it("a command of a client loads a few files, and no part of a node", () => {
-  expect(partsOf("kv", "--help")).toEqual(["Requests"]);
+  const loaded = loadedBy("kv", "--help");
+  expect(loaded).toContain(`${dist}services/client/client.js`);
+  expect(loaded.filter((url) => tools.test(url) || /\/node\/node\.js|\/peer\/machine|xstate\//.test(url))).toEqual([]);
+  expect(ownFilesRunBy(main, "kv", "--help").length).toBeLessThan(40);
 });
 
-it("the bundle has all parts of a node, and nothing of the tools", () => {
-  const folder = join(root, "dist/cli/bundled");
-  const files = readdirSync(folder).filter((name) => name.endsWith(".js"));
-  const bundle = files.map((name) => readFileSync(join(folder, name), "utf8")).join("\n");
-  const parts = ["KvLeader", "NodeDisk", "SimulatedDisk", "Nemesis"].filter((name) =>
-    bundle.includes(`${name} = class`),
-  );
-  expect(parts).toEqual(["KvLeader", "NodeDisk"]);
+it("a node loads nothing of the tools", () => {
+  const loaded = loadedByNode("dist/api/wiring/node-wiring.js");
+  expect(loaded).toContain(`${dist}services/node/node.js`);
+  expect(loaded.filter((url) => tools.test(url))).toEqual([]);
+});
+
+it.each(["simulation", "actors"])("quorate/%s loads no NATS, and no part of the command", (entry) => {
+  expect(packagesOf(loadedByNode(`dist/api/${entry}.js`))).toEqual(["msgpackr", "quorate-xstate"]);
 });
 
 it("a command that is not known, and help, know every command", () => {
@@ -99,7 +88,7 @@ it("quorate/testing loads neither NATS nor LevelDB, and quorate loads no part of
   const loaded = (entry: string) => loadedByNode("--input-type=module", "--eval", `import "${entry}"`);
   const testing = loaded("quorate/testing");
   expect(packagesOf(testing)).toEqual(["msgpackr", "quorate-xstate"]);
-  expect(testing.filter((url) => /\/dist\//.test(url) && !url.includes("/node_modules/"))).toHaveLength(1);
+  expect(ownFilesRunBy("dist/api/testing.js").length).toBeLessThan(30);
   expect(loaded("quorate").filter((url) => /\/dist\/.*(test-cluster\/|memory-|services\/node\/)/.test(url))).toEqual(
     [],
   );
@@ -184,5 +173,4 @@ it("only the entry quorate/actors loads durable actors", () => {
     false,
     true,
   ]);
-  expect(readFileSync(join(root, "dist/api/testing.js"), "utf8")).not.toContain("quorate.currentEffect");
 });

@@ -186,19 +186,23 @@ it("leaves out the development tools, and no published module imports one", () =
   expect(imported.filter((path) => !isPublished(path))).toEqual([]);
 });
 
-it("unpacks to at most 17 MB", async () => {
+it("unpacks to at most 12.5 MB", async () => {
   const args = ["pack", "--dry-run", "--json", "--ignore-scripts"];
   const [packed] = JSON.parse((await promisify(execFile)("npm", args, { cwd: root })).stdout);
   expect(packed.files).toContainEqual(expect.objectContaining({ path: "dist/cjs/api/client.js" }));
-  expect(packed.unpackedSize).toBeLessThanOrEqual(17_000_000);
+  expect(packed.unpackedSize).toBeLessThanOrEqual(12_500_000);
 });
 
-it("the build removes comment lines, but changes no template, shebang or hint for bundlers", async () => {
-  const folder = mkdtempSync(join(project, "compiled-"));
-  const kept = "import(/* @vite-ignore */ `\n    // text\n    /** ${1} */\n`);\n";
-  writeFileSync(join(folder, "a.js"), `#!/bin/node\n/**\n * A header.\n */\n    // A reason.\n    ${kept}`);
-  await node(join(root, "scripts/build/compact.mjs"), folder);
-  expect(readFileSync(join(folder, "a.js"), "utf8")).toBe(`#!/bin/node\n\t${kept}`);
+it.each([[[]], [[withoutModules]]])("a stack trace has the names of the functions %j", async (flags) => {
+  const stack = await node(...flags, "--eval", 'require("quorate").connect().catch(({ stack }) => console.log(stack))');
+  expect(stack).toMatch(/at (\w+\.)?checkClientOptions .*at (\w+\.)?connect \(/s);
+});
+
+it.each(["quorate", "quorate/client"])("%s loads without a TextEncoder, and defines no require", async (entry) => {
+  const program = `delete globalThis.TextEncoder; delete globalThis.TextDecoder;
+    await import("${entry}");
+    console.log(typeof require);`;
+  expect(await node("--input-type=module", "--eval", program)).toBe("undefined");
 });
 
 it("the entries share one class QuorateError, and one connect", async () => {

@@ -3,11 +3,12 @@ import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect, it } from "vitest";
 import { projectFilesIn } from "#test/support/project-files";
+import { sourceFolders } from "../../scripts/manifest.mjs";
 
 const root = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 
-const folders = "api bench cli common coverage machines services simulation test transport visualizer".split(" ");
+const folders = [...sourceFolders, "test"];
 const sources = folders
   .flatMap(projectFilesIn)
   .filter((file) => /\.(?:tsx?|mjs)$/.test(file) && !/^test\/(?:fixtures|gates\/citations)/.test(file));

@@ -103,7 +103,8 @@ it("git ignores what the guides save and write, and no file of the project", asy
 });
 
 it("a file among the sources is checked once git tracks it", async () => {
-  const tools = /^([^/]+|\.oxlint\/.*|scripts\/(untracked|build\/(check|bins))\.mjs|visualizer\/page\/tsconfig\.json)$/;
+  const tools =
+    /^([^/]+|\.oxlint\/.*|scripts\/(manifest|untracked|build\/(check|bins))\.mjs|visualizer\/page\/tsconfig\.json)$/;
   const cwd = await cloneOf(tracked.filter((file) => tools.test(file) && file !== "vitest.config.ts"));
   const add = (): Promise<string> => run(["git", "add", "visualizer"], { cwd });
   const check = (): Promise<string> => run(["node", "scripts/build/check.mjs", "--quick"], { cwd });

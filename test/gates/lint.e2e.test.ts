@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
+import { sourceFolders } from "../../scripts/manifest.mjs";
 
 const root = join(import.meta.dirname, "../..");
 const planted = join(root, "test/fixtures/gates");
@@ -82,21 +83,7 @@ describe("linter", () => {
       ".",
     ]);
     const read = new Set(stdout.split("\n").map((line) => relative(root, join(root, line.trim()))));
-    const layers = [
-      "common",
-      "machines",
-      "services",
-      "transport",
-      "visualizer",
-      "coverage",
-      "simulation",
-      "actors",
-      "gateway",
-      "api",
-      "cli",
-      "test",
-      "bench",
-    ];
+    const layers = [...sourceFolders, "test"];
     const sources = layers
       .flatMap((layer) => {
         try {
@@ -124,10 +111,10 @@ describe("compiler", () => {
   it("reads every source file of the layers", { timeout: 600_000 }, async () => {
     const { stdout } = await run("tsc", ["-p", "tsconfig.json", "--noEmit", "--listFilesOnly"]);
     const read = new Set(stdout.split("\n").map((line) => relative(root, line.trim())));
-    const sources = ["common", "machines", "services", "transport", "api", "cli", "test"]
+    const sources = [...sourceFolders, "test"]
       .flatMap((layer) => filesBelow(join(root, layer), /\.ts$/))
       .map((path) => relative(root, path))
-      .filter((path) => !path.startsWith("test/fixtures/"));
+      .filter((path) => !path.startsWith("test/fixtures/") && !path.startsWith("visualizer/page/"));
     expect(sources.filter((path) => !read.has(path))).toEqual([]);
   });
 });

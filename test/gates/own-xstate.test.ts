@@ -3,12 +3,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { projectFilesIn } from "#test/support/project-files";
+import { productFolders } from "../../scripts/manifest.mjs";
 
 const root = join(import.meta.dirname, "../..");
-const folders = "actors api cli common coverage gateway machines services simulation transport visualizer".split(" ");
 
 it("the sources run XState from the alias quorate-xstate", () => {
-  const files = folders.flatMap(projectFilesIn);
+  const files = productFolders.flatMap(projectFilesIn);
   const importsValue = (file: string): boolean =>
     /^import (?!type )[^;]*"xstate["/]/m.test(readFileSync(join(root, file), "utf8"));
   expect(files.filter((file) => /\.tsx?$/.test(file) && importsValue(file))).toEqual([]);

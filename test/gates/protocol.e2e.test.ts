@@ -3,20 +3,10 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { sourceFolders } from "../../scripts/manifest.mjs";
 
 const root = join(import.meta.dirname, "../..");
-const layers = [
-  "common",
-  "machines",
-  "services",
-  "transport",
-  "simulation",
-  "coverage",
-  "visualizer",
-  "api",
-  "cli",
-  "test",
-];
+const layers = [...sourceFolders, "test"];
 
 /** `R12-R14` and `P1-P3` name a whole range. */
 function numbersIn(line: string): string[] {

@@ -3,7 +3,8 @@
  * when a page opens. The build calls `writeDrawings`.
  */
 import { readFile, writeFile } from "node:fs/promises";
-import { fileURLToPath } from "node:url";
+import { gunzipSync, gzipSync } from "node:zlib";
+import { distPath } from "#common/dist-path";
 import { catalogue } from "#machines/catalogue";
 import { type ChartDefinition, chartDefinition, definitionHash } from "./definition.ts";
 import type { ChartView, Drawing } from "./drawing.ts";
@@ -23,18 +24,14 @@ export function drawingKey(
   return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}${aspect === undefined ? "" : `@${aspect}`}`;
 }
 
-/** The file is in `dist`, also when this module runs from its source. */
-function drawingsFile(): string {
-  const here = import.meta.url.endsWith(".ts") ? "../../dist/visualizer/drawings.json" : "../drawings.json";
-  return fileURLToPath(new URL(here, import.meta.url));
-}
+const drawingsFile = (): string => distPath("visualizer/drawings.json.gz");
 
 type Drawings = Readonly<Record<string, Drawing>>;
 
 /** By `drawingKey`. */
 export async function readDrawings(): Promise<Drawings> {
   try {
-    return JSON.parse(await readFile(drawingsFile(), "utf8")) as Drawings;
+    return JSON.parse(gunzipSync(await readFile(drawingsFile())).toString()) as Drawings;
   } catch {
     // Without them charts are laid out when they are first needed.
     return {};
@@ -56,5 +53,5 @@ export async function writeDrawings(): Promise<void> {
     for (const view of [{ ...wholeView, hasTokens: true }, overviewOf(definition, true), membersViewOf(definition)])
       made[drawingKey(definition, view)] ??= await drawingOf(definition, view);
   }
-  await writeFile(drawingsFile(), JSON.stringify(made));
+  await writeFile(drawingsFile(), gzipSync(JSON.stringify(made)));
 }

@@ -1,5 +1,6 @@
 /** Lays charts out in a thread, one after the other, each within a time limit. */
 import { Worker } from "node:worker_threads";
+import { distPath } from "#common/dist-path";
 import type { Clock } from "#machines/protocol/ports";
 import type { ChartDefinition } from "./definition.ts";
 import type { ChartView, Drawing } from "./drawing.ts";
@@ -13,8 +14,6 @@ export interface LayoutJob {
 
 const hurryAfterMs = 400;
 export const layoutLimitMs = 30_000;
-/** A thread cannot run TypeScript. */
-const script = import.meta.url.endsWith(".ts") ? "../../dist/visualizer/chart/layout-worker.js" : "./layout-worker.js";
 
 export class LayoutThread {
   readonly #clock: Clock;
@@ -39,7 +38,7 @@ export class LayoutThread {
   }
 
   #run(definition: ChartDefinition, view: ChartView): Promise<Drawing | null> {
-    const worker = (this.#worker ??= new Worker(new URL(script, import.meta.url), { execArgv: [] })
+    const worker = (this.#worker ??= new Worker(distPath("visualizer/chart/layout-worker.js"), { execArgv: [] })
       // "exit" follows.
       .on("error", () => undefined)
       .on("exit", () => (this.#worker = null)));

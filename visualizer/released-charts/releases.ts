@@ -11,21 +11,33 @@ export interface ReleasedCharts {
   readonly machines: Definitions["machines"];
 }
 
+interface StoredChart {
+  readonly name: string;
+  /** This is absent if the chart is that of the release before. */
+  readonly definition?: ChartDefinition;
+}
+
 /** The newest release comes first. */
 export async function releasedCharts(): Promise<readonly ReleasedCharts[]> {
   const files = [
-    ["580f914e", await import("./580f914e.json", { with: { type: "json" } })],
-    ["153b2fae", await import("./153b2fae.json", { with: { type: "json" } })],
-    ["19643699", await import("./19643699.json", { with: { type: "json" } })],
-    ["996bc727", await import("./996bc727.json", { with: { type: "json" } })],
-    ["f145fb24", await import("./f145fb24.json", { with: { type: "json" } })],
-    ["b3d3653", await import("./b3d3653.json", { with: { type: "json" } })],
-    ["5ade1a5", await import("./5ade1a5.json", { with: { type: "json" } })],
+    ["580f914e", await import("./580f914e.json")],
+    ["153b2fae", await import("./153b2fae.json")],
+    ["19643699", await import("./19643699.json")],
+    ["996bc727", await import("./996bc727.json")],
+    ["f145fb24", await import("./f145fb24.json")],
+    ["b3d3653", await import("./b3d3653.json")],
+    ["5ade1a5", await import("./5ade1a5.json")],
   ] as const;
-  return files.map(([release, file]) => ({
-    release,
-    machines: file.default as Definitions["machines"],
-  }));
+  const releases: ReleasedCharts[] = [];
+  const latest = new Map<string, ChartDefinition>();
+  for (const [release, file] of files.toReversed()) {
+    const machines = (file.default as readonly StoredChart[]).map(({ name, definition }) => {
+      if (definition !== undefined) latest.set(name, definition);
+      return { name, definition: latest.get(name) as ChartDefinition };
+    });
+    releases.unshift({ release, machines });
+  }
+  return releases;
 }
 
 /** Returns a machine with the states and transitions of a definition. It has no actions, and its guards are only names. */

@@ -1,7 +1,7 @@
 /** The built page, read once when the inspector starts. The only file of the inspector that touches the disk. */
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join, relative, sep } from "node:path";
-import { fileURLToPath } from "node:url";
+import { distPath } from "#common/dist-path";
 
 export interface PageFile {
   readonly type: string;
@@ -17,8 +17,7 @@ const types: Readonly<Record<string, string>> = {
 
 /** The built page is in `dist`, also when this module runs from its source. */
 export function pageDirectory(): string {
-  const here = import.meta.url.endsWith(".ts") ? "../../dist/visualizer/page/" : "../page/";
-  return fileURLToPath(new URL(here, import.meta.url));
+  return distPath("visualizer/page/");
 }
 
 /** By URL path (`/index.html`); empty when the page has not been built. Nothing else is ever served. */

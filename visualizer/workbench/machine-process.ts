@@ -1,12 +1,8 @@
 /** Starts the process in which the user's file runs, and calls it. */
 import { type ChildProcess, fork } from "node:child_process";
-import { fileURLToPath } from "node:url";
+import { distPath } from "#common/dist-path";
 import type { MachineCall, MachineReply } from "./messages.ts";
 
-/** A child process cannot run TypeScript. */
-const script = import.meta.url.endsWith(".ts")
-  ? "../../dist/visualizer/workbench/machine-main.js"
-  : "./machine-main.js";
 const timeoutMs = { load: 60_000, step: 15_000 };
 
 export class MachineProcess {
@@ -15,7 +11,7 @@ export class MachineProcess {
   #failure: MachineReply | undefined;
 
   constructor(target: string) {
-    this.#child = fork(fileURLToPath(new URL(script, import.meta.url)), [target], {
+    this.#child = fork(distPath("visualizer/workbench/machine-main.js"), [target], {
       execArgv: [],
       stdio: ["ignore", "ignore", "ignore", "ipc"],
     });

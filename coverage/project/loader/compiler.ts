@@ -2,9 +2,8 @@
  * Calls esbuild synchronously, as `require` needs it. esbuild runs in a thread of its own, because it does not start
  * among the globals of jsdom. Only that thread imports it.
  */
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { distPath } from "#common/dist-path";
 import type { Compiled } from "./compile.ts";
 import { beat } from "../../heartbeat.ts";
 import { unblocked } from "../../side-effects/block.ts";
@@ -19,10 +18,6 @@ export interface CompilerReply {
   readonly failure?: { readonly message: string; readonly loc: object | undefined };
 }
 
-/** Node.js 20 runs no TypeScript, so the sources start the built thread. */
-const script = import.meta.url.endsWith(".ts")
-  ? "../../../dist/coverage/project/loader/compiler-thread.js"
-  : "./compiler-thread.js";
 const replyTimeoutMs = 120_000;
 
 export class Compiler {
@@ -57,7 +52,7 @@ export class Compiler {
     const { port1, port2 } = new MessageChannel();
     const signal = new Int32Array(new SharedArrayBuffer(4));
     const workerData = { port: port2, signal, conditions: this.#conditions };
-    const path = join(dirname(fileURLToPath(import.meta.url)), script);
+    const path = distPath("coverage/project/loader/compiler-thread.js");
     new Worker(path, { execArgv: [], workerData, transferList: [port2] }).unref();
     return { port: port1, signal };
   }

@@ -8,11 +8,23 @@
  * - "speed": the test fails only on a slow machine. It may pass, and is excused only if its error matches `when`.
  */
 export const differences = [
-  {
+  ...[
+    "a command of a client loads a few files, and no part of a node",
+    "the bundle has all parts of a node, and nothing of the tools",
+    "a command that is not known, and help, know every command",
+    "quorate/testing loads neither NATS nor LevelDB, and quorate loads no part of it",
+    "quorate/client loads its modules from a few files, and no statechart",
+  ].map((test) => ({
     file: "test/cli/loading.e2e.test.ts",
-    test: "a command of a client loads a few files, and no part of a node",
+    test,
     kind: "internal",
-    reason: "The test names the files of the build.",
+    reason: "The test names or counts internal files of the build.",
+  })),
+  {
+    file: "test/cli/package.e2e.test.ts",
+    test: "the build removes comment lines, but changes no template, shebang or hint for bundlers",
+    kind: "internal",
+    reason: "The test runs a script of the build, which the bundler has replaced.",
   },
   {
     file: "test/api/event-loop.e2e.test.ts",
