@@ -348,7 +348,9 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       node.kill("SIGKILL");
       await ended;
     });
-    await see('[data-seat="n3"][data-condition="live"]');
+    // If n3 was the leader, the page replays its election, and shows it dead until it is back to live.
+    done.dead.delete("n3");
+    await expectAgreement();
     await heal();
   });
 });
