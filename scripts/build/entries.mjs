@@ -47,6 +47,8 @@ export const probed = [
   "services/features/transactions/client/unhandled-rejections",
   "services/node/open-stores",
   "services/ring/store/vnode-memory",
+  "services/transfer/file-source",
+  "services/transfer/staged-entries",
   "simulation/cluster",
   "simulation/network",
   "transport/codec",

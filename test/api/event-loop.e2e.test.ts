@@ -52,7 +52,7 @@ it.skipIf((await findNatsServer()) === null)("does not stop a node in a thread o
 const stallingProgram = `
   import { startNode } from "quorate";
   const [servers, dataDir] = process.argv.slice(1);
-  const log = { write: (level, message) => message.includes("stood still") && console.log(level, message) };
+  const log = (level, message) => message.includes("stood still") && console.log(level, message);
   const node = await startNode({ name: "n1", cluster: "t", servers, dataDir, members: ["n1"], log });
   for (const untilMs = performance.now() + 1500; performance.now() < untilMs;);
   await new Promise((resolve) => setTimeout(resolve));
