@@ -2,7 +2,9 @@
  * Linter settings. The layer table is in .oxlint/layers.js; test/gates proves that each rule here fires on a planted
  * violation, and that the run over the repository reads every source file.
  */
-import { sourceFolders } from "./scripts/manifest.mjs";
+import { productFolders } from "./.oxlint/layers.js";
+
+const sourceFolders = [...productFolders, "bench"];
 
 /** Time, randomness and the like come in through ports (machines/protocol/ports.ts). */
 const bannedGlobals = [

@@ -7,7 +7,12 @@
  * with a `/` prefix. The first entry whose path matches a file decides.
  */
 import { posix } from "node:path";
-import { productFolders } from "../scripts/manifest.mjs";
+import manifest from "../package.json" with { type: "json" };
+
+/** The linter's configuration reads the manifest itself, so that it works without scripts/. */
+export const productFolders = Object.keys(manifest.imports)
+  .map((pattern) => pattern.slice("#".length, -"/*".length))
+  .filter((folder) => folder !== "test");
 
 const files = ["node:fs", "node:fs/promises"];
 
@@ -346,8 +351,6 @@ const imports = {
       ExportNamedDeclaration: (node) => check(node.source),
       ExportAllDeclaration: (node) => {
         check(node.source);
-        // The main entry has all names of the client's entry, which lists them.
-        if (path === "api/quorate.ts" && node.source.value === "./client.ts") return;
         if (productFolders.some((folder) => path.startsWith(`${folder}/`)))
           context.report({ node, message: "no barrels: name what is exported" });
       },
