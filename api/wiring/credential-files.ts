@@ -1,5 +1,4 @@
 /** Loads credentials and certificates, which are given as a file's path or as its contents. No error message quotes a value that may be a secret. */
-import { createSecureContext } from "node:tls";
 import { QuorateError } from "#common/errors";
 import { seedIn } from "#common/secrets";
 import { tlsFiles } from "#common/tls-files";
@@ -72,6 +71,8 @@ export function tlsOptions(given: object): object {
     options[contents] = loaded[contents];
     delete options[file];
   }
+  // A test cluster loads this module, but needs no TLS.
+  const { createSecureContext } = process.getBuiltinModule("node:tls");
   try {
     createSecureContext({ ...options, ...loaded });
   } catch (error) {

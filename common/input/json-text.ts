@@ -1,5 +1,4 @@
 /** Parses the JSON that people write, and locates its faults. No message quotes the text, which may hold a secret. */
-import { deserialize, serialize } from "node:v8";
 import type * as Jsonc from "jsonc-parser";
 import { QuorateError } from "../errors.ts";
 
@@ -121,6 +120,7 @@ function parseWithJsonc(
     const tree = jsonc.parseTree(text, errors, options);
     const [first] = errors;
     // The parser's objects have no prototype. A clone is made of ordinary ones. Jest's jsdom has no `structuredClone`.
+    const { deserialize, serialize } = process.getBuiltinModule("node:v8");
     if (first === undefined)
       return { value: tree && deserialize(serialize(jsonc.getNodeValue(tree))), fault: undefined };
     const reason = reasons[jsonc.printParseErrorCode(first.error)] ?? "the character is unexpected";

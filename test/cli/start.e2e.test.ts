@@ -18,8 +18,15 @@ afterEach(() => rmSync(home, { recursive: true, force: true }));
 const run = (args: string[], env: object = {}): string =>
   execFileSync(process.execPath, args, { env: { HOME: home, ...env }, encoding: "utf8" });
 
+const probe = 'data:text/javascript,process.on("exit", () => console.log(process.moduleLoadList.join()))';
+
+it("quorate/testing loads neither TLS nor V8's tools", () => {
+  const loaded = run(["--import", probe, join(main, "../../api/testing.js")]).split(",");
+  expect(loaded).toContain("NativeModule crypto");
+  expect(loaded.filter((name) => /^NativeModule (tls|v8)$/.test(name))).toEqual([]);
+});
+
 it.each(["kv", "node"])("quorate %s starts without the modules for HTTP", (command) => {
-  const probe = 'data:text/javascript,process.on("exit", () => console.log(process.moduleLoadList.join()))';
   const loaded = run(["--import", probe, main, command, "--help"]).split(",");
   expect(loaded).toContain("NativeModule net");
   expect(loaded.filter((name) => /^NativeModule (.*undici|http2?)$/.test(name))).toEqual([]);
