@@ -64,14 +64,23 @@ export function printout(run: PartResult): string {
   return `${[`## ${run.part} (${seconds} s)`, ...tables.map((table) => formatSection(run, table))].join("\n\n")}\n`;
 }
 
-/** States the hardware and the durations, and names the parts if they differ in these. */
+/** Returns one sentence if it holds for all runs, or else a list that names the parts of each sentence. */
+function describeEach(runs: readonly PartResult[], sentenceOf: (run: PartResult) => string): string {
+  const parts = new Map<string, string[]>();
+  for (const run of runs) parts.set(sentenceOf(run), [...(parts.get(sentenceOf(run)) ?? []), `\`${run.part}\``]);
+  if (parts.size === 1) return [...parts.keys()].join();
+  return [...parts].map(([sentence, names]) => `- ${names.join(", ")}: ${sentence}\n`).join("");
+}
+
+/** States the rounds, the durations and the hardware, and names the parts if they differ in these. */
 export function describeSetup(runs: readonly PartResult[]): string {
-  const setups = new Map<string, string[]>();
-  for (const { part, rounds, ms, hardware } of runs) {
-    const setup = `Median and range of ${counted(rounds, "round")}, with ${ms / 1000} s for each rate. All servers and clients share ${hardware}.`;
-    setups.set(setup, [...(setups.get(setup) ?? []), `\`${part}\``]);
-  }
-  return [...setups].map(([setup, names]) => (setups.size === 1 ? setup : `${names.join(", ")}: ${setup}`)).join("\n");
+  return [
+    describeEach(runs, ({ rounds }) => (rounds === 1 ? "One round." : `Median and range of ${rounds} rounds.`)),
+    describeEach(
+      runs,
+      ({ ms, hardware }) => `Each rate is measured for ${ms / 1000} s. All servers and clients share ${hardware}.`,
+    ),
+  ].join("\n");
 }
 
 export function describeRuns(runs: readonly PartResult[]): string {

@@ -69,8 +69,11 @@ it("states failed operations below the table", () => {
 });
 
 it("names the parts whose setup differs", () => {
-  expect(describeSetup([run, { ...run, part: "locks" }])).toMatch(/^Median and range of 3 rounds, with 2 s.*2 cores.$/);
-  expect(describeSetup([run, { ...run, part: "locks", rounds: 1 }])).toContain("`locks`: Median and range of 1 round,");
+  const shared = "Each rate is measured for 2 s. All servers and clients share 2 cores.";
+  expect(describeSetup([run, { ...run, part: "locks" }])).toBe(`Median and range of 3 rounds.\n${shared}`);
+  expect(describeSetup([run, { ...run, part: "locks", rounds: 1 }])).toBe(
+    `- \`throughput\`: Median and range of 3 rounds.\n- \`locks\`: One round.\n\n${shared}`,
+  );
 });
 
 it("draws bars in proportion to the medians, and links the picture", () => {
