@@ -13,6 +13,8 @@ USER node
 VOLUME /data /tmp
 # The address [::] takes IPv6 and IPv4, or only IPv4 on a host without IPv6.
 ENV QUORATE_DATA=/data QUORATE_METRICS=[::]:9464
+# With one arena, glibc reuses freed memory across threads, which lowers the peak of a node.
+ENV MALLOC_ARENA_MAX=1
 EXPOSE 9464
 # It is process 1 itself, so that it gets the signal to stop.
 ENTRYPOINT ["quorate"]

@@ -57,8 +57,8 @@ function warnIfUnreachable({ limitBytes, reserveBytes }: MemorySpace, log: Log):
 }
 
 /**
- * Warns of a memory limit that the node may exceed. The threshold comes from bench/memory-trial.ts, which passes on
- * Node.js 24 with 512 MiB, and not with 256 MiB.
+ * Warns of a memory limit that the node may exceed. The threshold comes from bench/memory-trial.ts, which on
+ * Node.js 24 stays well below a limit of 512 MiB, but reaches one of 256 MiB.
  */
 function warnIfTight({ limitBytes }: MemorySpace, log: Log): void {
   if (limitBytes >= 512 * 2 ** 20 || Number.parseInt(process.versions.node, 10) < 24) return;
