@@ -1,5 +1,5 @@
 /** Tells inspectors what no chart shows: the node's vital signs, and the members that the cluster state lists. */
-import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
+import { type ClusterState, memberNamed } from "#machines/protocol/cluster/cluster-state";
 import { nodeOf } from "#machines/protocol/identifiers";
 import type { NodeVitals } from "#machines/protocol/trace";
 import type { DiskSpace } from "../storage/space/disk-space.ts";
@@ -16,7 +16,7 @@ export interface ReportPorts {
   state(): ClusterState | null;
 }
 
-const maxEnsembles = 1000;
+const maxListed = 1000;
 
 export function reportToInspectors(tracer: Tracer, ports: ReportPorts): void {
   const { name, metrics, space } = ports;
@@ -33,18 +33,23 @@ export function reportToInspectors(tracer: Tracer, ports: ReportPorts): void {
       load: metrics.load(),
     };
   });
-  // Each line has the name of an ensemble, and then those of its nodes.
   tracer.report(`members:${name}`, () => {
     const state = ports.state();
-    if (state === null) return undefined;
-    const ensembles = state.ensembles.filter(({ deleted, shards }) => !deleted && shards === undefined);
-    const lines = ensembles
-      .slice(0, maxEnsembles)
-      .map((one) => [one.name, ...(one.views[0] ?? []).map(nodeOf)].join(" "));
-    const nodes = state.members.nodes.map((member) => member.name);
-    // A node that has not joined yet knows no members.
-    return nodes.length === 0 ? { lines } : { lines, nodes };
+    return state === null ? undefined : membersReport(state);
   });
+}
+
+/** Each of the `lines` has the name of an ensemble, and then those of its nodes. */
+export function membersReport(state: ClusterState): Record<string, string[]> {
+  const lines = state.ensembles
+    .filter(({ deleted, shards }) => !deleted && shards === undefined)
+    .slice(0, maxListed)
+    .map((one) => [one.name, ...(one.views[0] ?? []).map(nodeOf)].join(" "));
+  // A node that has not joined yet knows of no removal.
+  if (state.members.nodes.length === 0) return { lines };
+  // A wiped node has a fence too, but is a member again.
+  const removed = state.removed.map(({ name }) => name).filter((name) => memberNamed(state, name) === undefined);
+  return { lines, removed: removed.slice(0, maxListed) };
 }
 
 function memoryOf(memory: MemorySpace | undefined): NonNullable<NodeVitals["memory"]> | null {

@@ -9,10 +9,10 @@ import { isLive, nodeCondition, nodes, world } from "./model.ts";
 export const surveyedEnsembles = signal<readonly string[]>([]);
 
 let lastListed: readonly unknown[] = [];
-let lastJoined: readonly unknown[] | undefined;
+let lastRemoved: readonly unknown[] | undefined;
 
 /** Reads a list from the cluster state of the root ensemble's leader, else from that of any node. */
-function reported(field: "lines" | "nodes"): readonly unknown[] | undefined {
+function reported(field: "lines" | "removed"): readonly unknown[] | undefined {
   const { actors } = world.value;
   const names = [...nodes.value.keys()];
   const leader = names.filter((node) => placeOf(actors.get(`peer:root/${node}`)?.at ?? []) === "leading");
@@ -37,11 +37,11 @@ const entries = steady(() => {
 /** The nodes of each ensemble. The list is empty if they are not known. */
 export const members = computed(() => new Map(entries.value));
 
-/** The nodes that have been heard. A silent one that is no member is left out, because it was removed. */
+/** The nodes that have been heard. A silent one is left out only if it was removed. */
 function heardMembers(): string[] {
   const heard = [...nodes.value.keys()];
-  const joined = (lastJoined = reported("nodes") ?? lastJoined);
-  if (joined !== undefined) return heard.filter((node) => joined.includes(node) || nodeCondition(node) !== "gone");
+  const removed = (lastRemoved = reported("removed") ?? lastRemoved);
+  if (removed !== undefined) return heard.filter((node) => !removed.includes(node) || nodeCondition(node) !== "gone");
   // Nodes before 0.7.0 report only the number of members.
   const placed = new Set([...members.value.values()].flat());
   const present = heard.filter((node) => placed.has(node) || nodes.value.get(node)?.state === "live");
