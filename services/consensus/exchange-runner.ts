@@ -41,6 +41,7 @@ export interface ExchangeRunnerPorts {
   readonly room?: ReplicaRoom | undefined;
   timeoutMs(): number;
   maxReplyBytes(): number;
+  readonly isLinkClear?: () => boolean;
   /** This peer's copied epoch (PROTOCOL R24). */
   copiedEpoch(): number;
   /** Whether a leader may ask this peer for its copy of a damaged object. That is not so for a member that is being added. */
@@ -106,6 +107,7 @@ export class ExchangeRunner {
       clock: ports.clock,
       resendMs: () => ports.timeoutMs() / triesBeforeTimeout,
       maxReplyBytes: ports.maxReplyBytes,
+      isLinkClear: ports.isLinkClear,
       send: ports.ask,
     });
   }

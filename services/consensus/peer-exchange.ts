@@ -121,6 +121,7 @@ export class PeerExchange {
         label,
         clock: patientClock(clock, () => node.link.extensionMs()),
         maxReplyBytes: node.maxReplyBytes,
+        isLinkClear: () => !node.link.isFull && node.link.extensionMs() === 0,
         objects,
         damagedKeys: damage.keys,
         room,

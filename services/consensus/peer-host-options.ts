@@ -25,7 +25,7 @@ export interface NodeServices {
   readonly elections: ElectionQueue;
   readonly budget: ByteBudget;
   readonly backlogs: FollowersPorts["backlogs"];
-  readonly link: Pick<LinkDelays, "extensionMs">;
+  readonly link: Pick<LinkDelays, "extensionMs" | "isFull">;
   readonly storage: Storage;
   readonly tracer: Tracer;
   readonly log: Log;
@@ -59,6 +59,8 @@ export interface PeerHostOptions {
   /** Whether all members support this protocol feature. See machines/protocol/cluster/features.ts. */
   uses(feature: string): boolean;
   readonly lacks?: PeerEnvironment["lacks"];
+  /** Returns the peer by which the planner is growing this ensemble (PROTOCOL R25). */
+  moveTarget?(): PeerId | undefined;
   settings(): Settings;
   crashed(error: unknown): void;
   /** Called when the peer's state, leader, epoch or readiness has changed. */

@@ -1,7 +1,9 @@
 /** Timeouts that are too short for the disks or the network grow until a leader is elected, and shrink again afterwards. */
 import { expect, test } from "vitest";
 import { calmNetwork } from "#simulation/network";
+import { streamOf } from "#simulation/random";
 import { simulate } from "#simulation/run";
+import { Script } from "../planted/script.ts";
 import { beginStory, type Story } from "./story.ts";
 
 function slowDown(s: Story, fsyncMs: readonly number[]): void {
@@ -44,6 +46,39 @@ test("a leader finishes its sync although a much slower disk than its own answer
   const { violations } = await simulate({ seed: 3825, nodes: 3, minutes: 0.1, fsyncMs, stopAtFirst: true });
   expect(violations).toEqual([]);
 });
+
+/** A reply waits for the writes of both nodes, so it comes as late as if the link had a queue. */
+test.each([1, 2, 3, 4, 5, 6])(
+  "a copy whose disks become slow takes less than an fsync for each key (%i)",
+  async (seed) => {
+    const random = streamOf(seed, "slow copy");
+    const s = beginStory(`slow copy ${seed}`);
+    const { ensemble } = s.client(60_000);
+    const leader = await s.leader();
+    const behind = random.pick(s.cluster.nodeNames.filter((name) => name !== leader));
+    const keys = Array.from({ length: random.between(500, 1000) }, (_, at) => `k${at}`);
+    s.cluster.crash(behind);
+    await s.settle(Promise.all(keys.map((key) => ensemble.put(key, "v"))));
+    await s.wait(3000);
+    const fsyncMs = random.between(150, 400);
+    let isComparing = false;
+    const release = new Script(s.cluster).hold({
+      from: [behind],
+      holding: (message) => (isComparing ||= message.type === "tree" && message.level > 0),
+    });
+    s.cluster.start(behind);
+    await s.until("the copy has had a prompt reply", () => isComparing);
+    slowDown(s, [fsyncMs, fsyncMs, fsyncMs]);
+    const write = async (): Promise<void> => {
+      void Promise.allSettled([ensemble.put("busy", "v")]);
+      await s.wait(fsyncMs / 2);
+    };
+    await write();
+    release();
+    for (let turn = 0; turn < 2 * keys.length && !isReady(s); turn += 1) await write();
+    expect(keys.filter((key) => !s.holders(key).includes(behind))).toHaveLength(0);
+  },
+);
 
 test("a leader is elected over a network whose round trip exceeds quorumTimeoutMs", async () => {
   const s = beginStory("slow network");

@@ -15,11 +15,15 @@ const maxParts = 8;
 const partReqs = 2 ** 21;
 /** The size of a full inner page, which is assumed until a level's first reply. */
 const firstPageBytes = 266;
+/** A reply of this size passes a link of 4 Mbit/s within the delay that the timeouts allow for. */
+const harmlessBytes = 32 * 1024;
 
 export interface ExchangeRequestPorts {
   readonly clock: Clock;
   resendMs(): number;
   maxReplyBytes(): number;
+  /** Whether the node measures no queue in its links (PROTOCOL R30). */
+  readonly isLinkClear?: (() => boolean) | undefined;
   send(ask: ExchangeAsk): void;
 }
 
@@ -73,10 +77,7 @@ export class ExchangeRequests {
     }
     if (open.parts.length === 0) this.close();
     const bytes = this.#measure(part, merged);
-    // A slow disk delays replies of any size, so a small one may take longer.
-    const timeoutMs = (bytes > firstBytes ? 1 : 3) * betweenNodesMs;
-    if (bytes > 0)
-      this.#window.replied({ bytes, flightBytes: bytes }, this.#ports.clock.now() - open.sentAtMs, timeoutMs);
+    if (bytes > 0) this.#resize(bytes, this.#ports.clock.now() - open.sentAtMs);
     return { req: open.whole.req, body: merged };
   }
 
@@ -88,6 +89,17 @@ export class ExchangeRequests {
     if (this.#timer !== null) this.#ports.clock.clearTimer(this.#timer);
     this.#timer = null;
     this.#open = null;
+  }
+
+  /**
+   * Sizes the window by a reply. A slow disk delays replies of any size, so a small one may take longer, and only a queue
+   * in a link justifies a tiny window. Otherwise each key would cost a round trip and several fsyncs.
+   */
+  #resize(bytes: number, durationMs: number): void {
+    const window = this.#window;
+    const leastBytes = this.#ports.isLinkClear?.() === true ? Math.min(harmlessBytes, 2 * window.bytes) : 0;
+    window.replied({ bytes, flightBytes: bytes }, durationMs, (bytes > firstBytes ? 1 : 3) * betweenNodesMs);
+    window.bytes = Math.max(window.bytes, leastBytes);
   }
 
   #send(open: OpenRequest): void {
