@@ -101,12 +101,14 @@ export function isProposalTaken(context: PeerContext): boolean {
 
 /**
  * PROTOCOL R25: a proposal is abandoned if no quorum of the new view replies, or if it would replace a copy by a silent member. A member whose node
- * stays in the view under another directory has no copy to lose.
+ * stays in the view under another directory has no copy to lose. Only an operator may add a silent member, which enlarges the quorum without a copy.
  */
 export function mustAbandon(context: PeerContext): boolean {
   const [next = [], old = []] = context.fact.pending.views;
   const silent = findSilentPeers(context);
   if (!hasQuorum(next, (peer) => !silent.includes(peer))) return true;
+  const { moveTarget = "" } = context.leadership;
+  if (silent.includes(moveTarget) && !old.includes(moveTarget)) return true;
   const dropsCopy = old.some((peer) => !next.some((other) => nodeOf(other) === nodeOf(peer)));
   return dropsCopy && newMembers(context.fact).some((peer) => silent.includes(peer));
 }
@@ -190,13 +192,14 @@ export function isStable({ fact, leadership }: PeerContext): boolean {
 // ------------------------------------------------------------------------------------------------------------- changes
 
 /** What one follower says with its ack. The latest word counts: a peer that lost its data says so. */
-export function noteGrant(context: PeerContext, { from, req, body }: PeerEventOf<"reply">): PeerUpdate {
+export function noteGrant(context: PeerContext, { from, req, body, moveTarget }: PeerEventOf<"reply">): PeerUpdate {
   if (body.kind !== "granted") return {};
   const { fact } = context;
   const { ackedSeqByPeer, copied, removedPeers, granted } = context.leadership;
   const known = getOrZero(ackedSeqByPeer, from);
   const change: { -readonly [K in keyof Leadership]?: Leadership[K] } = {};
   if (req > getOrZero(granted, from)) change.granted = withEntry(granted, from, req);
+  if (moveTarget !== context.leadership.moveTarget) change.moveTarget = moveTarget;
   if (body.seq > known) change.ackedSeqByPeer = withEntry(ackedSeqByPeer, from, body.seq);
   if (body.copied !== getOrZero(copied, from) && req >= getOrZero(granted, from))
     change.copied = withEntry(copied, from, body.copied);

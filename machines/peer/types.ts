@@ -52,6 +52,8 @@ export interface Leadership {
   readonly watchedReq: number;
   /** The members of the new view that did not reply within the last change timeout. The change does not wait for their copies. */
   readonly silentPeers: readonly PeerId[];
+  /** The `moveTarget` of the latest acknowledgement. */
+  readonly moveTarget?: PeerId | undefined;
 }
 
 /** At most 19 properties: XState copies it at each change, and V8 takes twenty times as long for more. */
@@ -133,7 +135,13 @@ export type PeerEvent =
       readonly joined: readonly Joined[];
     } & FromPeer)
   | { readonly type: "handover"; readonly from: PeerId; readonly epoch: number; readonly successor: PeerId | "" }
-  | ({ readonly type: "reply"; readonly epoch: number; readonly body: ReplyBody } & FromPeer)
+  | ({
+      readonly type: "reply";
+      readonly epoch: number;
+      readonly body: ReplyBody;
+      /** While a change is proposed, the host names the peer by which the planner is growing the ensemble, if any. */
+      readonly moveTarget?: PeerId;
+    } & FromPeer)
   // raised by the machine itself: a leader's fact is a new one, and is committed at once; a leader says that this peer is out
   | { readonly type: "factChanged" }
   | { readonly type: "removed" }

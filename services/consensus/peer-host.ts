@@ -645,7 +645,9 @@ export class PeerHost {
     else {
       const sent = this.#gate.serving ? undefined : this.#sentAt.find((round) => round.req === req);
       if (sent !== undefined) this.#options.timeouts.replied(clock.now() - sent.at.now);
-      this.#send({ type: "reply", from, req, epoch, body, at: clock.now() });
+      const event = { type: "reply", from, req, epoch, body, at: clock.now() } as const;
+      const moveTarget = stageOf(this.context.fact) === "proposed" ? this.#options.moveTarget?.() : undefined;
+      this.#send(moveTarget === undefined ? event : { ...event, moveTarget });
     }
   }
 

@@ -280,6 +280,7 @@ class Node implements RunningNode {
       maxFrameBytes: () => bus.maxFrameBytes,
       uses: (ensemble, feature) => this.#peersPart.uses(ensemble, feature),
       lacks: (ensemble, feature) => this.#peersPart.lacks(ensemble, feature),
+      moveTarget: (ensemble) => this.#peersPart.moveTarget(ensemble),
       timeSkips,
       report: () => this.#storagePart.report,
       changed: () => this.#peersChanged(),

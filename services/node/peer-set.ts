@@ -51,6 +51,7 @@ export interface PeerSetOptions {
   uses(ensemble: EnsembleName, feature: string): boolean;
   /** Whether a member of the ensemble has announced a release without this feature. */
   lacks(ensemble: EnsembleName, feature: string): boolean;
+  moveTarget(ensemble: EnsembleName): PeerId | undefined;
   readonly timeSkips?: TimeSkips | undefined;
   settings(): Settings;
   /** Returns the outbox, or null while the store is closed. */
@@ -291,6 +292,7 @@ export class PeerSet {
       seed: random.below(2 ** 32),
       uses: (feature) => this.#options.uses(ensemble, feature),
       lacks: (feature) => this.#options.lacks(ensemble, feature),
+      moveTarget: () => this.#options.moveTarget(ensemble),
       modifiers: ensemble === rootEnsemble ? rootModifiers : modifiers,
       settings: () => settingsFor(ensemble, settings()),
       crashed: (error) => {

@@ -2,8 +2,9 @@
  * Runs the node's peers and their heartbeats, as a child of the node's supervisor. This part decides which peers of
  * ensembles with fixed members run. The manager decides that for the ensembles of the cluster state.
  */
-import { ensembleNamed, wantedPeers } from "#machines/protocol/cluster/cluster-state";
+import { ensembleNamed, find, wantedPeers } from "#machines/protocol/cluster/cluster-state";
 import { type EnsembleId, ensembleIdOf, ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
+import { placementOf } from "#machines/protocol/cluster/layout";
 import { nodeOf, peerLabel, type EnsembleName, type PeerId } from "#machines/protocol/identifiers";
 import { includesPeer } from "#machines/protocol/consensus/views";
 import type { Versions } from "#machines/protocol/cluster/features";
@@ -110,6 +111,13 @@ export class PeersPart {
   /** Whether a member of the ensemble has announced a release without this feature. */
   lacks(ensemble: EnsembleName, feature: string): boolean {
     return this.isFixed(ensemble) && fixedMembersLack(feature, this.#versionsOf(ensemble));
+  }
+
+  /** Returns the peer that the ensemble's running move adds, if that move removes none. */
+  moveTarget(ensemble: EnsembleName): PeerId | undefined {
+    const state = this.#ports.manager()?.state ?? null;
+    const move = state === null ? undefined : find(placementOf(state).moves, ensemble);
+    return move?.remove === "" ? move.add : undefined;
   }
 
   #versionsOf(ensemble: EnsembleName): MemberVersions {

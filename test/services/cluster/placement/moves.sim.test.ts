@@ -99,6 +99,39 @@ describe("M1", () => {
     expect([await cluster.view("e0"), cluster.moves("was abandoned") > 0]).toEqual(["n1,n2,n3", true]);
   });
 
+  it.each([2, 3, 4].flatMap((replicas) => [false, true].map((hasElection) => ({ replicas, hasElection }))))(
+    "a move that only adds is abandoned if its target fails before it has a copy: %j",
+    async ({ replicas, hasElection }) => {
+      const names = [...four, "n5"].slice(0, replicas + 1);
+      const cluster = await new PlacedCluster(names, { settings: { replaceAfterMs: 600_000 } }).begin(1, { replicas });
+      await cluster.settled();
+      const before = await cluster.view("e0");
+      const target = names.find((name) => !before.includes(name)) ?? "";
+      const letThrough = stallCopies(cluster, target);
+      await cluster.result(cluster.app.admin.place("e0", { replicas: replicas + 1 }));
+      await runningMove(cluster, "e0");
+      await cluster.clock.advance(2 * gossipMs);
+      if (hasElection) await cluster.result(cluster.app.admin.stepDown("e0"));
+      await cluster.result(cluster.member(target).node.stop());
+      await cluster.clock.advance(10_000);
+      expect(await cluster.view("e0")).toBe(before);
+
+      letThrough();
+      cluster.start([target]);
+      await cluster.eventually(async () => (await cluster.view("e0")) === names.join());
+    },
+  );
+
+  it("but an operator can add a node that is down, which pins the ensemble", async () => {
+    const cluster = await new PlacedCluster(four, { settings: { replaceAfterMs: 600_000 } }).begin(1);
+    await cluster.settled();
+    const before = await cluster.view("e0");
+    const add = four.find((name) => !before.includes(name)) ?? "";
+    await cluster.result(cluster.member(add).node.stop());
+    await cluster.result(cluster.app.admin.updateMembers("e0", [{ add }]));
+    expect(await cluster.view("e0")).toBe(four.join());
+  });
+
   it("the next leader of root continues a move", async () => {
     const cluster = await new PlacedCluster().begin(3);
     const letThrough = stallCopies(cluster, "n4");
