@@ -4,8 +4,14 @@
  */
 import type { Clock } from "#machines/protocol/ports";
 import type { Files } from "#services/storage/disk/files";
+import { overdrawnMs } from "#services/storage/log/read-budget";
 
 const renewalMs = 2;
+
+/** Returns the virtual time that each object of a long fetch takes, if a read takes `readMs`. */
+export function fetchMsOf(readMs: number): number {
+  return renewalMs * Math.min(1, readMs / overdrawnMs);
+}
 
 export interface ColdDisk {
   readonly files: Files;

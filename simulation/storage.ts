@@ -12,7 +12,7 @@ import { urgentRoundMs } from "#services/runtime/housekeeping";
 import type { StorageOptions, Tuning } from "#services/storage/storage-options";
 import { Store } from "#services/storage/store";
 import type { ProcessClock } from "./clock.ts";
-import { coldDisk } from "./cold-disk.ts";
+import { coldDisk, fetchMsOf } from "./cold-disk.ts";
 import { type SimulatedDisk, storeRounds } from "./disk.ts";
 import type { SeededRandom } from "./random.ts";
 
@@ -48,6 +48,8 @@ export class SimulatedStorage extends Store {
   readonly acknowledged = new Map<string, WriteBatch["objects"][number]>();
   /** Called when the store has acknowledged a batch. */
   onPersisted: ((batch: WriteBatch) => void) | undefined;
+  /** The virtual time in which this store reads one object for a copy. It is 0 unless the disk is cold. */
+  readonly fetchMs: number;
   /** The number of the disk's syncs that had failed when the store was opened. */
   #earlierFailures = 0;
   /** The newest write of each key, durable or not. */
@@ -72,6 +74,7 @@ export class SimulatedStorage extends Store {
     };
     super({ ...attached, openDatabase, files: { ...cold.files, remove } }, { ...options, clock: cold.clock });
     [this.#disk, this.#attached, this.#onEvent] = [disk, attached, options.onEvent];
+    this.fetchMs = fetchMsOf(readMs);
     this.#process = { clock, isPrompt: options.tuning?.checkpointBytes === 0, isServing: false };
     if (options.space !== undefined) this.#keep(options.space);
   }

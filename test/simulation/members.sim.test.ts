@@ -2,9 +2,11 @@
  * A cluster that is formed as users form it, and changed while everything else goes wrong (PROTOCOL R12-R14).
  * Longer runs are in docs/internals/SIMULATOR.md.
  */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { optionsOf, recode } from "#api/simulation-seed";
+import { ExchangeRequests } from "#services/consensus/transfer/exchange-requests";
 import { simulate } from "#simulation/run";
+import { Keys } from "#simulation/workloads/keys/keys";
 import { sized } from "#test/support/short-run";
 
 const five = { nodes: 5, members: 3, first: 1, count: 3, atLeast: 7 };
@@ -63,5 +65,41 @@ describe("a new leader does not extend its wait for a lost member by a fault tha
     const setup = { ...schedule.setup, settings: { ...schedule.setup.settings, changeTimeoutMs: 60_000 } };
     const stuck = await simulate({ ...options, schedule: { ...schedule, setup } });
     expect(stuck.violations[0]?.what).toContain("a change of its members has not ended");
+  });
+});
+
+describe("a change of members ends", () => {
+  const run = (seed: number) => simulate(optionsOf(seed, { minutes: [0.5], nodes: [5] }));
+  const coldLeader = 599_742_785;
+
+  it.each([
+    ["if a move's target is cut off, and another member fails", 599_742_866],
+    ["on disks that take a second for each fsync", 599_742_875],
+  ])("%s", async (_, seed) => {
+    expect((await run(seed)).violations).toEqual([]);
+  });
+
+  it("later if three new members read from one cold disk", async () => {
+    const { violations, stats } = await run(coldLeader);
+    expect(violations).toEqual([]);
+    expect(stats.recoveredAfterMs).toBeGreaterThan(10_000);
+  });
+
+  it("but a copy from that disk that never begins is a violation", async () => {
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(Keys.prototype, "finish").mockImplementationOnce(function (this: Keys) {
+      // Only a leader offers its data with a `nextReq`, so new leaders still read their quorums.
+      const { reply } = ExchangeRequests.prototype;
+      vi.spyOn(ExchangeRequests.prototype, "reply").mockImplementation(function (
+        this: ExchangeRequests,
+        from,
+        req,
+        body,
+      ) {
+        return body.kind === "exchanging" && body.nextReq !== undefined ? null : reply.call(this, from, req, body);
+      });
+      return this.finish();
+    });
+    expect((await run(coldLeader)).violations[0]?.what).toContain("a change of its members has not ended");
   });
 });

@@ -1,5 +1,5 @@
 /** The workload `keys`: the history of each key is linearizable, and each key can be read and written after the faults. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import { describePeers, ensemblesOf } from "../../availability.ts";
 import type { RecordedOperation } from "../../checkers/history.ts";
 import { checkHistory, explainFault } from "../../checkers/linearizability.ts";
@@ -100,6 +100,10 @@ async function judgeProgress(stage: Stage, round: number): Promise<number | null
     hasAwaitedLost ||= ensemblesOf(cluster, nemesis).some((ensemble) => awaitsLostMember(stage, ensemble));
     return isDone();
   });
+  if (waiting.size === 0 && !isDone()) {
+    const copyMs = ensemblesOf(cluster, nemesis).reduce((sum, ensemble) => sum + coldCopyMs(cluster, ensemble), 0);
+    if (copyMs > 0) await cluster.runUntil(fromMs + withinMs + copyMs, isDone);
+  }
   // A change waits for a new member that is gone, and one more follows if that node has had yet another directory.
   if (waiting.size === 0 && nemesis.losses.gone.size > 0 && cluster.ledger.viewsSettled > viewsSettled)
     await cluster.runUntil(fromMs + 2 * withinMs, isDone);
@@ -121,10 +125,24 @@ async function judgeProgress(stage: Stage, round: number): Promise<number | null
   return null;
 }
 
+/** Returns the peers that the ensemble's open change adds. */
+function newMembersOf({ ledger }: Cluster, ensemble: EnsembleName): PeerId[] {
+  const [next = [], old = []] = ledger.newestFact(ledger.idOf(ensemble))?.pending.views ?? [];
+  return next.filter((peer) => !old.includes(peer));
+}
+
 /** Whether the ensemble's open change adds a peer whose directory has been replaced. */
 function awaitsLostMember({ cluster }: Stage, ensemble: EnsembleName): boolean {
-  const [next = [], old = []] = cluster.ledger.newestFact(cluster.ledger.idOf(ensemble))?.pending.views ?? [];
-  return next.some((peer) => !old.includes(peer) && !cluster.hasDirectoryOf(peer));
+  return newMembersOf(cluster, ensemble).some((peer) => !cluster.hasDirectoryOf(peer));
+}
+
+/** Returns the time in which the leader's disk can read both copies of each new member (PROTOCOL R25). */
+function coldCopyMs(cluster: Cluster, ensemble: EnsembleName): number {
+  const leader = cluster.leader(ensemble);
+  const storage = leader === undefined ? undefined : cluster.host(leader).running?.storage;
+  const size = storage?.size(cluster.ledger.idOf(ensemble));
+  if (storage === undefined || size === undefined) return 0;
+  return 2 * newMembersOf(cluster, ensemble).length * (size.keys + size.tombstones) * storage.fetchMs;
 }
 
 const plainOperation = { stale: false, readRepair: false, abortAfterMs: 0 };
