@@ -310,6 +310,19 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     expect(await expectAgreement()).toBeNull();
   });
 
+  it("shows the loss of the leader as the last change, also after an exchange", async () => {
+    await press("Kill a follower");
+    await putSurely(client.ensemble("demo"), "missed", 1);
+    await heal();
+    await showView("controls");
+    await page.locator('[name="drop"]').fill("100");
+    await control("network");
+    await settled(async () => {
+      if (await page.locator("[data-replay]").isVisible()) await press("Back to live");
+      expect(await page.locator('[aria-label="Last change"]').innerText()).toContain("has lost its leader");
+    });
+  });
+
   it(`agrees with the cluster after buttons in the random order of seed ${seed}, and always heals`, async () => {
     const rounds = fc.sample(fc.array(fc.tuple(action, fc.boolean()), { minLength: 5, maxLength: 5 }), {
       seed,

@@ -138,6 +138,11 @@ const lastChange = steady<ShownChange | null>(() => {
   return recent.find(({ ensemble }) => ensemble === group.value) ?? recent[0] ?? null;
 });
 
+/** Whether the ensemble of this election has no leader any more. That outranks each episode that has ended. */
+function isLeaderLost(change: ShownChange | null): boolean {
+  return change !== null && !leaders.value.has(change.ensemble) && ensembles.value.includes(change.ensemble);
+}
+
 function LastChange() {
   const change = lastChange.value;
   const lost = lostNode.value;
@@ -149,6 +154,7 @@ function LastChange() {
   if (
     episode !== undefined &&
     episode.kind !== "election" &&
+    !isLeaderLost(change) &&
     episode.end.record.at > (change?.time ?? 0) &&
     (hasLeft || episode.end.time > (lost?.time ?? 0))
   )
@@ -191,7 +197,7 @@ function LastChange() {
 }
 
 function LastElection({ change }: { readonly change: ShownChange | null }) {
-  if (change !== null && !leaders.value.has(change.ensemble) && ensembles.value.includes(change.ensemble))
+  if (change !== null && isLeaderLost(change))
     return (
       <section class="pane card" aria-label="Last change">
         <h2>Last change</h2>
