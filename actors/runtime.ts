@@ -334,15 +334,21 @@ export class Runtime implements Surroundings {
     await store.put(keys.unserved(address), null, { ttlMs: unservedTtlMs, timeoutMs: workerTimeoutMs });
   }
 
-  /** Records a drop in a commit of its own. It is listed also if its actor is gone. */
+  /** Records a drop in a commit of its own. It is listed once if this is repeated, and also if its actor is gone. */
   async recordDrop(address: Address, life: string, dropped: Drop): Promise<void> {
-    const stored = await this.records.update(address, this.workerCall(), (record) => {
-      if (record?.life !== life) return undefined;
+    const { drops } = this.records;
+    let isReported = false;
+    await this.records.update(address, this.workerCall(), async (record, call) => {
+      if (record?.life !== life || (await drops.hasReceipt(address, dropped, call))) return undefined;
       drop(record, dropped);
-      return { record };
+      return {
+        record,
+        also: (commit) => drops.addReceipt(commit, address, dropped),
+        committed: () => (isReported = true),
+      };
     });
-    if (stored?.life === life) return;
-    const overflows = await this.records.drops.addAlone(address, dropped, this.code.keepDropsMs, this.workerCall());
+    if (isReported) return;
+    const overflows = await drops.addAlone(address, dropped, this.code.keepDropsMs, this.workerCall());
     for (const one of [dropped, ...overflows]) this.report(droppedError(address, one), address);
   }
 

@@ -8,7 +8,7 @@ import { encodeValue } from "#services/rpc/values/values";
 import type { Atomic, EnsembleClient } from "#services/types/public-types";
 import type { Call } from "./call.ts";
 import { type Drop, type DropListName, maxValueBytes, storedForm } from "./drops.ts";
-import { type Address, addressIn, idOf, type Keys, latestTime } from "./keys.ts";
+import { type Address, addressIn, idOf, type Keys, latestTime, receiptTtlMs } from "./keys.ts";
 import { untilUncontested } from "./shared-key.ts";
 import type { Dropped, ListedDrop } from "../types.ts";
 import { plain } from "./values.ts";
@@ -108,14 +108,31 @@ export class DropList {
     return reports;
   }
 
-  /** Lists a drop whose actor does not exist any more. Returns what `add` does. */
+  /** Lists a drop whose actor does not exist any more, unless it has a receipt. Returns what `add` does. */
   addAlone(address: Address, drop: Drop, keepMs: number | undefined, call: Call): Promise<Drop[]> {
     return untilUncontested(this.#ports, call, async () => {
+      if (await this.hasReceipt(address, drop, call)) return [];
       const commit = this.#ports.store.atomic();
+      this.addReceipt(commit, address, drop);
       const reports = await this.add(commit, { address, drops: [drop], keepMs, room: "values" }, call);
       await commit.commit(call.next());
       return reports;
     });
+  }
+
+  /**
+   * Lets only one commit store a drop that ends no job. The list cannot tell whether a commit with a lost answer was
+   * stored, because the drop may have been acknowledged since.
+   */
+  addReceipt(commit: Atomic, address: Address, drop: Drop): void {
+    const key = this.#ports.keys.receipt(address, this.#nameOf(drop));
+    commit.check(key, undefined).put(key, true, { ttlMs: receiptTtlMs });
+  }
+
+  async hasReceipt(address: Address, drop: Drop, call: Call): Promise<boolean> {
+    const { store, keys } = this.#ports;
+    const name = this.#names.get(drop);
+    return name !== undefined && (await store.get(keys.receipt(address, name), call.next())) !== undefined;
   }
 
   /** Yields the drops of the kind, grouped by their addresses. */

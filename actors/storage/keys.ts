@@ -121,6 +121,8 @@ export function claimedBy(key: string): string | undefined {
   return key.endsWith(claimSuffix) ? key.slice(0, -claimSuffix.length) : undefined;
 }
 
+export const receiptTtlMs: number = 24 * 3600 * 1000;
+
 export class Keys {
   readonly prefix: string;
   readonly chart: string;

@@ -6,12 +6,11 @@ import type { AnyEventObject } from "xstate";
 import type { Atomic } from "#services/types/public-types";
 import type { Call } from "./call.ts";
 import { drop } from "./drops.ts";
-import type { Address } from "./keys.ts";
+import { type Address, receiptTtlMs } from "./keys.ts";
 import { type ActorRecord, isTracked, unlessExpired } from "./actor-record.ts";
 import type { Change, Records } from "./records.ts";
 import { pack } from "./values.ts";
 
-const receiptTtlMs = 24 * 3600 * 1000;
 /** This stands for the life in a receipt of release 0.3, which names none. */
 const unnamedLife = "-";
 

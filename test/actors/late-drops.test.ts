@@ -1,0 +1,87 @@
+/** The law: a drop that has a commit of its own is listed, counted and reported once, whichever answers are lost. */
+import { expect, it, onTestFinished } from "vitest";
+import type { AnyActorRef } from "xstate";
+import { type Dropped, durable } from "#api/actors";
+import { QuorateError } from "#common/errors";
+import { SeededRandom } from "#simulation/random";
+import { useTestCluster } from "#test/support/test-cluster";
+import { all, deferred, dropsOf, ensemble, paying, started } from "./support.ts";
+
+const cluster = useTestCluster(ensemble);
+
+function draw(seed: number) {
+  const random = new SeededRandom(`late drops ${seed}`);
+  return {
+    seed,
+    kind: random.pick(["result", "event"]),
+    actor: random.pick(["stays", "stays", "is deleted before", "is deleted meanwhile"]),
+    /** The fate of each commit whose answer is lost. A delayed one arrives after the drop was acknowledged. */
+    fates: Array.from({ length: 1 + random.below(2) }, () => random.pick(["stored", "stored", "lost", "delayed"])),
+    isReconciledMeanwhile: random.chance(0.7),
+  };
+}
+
+it.each(Array.from({ length: 24 }, (_, index) => draw(index + 1)))(
+  "seed $seed: a late $kind is dropped once if its commits are $fates and its actor $actor",
+  async ({ kind, actor, fates, isReconciledMeanwhile }) => {
+    const [answer, reported] = [deferred<string>(), deferred()];
+    const began = deferred<AnyActorRef>();
+    const machine = paying(({ input }: { input: AnyActorRef }) => (began.resolve(input), answer.promise), {
+      input: ({ self }: { self: AnyActorRef }) => self,
+    });
+    const { actors, store, name } = await started(cluster(), machine);
+    const isLate = (dropped?: Dropped): boolean => dropped?.kind === kind;
+    const counts = { listed: 0, reported: 0 };
+    const reconcile = async (): Promise<void> => {
+      for (const { id } of (await all(actors.drops())).filter(isLate)) {
+        counts.listed += 1;
+        await actors.acknowledgeDrop(id);
+      }
+    };
+    const pending: string[] = [];
+    const delayed: (() => Promise<unknown>)[] = [];
+    const atomic = () => {
+      const real = store.atomic();
+      const [put, commit] = [real.put.bind(real), real.commit.bind(real)];
+      let hasDrop = false;
+      real.put = (key, ...rest) => ((hasDrop ||= key.includes("/drops/")), put(key, ...rest));
+      real.commit = async (options) => {
+        const fate = hasDrop ? pending.shift() : undefined;
+        if (fate === undefined) return commit(options);
+        if (fate === "stored") await commit(options);
+        if (fate === "delayed") delayed.push(commit);
+        if (isReconciledMeanwhile) await reconcile();
+        if (actor === "is deleted meanwhile") await actors.delete("a");
+        throw new QuorateError("UNKNOWN_OUTCOME", "the answer was lost");
+      };
+      return real;
+    };
+    const worker = durable(machine, {
+      name,
+      store: { ...store, atomic, settle: () => Promise.reject(new Error("the outcome stays unknown")) },
+      effects: { charge: { timeoutMs: 1, attempts: 1 } },
+      onError: (error) => {
+        if (!isLate((error as { dropped?: Dropped }).dropped)) return;
+        counts.reported += 1;
+        reported.resolve();
+      },
+    });
+    const stop = new AbortController();
+    const working = worker.work({ signal: stop.signal });
+    onTestFinished(() => (stop.abort(), working));
+
+    await actors.waitFor("a", ({ value }) => value === "failed");
+    if (actor === "is deleted before") await actors.delete("a");
+    pending.push(...fates);
+    if (kind === "result") answer.resolve("receipt");
+    else (await began.promise).send({ type: "PAID" });
+    await reported.promise;
+    await reconcile();
+    await Promise.allSettled(delayed.map((commit) => commit()));
+    await reconcile();
+
+    expect(pending.length).toBeLessThan(fates.length);
+    expect(counts).toEqual({ listed: 1, reported: 1 });
+    if (actor === "stays") expect((await dropsOf(actors)).filter(isLate)).toHaveLength(1);
+  },
+);
