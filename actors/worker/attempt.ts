@@ -87,17 +87,19 @@ export class Attempt {
   readonly #id: string;
   /** Aborts when the worker gives up its effects, because it has lost its session or has stopped. */
   readonly #givenUp: AbortSignal;
+  readonly #stopped: AbortSignal;
   /** The number of events that this attempt has sent, for each receiver and type. */
   readonly #sent = new Map<string, number>();
   /** Resolves when those events are stored, with the error if the store could not be reached. */
   #sending: Promise<unknown> | undefined;
 
-  constructor(runtime: Runtime, claimed: Claimed, givenUp: AbortSignal) {
+  constructor(runtime: Runtime, claimed: Claimed, givenUp: AbortSignal, stopped: AbortSignal) {
     const { address, record, job } = claimed;
     this.#runtime = runtime;
     this.#claimed = claimed;
     this.#address = address;
     this.#givenUp = givenUp;
+    this.#stopped = stopped;
     this.#id = effectId(address, record.life, job.seq);
     this.name = nameOf(job, record);
     this.policy = policyOf(runtime.code, job.kind, this.name);
@@ -134,10 +136,9 @@ export class Attempt {
   /** Records the success of a promise whose actor does not wait for this attempt any more. */
   async recordLate(output: unknown): Promise<void> {
     if (this.#claimed.job.kind !== "promise") return;
-    const wasTaken = (): Promise<boolean> => persist(this.#runtime, this.#givenUp, () => this.#wasTaken());
-    if (!this.hasTimedOut && (await wasTaken().catch(() => false))) return;
     const reason = `the promise has succeeded after ${this.hasTimedOut ? "its timeout" : "the actor had stopped waiting for it"}`;
-    await this.#record({ kind: "result", name: this.name, reason, effect: this.#id, value: packOrOmit(output) });
+    const dropped: Drop = { kind: "result", name: this.name, reason, effect: this.#id, value: packOrOmit(output) };
+    await this.#record(dropped, async () => !this.hasTimedOut && this.#wasTaken());
   }
 
   /**
@@ -154,12 +155,23 @@ export class Attempt {
     return isComplete && !steps.some(({ event, isDrop }) => isDrop && (event as Drop).effect === this.#id);
   }
 
-  async #record(dropped: Drop): Promise<void> {
+  /** A drop needs no session. If the session is lost first, the tries go on without holding the effect's slot. */
+  async #record(dropped: Drop, isNoLoss?: () => Promise<boolean>): Promise<void> {
     const runtime = this.#runtime;
     const address = this.#address;
-    await persist(runtime, this.#givenUp, () => runtime.recordDrop(address, this.#claimed.record.life, dropped)).catch(
-      () => runtime.report(droppedError(address, dropped), address),
-    );
+    const record = async (): Promise<void> => {
+      if ((await isNoLoss?.()) !== true) await runtime.recordDrop(address, this.#claimed.record.life, dropped);
+    };
+    const giveUp = (cause: unknown): void => {
+      const reason = `${dropped.reason}; it may be missing from the list of drops: ${textOf(cause)}`;
+      runtime.report(droppedError(address, { ...dropped, reason }), address);
+    };
+    try {
+      await persist(runtime, this.#givenUp, record);
+    } catch (error) {
+      if (this.#givenUp.aborted && !this.#stopped.aborted) void persist(runtime, this.#stopped, record).catch(giveUp);
+      else giveUp(error);
+    }
   }
 
   #describe(): string {
@@ -176,6 +188,7 @@ export class Attempt {
     const effect = Object.freeze(Object.defineProperty(fields, "signal", { value: signal })) as Effect;
     return new Promise((resolve, reject) => {
       let watching: AbortController | undefined;
+      let isLeftToOthers = false;
       const end = (): void => {
         forgetSignal();
         clock.clearTimer(timer);
@@ -183,6 +196,8 @@ export class Attempt {
         watching?.abort();
       };
       const abort = (): void => {
+        // A worker that has given up leaves the job to another, which repeats it under the same id.
+        isLeftToOthers = this.#givenUp.aborted;
         end();
         resolve(undefined);
         controller.abort();
@@ -209,8 +224,7 @@ export class Attempt {
       };
       const settled = runAs(running, work.self, () => work.call(signal));
       settled.finally(end).then((value) => {
-        // A worker that has given up leaves the job to another, which repeats it under the same id.
-        if (signal.aborted && !this.#givenUp.aborted) void this.recordLate(value);
+        if (signal.aborted && !isLeftToOthers && !this.#stopped.aborted) void this.recordLate(value);
         return resolve({ status: "done", value });
       }, reject);
     });

@@ -48,6 +48,8 @@ export interface Lease {
 
 export interface Slot {
   readonly lease: Lease;
+  /** Aborts when the worker has stopped. */
+  readonly stopped: AbortSignal;
   readonly deadlines: Deadlines;
   readonly isAlone: boolean;
   /** Permits the first attempt in the slot, if its effect has a rate. */
@@ -256,7 +258,7 @@ export class EffectRun {
   async #perform(held: Held): Promise<void> {
     const runtime = this.#runtime;
     const { job } = held;
-    const attempt = new Attempt(runtime, held, this.#givenUp);
+    const attempt = new Attempt(runtime, held, this.#givenUp, this.#slot.stopped);
     const { lease, deadlines } = this.#slot;
     const turn = this.#performed === 1 ? this.#slot.turn : undefined;
     const outcome = lease.session.signal.aborted ? undefined : await attempt.run(deadlines, turn);

@@ -230,10 +230,9 @@ export class Worker {
     if (lease === undefined) return false;
     const isolation = this.#isolation;
     const mayGoOn = (): boolean => this.#holds === 0 && !this.#isStopping && !isolation.isWanted;
+    const slot = { lease, stopped: this.#stopped.signal, deadlines: this.#deadlines, mayGoOn, turn };
     const run = async (isAlone: boolean) =>
-      this.#isStopping
-        ? "done"
-        : new EffectRun(this.#runtime, wake, { lease, deadlines: this.#deadlines, isAlone, mayGoOn, turn }).run();
+      this.#isStopping ? "done" : new EffectRun(this.#runtime, wake, { ...slot, isAlone }).run();
     let result = await isolation.together(() => run(false));
     if (result === "alone") result = await isolation.alone(lease.givenUp.signal, () => run(true));
     return result === "again";

@@ -1,11 +1,15 @@
-/** The law: a drop that has a commit of its own is listed, counted and reported once, whichever answers are lost. */
+/**
+ * The law: while a worker runs, what a promise delivers after its timeout is listed, counted and reported once,
+ * whichever answers and sessions the worker loses.
+ */
 import { expect, it, onTestFinished } from "vitest";
 import type { AnyActorRef } from "xstate";
 import { type Dropped, durable } from "#api/actors";
 import { QuorateError } from "#common/errors";
+import type { EnsembleClient, Session } from "#services/types/public-types";
 import { SeededRandom } from "#simulation/random";
 import { useTestCluster } from "#test/support/test-cluster";
-import { all, deferred, dropsOf, ensemble, paying, started } from "./support.ts";
+import { all, deferred, dropsOf, ensemble, outcomeOf, paying, started, until } from "./support.ts";
 
 const cluster = useTestCluster(ensemble);
 
@@ -18,12 +22,23 @@ function draw(seed: number) {
     /** The fate of each commit whose answer is lost. A delayed one arrives after the drop was acknowledged. */
     fates: Array.from({ length: 1 + random.below(2) }, () => random.pick(["stored", "stored", "lost", "delayed"])),
     isReconciledMeanwhile: random.chance(0.7),
+    session: random.pick(["stays", "ends before", "ends meanwhile"]),
   };
 }
 
+function sessionsOf(store: EnsembleClient) {
+  const first = deferred<Session>();
+  const open: typeof store.session = async (options) => {
+    const session = await store.session(options);
+    first.resolve(session);
+    return session;
+  };
+  return { open, endFirst: async () => (await first.promise).end() };
+}
+
 it.each(Array.from({ length: 24 }, (_, index) => draw(index + 1)))(
-  "seed $seed: a late $kind is dropped once if its commits are $fates and its actor $actor",
-  async ({ kind, actor, fates, isReconciledMeanwhile }) => {
+  "seed $seed: a late $kind is dropped once if its commits are $fates, its actor $actor and its session $session",
+  async ({ kind, actor, fates, isReconciledMeanwhile, session }) => {
     const [answer, reported] = [deferred<string>(), deferred()];
     const began = deferred<AnyActorRef>();
     const machine = paying(({ input }: { input: AnyActorRef }) => (began.resolve(input), answer.promise), {
@@ -38,6 +53,7 @@ it.each(Array.from({ length: 24 }, (_, index) => draw(index + 1)))(
         await actors.acknowledgeDrop(id);
       }
     };
+    const sessions = sessionsOf(store);
     const pending: string[] = [];
     const delayed: (() => Promise<unknown>)[] = [];
     const atomic = () => {
@@ -52,13 +68,19 @@ it.each(Array.from({ length: 24 }, (_, index) => draw(index + 1)))(
         if (fate === "delayed") delayed.push(commit);
         if (isReconciledMeanwhile) await reconcile();
         if (actor === "is deleted meanwhile") await actors.delete("a");
+        if (session === "ends meanwhile") await sessions.endFirst();
         throw new QuorateError("UNKNOWN_OUTCOME", "the answer was lost");
       };
       return real;
     };
     const worker = durable(machine, {
       name,
-      store: { ...store, atomic, settle: () => Promise.reject(new Error("the outcome stays unknown")) },
+      store: {
+        ...store,
+        atomic,
+        session: sessions.open,
+        settle: () => Promise.reject(new Error("the outcome stays unknown")),
+      },
       effects: { charge: { timeoutMs: 1, attempts: 1 } },
       onError: (error) => {
         if (!isLate((error as { dropped?: Dropped }).dropped)) return;
@@ -72,6 +94,7 @@ it.each(Array.from({ length: 24 }, (_, index) => draw(index + 1)))(
 
     await actors.waitFor("a", ({ value }) => value === "failed");
     if (actor === "is deleted before") await actors.delete("a");
+    if (session === "ends before") await sessions.endFirst();
     pending.push(...fates);
     if (kind === "result") answer.resolve("receipt");
     else (await began.promise).send({ type: "PAID" });
@@ -85,3 +108,31 @@ it.each(Array.from({ length: 24 }, (_, index) => draw(index + 1)))(
     if (actor === "stays") expect((await dropsOf(actors)).filter(isLate)).toHaveLength(1);
   },
 );
+
+it("a result is no drop if its job is repeated after a lost session", async () => {
+  const machine = paying(() => sessions.endFirst());
+  const { store, name } = await started(cluster(), machine);
+  const sessions = sessionsOf(store);
+  const actors = durable(machine, { name, store: { ...store, session: sessions.open } });
+  const stop = new AbortController();
+  const working = actors.work({ signal: stop.signal });
+  onTestFinished(() => (stop.abort(), working));
+  expect([await outcomeOf({ actors }), await all(actors.drops())]).toEqual(["paid", []]);
+});
+
+it("a worker that stops during an outage says which drop it could not store", async () => {
+  const [answer, tried] = [deferred(), deferred()];
+  const effects = { charge: { timeoutMs: 1, attempts: 1 } };
+  const machine = paying(() => answer.promise);
+  const one = await started(cluster(), machine, { effects });
+  const stop = one.work();
+  await outcomeOf(one);
+  one.intercept = () => (tried.resolve(), Promise.reject(new QuorateError("UNAVAILABLE", "no leader")));
+  answer.resolve();
+  await tried.promise;
+  await stop();
+  const error = await until(() =>
+    (one.errors as { dropped?: Dropped }[]).find(({ dropped }) => dropped?.kind === "result"),
+  );
+  expect(error).toMatchObject({ code: "INPUT_DROPPED", message: expect.stringMatching(/may be missing.*no leader/) });
+});

@@ -38,6 +38,7 @@ async function charging({ job = {}, mails = 0, watch = store.watch }) {
   const run = (slot: Partial<Slot> = {}) =>
     new EffectRun(runtime, wake, {
       lease,
+      stopped: new AbortController().signal,
       deadlines: new Deadlines(clock),
       isAlone: false,
       turn: undefined,
