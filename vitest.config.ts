@@ -15,6 +15,7 @@ import {
   quickFiles,
   simulation,
   simulationSample,
+  sweeps,
 } from "./test/support/tiers.ts";
 
 /**
@@ -126,7 +127,7 @@ const usersXstate: Plugin = {
   },
 };
 
-/** `npm test` runs the quick projects, and the gate's stage `tests` also the slow ones. */
+/** `npm test` runs the quick projects. The gate's steps `slow` and `sweeps` run the projects of those names. */
 const tiers = [
   project({ ...endToEndTier, name: "quick e2e", include: endToEndSample }),
   project({ ...plainTier, name: "quick plain", ...quickFiles }),
@@ -134,12 +135,8 @@ const tiers = [
   project({ ...simulationTier, name: "quick planted", include: plantedSample }),
   project({ ...plainTier, name: "slow plain", include: longPlain }),
   project({ ...plainTier, name: "slow plain isolated", include: isolatedPlain, isolate: true }),
-  project({
-    ...simulationTier,
-    name: "slow sim",
-    include: [simulation],
-    exclude: [...simulationSample, ...plantedSample, ...isolatedSimulation],
-  }),
+  project({ ...simulationTier, name: "sweeps", include: [sweeps], exclude: [...simulationSample, ...plantedSample] }),
+  project({ ...simulationTier, name: "slow sim", include: [simulation], exclude: [sweeps, ...isolatedSimulation] }),
   project({ ...simulationTier, name: "slow isolated", include: isolatedSimulation, isolate: true }),
   // Quorate's own charts run on the other end of the range in "dependencies".
   project({ ...plainTier, name: "slow oldest xstate", include: oldestXstateFiles, isolate: true }, [

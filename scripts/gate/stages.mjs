@@ -81,7 +81,11 @@ export const stages = {
     "same-work": () => node(["test/releases/same-work/run.mjs"]),
     previous: () => node(["test/releases/previous/run.mjs"]),
   },
-  seeds: { simulate: runSeeds, worlds: runWorlds },
+  seeds: {
+    simulate: runSeeds,
+    worlds: runWorlds,
+    sweeps: vitestStep((report) => node([...vitest, "--project=sweeps", ...report])),
+  },
   platforms: {
     installs: vitestStep((report) => node([...atFullLength, "test/platforms", ...report])),
     "newest-node": () => run("bash", [".ci/newest-node"]),

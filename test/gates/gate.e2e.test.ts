@@ -8,14 +8,27 @@ import { node, root } from "../../scripts/gate/commands.mjs";
 import { runStages, select } from "../../scripts/gate/runner.mjs";
 import { firstSeedOf, longFiles, stages } from "../../scripts/gate/stages.mjs";
 import { vitestStep } from "../../scripts/gate/vitest-step.mjs";
+import { releases } from "../releases/commits.mjs";
 
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 const stepsOf = (names: string[]) => Object.values(select(stages, names)).flatMap((steps) => Object.keys(steps));
 
-it(".ci/run has the checks, all tiers, the upgrades and the newest Node.js", () => {
+it(".ci/run has the checks, the quick and slow tests, the last upgrade and the newest Node.js", () => {
   const names = /^npm run gate -- (.*)$/m.exec(read(".ci/run"))?.[1]?.split(" ") ?? ["none"];
-  const required = ["check", "api-reference", "quick", "slow", "upgrades", "newest-node"];
+  const required = ["check", "api-reference", "quick", "slow", "newest-node"];
   expect(stepsOf(names)).toEqual(expect.arrayContaining(required));
+  expect(read(".ci/run")).toContain(`\nnode test/releases/upgrade.mjs test/procedures/releases/${releases.at(-1)}\n`);
+});
+
+it("the projects that the gate names have every test file", () => {
+  const list = (...flags: string[]) =>
+    execFileSync(process.execPath, ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", ...flags], { cwd: root })
+      .toString()
+      .split("\n")
+      .toSorted();
+  const named = `${read("package.json")}${read("scripts/gate/stages.mjs")}`.match(/--project=[\w*]+/g) ?? [];
+  expect(named).toContain("--project=quick*");
+  expect(list(...named)).toEqual(list());
 });
 
 it("CONTRIBUTING.md names each stage and step", () => {

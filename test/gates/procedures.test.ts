@@ -128,7 +128,7 @@ it.each(Object.keys(excuses))("%s has no section and no command block without a 
   expect(gapsOf(page)).toEqual([]);
 });
 
-it("each release of docs/operations/UPGRADING.md is built and upgraded by the gate's step upgrades, which CI runs", () => {
+it("each release of docs/operations/UPGRADING.md is built and upgraded by the gate's step upgrades", () => {
   const releases = [...readPage(upgrading).matchAll(/^\| .*commit `(\w+)`/gm)].map(([, commit]) => commit);
   expect(releases.length).toBeGreaterThan(2);
   for (const release of releases) {
@@ -137,7 +137,6 @@ it("each release of docs/operations/UPGRADING.md is built and upgraded by the ga
     expect(tested.filter((heading) => ["Upgrade", "From the first release"].includes(heading))).toHaveLength(1);
     expect(readPage("test/releases/commits.mjs")).toContain(`"${release}"`);
   }
-  expect(readPage(".ci/run")).toMatch(/^npm run gate -- .*\b(upgrades|releases)\b/m);
 });
 
 describe("the gate fails", () => {

@@ -7,9 +7,12 @@ import { releases } from "./commits.mjs";
 const tests = ["test/procedures/releases", "test/acceptance/upgrade.e2e.test.ts"];
 
 try {
-  for (const release of releases) buildOf(release);
   const args = process.argv.slice(2);
-  const files = args.some((arg) => !arg.startsWith("-")) ? [] : tests;
+  const paths = args.filter((arg) => !arg.startsWith("-"));
+  const files = paths.length > 0 ? [] : tests;
+  // A test file that is named after a release needs only that build.
+  const named = paths.map((path) => releases.find((release) => path.includes(release)));
+  for (const release of named.length > 0 && named.every(Boolean) ? named : releases) buildOf(release);
   execFileSync(process.execPath, ["node_modules/vitest/vitest.mjs", "run", "--project=*e2e", ...files, ...args], {
     cwd: join(import.meta.dirname, "../.."),
     stdio: "inherit",

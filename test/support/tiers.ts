@@ -20,6 +20,9 @@ export const endToEndSample = [
   "test/gateway/service.e2e.test.ts",
 ];
 
+/** These sweeps of the protocol and the store belong to the gate's stage `seeds`, except for the samples above. */
+export const sweeps = "test/{actors,availability,planted,scenarios,services,simulation}/**/*.sim.test.ts";
+
 /** `npm test` leaves these long files of the plain tier to the gate. Shorter ones cover each of their areas. */
 export const longPlain = [
   "test/actors/{deadlines,drops,effects,failures,isolation,steps}.test.ts",

@@ -61,7 +61,7 @@ function select(tree, paths) {
   });
   if (paths.length === 0) {
     const chosen = withoutRepeats(all, tree, root);
-    console.log(`${chosen.length} of ${all.length} files run; the stage "tests" has the others in the same form`);
+    console.log(`${chosen.length} of ${all.length} files run; the other stages have the rest in the same form`);
     return chosen;
   }
   return paths.flatMap((path) => {
