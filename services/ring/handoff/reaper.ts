@@ -5,7 +5,7 @@
  */
 import type { KeyVersion, RingQuestion } from "#machines/protocol/ring/ring-transfer";
 import type { Cursor } from "../replica/replica.ts";
-import { blockSegments } from "../replica/sum-tree.ts";
+import { type Block, blockSegments } from "../replica/sum-tree.ts";
 import type { RingView } from "../ring-view.ts";
 import type { HandoffPorts } from "./ports.ts";
 import { costs } from "./throttle.ts";
@@ -28,9 +28,10 @@ export async function reapForever(ports: HandoffPorts): Promise<void> {
 async function reap(ports: HandoffPorts, view: RingView): Promise<void> {
   const { self, replica, clock, settings, sleeps, throttle } = ports;
   const beforeMs = clock.wall() - settings().ringTombstoneMs;
-  const own = replica.tree
-    .blocks()
-    .filter((one) => one.tombstones > 0 && view.minN(view.rangeOf(one.from), self) === 1);
+  const isFirstOwner = ({ from }: Block): boolean => view.minN(view.rangeOf(from), self) === 1;
+  // A read repair can restore a tombstone here just before the first owner removes its own. A handoff brings it back there.
+  replica.tree.touch((block) => block.tombstones > 0 && !isFirstOwner(block));
+  const own = replica.tree.blocks().filter((block) => block.tombstones > 0 && isFirstOwner(block));
   const expired: KeyVersion[] = [];
   for (const from of new Set(own.map((block) => block.from))) {
     for (let cursor: Cursor | null = { segment: from, key: "" }; cursor !== null;) {

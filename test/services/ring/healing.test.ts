@@ -36,6 +36,29 @@ describe("a tombstone", () => {
     await pass(15_000);
     expect(three.flatMap(copies)).toEqual([]);
   });
+
+  it.each([0, 1])("is reaped again if a read restores it while later owner %i has yet to remove it", async (at) => {
+    const { cluster, ring, run, pass, copies, asked } = await form({ ringTombstoneMs: 5000, ringSyncMs: 300 });
+    await run(() => ring.put("k", "v", { w: 3 }));
+    await run(() => ring.delete("k", { w: 3 }));
+    await pass(1000);
+    asked.length = 0;
+    const first = (kind: string) => asked.find(({ body }) => body.kind === kind);
+    await cluster.runUntil(cluster.nowMs + 30_000, () => first("store") !== undefined);
+    const reaper = first("store")?.from ?? "";
+    const others = three.filter((name) => name !== reaper);
+    const [late = "", early = ""] = at === 0 ? others : others.toReversed();
+    await pass(4700);
+    cluster.network.cut(reaper, late);
+    await cluster.runUntil(cluster.nowMs + 1000, () => copies(early).length === 0);
+    expect(three.filter((name) => copies(name).length === 0)).toEqual([early]);
+    expect(await run(() => ring.read("k"))).toBeUndefined();
+    await pass(700);
+    expect(copies(early)).toHaveLength(1);
+    cluster.network.healLink(reaper, late);
+    await pass(30_000);
+    expect(three.flatMap(copies)).toEqual([]);
+  });
 });
 
 describe("a damaged record", () => {
