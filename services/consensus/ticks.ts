@@ -24,9 +24,9 @@ export function peerDelays(
     probeDelay: ({ context }) => elections.probeDelayMs(context.settings.probeDelayMs),
     tick: ({ context: { settings } }) =>
       pauseUntilTick(clock.now(), settings.tickMs) + (elections.isCrowded ? settings.tickMs : 0),
-    quorumTimeout: () => timeouts.current().quorumTimeoutMs,
+    quorumTimeout: ({ context }) => timeouts.current(context).quorumTimeoutMs,
     electionTimeout: ({ context }) => electionDelayMs(context) + timeouts.candidacyDelayMs(context),
-    prefollowTimeout: () => timeouts.current().prefollowTimeoutMs,
+    prefollowTimeout: ({ context }) => timeouts.current(context).prefollowTimeoutMs,
     followerTimeout: () => timeouts.current().followerTimeoutMs,
     drainTimeout: () => drainTimeoutMs(timeouts.current()),
     changeTimeout: () => timeouts.current().changeTimeoutMs,

@@ -13,6 +13,8 @@ const writesPerRound = 4;
 const coveredDiskMs = 200;
 /** Members stand for election one after another (`candidacyDelayMs`). This is the gap between two of them, as a fraction of the timeout extension. */
 const turnShare = 0.5;
+/** On a busy disk, a promise waits for the running write, and then shares a batch with objects, whose log has an fsync of its own. */
+const writesPerBusyPromise = 3;
 const firstBackoffMs = 250;
 /** A follower resets its backoff once it has been in sync with a leader for this multiple of the backoff. */
 const stableBackoffs = 4;
@@ -55,9 +57,16 @@ export interface PeerTimeoutPorts {
   /** The expected duration of a durable write on this node, and its median. */
   writeMs(): number;
   usualWriteMs(): number;
+  /** Whether the running write has objects. */
+  isBusy?(): boolean;
 }
 
 export type Timeouts = Pick<PeerTimeouts, "current" | "candidacyDelayMs" | "handedOver" | "observe" | "replied">;
+
+/** Whether the promised epoch has begun: a follower has accepted it, or its leader's first commit message has been accepted. */
+function hasBegun({ self, promised, fact, leadership }: PeerContext): boolean {
+  return fact.epoch === promised.epoch && (fact.leader !== self || leadership.committedSeq > 0);
+}
 
 export class PeerTimeouts {
   readonly #ports: PeerTimeoutPorts;
@@ -79,10 +88,14 @@ export class PeerTimeouts {
     this.#ports = ports;
   }
 
-  /** The configured settings, with the timeouts that apply now. */
-  current(): Settings {
+  /**
+   * The configured settings, with the timeouts that apply now.
+   * @param context is given for a round of the chart. Until its epoch has begun, such a round waits for promises to be stored.
+   */
+  current(context?: PeerContext): Settings {
     this.#expireBackoff();
-    const extensionMs = this.#backoffMs + diskExtensionMs(this.#ports.writeMs());
+    const promiseMs = context === undefined || hasBegun(context) ? 0 : this.#promiseWriteMs();
+    const extensionMs = this.#backoffMs + diskExtensionMs(Math.max(this.#ports.writeMs(), promiseMs));
     const settings = extendTimeouts(this.#ports.settings(), extensionMs, extensionMs === 0 ? 0 : this.#lastingMs());
     // A member answers a question of an exchange after two waits for its disk, and a question of an election after one.
     const slowMemberMs = Math.min(maxExtensionMs, 2 * (this.#slowestReplyMs - coveredDiskMs));
@@ -99,7 +112,7 @@ export class PeerTimeouts {
     // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
     this.#expireBackoff();
     const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);
-    const turnMs = turnShare * (backoffMs + diskExtensionMs(this.#ports.usualWriteMs()));
+    const turnMs = turnShare * (backoffMs + diskExtensionMs(this.#promiseWriteMs()));
     if (fact.epoch !== this.#handedOverEpoch) return Math.ceil(turn * turnMs);
     // A leader that has handed over comes last, after even a member that has missed the handover.
     const { followerTimeoutMs, electionJitterMs } = this.#ports.settings();
@@ -115,15 +128,16 @@ export class PeerTimeouts {
    * doubles the backoff.
    * @param isInSync the peer follows a leader, and has copied its data.
    */
-  observe({ self, promised, fact, leadership }: PeerContext, isInSync: boolean): void {
+  observe(context: PeerContext, isInSync: boolean): void {
+    const { promised } = context;
     if (promised.epoch !== this.#promisedEpoch) {
       if (this.#electingSinceMs !== null) this.#backOff();
       this.#promisedEpoch = promised.epoch;
       this.#slowestReplyMs = 0;
       this.#electingSinceMs = promised.epoch === 0 ? null : this.#ports.clock.now();
     }
-    const isCommitted = fact.epoch === promised.epoch && (fact.leader !== self || leadership.committedSeq > 0);
-    if (isCommitted && this.#electingSinceMs !== null) this.#elected(this.#ports.clock.now() - this.#electingSinceMs);
+    if (this.#electingSinceMs !== null && hasBegun(context))
+      this.#elected(this.#ports.clock.now() - this.#electingSinceMs);
     if (!isInSync) this.#expireBackoff();
     this.#inSyncSinceMs = isInSync ? (this.#inSyncSinceMs ?? this.#ports.clock.now()) : null;
   }
@@ -134,6 +148,10 @@ export class PeerTimeouts {
     this.#slowestReplyMs = Math.max(this.#slowestReplyMs, Math.ceil(roundTripMs));
     if (roundTripMs > this.current().quorumTimeoutMs)
       this.#backoffMs = Math.min(maxExtensionMs, Math.max(this.#backoffMs, Math.ceil(roundTripMs)));
+  }
+
+  #promiseWriteMs(): number {
+    return this.#ports.usualWriteMs() * (this.#ports.isBusy?.() === true ? writesPerBusyPromise : 1);
   }
 
   /** Drops the backoff under a stable leader, because a follower's timeouts decide how fast a lost leader is replaced. */

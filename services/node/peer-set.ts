@@ -297,6 +297,7 @@ export class PeerSet {
         settings,
         writeMs: () => outbox.disk.writeMs,
         usualWriteMs: () => outbox.disk.usualWriteMs,
+        isBusy: () => outbox.isWritingObjects,
       }),
       distrusted: this.#distrustReasons().get(label) ?? null,
       isRecovered: this.#recovered.delete(label),

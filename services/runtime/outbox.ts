@@ -145,6 +145,7 @@ export class Outbox {
   readonly #options: OutboxOptions;
   /** The peer records of the batch that is being written. */
   #writingRecords: OutboxTurn["records"] | null = null;
+  #isWritingObjects = false;
   #turn: OutboxTurn = emptyTurn();
   #early = new Map<NodeName, PeerMessage[]>();
   #earlyReplies = new Map<string, Message[]>();
@@ -291,6 +292,10 @@ export class Outbox {
   /** The number of batches so far that contained objects or peer records. */
   get written(): number {
     return this.#written;
+  }
+
+  get isWritingObjects(): boolean {
+    return this.#isWritingObjects;
   }
 
   get isClosed(): boolean {
@@ -442,8 +447,10 @@ export class Outbox {
     const { storage, metrics } = this.#options;
     this.disk.began();
     this.#writingRecords = turn.records;
+    this.#isWritingObjects = turn.objects.size > 0;
     await storage.persist(toBatch(turn));
     this.#writingRecords = null;
+    this.#isWritingObjects = false;
     const durationMs = this.disk.ended();
     metrics?.stored(durationMs);
   }

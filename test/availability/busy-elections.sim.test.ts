@@ -1,0 +1,37 @@
+/** Most failovers need one election, also while the writes of another ensemble keep the disks busy. */
+import { expect, test } from "vitest";
+import { put, steady } from "../releases/same-work/streams.mjs";
+import { allowedElections } from "./bounds.mjs";
+import { plain } from "./hard-worlds.mjs";
+import { idleEnsemble } from "./load.mjs";
+import { RunningWorld } from "./running-world.mjs";
+import * as sources from "./sources.ts";
+
+async function electionsOfFailover(seed: number, nodes: number, fsyncMs: number): Promise<number> {
+  const run = new RunningWorld(sources, { ...plain, seed, nodes, fsyncMs, features: ["idle ensemble"] });
+  await run.begin();
+  const { cluster } = run;
+  run.offer(steady(2000 / fsyncMs, 60, put(100, { timeoutMs: 20_000 })));
+  await run.wait(3000 + 37 * seed);
+  const leader = cluster.leader(idleEnsemble);
+  const elections = run.countElections(idleEnsemble, leader);
+  const isReplaced = (): boolean => (cluster.leader(idleEnsemble) ?? leader) !== leader;
+  cluster.crash(leader, 600_000);
+  await run.wait(55_000, isReplaced);
+  expect(isReplaced()).toBe(true);
+  return elections();
+}
+
+test.each([
+  [3, 100],
+  [3, 300],
+  [5, 200],
+])(
+  "candidates among %i nodes seldom collide or time out on busy disks with fsyncs of %i ms",
+  async (nodes, fsyncMs) => {
+    const failovers = 8;
+    let elections = 0;
+    for (let seed = 1; seed <= failovers; seed += 1) elections += await electionsOfFailover(seed, nodes, fsyncMs);
+    expect(elections).toBeLessThanOrEqual(allowedElections(failovers));
+  },
+);
