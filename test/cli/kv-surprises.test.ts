@@ -43,8 +43,8 @@ it.each([
   ["kv get shop flags/ --prefix", 2, "quorate kv list ENSEMBLE PREFIX"],
   ["kv get --prefix shop flags/", 2, "quorate kv list ENSEMBLE PREFIX"],
   ["kv add shop k 1", 2, "kv create"],
-  ["kv get shpo k", 1, "quorate cluster create-ensemble shpo"],
-  ["kv del shpo k", 1, "quorate cluster create-ensemble shpo"],
+  ["kv get shpo k", 1, "the command quorate cluster create-ensemble"],
+  ["kv del shpo k", 1, "the command quorate cluster create-ensemble"],
 ])("%s names the command that helps", async (words, code, command) => {
   expect(await quorate(words)).toMatchObject({ code, err: expect.stringContaining(command) });
 });

@@ -332,6 +332,6 @@ export class Locator {
 function howToCreate(ensemble: EnsembleName): string {
   const keyspace = parseShard(ensemble)?.keyspace;
   return keyspace === undefined
-    ? ` with admin.ensureEnsemble, or quorate cluster create-ensemble ${ensemble}`
+    ? " with admin.ensureEnsemble, or the command quorate cluster create-ensemble"
     : ` as a shard with admin.ensureKeyspace, or quorate cluster create-keyspace ${keyspace}`;
 }
