@@ -30,7 +30,8 @@ async function reap(ports: HandoffPorts, view: RingView): Promise<void> {
   const beforeMs = clock.wall() - settings().ringTombstoneMs;
   const isFirstOwner = ({ from }: Block): boolean => view.minN(view.rangeOf(from), self) === 1;
   // A read repair can restore a tombstone here just before the first owner removes its own. A handoff brings it back there.
-  replica.tree.touch((block) => block.tombstones > 0 && !isFirstOwner(block));
+  const overdueBeforeMs = beforeMs - settings().ringTombstoneMs;
+  replica.tree.touch((block) => block.oldestTombstoneMs < overdueBeforeMs && !isFirstOwner(block));
   const own = replica.tree.blocks().filter((block) => block.tombstones > 0 && isFirstOwner(block));
   const expired: KeyVersion[] = [];
   for (const from of new Set(own.map((block) => block.from))) {

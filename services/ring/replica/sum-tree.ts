@@ -23,6 +23,8 @@ export interface Block extends Summary {
   readonly from: number;
   readonly n: number;
   tombstones: number;
+  /** No tombstone of the block has an older stamp. */
+  oldestTombstoneMs: number;
   /** The tree's count of `changes` when an entry was last added, or the block was touched. */
   changedAt: number;
   readonly segments: Map<number, Summary>;
@@ -58,7 +60,10 @@ export class SumTree {
       else summary.sum.subtract(entryHash, 0);
     }
     this.bytes += sign * (recordOverheadBytes + key.length + stamp.writer.length + (value?.length ?? 0));
-    if (value === null) block.tombstones += sign;
+    if (value === null) {
+      block.tombstones += sign;
+      block.oldestTombstoneMs = block.tombstones === 0 ? Infinity : Math.min(block.oldestTombstoneMs, stamp.ms);
+    }
     if (sign > 0) block.changedAt = this.changes += 1;
     if (leaf.entries === 0) block.segments.delete(segment);
     if (block.entries > 0) return;
@@ -116,7 +121,16 @@ export class SumTree {
     const blocks = this.#blocks.get(from) ?? [];
     let block = blocks.find((one) => one.n === n);
     if (block === undefined) {
-      block = { from, n, sum: new Sum(), entries: 0, tombstones: 0, changedAt: 0, segments: new Map() };
+      block = {
+        from,
+        n,
+        sum: new Sum(),
+        entries: 0,
+        tombstones: 0,
+        oldestTombstoneMs: Infinity,
+        changedAt: 0,
+        segments: new Map(),
+      };
       this.#blocks.set(from, [...blocks, block]);
       this.#listed = undefined;
     }

@@ -37,6 +37,15 @@ describe("a tombstone", () => {
     expect(three.flatMap(copies)).toEqual([]);
   });
 
+  it("causes no message before it expires", async () => {
+    const { ring, run, pass, asked } = await form({ ringTombstoneMs: 60_000, ringSyncMs: 300 });
+    await run(() => ring.delete("k", { w: 3 }));
+    await pass(2000);
+    asked.length = 0;
+    await pass(50_000);
+    expect(asked).toEqual([]);
+  });
+
   it.each([0, 1])("is reaped again if a read restores it while later owner %i has yet to remove it", async (at) => {
     const { cluster, ring, run, pass, copies, asked } = await form({ ringTombstoneMs: 5000, ringSyncMs: 300 });
     await run(() => ring.put("k", "v", { w: 3 }));
