@@ -10,6 +10,7 @@ import { Queues } from "../storage/queues.ts";
 import type { ActorRecord, Job, JobOf } from "../storage/actor-record.ts";
 import type { Detour, Listed, Records } from "../storage/records.ts";
 import { FanOuts, mustPassFanOuts } from "./fan-outs.ts";
+import { Patience } from "./patience.ts";
 import { hasFamily, Relatives } from "./relatives.ts";
 import { firstInput, type Input, messagesOf, timeOf } from "../storage/schedule.ts";
 
@@ -46,6 +47,7 @@ interface Hearing extends Place {
   readonly fanOuts?: FanOuts | undefined;
   /** The hearing of a promise notes the `depth` of its first message for each `linkOf`. */
   readonly firstDepths?: Map<string, number>;
+  readonly patience?: Patience;
 }
 
 const eventRank = Infinity;
@@ -91,7 +93,11 @@ export class FamilyOrder {
   /** Does the jobs until `time`. It takes no turn, so that a `send` which stops the promises need not wait for it. */
   hearForPromise(actor: Listed, time: number, call: Call): Promise<void> {
     const fanOuts = mustPassFanOuts(actor.record) ? new FanOuts(actor) : undefined;
-    return this.#hear(actor, { ...this.#placeAt(time, eventRank), since: 0, fanOuts, firstDepths: new Map() }, call);
+    const patience = new Patience(this.#records.clock);
+    const hearing = { ...this.#placeAt(time, eventRank), since: 0, fanOuts, firstDepths: new Map(), patience };
+    patience.note([actor.record]);
+    // A job that is under way when the patience ends is finished beside the promise.
+    return Promise.race([this.#hear(actor, hearing, call), patience.over]).finally(() => patience.end());
   }
 
   #placeAt(time: number, rank: number): Place {
@@ -126,7 +132,8 @@ export class FamilyOrder {
     const passed = new Map(silentSeq === 0 ? [] : [[address, silentSeq]]);
     const end = hearing.rank === eventRank ? hearing.time + 1 : hearing.time;
     let jobsLeft = hearing.fanOuts === undefined ? Infinity : maxPromiseJobs;
-    for (let readings = 0, isUnchanged = false; jobsLeft > 0;) {
+    for (let readings = 0, isUnchanged = false; jobsLeft > 0 && hearing.patience?.isOver !== true;) {
+      hearing.patience?.note(relatives.members.values());
       const pending = this.#oldest(relatives, hearing, failed, passed);
       if (pending === undefined) {
         // Another process can move a message from an unread member to a read one, so two readings must agree.

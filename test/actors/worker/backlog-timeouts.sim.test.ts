@@ -1,0 +1,83 @@
+// @module-tag slow
+/** A promise that needs a small part of its timeout succeeds, whatever steps its relatives have pending when its worker starts. */
+import { expect, test } from "vitest";
+import { assign, fromPromise, sendParent, spawnChild } from "xstate";
+import { durable } from "#api/actors";
+import * as sources from "../../availability/sources.ts";
+import { connect, offer, startCluster, until } from "../../releases/same-work/virtual-cluster.mjs";
+import { machineOf } from "../support.ts";
+
+const over = { type: "final" };
+const reporting = (length) => machineOf({ entry: Array.from({ length }, () => sendParent({ type: "ROW" })) });
+const waiting = (ms) => machineOf({ initial: "on", states: { on: { after: { [ms]: "over" } }, over } });
+const again = { guard: ({ context }) => context.n < 60, target: "on", reenter: true };
+const count = assign({ n: ({ context }) => context.n + 1 });
+
+/** Each backlog is a region that begins with the event GO. */
+const backlogs = {
+  "many messages": { invoke: { src: "rows" } },
+  "a loop of children": { invoke: { src: "instant", onDone: [{ ...again, actions: count }, "idle"] } },
+  "a timer behind a fan-out": { entry: Array.from({ length: 100 }, (_, n) => spawnChild("one", { id: `k${n}` })) },
+};
+
+function orderOf(backlog, deadline, timeoutMs, charge) {
+  const charging = { src: "charge", onDone: "paid" };
+  const paying =
+    deadline === "its own state"
+      ? { invoke: charging, after: { [timeoutMs]: "late" } }
+      : { invoke: [charging, { src: "deadline", onDone: "late" }] };
+  const idle = (target) => ({ on: { GO: target } });
+  const states = {
+    pay: { initial: "idle", states: { idle: idle("paying"), paying, paid: {}, late: {} } },
+    feed: { initial: "idle", states: { idle: idle("on"), on: backlogs[backlog] } },
+    clock: { invoke: { src: "tick" } },
+  };
+  const actors = {
+    charge,
+    deadline: waiting(timeoutMs),
+    tick: waiting(1000),
+    rows: reporting(400),
+    one: reporting(1),
+    instant: machineOf({ initial: "over", states: { over } }),
+  };
+  return machineOf({ type: "parallel", context: { n: 0 }, states }, { actors });
+}
+
+const cases = Object.keys(backlogs).flatMap((backlog) =>
+  ["its own state", "a child"].flatMap((deadline) => [4, 10].map((roundTripMs) => [backlog, deadline, roundTripMs])),
+);
+
+test.each(cases)(
+  "beside %s, with its deadline in %s and round trips of %i ms",
+  async (backlog, deadline, roundTripMs) => {
+    const timeoutMs = 1000;
+    const cluster = startCluster(sources, roundTripMs, { seed: roundTripMs, nodes: 3 });
+    await until(cluster, "a leader", () => cluster.leader() !== undefined);
+    const client = connect(cluster, "c");
+    const { clock } = client;
+    const sleep = (ms) => new Promise((resolve) => clock.setTimer(resolve, ms));
+    const charge = fromPromise(() => sleep(50));
+    const store = { ...client.store, [Symbol.for("quorate.testTime")]: { clock, workers: new Set() } };
+    const open = () => durable(orderOf(backlog, deadline, timeoutMs, charge), { store, onError: () => undefined });
+    let outcome;
+    async function call() {
+      const actors = open();
+      const first = new AbortController();
+      const working = open().work({ signal: first.signal });
+      await actors.start("a");
+      await sleep(500);
+      first.abort();
+      await working;
+      // The tick becomes due between GO and the start of the next worker.
+      await sleep(350);
+      await actors.send("a", { type: "GO" });
+      await sleep(200);
+      void open().work({ signal: new AbortController().signal });
+      await sleep(3 * timeoutMs);
+      outcome = (await actors.get("a")).value.pay;
+    }
+    const result = offer(cluster, [client], { count: 1, gapMs: 0, call });
+    await until(cluster, "the order", () => result.open === 0);
+    expect([result.errors, outcome]).toEqual([{}, "paid"]);
+  },
+);
