@@ -24,7 +24,7 @@ import { candidatesByLeaf, payloadOf, type StepAnnotations } from "#visualizer/a
 import { isStateMachine } from "./is-machine.ts";
 import { describeThrown, PlainReader, type Reading } from "#visualizer/application/plain-data";
 import { taskChart } from "#visualizer/application/task-chart";
-import { childName, InspectedTasks, type TaskReport } from "./inspected-tasks.ts";
+import { childName, InspectedTasks, nameWithoutValues, type TaskReport } from "./inspected-tasks.ts";
 import { InspectedCharts, type KeyedChart } from "./inspected-charts.ts";
 import { TaskQueue } from "./task-queue.ts";
 
@@ -335,7 +335,10 @@ export class InspectedActors {
       isChild: parent !== undefined,
       hidesValues,
       children: new Set(),
-      tasks: new InspectedTasks((report) => this.#recordTask(observed, report)),
+      tasks: new InspectedTasks(
+        (report) => this.#recordTask(observed, report),
+        hidesValues ? (task) => nameWithoutValues(machine, task) : undefined,
+      ),
       at: [],
       effects: [],
       mailbox: [],

@@ -1,6 +1,7 @@
 /** Reads the charts of an application's machines, and decides which of them show the params of their guards. */
 import type { AnyStateMachine } from "xstate";
 import { type ChartDefinition, chartDefinition, chartWithParams, definitionHash } from "#visualizer/chart/definition";
+import { variantKey } from "#visualizer/chart/variants";
 
 export interface KeyedChart {
   /** The hash of the definition, so that equal machines from a factory share one chart. */
@@ -12,6 +13,11 @@ const maxShapes = 1000;
 
 function keyed(definition: ChartDefinition): KeyedChart {
   return { machine: definitionHash(definition), definition };
+}
+
+function keyedWithParams(machine: AnyStateMachine, plain: KeyedChart): KeyedChart {
+  const { machine: key, definition } = keyed(chartWithParams(machine));
+  return key === plain.machine ? plain : { machine: variantKey(plain.machine, key), definition };
 }
 
 export class InspectedCharts {
@@ -28,7 +34,7 @@ export class InspectedCharts {
     const plain = this.#plain.get(machine) ?? keyed(chartDefinition(machine));
     this.#plain.set(machine, plain);
     if (hidesValues) return plain;
-    const full = this.#withParams.get(machine) ?? keyed(chartWithParams(machine));
+    const full = this.#withParams.get(machine) ?? keyedWithParams(machine, plain);
     this.#withParams.set(machine, full);
     if (full.machine !== plain.machine && !this.#firstOfShape.has(plain.machine) && this.#firstOfShape.size < maxShapes)
       this.#firstOfShape.set(plain.machine, full.machine);

@@ -1,5 +1,5 @@
 /** Follows the tasks of one actor: the children that run no machine, such as promises and callbacks. */
-import type { AnyActorRef } from "xstate";
+import type { AnyActorRef, AnyStateMachine, AnyStateNode } from "xstate";
 import { inputOf } from "#common/xstate-internals";
 import { freeName } from "#visualizer/history/active-state";
 import { isStateMachine } from "./is-machine.ts";
@@ -49,17 +49,30 @@ function taskName(actor: AnyActorRef): string {
   return name.replaceAll("/", "-");
 }
 
+function invokes({ invoke, states }: AnyStateNode, id: string): boolean {
+  return invoke.some((one) => one.id === id) || Object.values<AnyStateNode>(states).some((state) => invokes(state, id));
+}
+
+/** The id of a spawned task can be made of the context, so this name does without it. */
+export function nameWithoutValues(parent: AnyStateMachine, actor: AnyActorRef): string {
+  const { id, src } = actor;
+  if (invokes(parent.root, id)) return taskName(actor);
+  return typeof src === "string" ? src.replaceAll("/", "-") : "task";
+}
+
 const hasEnded = ({ reported }: Task): boolean => reported !== "active";
 
 /** A task stays listed after its end, because its result is what a person looks for. Its next run replaces it. */
 export class InspectedTasks {
   readonly #report: (report: TaskReport) => void;
+  readonly #nameOf: (actor: AnyActorRef) => string;
   readonly #tasks = new Map<unknown, Task>();
   /** XState keeps a spawned child after its end, and such a child must not be listed a second time. */
   readonly #dropped = new WeakSet<AnyActorRef>();
 
-  constructor(report: (report: TaskReport) => void) {
+  constructor(report: (report: TaskReport) => void, nameOf = taskName) {
     this.#report = report;
+    this.#nameOf = nameOf;
   }
 
   /** Takes the children that the parent has after a step. */
@@ -68,9 +81,13 @@ export class InspectedTasks {
       task.isChild = children.has(task.actor);
       this.refresh(task.actor);
     }
+    let isFull = this.#isFull;
     for (const child of children) {
+      if (isFull) return;
       if (child === undefined || this.#tasks.has(child) || this.#dropped.has(child)) continue;
-      if (!isStateMachine((child as { readonly logic?: unknown }).logic)) this.#add(child);
+      if (isStateMachine((child as { readonly logic?: unknown }).logic)) continue;
+      this.#add(child);
+      isFull = this.#isFull;
     }
   }
 
@@ -103,13 +120,16 @@ export class InspectedTasks {
     for (const task of this.#tasks.values()) this.#drop(task);
   }
 
+  get #isFull(): boolean {
+    return this.#tasks.size >= maxTasks && ![...this.#tasks.values()].some(hasEnded);
+  }
+
   #add(actor: AnyActorRef): void {
-    const baseName = taskName(actor);
+    const baseName = this.#nameOf(actor);
     const ended = [...this.#tasks.values()].filter(hasEnded);
     const namesake = ended.find((task) => task.baseName === baseName);
     const replaced = namesake ?? (this.#tasks.size < maxTasks ? undefined : ended[0]);
     if (replaced !== undefined) this.#drop(replaced, replaced === namesake);
-    if (this.#tasks.size >= maxTasks) return;
     const name = namesake?.name ?? freeName(new Set(Array.from(this.#tasks.values(), (task) => task.name)), baseName);
     const { input = inputOf(actor) } = actor.getSnapshot() as TaskSnapshot;
     this.#tasks.set(actor, { actor, name, baseName, input, isChild: true });

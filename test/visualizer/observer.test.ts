@@ -10,12 +10,15 @@ import {
   fromPromise,
   fromTransition,
   setup,
+  spawnChild,
 } from "xstate";
 import { type ActorOptions, InspectedActors } from "#api/inspection/inspected-actors";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { readApplicationFrame } from "#visualizer/application/application-frames";
 import { taskChart } from "#visualizer/application/task-chart";
 import { InspectedState } from "#visualizer/history/world";
+import { Charts } from "#visualizer/server/charts";
+import { VirtualClock } from "#test/support/virtual-clock";
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -23,7 +26,7 @@ beforeEach(() => {
 });
 
 /** Folds the frames as an inspector does. `shown` has the state and the context of each actor. */
-function observer() {
+function observer(onChart = (_frame) => {}) {
   const world = new InspectedState();
   const records: TraceRecord[] = [];
   const charts = new Map<string, string[]>();
@@ -32,6 +35,7 @@ function observer() {
     sendFrame: (sent) => {
       const frame = readApplicationFrame(JSON.stringify(sent));
       if (frame === null) records.length = 0;
+      if (frame?.type === "machine") onChart(frame);
       if (frame?.type === "machine")
         charts.set(
           frame.key,
@@ -258,4 +262,29 @@ describe("the params of guards", () => {
     const [first, second] = records.map(({ machine }) => machine);
     expect(records.map(({ machine }) => machine)).toEqual([first, second, second, first]);
   });
+
+  it("make no chart for each load of a tab either", async () => {
+    const charts = new Charts({ machines: {}, recorded: null, clock: new VirtualClock(), changed: () => undefined });
+    onTestFinished(() => charts.close());
+    const names = [];
+    for (const key of ["a", "b", 'c) and "(d', "a"]) {
+      const { follow, shown } = observer((frame) => names.push(charts.add(frame.definition, undefined, frame.key)));
+      follow(gate(key));
+      await shown();
+    }
+    const guards = charts.definitions.machines.map(({ definition }) => definition.transitions[0].guard);
+    expect(guards).toEqual(['hasKey(key: "a")', "hasKey"]);
+    expect(names).toEqual([names[0], names[1], names[1], names[0]]);
+  });
+});
+
+it("the id of a task is hidden where the context is, because it may be made of that", async () => {
+  const { follow, shown, records } = observer();
+  const mail = fromPromise(async () => undefined);
+  const entry = [mail, "mail"].map((src) => spawnChild(src, { id: ({ context }) => `${typeof src} ${context.email}` }));
+  follow(createMachine({ context: { email: "s3cret" }, entry }, { actors: { mail } }), { context: () => ({}) });
+  await shown();
+  const names = records.filter(({ machine }) => machine === "task").map(({ actor }) => actor.split("/").at(-1));
+  expect(new Set(names)).toEqual(new Set(["task", "mail"]));
+  expect(JSON.stringify(records)).not.toContain("s3cret");
 });

@@ -1,5 +1,6 @@
 /** The records that the server and the page keep longer than heartbeats and messages. Episodes consist of them. */
 import type { TraceRecord } from "#machines/protocol/trace";
+import { isTask } from "../application/task-chart.ts";
 import { isMove, messageMachine } from "./active-state.ts";
 import type { LogEntry, StreamEntry } from "./stream.ts";
 
@@ -8,7 +9,7 @@ import type { LogEntry, StreamEntry } from "./stream.ts";
  * message of a followed put.
  */
 export function isMilestone(entry: StreamEntry): entry is LogEntry {
-  if (entry.what !== "record") return false;
+  if (entry.what !== "record" || isTask(entry.record)) return false;
   const { record } = entry;
   if (isMove(record)) return true;
   if (record.kind !== "step") return false;

@@ -3,13 +3,16 @@
  * so that a page can ask for any piece of the past and a recording can be saved.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
-import { isTask } from "../application/task-chart.ts";
 import type { StreamEntry, WorldData } from "./stream.ts";
+import { countWithoutTasks } from "./task-entries.ts";
 import { InspectedState } from "./world.ts";
 
 const blockSize = 512;
-/** The records of tasks do not count towards the capacity, but all entries together may exceed it only by this factor. */
+const defaultCapacity = 200_000;
+/** The records of tasks do not count towards the capacity, but all entries may exceed it only by this factor, or up to the default. */
 const maxExcess = 5;
+/** The newest entries stop at this many, including those of tasks, because a page keeps no more. */
+const maxTail = 8000;
 
 interface EntryBlock {
   readonly first: number;
@@ -30,7 +33,7 @@ export class Retention {
   #openBase: WorldData = { nodes: [], actors: [] };
   readonly #world = new InspectedState();
 
-  constructor(capacity = 200_000) {
+  constructor(capacity = defaultCapacity) {
     this.#capacity = capacity;
   }
 
@@ -63,7 +66,10 @@ export class Retention {
 
   #isOverfull(): boolean {
     const counted = this.#blocks.reduce((sum, block) => sum + block.counted, 0);
-    return counted > this.#capacity || this.#blocks.length * blockSize > maxExcess * this.#capacity;
+    return (
+      counted > this.#capacity ||
+      this.#blocks.length * blockSize > Math.max(defaultCapacity, maxExcess * this.#capacity)
+    );
   }
 
   /** The world before the first entry. Call before any. */
@@ -74,11 +80,11 @@ export class Retention {
     this.#openBase = this.#world.data();
   }
 
-  /** The newest entries, at least `count` when there are as many, and the world before them. */
+  /** The newest entries, at least `count` beside those of tasks when there are as many, and the world before them. */
   tail(count: number): { readonly base: WorldData; readonly entries: readonly StreamEntry[] } {
     let { base, entries } = { base: this.#openBase, entries: [...this.#open] };
     for (const block of this.#blocks.toReversed()) {
-      if (entries.length >= count) break;
+      if (countWithoutTasks(entries) >= count || entries.length >= Math.max(count, maxTail)) break;
       entries = [...unseal(block), ...entries];
       base = block.base;
     }
@@ -142,7 +148,7 @@ function seal(entries: readonly StreamEntry[], base: WorldData): EntryBlock {
     last: entries.at(-1)?.serial ?? 0,
     base,
     packed: deflateRawSync(JSON.stringify(entries), { level: 1 }),
-    counted: entries.filter((entry) => entry.what !== "record" || !isTask(entry.record)).length,
+    counted: countWithoutTasks(entries),
     numbers,
   };
 }

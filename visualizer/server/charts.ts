@@ -6,6 +6,7 @@ import type { ChartView, Drawing } from "../chart/drawing.ts";
 import { LayoutThread } from "../chart/layout-thread.ts";
 import { overviewOf, wholeView } from "../chart/parts.ts";
 import { drawingKey, readDrawings } from "../chart/drawings.ts";
+import { shapeIn, withoutOwnParams } from "../chart/variants.ts";
 import { freeName } from "../history/active-state.ts";
 import type { Definitions, Opening } from "../history/stream.ts";
 
@@ -30,6 +31,7 @@ export class Charts {
   #definitions: Definitions;
   /** Of applications' machines, by the hash of their definition. */
   readonly #names = new Map<string, string>();
+  readonly #firstOfShape = new Map<string, ChartDefinition>();
   readonly #built = readDrawings();
   readonly #drawings = new Map<string, Promise<Drawing | null>>();
   readonly #thread: LayoutThread;
@@ -53,13 +55,20 @@ export class Charts {
     return this.#definitions;
   }
 
-  /** A machine of an application. @returns what pages call it; undefined when there are too many. */
-  add(definition: ChartDefinition, machine?: AnyStateMachine): string | undefined {
+  /**
+   * A machine of an application. @returns what pages call it; undefined when there are too many.
+   * @param key is what the application calls it.
+   */
+  add(given: ChartDefinition, machine?: AnyStateMachine, key = ""): string | undefined {
+    const shape = shapeIn(key);
+    const first = shape === undefined ? undefined : this.#firstOfShape.get(shape);
+    const definition = first === undefined ? given : withoutOwnParams(given, first);
     const hash = definitionHash(definition);
     if (this.#names.has(hash) || this.#names.size >= maxCharts) return this.#names.get(hash);
     const wanted = ownNames.has(definition.id) ? `app-${definition.id}` : definition.id.replaceAll(":", "-");
     const name = freeName(new Set(this.#names.values()), wanted);
     this.#names.set(hash, name);
+    if (shape !== undefined && first === undefined) this.#firstOfShape.set(shape, definition);
     if (machine !== undefined) this.machines.set(name, machine);
     this.#definitions = { type: "definitions", machines: [...this.#definitions.machines, { name, definition }] };
     this.#options.changed();

@@ -16,6 +16,7 @@ import type {
   ServerFrame,
   SnapshotFrame,
 } from "../history/stream.ts";
+import { countWithoutTasks } from "../history/task-entries.ts";
 import { PageFrameError, type Commands, runCommand } from "./commands.ts";
 import { faultless, type Faults, faultsText } from "../cluster/faults.ts";
 
@@ -195,7 +196,7 @@ export class Hub {
 
 /** Keeps what is no plain step, milestones, failures and each actor's last record; says how many others there were. */
 export function thin(entries: readonly StreamEntry[]): readonly StreamEntry[] {
-  if (entries.length <= maxEntriesPerFlush) return entries;
+  if (countWithoutTasks(entries) <= maxEntriesPerFlush) return entries;
   const last = new Map<string, StreamEntry>();
   for (const entry of entries) if (entry.what === "record") last.set(entry.record.actor, entry);
   const kept = entries.filter(
