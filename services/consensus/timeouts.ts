@@ -33,6 +33,15 @@ export function lateWriteMs({ followerTimeoutMs }: Settings): number {
   return followerTimeoutMs + lateWriteGraceMs;
 }
 
+/**
+ * Returns the silence after which a node gives up the leaders on another one. A leader's message waits for two writes, and not for the four of a
+ * round, so writes that were slower than usual count half.
+ * @param settings are extended for `writeMs`.
+ */
+export function silenceMs(settings: Settings, writeMs: number, usualWriteMs: number): number {
+  return settings.followerTimeoutMs - diskExtensionMs(writeMs) + diskExtensionMs(Math.max(usualWriteMs, writeMs / 2));
+}
+
 /** Adds `extensionMs` to the timeouts of the protocol. @returns `settings` itself if the extension is 0. */
 export function extendTimeouts(
   settings: Settings,

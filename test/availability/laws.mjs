@@ -68,9 +68,12 @@ function outageMs(given, kind, { led }, ensemble, elections) {
 async function* servesBystander(run, world, kind, fault, ms) {
   const probes = run.probe(ms);
   await run.wait(ms);
+  const outageOf = (ensemble) => outageMs(world, kind, fault, ensemble, fault.elections[ensemble]());
   for (const ensemble of run.ensembles) {
     const elections = fault.elections[ensemble]();
-    const outage = outageMs(world, kind, fault, ensemble, elections);
+    // A new leader of `demo` replicates each key again that is read, which fills the link for all that its node leads.
+    const sharesLeader = run.cluster.leader(ensemble) === run.cluster.leader();
+    const outage = outageOf(ensemble) || (sharesLeader ? outageOf("demo") : 0);
     run.onElections(elections, fault.led.includes(ensemble) && elections > 0);
     for (const { name, calls, steps, isWrite, readsPage } of probes.filter((probe) => probe.ensemble === ensemble)) {
       // All other calls begin with a read.

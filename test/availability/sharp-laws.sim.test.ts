@@ -6,6 +6,7 @@ import { allowedElections } from "./bounds.mjs";
 import { hungIdleLeader, plain } from "./hard-worlds.mjs";
 import { brokenLaws } from "./laws.mjs";
 import * as sources from "./sources.ts";
+import { drawWorld } from "./worlds.mjs";
 
 function withSettings(settings: NonNullable<ClusterOptions["settings"]>) {
   class Cluster extends sources.Cluster {
@@ -28,6 +29,18 @@ test.each([
   const isOutrun = vi.spyOn(PeerHost.prototype, "isOutrun").mockReturnValue(false);
   const broken = await brokenLaws(sources, world).finally(() => isOutrun.mockRestore());
   expect(broken).toContainEqual(expect.stringMatching(breach));
+});
+
+test("a node that takes over an ensemble may delay the idle one by that failover, but no longer", async () => {
+  class Cluster extends sources.Cluster {
+    constructor(options: ClusterOptions) {
+      const isLost = ({ type, ensemble }) =>
+        type === "request" && ensemble === "idle" && this.nowMs > 9500 && this.nowMs < 13_000;
+      super({ ...options, recode: (batch) => ({ ...batch, messages: batch.messages.filter((one) => !isLost(one)) }) });
+    }
+  }
+  const broken = await brokenLaws({ ...sources, Cluster }, { ...drawWorld(4_270_121), faults: [] });
+  expect(broken).toContainEqual(expect.stringMatching(/^minority: .* idle gets are not served after "leader pauses"/));
 });
 
 test("candidates without jitter need more elections than a run of many worlds allows", async () => {
