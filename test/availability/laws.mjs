@@ -24,11 +24,27 @@ function* unserved(name, { count, latenciesMs, errors }, withinMs) {
     yield `${served} of ${count} ${name} succeed within ${withinMs} ms; errors: ${JSON.stringify(errors)}`;
 }
 
+/** One miss among fewer than 100 calls does not tell whether 99 % succeed, so the load then goes on until it does. */
+async function* servesStreams(run, world, withinMs) {
+  const totals = [];
+  const missesOf = ({ count, latenciesMs, dueMs }) => count - latenciesMs.filter((ms) => ms <= dueMs).length;
+  const isShort = (total) => total.count - missesOf(total) < leastShareOfCalls * total.count;
+  do {
+    const results = run.load(world, loadSeconds);
+    await run.wait(1000 * loadSeconds + 2 * withinMs, () => results.every(([, { open }]) => open === 0));
+    for (const [at, [{ name, steps }, { count, latenciesMs, errors }]] of results.entries()) {
+      const total = (totals[at] ??= { name, dueMs: steps * withinMs, count: 0, latenciesMs: [], errors: {} });
+      total.count += count;
+      total.latenciesMs.push(...latenciesMs);
+      for (const [code, times] of Object.entries(errors)) total.errors[code] = (total.errors[code] ?? 0) + times;
+    }
+  } while (totals.some(isShort) && totals.filter(isShort).every((total) => missesOf(total) === 1));
+  for (const total of totals) yield* unserved(total.name, total, total.dueMs);
+}
+
 async function* servesLoad(run, world) {
   const withinMs = timeoutOf({ ...world, timeoutMs: Math.min(world.timeoutMs, 5000) });
-  const results = run.load(world, loadSeconds);
-  await run.wait(1000 * loadSeconds + 2 * withinMs, () => results.every(([, { open }]) => open === 0));
-  for (const [{ name, steps }, result] of results) yield* unserved(name, result, steps * withinMs);
+  yield* servesStreams(run, world, withinMs);
   if (!world.features.includes("watches")) return;
   const value = run.cluster.nowMs;
   run.offer(burst(1, ({ store }) => store.put("watched", value)));

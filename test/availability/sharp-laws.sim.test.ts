@@ -43,6 +43,19 @@ test("a node that takes over an ensemble may delay the idle one by that failover
   expect(broken).toContainEqual(expect.stringMatching(/^minority: .* idle gets are not served after "leader pauses"/));
 });
 
+test.each([
+  ["one", /^count\/0\/0$/, []],
+  ["two", /^count\/[02]\/0$/, [expect.stringMatching(/^calm: \d+ of \d+ transactions succeed/)]],
+])("of a hundred calls, one may fail, but no more (%s)", async (_, lostKeys, breaches) => {
+  class Cluster extends sources.Cluster {
+    constructor(options: ClusterOptions) {
+      const isLost = ({ type, key }) => type === "request" && lostKeys.test(key);
+      super({ ...options, recode: (batch) => ({ ...batch, messages: batch.messages.filter((one) => !isLost(one)) }) });
+    }
+  }
+  expect(await brokenLaws({ ...sources, Cluster }, { ...plain, features: ["transactions"] })).toEqual(breaches);
+});
+
 test("candidates without jitter need more elections than a run of many worlds allows", async () => {
   const counts: number[] = [];
   const count = (elections: number): number => counts.push(elections);
