@@ -47,6 +47,8 @@ export interface FrameSink {
   isReady(): boolean;
   /** Returns true while there is no connection to wait for. The sink calls `flush` when it has one. */
   isOffline?(): boolean;
+  /** Returns false if the connected inspector must get charts without the params of guards. */
+  takesParams?(): boolean;
   sendFrame(frame: ApplicationFrame, machine?: AnyStateMachine): void;
 }
 
@@ -177,6 +179,7 @@ export class InspectedActors {
       (a, b) => a.n - b.n,
     );
     const frames = [...this.#newMachines.values()];
+    if (this.#sink.takesParams?.() === false) for (const args of frames) args[0] = this.#charts.withoutParams(args[0]);
     if (records.length + this.#gap > 0)
       frames.push([{ type: "records", records, gap: this.#gap - this.#lastDropped.size }]);
     this.#newMachines.clear();

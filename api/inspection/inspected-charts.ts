@@ -1,7 +1,8 @@
 /** Reads the charts of an application's machines, and decides which of them show the params of their guards. */
 import type { AnyStateMachine } from "xstate";
+import type { ApplicationFrame } from "#visualizer/application/application-frames";
 import { type ChartDefinition, chartDefinition, chartWithParams, definitionHash } from "#visualizer/chart/definition";
-import { variantKey } from "#visualizer/chart/variants";
+import { shapeIn, variantKey } from "#visualizer/chart/variants";
 
 export interface KeyedChart {
   /** The hash of the definition, so that equal machines from a factory share one chart. */
@@ -23,8 +24,8 @@ function keyedWithParams(machine: AnyStateMachine, plain: KeyedChart): KeyedChar
 export class InspectedCharts {
   readonly #plain = new WeakMap<AnyStateMachine, KeyedChart>();
   readonly #withParams = new WeakMap<AnyStateMachine, KeyedChart>();
-  /** The key of the first chart with params, by the key of the same chart without them. */
-  readonly #firstOfShape = new Map<string, string>();
+  /** Each chart without params, by its key, and the key of its first variant with params. */
+  readonly #shapes = new Map<string, { readonly definition: ChartDefinition; readonly first: string }>();
 
   /**
    * A factory can give each machine other params, and an inspector keeps a limited number of charts. So machines whose
@@ -36,8 +37,14 @@ export class InspectedCharts {
     if (hidesValues) return plain;
     const full = this.#withParams.get(machine) ?? keyedWithParams(machine, plain);
     this.#withParams.set(machine, full);
-    if (full.machine !== plain.machine && !this.#firstOfShape.has(plain.machine) && this.#firstOfShape.size < maxShapes)
-      this.#firstOfShape.set(plain.machine, full.machine);
-    return this.#firstOfShape.get(plain.machine) === full.machine ? full : plain;
+    if (full.machine !== plain.machine && !this.#shapes.has(plain.machine) && this.#shapes.size < maxShapes)
+      this.#shapes.set(plain.machine, { definition: plain.definition, first: full.machine });
+    return this.#shapes.get(plain.machine)?.first === full.machine ? full : plain;
+  }
+
+  /** The frame keeps its key, because queued records name their chart by it. */
+  withoutParams(frame: ApplicationFrame): ApplicationFrame {
+    if (frame.type !== "machine") return frame;
+    return { ...frame, definition: this.#shapes.get(shapeIn(frame.key) ?? "")?.definition ?? frame.definition };
   }
 }

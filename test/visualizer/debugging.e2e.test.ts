@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { WebSocketServer } from "ws";
 import { assign, createActor, createMachine, fromPromise } from "xstate";
 import { inspectActor } from "#api/inspector";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
@@ -66,6 +67,32 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     page = await browser.context.newPage();
   });
   afterAll(() => browser?.close());
+
+  const gated = (key: string) => `import { createActor, createMachine } from "xstate";
+    const on = { open: { guard: { type: "hasKey", params: { key: "${key}" } }, target: "busy" } };
+    const till = createMachine({ id: "till", initial: "idle", states: { idle: { on }, busy: {} } });`;
+
+  it("shows the params of a tab's guards", async () => {
+    const { url, server } = await startForApplications(newFolder());
+    await (await openApplication(server, gated("a"))).evaluate("mount()");
+    await page.goto(url);
+    await see('[data-state="idle"]');
+    expect(await page.locator("body").textContent()).toContain('hasKey(key: "a")');
+  });
+
+  it("gives one chart for any params to a server that selects its subprotocol as 0.7.0 does", async () => {
+    const released = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+    onTestFinished(() => released.close());
+    await once(released, "listening");
+    const charts = [];
+    for (const key of ["a", "b"]) {
+      const first = once(released, "connection").then(([socket]) => once(socket, "message"));
+      await (await openApplication(`ws://127.0.0.1:${released.address().port}`, gated(key))).evaluate("mount()");
+      charts.push(JSON.parse(String((await first)[0])).definition);
+    }
+    expect(charts[0].transitions[0].guard).toBe("hasKey");
+    expect(charts[1]).toEqual(charts[0]);
+  });
 
   it.each([true, false])("keeps a crash that ends the inspection; the socket was open: %s", async (isOpen) => {
     const { url, server } = await startForApplications(newFolder());

@@ -1,10 +1,15 @@
 /** Serves the WebSocket of an application, which speaks either the inspector's own frames or the protocol of @statelyai/inspect. */
 import type { WebSocket } from "ws";
 import type { Clock } from "#machines/protocol/ports";
-import { readApplicationFrame } from "./application-frames.ts";
+import { readApplicationFrame, subprotocols } from "./application-frames.ts";
 import type { Applications } from "./applications.ts";
 import { readStatelyMessage, StatelyClient } from "./stately-client.ts";
 import { closeCodes } from "../history/stream.ts";
+
+/** Any other client gets the first that it offers, as `ws` does by default. */
+export function selectSubprotocol(offered: ReadonlySet<string>): string | false {
+  return offered.has(subprotocols.withParams) ? subprotocols.withParams : ([...offered][0] ?? false);
+}
 
 /** @param warn reports a problem in the terminal and on the page. Stately's client shows nothing itself. */
 export function serveApplication(
