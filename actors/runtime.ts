@@ -188,11 +188,12 @@ export class Runtime implements Surroundings {
     if (first === undefined) return undefined;
     const detour = this.order.before(step, first, call);
     if (detour !== undefined) return detour;
-    if (first.kind === "timer") return { ...changeOf(this.#apply(step, first)), again: true };
+    if (first.kind === "timer") return { ...changeOf(this.apply(step, first)), again: true };
     return { first: async (update) => void (await this.attempt(address, record.life, first, update, true)) };
   }
 
-  #apply(step: Step, job: Input): Step {
+  /** Makes the step of a stored input, in memory. */
+  apply(step: Step, job: Input): Step {
     removeJob(step.record, job);
     if (job.kind === "promise") {
       invariant(job.outcome !== undefined, "only a promise that has ended is an input");
@@ -238,7 +239,7 @@ export class Runtime implements Surroundings {
             if (detour !== undefined) return detour;
             tried = next;
             hasOpened = true;
-            const change = changeOf(this.#apply(step, next));
+            const change = changeOf(this.apply(step, next));
             return next.kind === "promise" ? trim(change) : change;
           }),
         ),

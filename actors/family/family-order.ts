@@ -9,17 +9,13 @@ import type { Address } from "../storage/keys.ts";
 import { Queues } from "../storage/queues.ts";
 import type { ActorRecord, Job, JobOf } from "../storage/actor-record.ts";
 import type { Detour, Listed, Records } from "../storage/records.ts";
-import { FanOuts, mustPassFanOuts } from "./fan-outs.ts";
-import { Patience } from "./patience.ts";
 import { hasFamily, Relatives } from "./relatives.ts";
 import { firstInput, type Input, messagesOf, timeOf } from "../storage/schedule.ts";
 
 /** A reply has the time of its cause, so an endless exchange of messages would otherwise hold an input back for ever. */
 const maxChain = 1000;
 /** A family that newer jobs keep changing counts as heard after this many readings in a row without an older job. */
-const maxReadings = 4;
-/** A promise that may have a timeout waits for at most this many jobs, because they are done one by one. */
-const maxPromiseJobs = 16;
+export const maxReadings = 4;
 
 export interface Pending extends Listed {
   readonly job: Input | JobOf<"message">;
@@ -43,14 +39,9 @@ interface Heard extends Place {
 /** A hearing that is under way. It has fired the family's timers before the time `since`. */
 interface Hearing extends Place {
   since: number;
-  /** The hearing of a promise leaves these relatives out. */
-  readonly fanOuts?: FanOuts | undefined;
-  /** The hearing of a promise notes the `depth` of its first message for each `linkOf`. */
-  readonly firstDepths?: Map<string, number>;
-  readonly patience?: Patience;
 }
 
-const eventRank = Infinity;
+export const eventRank = Infinity;
 
 export class FamilyOrder {
   readonly #records: Records;
@@ -90,14 +81,12 @@ export class FamilyOrder {
     return this.#hearInTurn(actor, undefined, this.#placeAt(time, eventRank), call, silentSeq);
   }
 
-  /** Does the jobs until `time`. It takes no turn, so that a `send` which stops the promises need not wait for it. */
-  hearForPromise(actor: Listed, time: number, call: Call): Promise<void> {
-    const fanOuts = mustPassFanOuts(actor.record) ? new FanOuts(actor) : undefined;
-    const patience = new Patience(this.#records.clock);
-    const hearing = { ...this.#placeAt(time, eventRank), since: 0, fanOuts, firstDepths: new Map(), patience };
-    patience.note([actor.record]);
-    // A job that is under way when the patience ends is finished beside the promise.
-    return Promise.race([this.#hear(actor, hearing, call), patience.over]).finally(() => patience.end());
+  /** Does a job that is the oldest of its family until `time`, unless it is done already. */
+  async performOldest({ address, record: { life }, job: { seq } }: Pending, time: number, call: Call): Promise<void> {
+    const record = await this.#records.read(address, call);
+    const job = record?.jobs.find((one): one is Pending["job"] => one.seq === seq);
+    if (record?.life !== life || job === undefined) return;
+    await this.#perform({ address, record, job }, call.outOfTurn(), job.kind !== "timer" && timeOf(job) >= time);
   }
 
   #placeAt(time: number, rank: number): Place {
@@ -127,14 +116,12 @@ export class FamilyOrder {
 
   /** An older input that is applied here hears the family too. That recursion ends, because its place is earlier. */
   async #hear({ address, record }: Listed, hearing: Hearing, call: Call, silentSeq = 0): Promise<void> {
-    const relatives = new Relatives(this.#records, address, record.life, call, record, hearing.fanOuts);
+    const relatives = new Relatives(this.#records, address, record.life, call, record);
     const failed = new Set<string>();
     const passed = new Map(silentSeq === 0 ? [] : [[address, silentSeq]]);
     const end = hearing.rank === eventRank ? hearing.time + 1 : hearing.time;
-    let jobsLeft = hearing.fanOuts === undefined ? Infinity : maxPromiseJobs;
-    for (let readings = 0, isUnchanged = false; jobsLeft > 0 && hearing.patience?.isOver !== true;) {
-      hearing.patience?.note(relatives.members.values());
-      const pending = this.#oldest(relatives, hearing, failed, passed);
+    for (let readings = 0, isUnchanged = false; ;) {
+      const pending = oldestJob(relatives, hearing, this.#records.clock.wall(), failed, passed);
       if (pending === undefined) {
         // Another process can move a message from an unread member to a read one, so two readings must agree.
         if (isUnchanged || readings === maxReadings) return;
@@ -146,10 +133,8 @@ export class FamilyOrder {
       // The step of a relative could change what the passed messages do, so they take their places again.
       if ((job.kind === "message" ? job.to : owner) !== address && passed.delete(address)) continue;
       if (job.failure !== undefined) failed.add(keyOf(owner, job));
-      if (job.kind === "message") hearing.firstDepths?.set(linkOf(owner, job), job.depth ?? 0);
       const inner = call.outOfTurn();
-      // An input follows the whole family, so it needs a turn of its own if this hearing leaves relatives out.
-      if (hearing.fanOuts === undefined) this.#hearings.set(inner, hearing);
+      this.#hearings.set(inner, hearing);
       // An event from a fast clock must not fire its actor's timers until its time either.
       const isFirst = job.kind !== "timer" && timeOf(job) >= hearing.time;
       await this.#perform(pending, inner, isFirst).catch((error: unknown) => {
@@ -159,30 +144,29 @@ export class FamilyOrder {
       });
       if (job.kind === "timer" && inner.heardFor === keyOf(owner, job)) hearing.since = job.due;
       await relatives.read(job.kind === "message" ? [owner, job.to] : [owner]);
-      jobsLeft -= 1;
       readings = 0;
       isUnchanged = false;
     }
   }
+}
 
-  /** A failing job gets a try if one is due, but it holds no input of a relative back (A5). */
-  #oldest(
-    relatives: Relatives,
-    hearing: Hearing,
-    failed: ReadonlySet<string>,
-    passed: ReadonlyMap<Address, number>,
-  ): Pending | undefined {
-    const now = this.#records.clock.wall();
-    let oldest: Pending | undefined;
-    for (const [address, record] of relatives.members)
-      for (const job of jobsBefore(record, hearing, now, passed.get(address))) {
-        if (oldest !== undefined && timeOf(oldest.job) <= timeOf(job)) continue;
-        if ((job.failure?.retryAt ?? 0) > now || failed.has(keyOf(address, job))) continue;
-        if (job.kind === "message" && (!relatives.isNear(job.to) || isLaterRound(hearing, address, job))) continue;
-        oldest = { address, record, job };
-      }
-    return oldest;
-  }
+/** Returns the next job before a place. A failing job gets a try if one is due, but it holds no relative back (A5). */
+export function oldestJob(
+  relatives: Relatives,
+  place: Place,
+  now: number,
+  failed?: ReadonlySet<string>,
+  passed?: ReadonlyMap<Address, number>,
+): Pending | undefined {
+  let oldest: Pending | undefined;
+  for (const [address, record] of relatives.members)
+    for (const job of jobsBefore(record, place, now, passed?.get(address))) {
+      if (oldest !== undefined && timeOf(oldest.job) <= timeOf(job)) continue;
+      if ((job.failure?.retryAt ?? 0) > now || failed?.has(keyOf(address, job)) === true) continue;
+      if (job.kind === "message" && !relatives.isNear(job.to)) continue;
+      oldest = { address, record, job };
+    }
+  return oldest;
 }
 
 function precedes(a: Place, b: Place): boolean {
@@ -191,16 +175,6 @@ function precedes(a: Place, b: Place): boolean {
 
 function keyOf(address: Address, { seq }: Job): string {
   return `${address}/${seq}`;
-}
-
-/** Identifies the messages from one actor to another that have a common cause, whose time they all carry. */
-function linkOf(from: Address, { to, due }: JobOf<"message">): string {
-  return `${from} ${to} ${due}`;
-}
-
-/** A promise waits for one round of an exchange of messages, because the whole exchange could use up its timeout. */
-function isLaterRound({ firstDepths }: Hearing, from: Address, job: JobOf<"message">): boolean {
-  return (firstDepths?.get(linkOf(from, job)) ?? Infinity) < (job.depth ?? 0);
 }
 
 /** Returns an actor's next jobs that precede a place. At equal times a message does, as XState delivers it at once. */

@@ -1,12 +1,12 @@
 /**
- * Finds the relatives that a promise does not wait for. A fan-out is several children of one parent and one machine.
- * Their steps are made one by one, so a promise that waited for them could time out before it has begun.
+ * Finds the relatives that the forecast for a promise leaves out. A fan-out is several children of one parent and one
+ * machine. Reading them all would delay the promise, and their steps would use up the forecast's limit.
  */
 import type { ActorRecord } from "../storage/actor-record.ts";
 import { type Address, childAddress, parentOf } from "../storage/keys.ts";
 import type { Listed } from "../storage/records.ts";
 
-/** A root without timers and messages has neither a timeout nor a fan-out under way, so its promises can wait for all. */
+/** A root without timers and messages has neither a timeout nor a fan-out under way, so its forecast reads all. */
 export function mustPassFanOuts({ src, jobs }: ActorRecord): boolean {
   return src.length > 0 || jobs.some(({ kind }) => kind === "timer" || kind === "message");
 }

@@ -47,7 +47,7 @@ interface Delivery {
   isOvertaken?: boolean;
 }
 
-function childAt(record: ActorRecord, address: Address, wanted: Address): Child | undefined {
+export function childAt(record: ActorRecord, address: Address, wanted: Address): Child | undefined {
   return record.children.find((child) => childAddress(address, record.life, child) === wanted);
 }
 

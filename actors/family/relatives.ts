@@ -7,7 +7,7 @@ import type { Records } from "../storage/records.ts";
 import type { FanOuts } from "./fan-outs.ts";
 
 /** A larger family is not read in full. Its members with a due job are found by the keys that wake workers. */
-const maxWholeFamily = 32;
+export const maxWholeFamily = 32;
 const readAtOnce = 32;
 /** The wake keys of all families share one range. If so many of them are due, a large family is read in full too. */
 const maxDueKeys = 1000;
@@ -28,7 +28,7 @@ export function hasFamily({ src, children }: ActorRecord): boolean {
 }
 
 /** Returns the root, the other ancestors, and the actor itself. */
-function lineageOf(address: Address): [Address, ...Address[]] {
+export function lineageOf(address: Address): [Address, ...Address[]] {
   const parent = parentOf(address);
   return parent === undefined ? [address] : [...lineageOf(parent), address];
 }

@@ -1,34 +1,34 @@
 /**
- * Keeps a promise behind the steps that its family had pending when the worker's session began (A3). They may have
- * waited through an outage, and one of them may stop the promise. Once the shard has no such step, this costs nothing.
+ * Keeps a promise behind the steps that its family had pending when the worker's session began, if they affect it (A3).
+ * They may have waited through an outage. Once the shard has no such step, this costs nothing.
  */
-import { NewerActorError } from "../errors.ts";
+import { hasCode, isJobFailure, NewerActorError } from "../errors.ts";
+import { affects, type Forecast, forecast } from "../family/forecast.ts";
 import { isLivingMachine } from "../family/relatives.ts";
 import type { Runtime } from "../runtime.ts";
+import type { JobOf } from "../storage/actor-record.ts";
 import type { Call } from "../storage/call.ts";
 import { type Address, parentOf, readWake, unknownTimerSeq } from "../storage/keys.ts";
 import type { Listed } from "../storage/records.ts";
 import type { Postponed } from "./lane.ts";
 
-/** An actor that is forgotten beyond this number is only heard again. */
-const maxHeard = 100_000;
+/** A forecast that is forgotten beyond this number is only made again. */
+const maxForecasts = 100_000;
 const keysPerList = 32;
 
-const keyOf = ({ address, record }: Listed): string => `${record.life} ${address}`;
-
-/** The childless members of a fan-out wait for the same relatives, so one hearing that has ended serves them all. */
-function groupOf(actor: Listed): string {
-  const { life, src, children } = actor.record;
-  return children.some(isLivingMachine) ? keyOf(actor) : JSON.stringify([life, parentOf(actor.address), src]);
+/** The childless members of a fan-out depend on the same relatives, so one forecast serves them all. */
+function groupOf({ address, record: { life, src, children } }: Listed): string {
+  return JSON.stringify(children.some(isLivingMachine) ? [life, address] : [life, parentOf(address), src]);
 }
 
 export class Backlog {
   /** The steps that were due until this time belong to it. */
   readonly time: number;
   readonly #runtime: Runtime;
-  /** The hearings that are under way, by the `keyOf` their actors. */
-  readonly #hearings = new Map<string, Promise<void>>();
-  readonly #heard = new Set<string>();
+  /** The forecasts that are under way or affect nothing, by `groupOf`. */
+  readonly #forecasts = new Map<string, Promise<Forecast | undefined>>();
+  /** The step that a promise is making for each family, by its `life`. */
+  readonly #steps = new Map<string, Promise<void>>();
   /** The wake keys before this one are those of unknown timers, for which nothing waits. */
   #start: string;
   #isEmpty = false;
@@ -39,27 +39,47 @@ export class Backlog {
     this.#start = runtime.records.keys.dueAt("steps", 0);
   }
 
-  /** One promise of an actor hears the family. Its others are postponed meanwhile, or they could hold all slots. */
-  async hear(actor: Listed, call: Call): Promise<Postponed | undefined> {
-    const key = keyOf(actor);
-    if (this.#isEmpty || this.#heard.has(groupOf(actor))) return undefined;
-    const until = this.#hearings.get(key);
+  /**
+   * Postpones an affected promise by one step of its family. One promise makes that step, and the others hold no slot
+   * meanwhile. The next forecast begins with the stored result, so a wrong one cannot hold a promise for ever.
+   */
+  async hear(actor: Listed, promise: JobOf<"promise">, call: Call): Promise<Postponed | undefined> {
+    const found = this.#isEmpty ? undefined : await this.#sharedForecast(actor, call);
+    if (found === undefined || !affects(found, actor, promise)) return undefined;
+    const { life } = actor.record;
+    let until = this.#steps.get(life);
     if (until !== undefined) return { until };
-    const hearing = this.#hear(actor, call).finally(() => this.#hearings.delete(key));
-    this.#hearings.set(key, hearing);
-    await hearing;
-    return undefined;
+    until = this.#runtime.order.performOldest(found.first, this.time, call).finally(() => this.#steps.delete(life));
+    this.#steps.set(life, until);
+    try {
+      await until;
+      return { until };
+    } catch (error) {
+      // A relative holds no promise back if it is failing or damaged, or if only newer code can serve it.
+      if (error instanceof NewerActorError || isJobFailure(error) || hasCode(error, "CORRUPT")) return undefined;
+      throw error;
+    }
   }
 
-  async #hear(actor: Listed, call: Call): Promise<void> {
+  #sharedForecast(actor: Listed, call: Call): Promise<Forecast | undefined> {
+    const group = groupOf(actor);
+    let shared = this.#forecasts.get(group);
+    if (shared !== undefined) return shared;
+    this.#forecasts.set(group, (shared = this.#forecast(actor, call)));
+    const forget = (): boolean => this.#forecasts.delete(group);
+    shared.then((found) => found !== undefined && forget(), forget);
+    return shared;
+  }
+
+  async #forecast(actor: Listed, call: Call): Promise<Forecast | undefined> {
     if (!(await this.#mayHaveSteps(actor.address, call))) this.#isEmpty = true;
-    if (this.#isEmpty || this.#heard.size >= maxHeard) this.#heard.clear();
-    if (this.#isEmpty) return;
-    await this.#runtime.order.hearForPromise(actor, this.time, call).catch((error: unknown) => {
-      // Like a failing relative, one that only newer code can serve holds no promise back.
-      if (!(error instanceof NewerActorError)) throw error;
+    if (this.#isEmpty || this.#forecasts.size >= maxForecasts) this.#forecasts.clear();
+    if (this.#isEmpty) return undefined;
+    return forecast(this.#runtime, actor, this.time, call).catch((error: unknown) => {
+      // A relative that a newer release has written cannot be read.
+      if (error instanceof NewerActorError) return undefined;
+      throw error;
     });
-    this.#heard.add(groupOf(actor));
   }
 
   async #mayHaveSteps(address: Address, call: Call): Promise<boolean> {

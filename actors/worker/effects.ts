@@ -126,7 +126,7 @@ export class EffectRun {
     }
     checkNotNewer(runtime.code, address, known.record);
     if (job.kind === "promise" && job.outcome === undefined && hasFamily(known.record)) {
-      const postponed = await this.#slot.lease.backlog.hear({ address, record: known.record }, call);
+      const postponed = await this.#slot.lease.backlog.hear({ address, record: known.record }, job, call);
       if (postponed !== undefined) return postponed;
     }
     const { life } = known.record;

@@ -1,5 +1,5 @@
 // @module-tag slow
-/** A promise that needs a small part of its timeout succeeds, whatever steps its relatives have pending when its worker starts. */
+/** The pending steps of relatives that do not affect a promise delay neither that promise nor the stop of its worker. */
 import { expect, test } from "vitest";
 import { assign, fromPromise, sendParent, spawnChild } from "xstate";
 import { durable } from "#api/actors";
@@ -47,17 +47,28 @@ const cases = Object.keys(backlogs).flatMap((backlog) =>
   ["its own state", "a child"].flatMap((deadline) => [4, 10].map((roundTripMs) => [backlog, deadline, roundTripMs])),
 );
 
+async function virtualStore(roundTripMs) {
+  const cluster = startCluster(sources, roundTripMs, { seed: roundTripMs, nodes: 3 });
+  await until(cluster, "a leader", () => cluster.leader() !== undefined);
+  const client = connect(cluster, "c");
+  const { clock } = client;
+  const sleep = (ms) => new Promise((resolve) => clock.setTimer(resolve, ms));
+  const store = { ...client.store, [Symbol.for("quorate.testTime")]: { clock, workers: new Set() } };
+  async function run(call) {
+    const result = offer(cluster, [client], { count: 1, gapMs: 0, call });
+    await until(cluster, "the program", () => result.open === 0);
+    expect(result.errors).toEqual({});
+  }
+  return { store, clock, sleep, run };
+}
+
 test.each(cases)(
-  "beside %s, with its deadline in %s and round trips of %i ms",
+  "a promise has all of its timeout but 25 round trips beside %s, with its deadline in %s and round trips of %i ms",
   async (backlog, deadline, roundTripMs) => {
     const timeoutMs = 1000;
-    const cluster = startCluster(sources, roundTripMs, { seed: roundTripMs, nodes: 3 });
-    await until(cluster, "a leader", () => cluster.leader() !== undefined);
-    const client = connect(cluster, "c");
-    const { clock } = client;
-    const sleep = (ms) => new Promise((resolve) => clock.setTimer(resolve, ms));
-    const charge = fromPromise(() => sleep(50));
-    const store = { ...client.store, [Symbol.for("quorate.testTime")]: { clock, workers: new Set() } };
+    const outageMs = 200;
+    const { store, sleep, run } = await virtualStore(roundTripMs);
+    const charge = fromPromise(() => sleep(timeoutMs - outageMs - 25 * roundTripMs));
     const open = () => durable(orderOf(backlog, deadline, timeoutMs, charge), { store, onError: () => undefined });
     let outcome;
     async function call() {
@@ -71,13 +82,35 @@ test.each(cases)(
       // The tick becomes due between GO and the start of the next worker.
       await sleep(350);
       await actors.send("a", { type: "GO" });
-      await sleep(200);
+      await sleep(outageMs);
       void open().work({ signal: new AbortController().signal });
       await sleep(3 * timeoutMs);
       outcome = (await actors.get("a")).value.pay;
     }
-    const result = offer(cluster, [client], { count: 1, gapMs: 0, call });
-    await until(cluster, "the order", () => result.open === 0);
-    expect([result.errors, outcome]).toEqual([{}, "paid"]);
+    await run(call);
+    expect(outcome).toBe("paid");
   },
 );
+
+test("a worker stops at once while the relatives of a promise keep starting children", async () => {
+  const { store, clock, sleep, run } = await virtualStore(4);
+  const on = { invoke: { src: "instant", onDone: { target: "on", reenter: true } } };
+  const instant = machineOf({ initial: "over", states: { over } });
+  const loop = machineOf({ initial: "idle", states: { idle: { after: { 1000: "on" } }, on } }, { actors: { instant } });
+  const config = { invoke: { src: "loop" }, on: { GO: { actions: spawnChild("mail") } } };
+  const actors = durable(machineOf(config, { actors: { loop, mail: fromPromise(() => sleep(10)) } }), { store });
+  let stopMs;
+  await run(async () => {
+    await actors.start("a");
+    await actors.send("a", { type: "GO" });
+    await sleep(2000);
+    const stop = new AbortController();
+    const working = actors.work({ signal: stop.signal });
+    await sleep(300);
+    const abortedAt = clock.now();
+    stop.abort();
+    await working;
+    stopMs = clock.now() - abortedAt;
+  });
+  expect(stopMs).toBeLessThan(200);
+});

@@ -1,0 +1,128 @@
+/**
+ * Finds the promises that the pending steps of a family would affect. The steps are made in memory, because storing
+ * them one by one could use up the timeout of a promise that does not depend on them.
+ */
+import { hasCode, isJobFailure } from "../errors.ts";
+import type { Step } from "../step/step.ts";
+import { withStepTime } from "../step/step-time.ts";
+import { type Child, type JobOf, newRecord, removeJob } from "../storage/actor-record.ts";
+import type { Call } from "../storage/call.ts";
+import { type Address, childAddress } from "../storage/keys.ts";
+import type { Listed } from "../storage/records.ts";
+import type { Input } from "../storage/schedule.ts";
+import { eventRank, maxReadings, oldestJob, type Pending } from "./family-order.ts";
+import { FanOuts, mustPassFanOuts } from "./fan-outs.ts";
+import { childAt } from "./messages.ts";
+import type { Stepper } from "./rehearsal.ts";
+import { lineageOf, maxWholeFamily, Relatives } from "./relatives.ts";
+
+/** A forecast ends after this many steps, because it blocks the thread, and an exchange of messages may be endless. */
+const maxSteps = 100;
+
+interface Forecaster extends Stepper {
+  apply(step: Step, job: Input): Step;
+}
+
+export interface Forecast {
+  /** The oldest pending job. The forecast has changed its record, which must not be stored. */
+  readonly first: Pending;
+  /** The promises and child machines that a step would stop, or for whose result it would select another transition. */
+  readonly affected: ReadonlySet<Address>;
+}
+
+/** Whether the forecast affects a promise, its actor, or an ancestor of that. */
+export function affects({ affected }: Forecast, { address, record }: Listed, promise: JobOf<"promise">): boolean {
+  const child = record.children.find(({ seq }) => seq === promise.child);
+  return child !== undefined && lineageOf(childAddress(address, record.life, child)).some((one) => affected.has(one));
+}
+
+/** Looks at the jobs that were due until `time`. Returns undefined if they affect nothing. */
+export async function forecast(
+  runtime: Forecaster,
+  actor: Listed,
+  time: number,
+  call: Call,
+): Promise<Forecast | undefined> {
+  const relatives = await readFamily(runtime, actor, time, call);
+  const affected = new Set<Address>();
+  let first: Pending | undefined;
+  for (let steps = 0; steps < maxSteps; steps += 1) {
+    const pending = oldestJob(relatives, { time, rank: eventRank }, runtime.records.clock.wall());
+    if (pending === undefined) break;
+    first ??= pending;
+    try {
+      for (const address of rehearse(runtime, relatives, pending)) affected.add(address);
+    } catch (error) {
+      // The real step meets the same error, and reports it.
+      if (!isJobFailure(error) && !hasCode(error, "ACTOR_MISMATCH", "CORRUPT")) throw error;
+    }
+    removeJob(pending.record, pending.job);
+  }
+  return first === undefined || affected.size === 0 ? undefined : { first, affected };
+}
+
+/**
+ * A message can move from an unread member to its parent, which was read before, so two readings must agree. One is
+ * enough if only the root has children, because a claim reads the root again, and in a large family, where it is slow.
+ */
+async function readFamily({ records }: Forecaster, actor: Listed, time: number, call: Call): Promise<Relatives> {
+  const { address, record } = actor;
+  const fanOuts = mustPassFanOuts(record) ? new FanOuts(actor) : undefined;
+  const relatives = new Relatives(records, address, record.life, call, record, fanOuts);
+  const { members } = relatives;
+  for (let readings = 0; readings < maxReadings; readings += 1) {
+    const isUnchanged = await relatives.readAll({ start: 0, end: time + 1 });
+    if (isUnchanged || members.size > maxWholeFamily || [...members.values()].every(({ src }) => src.length <= 1))
+      break;
+  }
+  return relatives;
+}
+
+/** Applies a job to the records of the relatives, and returns the children that its step affects. */
+function rehearse(runtime: Forecaster, { members }: Relatives, { address, record, job }: Pending): Address[] {
+  if (job.kind !== "message") return affectedBy(runtime.open(address, record), (step) => runtime.apply(step, job));
+  const { to, message, due } = job;
+  const receiver = members.get(to);
+  if (message.type === "start" && receiver === undefined && message.error === undefined) {
+    const { id, src, fingerprints } = message;
+    const step = runtime.open(to, { ...newRecord(record.life, id, src), ...(fingerprints && { fingerprints }) });
+    members.set(to, step.causedBy(job).begin(step.refs.unpack(message.input), due).record);
+  }
+  if (message.type === "stop") members.delete(to);
+  if (message.type === "start" || message.type === "stop" || receiver?.status !== "active") return [];
+  const child = childAt(receiver, to, address);
+  // A message stays in its sender's record for one commit after its delivery.
+  if (job.seq <= (child?.heard ?? receiver.heard.find(([sender]) => sender === address)?.[1] ?? 0)) return [];
+  return affectedBy(runtime.open(to, receiver), (step) =>
+    message.type === "end"
+      ? step.causedBy(job).endChild(child?.seq ?? 0, message, due)
+      : step.receive(job, message.event, due, address),
+  );
+}
+
+function affectedBy(step: Step, make: (step: Step) => unknown): Address[] {
+  const { address, record } = step;
+  const running = record.children.filter(({ state }) => state === "running");
+  const before = running.map((child) => transitionFor(step, child));
+  make(step);
+  return running
+    .filter((child, at) => child.state !== "running" || transitionFor(step, child) !== before[at])
+    .map((child) => childAddress(address, record.life, child));
+}
+
+/** Returns the `onDone` that the guards select now. A guard is interrupted where it reads the output. */
+function transitionFor({ machine, snapshot, now }: Step, { id, isInvoked }: Child): unknown {
+  if (!isInvoked) return undefined;
+  const event = {
+    type: `xstate.done.actor.${id}`,
+    actorId: id,
+    get output(): never {
+      throw new Error("the output is not known yet");
+    },
+  };
+  try {
+    return withStepTime(now, () => machine.getTransitionData(snapshot, event)[0]);
+  } catch {
+    return "unknown";
+  }
+}
