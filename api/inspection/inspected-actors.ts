@@ -47,8 +47,6 @@ export interface FrameSink {
   isReady(): boolean;
   /** Returns true while there is no connection to wait for. The sink calls `flush` when it has one. */
   isOffline?(): boolean;
-  /** Returns false if the connected inspector must get charts without the params of guards. */
-  takesParams?(): boolean;
   sendFrame(frame: ApplicationFrame, machine?: AnyStateMachine): void;
 }
 
@@ -116,10 +114,10 @@ export function checkActor(actor: ActorLike): asserts actor is AnyActorRef {
 }
 
 export class InspectedActors {
+  readonly charts = new InspectedCharts();
   readonly #sink: FrameSink;
   readonly #reader = new PlainReader(() => performance.now());
   readonly #named = new Map<string, ObservedActor>();
-  readonly #charts = new InspectedCharts();
   #queuedCharts = new WeakSet<KeyedChart>();
   /** Actors with unfinished events. XState emits nothing when a transition throws, so their status is polled. */
   readonly #busy = new Set<ObservedActor>();
@@ -179,7 +177,6 @@ export class InspectedActors {
       (a, b) => a.n - b.n,
     );
     const frames = [...this.#newMachines.values()];
-    if (this.#sink.takesParams?.() === false) for (const args of frames) args[0] = this.#charts.withoutParams(args[0]);
     if (records.length + this.#gap > 0)
       frames.push([{ type: "records", records, gap: this.#gap - this.#lastDropped.size }]);
     this.#newMachines.clear();
@@ -384,7 +381,7 @@ export class InspectedActors {
 
   /** Returns the machine's chart, and queues it unless the inspector has it. */
   #chartOf(machine: AnyStateMachine, hidesValues: boolean): KeyedChart {
-    const chart = this.#charts.chartOf(machine, hidesValues);
+    const chart = this.charts.chartOf(machine, hidesValues);
     const { machine: key, definition } = chart;
     if (!this.#queuedCharts.has(chart)) this.#newMachines.set(key, [{ type: "machine", key, definition }, machine]);
     this.#queuedCharts.add(chart);

@@ -1,6 +1,7 @@
 /** Reads the charts of an application's machines, and decides which of them show the params of their guards. */
 import type { AnyStateMachine } from "xstate";
 import type { ApplicationFrame } from "#visualizer/application/application-frames";
+import { splitGuards } from "#visualizer/application/guard-frames";
 import { type ChartDefinition, chartDefinition, chartWithParams, definitionHash } from "#visualizer/chart/definition";
 import { shapeIn, variantKey } from "#visualizer/chart/variants";
 
@@ -42,9 +43,10 @@ export class InspectedCharts {
     return this.#shapes.get(plain.machine)?.first === full.machine ? full : plain;
   }
 
-  /** The frame keeps its key, because queued records name their chart by it. */
-  withoutParams(frame: ApplicationFrame): ApplicationFrame {
-    if (frame.type !== "machine") return frame;
-    return { ...frame, definition: this.#shapes.get(shapeIn(frame.key) ?? "")?.definition ?? frame.definition };
+  /** Returns the frames that stand for one on a socket, whose inspector may be of an earlier release. */
+  forSocket(frame: ApplicationFrame): ApplicationFrame[] {
+    if (frame.type !== "machine") return [frame];
+    const shape = this.#shapes.get(shapeIn(frame.key) ?? "");
+    return shape === undefined ? [frame] : splitGuards(frame, shape.definition);
   }
 }

@@ -1,7 +1,7 @@
 /** A browser tab's connection to `quorate inspect --app`. It is opened again for as long as an actor is inspected. */
 import type { AnyActorRef } from "xstate";
 import { QuorateError } from "#common/errors";
-import { type SendFrame, subprotocols } from "#visualizer/application/application-frames";
+import type { SendFrame } from "#visualizer/application/application-frames";
 import { closeCodes } from "#visualizer/history/stream";
 import { type ActorOptions, InspectedActors } from "./inspected-actors.ts";
 
@@ -14,12 +14,13 @@ export class InspectorConnection {
   readonly #server: string;
   readonly #onEnd: () => void;
   readonly #subscriptions = new Set<() => void>();
-  readonly #actors = new InspectedActors({
+  readonly #actors: InspectedActors = new InspectedActors({
     isOffline: () => this.#socket.readyState !== WebSocket.OPEN,
     // The last records are sent even to a slow reader, because they may say why an actor has failed.
     isReady: () => this.#subscriptions.size === 0 || this.#socket.bufferedAmount < maxUnsentBytes,
-    takesParams: () => this.#socket.protocol === subprotocols.withParams,
-    sendFrame: (frame) => this.#socket.send(JSON.stringify(frame)),
+    sendFrame: (frame) => {
+      for (const part of this.#actors.charts.forSocket(frame)) this.#socket.send(JSON.stringify(part));
+    },
   });
   #socket: WebSocket;
   #retry: ReturnType<typeof setTimeout> | undefined;
@@ -97,7 +98,7 @@ function warn(reason: string): void {
 
 function openSocket(server: string): WebSocket {
   try {
-    return new WebSocket(new URL(server), [subprotocols.plain, subprotocols.withParams]);
+    return new WebSocket(new URL(server));
   } catch {
     // The browser's error quotes the address with its token, so it is not kept as the cause.
     throw new QuorateError("CONFIG", 'server takes the address that "quorate inspect --app" prints');

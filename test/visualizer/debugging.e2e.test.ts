@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { WebSocketServer } from "ws";
 import { assign, createActor, createMachine, fromPromise } from "xstate";
 import { inspectActor } from "#api/inspector";
+import { readApplicationFrame } from "#visualizer/application/application-frames";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
 import { checkLook } from "./faults.ts";
 import { startInspect } from "./inspect-process.ts";
@@ -80,18 +81,24 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     expect(await page.locator("body").textContent()).toContain('hasKey(key: "a")');
   });
 
-  it("gives one chart for any params to a server that selects its subprotocol as 0.7.0 does", async () => {
-    const released = new WebSocketServer({ host: "127.0.0.1", port: 0 });
-    onTestFinished(() => released.close());
-    await once(released, "listening");
-    const charts = [];
-    for (const key of ["a", "b"]) {
-      const first = once(released, "connection").then(([socket]) => once(socket, "message"));
-      await (await openApplication(`ws://127.0.0.1:${released.address().port}`, gated(key))).evaluate("mount()");
-      charts.push(JSON.parse(String((await first)[0])).definition);
+  it("sends the same chart for any params, because 0.7.0 keeps each different one", async () => {
+    // Like some relays, this server selects no subprotocol.
+    const server = new WebSocketServer({ host: "127.0.0.1", port: 0, handleProtocols: () => false });
+    onTestFinished(() => server.close());
+    await once(server, "listening");
+    const charts = new Set();
+    server.on("connection", (socket) =>
+      socket.on("message", (data: Buffer) => {
+        const frame = readApplicationFrame(data.toString());
+        if (frame.type === "machine") charts.add(JSON.stringify(frame.definition));
+        else server.emit("recorded");
+      }),
+    );
+    for (const key of ["a", "b", "c) and (d"]) {
+      const tab = await openApplication(`ws://127.0.0.1:${server.address().port}`, gated(key));
+      await Promise.all([once(server, "recorded"), tab.evaluate("mount()")]);
     }
-    expect(charts[0].transitions[0].guard).toBe("hasKey");
-    expect(charts[1]).toEqual(charts[0]);
+    expect([...charts]).toEqual([expect.stringContaining('"guard":"hasKey"')]);
   });
 
   it.each([true, false])("keeps a crash that ends the inspection; the socket was open: %s", async (isOpen) => {

@@ -3,12 +3,6 @@ import type { Json, TraceRecord } from "#machines/protocol/trace";
 import { isTraceRecord } from "#transport/trace-field";
 import type { ChartDefinition, ChartState, ChartTransition } from "../chart/definition.ts";
 
-/**
- * The WebSocket subprotocols that an application offers. An inspector of 0.7.0 or earlier selects the first. It gets no
- * params of guards, because it keeps a chart for each set of them, and records no machine beyond its limit of charts.
- */
-export const subprotocols = { plain: "quorate", withParams: "quorate.params" } as const;
-
 const outcomes = ["taken", "ignored", "failed", "stopped", "refused", "unsupported"] as const;
 /** What came of an event from the page. `refused`: the actor is inspected without controls. `unsupported`: Stately's client accepts no events. */
 export type SendOutcome = (typeof outcomes)[number];

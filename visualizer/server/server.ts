@@ -19,7 +19,7 @@ import {
   targetOf,
   urlHost,
 } from "./access.ts";
-import { selectSubprotocol, serveApplication } from "../application/application-socket.ts";
+import { serveApplication } from "../application/application-socket.ts";
 import { Applications } from "../application/applications.ts";
 import { visibleText } from "../chart/text.ts";
 import { Charts } from "./charts.ts";
@@ -140,12 +140,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   const site = { access, random: options.random, files, recording, opening };
   server.on("request", (request, response) => answerHttp(site, request, response));
   const sockets = new WebSocketServer({ noServer: true, maxPayload: maxPageFrameBytes, perMessageDeflate: false });
-  const tabs = new WebSocketServer({
-    noServer: true,
-    maxPayload: maxApplicationFrameBytes,
-    perMessageDeflate: false,
-    handleProtocols: selectSubprotocol,
-  });
+  const tabs = new WebSocketServer({ noServer: true, maxPayload: maxApplicationFrameBytes, perMessageDeflate: false });
   const openPages = { count: 0, most: options.maxPages ?? 16 };
   const warn = warnOnce(hub, options);
   server.on("upgrade", (request, socket, head) => {

@@ -1,0 +1,47 @@
+/**
+ * Carries the params of guards over a socket. An inspector of 0.7.0 refuses a further field or type of frame, and would
+ * use up its limit of charts on each new set of params. So a chart is sent twice without params, first under a key that
+ * lists its guards with them. No record names that key, so such an inspector ignores it.
+ */
+import type { ChartDefinition } from "../chart/definition.ts";
+import type { ApplicationFrame } from "./application-frames.ts";
+
+type ChartFrame = Extract<ApplicationFrame, { readonly type: "machine" }>;
+
+const prefix = "guards:";
+
+export function splitGuards(frame: ChartFrame, withoutParams: ChartDefinition): ChartFrame[] {
+  const guards = frame.definition.transitions.map(({ guard }, at) =>
+    guard === withoutParams.transitions[at]?.guard ? null : guard,
+  );
+  return [prefix + JSON.stringify(guards), frame.key].map((key) => ({
+    type: "machine",
+    key,
+    definition: withoutParams,
+  }));
+}
+
+/** Returns a function that takes the frames of one socket, and gives `take` each chart with its params. */
+export function joiningGuards(take: (frame: ApplicationFrame) => void): (frame: ApplicationFrame) => void {
+  let guards: readonly unknown[] = [];
+  return (frame) => {
+    if (frame.type !== "machine") return take(frame);
+    if (frame.key.startsWith(prefix)) return void (guards = listIn(frame.key.slice(prefix.length)));
+    const transitions = frame.definition.transitions.map((one, at) => {
+      const guard = guards[at];
+      return typeof guard === "string" ? { ...one, guard } : one;
+    });
+    guards = [];
+    return take({ ...frame, definition: { ...frame.definition, transitions } });
+  };
+}
+
+/** A malformed list costs only the params, because the chart itself is complete. */
+function listIn(json: string): readonly unknown[] {
+  try {
+    const list: unknown = JSON.parse(json);
+    return Array.isArray(list) ? list : [];
+  } catch {
+    return [];
+  }
+}
