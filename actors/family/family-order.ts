@@ -81,12 +81,15 @@ export class FamilyOrder {
     return this.#hearInTurn(actor, undefined, this.#placeAt(time, eventRank), call, silentSeq);
   }
 
-  /** Does a job that is the oldest of its family until `time`, unless it is done already. */
-  async performOldest({ address, record: { life }, job: { seq } }: Pending, time: number, call: Call): Promise<void> {
-    const record = await this.#records.read(address, call);
-    const job = record?.jobs.find((one): one is Pending["job"] => one.seq === seq);
-    if (record?.life !== life || job === undefined) return;
-    await this.#perform({ address, record, job }, call.outOfTurn(), job.kind !== "timer" && timeOf(job) >= time);
+  /** Does up to `count` jobs that were due until `time`. It takes no turn, so that no `send` has to wait for it. */
+  async performOldest(relatives: Relatives, count: number, time: number, call: Call): Promise<void> {
+    for (let done = 0; done < count; done += 1) {
+      const pending = oldestJob(relatives, { time, rank: eventRank }, this.#records.clock.wall());
+      if (pending === undefined) return;
+      const { address, job } = pending;
+      await this.#perform(pending, call.outOfTurn(), job.kind !== "timer" && timeOf(job) >= time);
+      await relatives.read(job.kind === "message" ? [address, job.to] : [address]);
+    }
   }
 
   #placeAt(time: number, rank: number): Place {

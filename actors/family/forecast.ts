@@ -1,11 +1,10 @@
 /**
- * Finds the promises that the pending steps of a family would affect. The steps are made in memory, because storing
+ * Finds the promises that the pending steps of a family would stop. The steps are made in memory, because storing
  * them one by one could use up the timeout of a promise that does not depend on them.
  */
 import { hasCode, isJobFailure } from "../errors.ts";
 import type { Step } from "../step/step.ts";
-import { withStepTime } from "../step/step-time.ts";
-import { type Child, type JobOf, newRecord, removeJob } from "../storage/actor-record.ts";
+import { type JobOf, newRecord, removeJob } from "../storage/actor-record.ts";
 import type { Call } from "../storage/call.ts";
 import { type Address, childAddress } from "../storage/keys.ts";
 import type { Listed } from "../storage/records.ts";
@@ -23,20 +22,16 @@ interface Forecaster extends Stepper {
   apply(step: Step, job: Input): Step;
 }
 
-export interface Forecast {
-  /** The oldest pending job. The forecast has changed its record, which must not be stored. */
-  readonly first: Pending;
-  /** The promises and child machines that a step would stop, or for whose result it would select another transition. */
-  readonly affected: ReadonlySet<Address>;
+/** Has the number of steps after which each promise or child machine would be stopped. */
+export type Forecast = ReadonlyMap<Address, number>;
+
+/** Returns the number of steps that stop a promise, its actor or an ancestor of that, or Infinity. */
+export function stepsUntilStop(stops: Forecast, { address, record }: Listed, promise: JobOf<"promise">): number {
+  const lineage = lineageOf(childAddress(address, record.life, { seq: promise.child }));
+  return Math.min(...lineage.map((one) => stops.get(one) ?? Infinity));
 }
 
-/** Whether the forecast affects a promise, its actor, or an ancestor of that. */
-export function affects({ affected }: Forecast, { address, record }: Listed, promise: JobOf<"promise">): boolean {
-  const child = record.children.find(({ seq }) => seq === promise.child);
-  return child !== undefined && lineageOf(childAddress(address, record.life, child)).some((one) => affected.has(one));
-}
-
-/** Looks at the jobs that were due until `time`. Returns undefined if they affect nothing. */
+/** Looks at the jobs that were due until `time`. Returns undefined if they stop nothing. */
 export async function forecast(
   runtime: Forecaster,
   actor: Listed,
@@ -44,28 +39,26 @@ export async function forecast(
   call: Call,
 ): Promise<Forecast | undefined> {
   const relatives = await readFamily(runtime, actor, time, call);
-  const affected = new Set<Address>();
-  let first: Pending | undefined;
-  for (let steps = 0; steps < maxSteps; steps += 1) {
+  const stops = new Map<Address, number>();
+  for (let steps = 1; steps <= maxSteps; steps += 1) {
     const pending = oldestJob(relatives, { time, rank: eventRank }, runtime.records.clock.wall());
     if (pending === undefined) break;
-    first ??= pending;
     try {
-      for (const address of rehearse(runtime, relatives, pending)) affected.add(address);
+      for (const address of rehearse(runtime, relatives, pending)) stops.set(address, steps);
     } catch (error) {
       // The real step meets the same error, and reports it.
       if (!isJobFailure(error) && !hasCode(error, "ACTOR_MISMATCH", "CORRUPT")) throw error;
     }
     removeJob(pending.record, pending.job);
   }
-  return first === undefined || affected.size === 0 ? undefined : { first, affected };
+  return stops.size === 0 ? undefined : stops;
 }
 
 /**
  * A message can move from an unread member to its parent, which was read before, so two readings must agree. One is
  * enough if only the root has children, because a claim reads the root again, and in a large family, where it is slow.
  */
-async function readFamily({ records }: Forecaster, actor: Listed, time: number, call: Call): Promise<Relatives> {
+export async function readFamily({ records }: Forecaster, actor: Listed, time: number, call: Call): Promise<Relatives> {
   const { address, record } = actor;
   const fanOuts = mustPassFanOuts(record) ? new FanOuts(actor) : undefined;
   const relatives = new Relatives(records, address, record.life, call, record, fanOuts);
@@ -78,9 +71,9 @@ async function readFamily({ records }: Forecaster, actor: Listed, time: number, 
   return relatives;
 }
 
-/** Applies a job to the records of the relatives, and returns the children that its step affects. */
+/** Applies a job to the records of the relatives, and returns the children that its step stops. */
 function rehearse(runtime: Forecaster, { members }: Relatives, { address, record, job }: Pending): Address[] {
-  if (job.kind !== "message") return affectedBy(runtime.open(address, record), (step) => runtime.apply(step, job));
+  if (job.kind !== "message") return stoppedBy(runtime.open(address, record), (step) => runtime.apply(step, job));
   const { to, message, due } = job;
   const receiver = members.get(to);
   if (message.type === "start" && receiver === undefined && message.error === undefined) {
@@ -93,36 +86,16 @@ function rehearse(runtime: Forecaster, { members }: Relatives, { address, record
   const child = childAt(receiver, to, address);
   // A message stays in its sender's record for one commit after its delivery.
   if (job.seq <= (child?.heard ?? receiver.heard.find(([sender]) => sender === address)?.[1] ?? 0)) return [];
-  return affectedBy(runtime.open(to, receiver), (step) =>
+  return stoppedBy(runtime.open(to, receiver), (step) =>
     message.type === "end"
       ? step.causedBy(job).endChild(child?.seq ?? 0, message, due)
       : step.receive(job, message.event, due, address),
   );
 }
 
-function affectedBy(step: Step, make: (step: Step) => unknown): Address[] {
+function stoppedBy(step: Step, make: (step: Step) => unknown): Address[] {
   const { address, record } = step;
   const running = record.children.filter(({ state }) => state === "running");
-  const before = running.map((child) => transitionFor(step, child));
   make(step);
-  return running
-    .filter((child, at) => child.state !== "running" || transitionFor(step, child) !== before[at])
-    .map((child) => childAddress(address, record.life, child));
-}
-
-/** Returns the `onDone` that the guards select now. A guard is interrupted where it reads the output. */
-function transitionFor({ machine, snapshot, now }: Step, { id, isInvoked }: Child): unknown {
-  if (!isInvoked) return undefined;
-  const event = {
-    type: `xstate.done.actor.${id}`,
-    actorId: id,
-    get output(): never {
-      throw new Error("the output is not known yet");
-    },
-  };
-  try {
-    return withStepTime(now, () => machine.getTransitionData(snapshot, event)[0]);
-  } catch {
-    return "unknown";
-  }
+  return running.filter(({ state }) => state !== "running").map((child) => childAddress(address, record.life, child));
 }

@@ -1,9 +1,9 @@
 /**
- * Keeps a promise behind the steps that its family had pending when the worker's session began, if they affect it (A3).
+ * Keeps a promise behind the steps that its family had pending when the worker's session began, if they stop it (A3).
  * They may have waited through an outage. Once the shard has no such step, this costs nothing.
  */
 import { hasCode, isJobFailure, NewerActorError } from "../errors.ts";
-import { affects, type Forecast, forecast } from "../family/forecast.ts";
+import { type Forecast, forecast, readFamily, stepsUntilStop } from "../family/forecast.ts";
 import { isLivingMachine } from "../family/relatives.ts";
 import type { Runtime } from "../runtime.ts";
 import type { JobOf } from "../storage/actor-record.ts";
@@ -25,9 +25,9 @@ export class Backlog {
   /** The steps that were due until this time belong to it. */
   readonly time: number;
   readonly #runtime: Runtime;
-  /** The forecasts that are under way or affect nothing, by `groupOf`. */
+  /** The forecasts that are under way or stop nothing, by `groupOf`. */
   readonly #forecasts = new Map<string, Promise<Forecast | undefined>>();
-  /** The step that a promise is making for each family, by its `life`. */
+  /** The steps that a promise is making for each family, by its `life`. */
   readonly #steps = new Map<string, Promise<void>>();
   /** The wake keys before this one are those of unknown timers, for which nothing waits. */
   #start: string;
@@ -40,16 +40,19 @@ export class Backlog {
   }
 
   /**
-   * Postpones an affected promise by one step of its family. One promise makes that step, and the others hold no slot
-   * meanwhile. The next forecast begins with the stored result, so a wrong one cannot hold a promise for ever.
+   * Postpones a promise until the steps that should stop it are made. One promise of a family makes them, and the others
+   * hold no slot meanwhile. A promise that is left afterwards gets a new forecast.
    */
   async hear(actor: Listed, promise: JobOf<"promise">, call: Call): Promise<Postponed | undefined> {
     const found = this.#isEmpty ? undefined : await this.#sharedForecast(actor, call);
-    if (found === undefined || !affects(found, actor, promise)) return undefined;
+    const count = found === undefined ? Infinity : stepsUntilStop(found, actor, promise);
+    if (count === Infinity) return undefined;
     const { life } = actor.record;
     let until = this.#steps.get(life);
     if (until !== undefined) return { until };
-    until = this.#runtime.order.performOldest(found.first, this.time, call).finally(() => this.#steps.delete(life));
+    until = readFamily(this.#runtime, actor, this.time, call)
+      .then((relatives) => this.#runtime.order.performOldest(relatives, count, this.time, call))
+      .finally(() => this.#steps.delete(life));
     this.#steps.set(life, until);
     try {
       await until;

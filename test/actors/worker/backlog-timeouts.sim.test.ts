@@ -1,5 +1,5 @@
 // @module-tag slow
-/** The pending steps of relatives that do not affect a promise delay neither that promise nor the stop of its worker. */
+/** The pending steps of relatives that do not stop a promise delay neither that promise nor the stop of its worker. */
 import { expect, test } from "vitest";
 import { assign, fromPromise, sendParent, spawnChild } from "xstate";
 import { durable } from "#api/actors";
@@ -21,7 +21,7 @@ const backlogs = {
 };
 
 function orderOf(backlog, deadline, timeoutMs, charge) {
-  const charging = { src: "charge", onDone: "paid" };
+  const charging = { src: "charge", onDone: [{ guard: ({ context }) => context.n > 20, target: "paid" }, "paid"] };
   const paying =
     deadline === "its own state"
       ? { invoke: charging, after: { [timeoutMs]: "late" } }

@@ -65,37 +65,34 @@ it.each([
   expect([await outcomeOf({ actors }), call.mock.calls.length]).toEqual(days > 0 ? ["lapsed", 0] : ["booked", 1]);
 });
 
-it.each([
-  ["the context", ({ context }) => context.isHeld],
-  ["the context and the output", ({ context, event }) => context.isHeld && event.output.isPaid],
-])("the result of a charge follows a child's deadline, if its guard reads %s", async (_, guard) => {
-  const invoke = [
-    { src: "hold", onDone: { actions: assign({ isHeld: false }) } },
-    { src: "charge", onDone: [{ guard, target: "booked" }, "lapsed"] },
-  ];
-  const config = { context: { isHeld: true }, initial: "busy", states: { busy: { invoke }, lapsed: {}, booked: {} } };
-  const actors = { hold: through(through(through(hold))), charge: fromPromise(async () => ({ isPaid: true })) };
-  const one = await started(cluster(), machineOf(config, { actors }));
-  await one.actors.send("a", { type: "NOTE" });
-  await cluster().advance(2 * day);
+it("the steps before the one that stops a promise are not tried again after each of them", async () => {
+  const call = vi.fn<() => Promise<void>>(async () => undefined);
+  const row = vi.fn<() => object>(() => ({}));
+  const entry = Array.from({ length: 60 }, () => sendParent({ type: "ROW" }));
+  const reporting = machineOf({ entry, initial: "over", states: { over } });
+  const { config, implementations } = bookingOf({ hold: reporting, charge: fromPromise(call) });
+  const one = await started(
+    cluster(),
+    machineOf({ ...config, on: { ROW: { actions: assign(row) } } }, implementations),
+  );
   one.work();
-  expect(await outcomeOf(one)).toBe("lapsed");
+  expect([await outcomeOf(one), call.mock.calls.length]).toEqual(["lapsed", 0]);
+  expect(row.mock.calls.length).toBeLessThan(8 * entry.length);
 });
 
-it("the promises that wait for one family leave slots to others, and begin afterwards", async () => {
+it("the promises that wait for one family leave slots to others, and their successors begin afterwards", async () => {
   const [isHeld, released] = [deferred(), deferred()];
   const begun: string[] = [];
   const mail = fromPromise(async ({ input }) => void begun.push(input as string));
-  const onDone = { guard: ({ context }) => context.isOpen };
-  const mails = Array.from({ length: 5 }, () => ({ src: "mail", input: "family", onDone }));
-  const states = { idle: {}, mailing: { invoke: [{ src: "opener" }, ...mails] } };
+  const mails = Array.from({ length: 5 }, () => ({ src: "mail", input: "family" }));
+  const states = { idle: {}, mailing: { invoke: [{ src: "opener" }, ...mails] }, open: { invoke: mails } };
   const on = {
     FAN: ".mailing",
-    OPEN: { actions: assign({ isOpen: true }) },
+    OPEN: ".open",
     ONE: { actions: spawnChild("mail", { input: "other" }) },
   };
   const actors = { opener: machineOf({ entry: sendParent({ type: "OPEN" }) }), mail };
-  const one = await started(cluster(), machineOf({ context: {}, initial: "idle", states, on }, { actors }));
+  const one = await started(cluster(), machineOf({ initial: "idle", states, on }, { actors }));
   await one.actors.send("a", { type: "FAN" });
   one.intercept = async (commit, keys) => {
     if (keys.some((key) => key.includes("/child/"))) await (isHeld.resolve(), released.promise);

@@ -81,12 +81,6 @@ export const actors: readonly Break[] = [
     test: "test/actors/worker/backlog.test.ts",
   },
   {
-    rule: "A3",
-    what: "a promise overtakes a step that decides the guard of its result",
-    edit: ["actors/family/forecast.ts", "transitionFor(step, child) !== before[at]", "false"],
-    test: "test/actors/worker/backlog.test.ts",
-  },
-  {
     rule: "A4",
     what: "a worker ignores the claim of another",
     edit: ["actors/worker/effects.ts", "attempts !== undefined && (await", "false && (await"],
