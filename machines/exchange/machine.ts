@@ -121,8 +121,8 @@ const exchangeSetup = base.extend({
     noteReason: assign(onOuterEvent((_, event) => ("reason" in event ? { reason: event.reason } : {}))),
     noteRefusal: assign(
       onOuterEvent((context, event) => {
-        const why = event.type === "reply" && event.body.kind === "nack" ? `: ${event.body.reason}` : "";
-        return { reason: `${context.peers[0] ?? "a peer"} refused${why}` };
+        const why = event.type === "reply" && event.body.kind === "nack" ? event.body.reason : undefined;
+        return { reason: steps.refusalReason(context, why) };
       }),
     ),
     noteNoQuorum: assign(({ context }) => ({

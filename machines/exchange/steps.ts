@@ -2,7 +2,7 @@
 import { type Ballot, compareBallots, sameBallot } from "../protocol/consensus/ballot.ts";
 import { supersedes } from "../protocol/consensus/copied-epoch.ts";
 import { invariant } from "#common/errors";
-import type { ReplyBody } from "#machines/protocol/messages";
+import type { NackReason, ReplyBody } from "#machines/protocol/messages";
 import type { QuorumReply } from "../protocol/consensus/quorum.ts";
 import { treeHeight } from "../protocol/consensus/tree.ts";
 import { answered, beginComparison, nextQuestion, type TreeAnswer, type Difference } from "./comparison.ts";
@@ -140,4 +140,14 @@ export function noteStored(context: ExchangeContext, event: ExchangeEvent): Exch
     wanted: context.wanted.filter((key) => !stored.has(key)),
     pulled: context.pulled + event.keys.length,
   };
+}
+
+/** Returns the reason of an exchange whose partner has refused a request. */
+export function refusalReason({ peers }: ExchangeContext, why: NackReason | undefined): string {
+  return `${peers[0] ?? "a peer"} refused${why === undefined ? "" : `: ${why}`}`;
+}
+
+/** Whether the exchange has failed because its partner is offline, or in a state in which it agrees to no exchange. */
+export function hasPartnerLeft(context: ExchangeContext): boolean {
+  return [refusalReason(context, "offline"), refusalReason(context, "state")].includes(context.reason);
 }

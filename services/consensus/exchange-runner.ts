@@ -11,7 +11,7 @@ import { isInternalKey } from "#machines/protocol/operations/stored-key";
 import type { Clock, ReadResult } from "#machines/protocol/ports";
 import type { TreeAnswer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
-import { isReplaced, missingReason } from "#machines/exchange/steps";
+import { hasPartnerLeft, isReplaced, missingReason } from "#machines/exchange/steps";
 import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
 import { type SegmentPage, treeHeight } from "#machines/protocol/consensus/tree";
 import type { ExchangeParams } from "#machines/peer/types";
@@ -210,6 +210,8 @@ export class ExchangeRunner {
     } else if (value === "corrupted") ports.damaged(context.reason);
     else if (params.sync && context.reason === missingReason(context))
       ports.failed(job, context.reason, context.peers[0]);
+    // A new leader whose source has stopped asks for another quorum, because a failed sync costs an election.
+    else if (params.sync && hasPartnerLeft(context)) this.start(params);
     else ports.failed(job, context.reason);
   }
 

@@ -5,7 +5,7 @@
 import type { ExchangeParams, PeerContext, PeerEvent } from "#machines/peer/types";
 import type { EnsembleId } from "#machines/protocol/cluster/ensemble-id";
 import type { PeerId } from "#machines/protocol/identifiers";
-import type { Reply } from "#machines/protocol/messages";
+import type { PeerMessage, Reply } from "#machines/protocol/messages";
 import type { Clock } from "#machines/protocol/ports";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import type { Settings } from "#machines/protocol/settings";
@@ -36,6 +36,8 @@ export interface PeerExchangePorts {
   uses(feature: string): boolean;
   isEstablished(): boolean;
   send(event: PeerEvent): void;
+  /** Sends a message to another peer. A control message waits for no write but that of this peer's record. */
+  post(message: PeerMessage, isControl: boolean): void;
   /** Adds the peer's record to the write batch, if it has changed, or `always`. */
   saveRecord(always: boolean): void;
   whenDurable(callback: () => void): void;
@@ -130,7 +132,10 @@ export class PeerExchange {
         copiedEpoch: () => this.copiedEpoch,
         isRepairSource: () => this.#ports.isEstablished(),
         ask: (params: ExchangeAsk) => {
-          for (const to of params.to) node.outbox.send({ ensemble, from: self, to, req: params.req, ...params.ask });
+          // Clients wait for a new leader's questions, which promise nothing about its objects.
+          const isControl = this.#ports.gate().state === "leading";
+          for (const to of params.to)
+            this.#ports.post({ ensemble, from: self, to, req: params.req, ...params.ask }, isControl);
         },
         whenDurable,
         repaired: () => void (node.metrics.repairs += 1),

@@ -175,6 +175,7 @@ export class PeerHost {
       timeouts: () => this.timeouts,
       isEstablished: () => this.isEstablished,
       send: (event) => this.#send(event),
+      post: (message, isControl) => this.#post(message, isControl),
       saveRecord: (always) => this.#saveRecord(this.context, always),
       whenDurable: (callback) => this.#whenDurable(callback),
       guard: (run) => this.#guard(run),

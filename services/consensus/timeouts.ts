@@ -115,14 +115,16 @@ export class PeerTimeouts {
    * Returns the time that this peer waits, in addition to its random jitter, before it stands for election. Candidates collide if they start within
    * one fsync of each other, and on slow disks that is longer than the jitter. So the members take turns, in an order that changes with each epoch.
    */
-  candidacyDelayMs({ self, promised, fact }: PeerContext): number {
+  candidacyDelayMs({ self, promised, fact, leader }: PeerContext): number {
     const members = membersOf(fact.views);
     const turn = (Math.max(0, members.indexOf(self)) + promised.epoch) % Math.max(1, members.length);
     // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
     this.#expireBackoff();
     const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);
     const turnMs = turnShare * (backoffMs + diskExtensionMs(this.#promiseWriteMs()));
-    if (fact.epoch !== this.#handedOverEpoch) return Math.ceil(turn * turnMs);
+    // Only a handover begins an election while the leader is still known. The first turn is then the successor's.
+    const firstTurn = leader === "" ? 0 : 1;
+    if (fact.epoch !== this.#handedOverEpoch) return Math.ceil((turn + firstTurn) * turnMs);
     // A leader that has handed over comes last, after even a member that has missed the handover.
     const { followerTimeoutMs, electionJitterMs } = this.#ports.settings();
     return Math.ceil(members.length * turnMs + followerTimeoutMs + electionJitterMs);

@@ -12,7 +12,8 @@
  *   object in a crash never reuses its ballot (PROTOCOL R5).
  * - Responses to clients. A response reports data that a quorum has on disk (R1), or reports that nothing was done.
  *
- * Heartbeats and epoch checks depend on their peer's record alone. `sendControl` and `sendBeat` let them pass other writes.
+ * Heartbeats, epoch checks and a new leader's questions depend on their peer's record alone. `sendControl` and
+ * `sendBeat` let them pass other writes.
  */
 import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { nodeOf } from "#machines/protocol/identifiers";

@@ -7,12 +7,17 @@ import { idleEnsemble } from "./load.mjs";
 import { RunningWorld } from "./running-world.mjs";
 import * as sources from "./sources.ts";
 
-async function electionsOfFailover(seed: number, nodes: number, fsyncMs: number): Promise<number> {
+async function busyWorld(seed: number, nodes: number, fsyncMs: number): Promise<RunningWorld> {
   const run = new RunningWorld(sources, { ...plain, seed, nodes, fsyncMs, features: ["idle ensemble"] });
   await run.begin();
-  const { cluster } = run;
   run.offer(steady(2000 / fsyncMs, 60, put(100, { timeoutMs: 20_000 })));
   await run.wait(3000 + 37 * seed);
+  return run;
+}
+
+async function electionsOfFailover(seed: number, nodes: number, fsyncMs: number): Promise<number> {
+  const run = await busyWorld(seed, nodes, fsyncMs);
+  const { cluster } = run;
   const leader = cluster.leader(idleEnsemble);
   const elections = run.countElections(idleEnsemble, leader);
   const isReplaced = (): boolean => (cluster.leader(idleEnsemble) ?? leader) !== leader;
@@ -35,3 +40,17 @@ test.each([
     expect(elections).toBeLessThanOrEqual(allowedElections(failovers));
   },
 );
+
+test.each([10, 20, 29, 33])("a leader's stop on busy disks takes one election (seed %i)", async (seed) => {
+  const fsyncMs = 300;
+  const run = await busyWorld(seed, 5, fsyncMs);
+  const { cluster } = run;
+  const leader = cluster.leader(idleEnsemble);
+  const elections = run.countElections(idleEnsemble, leader);
+  const stoppedMs = cluster.nowMs;
+  cluster.stop(leader);
+  await run.wait(55_000, () => (cluster.leader(idleEnsemble) ?? leader) !== leader);
+  expect(elections()).toBe(1);
+  // This allows for a second sync, because the stopping node may be a source of the first.
+  expect(cluster.nowMs - stoppedMs).toBeLessThan(45 * fsyncMs);
+});

@@ -218,7 +218,7 @@ const sends = (...sent: ReturnType<typeof objectOf>[]) =>
 describe("a new leader that cannot complete its sync", () => {
   it.each<[ReplyBody, string | undefined]>([
     [{ kind: "objects", trusted: true, objects: [], missing: ["k"] }, "b"],
-    [{ kind: "nack", reason: "state" }, undefined],
+    [{ kind: "nack", reason: "epoch" }, undefined],
   ])("after %j hands over to %s (R26)", async (body, holder) => {
     const failed = vi.spyOn(ports, "failed");
     await begin();
@@ -381,5 +381,22 @@ describe("a new leader", () => {
     }
     expect([...handovers]).toEqual(["job 1 to b", "job 2 to b", "job 3 to b"]);
     expect(ends).toEqual(["complete:4"]);
+  });
+});
+
+describe.each(["offline", "state"] as const)("a source that refuses with %s", (reason) => {
+  it("makes a new leader read another quorum (R16)", async () => {
+    await begin();
+    await reply({ kind: "nack", reason });
+    await reply({ kind: "exchanging" }, "c");
+    expect(ends).toEqual([]);
+    await page();
+    expect(ends).toEqual(["complete:1"]);
+  });
+
+  it("fails the sync if no quorum is left", async () => {
+    await begin();
+    for (const from of ["b", "b", "c"]) await reply({ kind: "nack", reason }, from);
+    expect(ends).toEqual(["failed:1:no quorum of trusted members answered"]);
   });
 });

@@ -36,6 +36,7 @@ function peerWith(writeMs = 0) {
   const contextOf = (epoch: number, accepted = 0, leader = "a", committedSeq = 0) =>
     ({
       self: "b",
+      leader: "",
       promised: { epoch },
       fact: { epoch: accepted, leader, views: [["a", "b", "c"]] },
       leadership: { committedSeq },
