@@ -3,7 +3,13 @@ import { expect, test } from "vitest";
 import { hardWorlds } from "./hard-worlds.mjs";
 import { brokenLaws } from "./laws.mjs";
 import * as sources from "./sources.ts";
+import { drawWorld } from "./worlds.mjs";
 
 test.each(Object.entries(hardWorlds))("the laws hold when %s", async (_, world) => {
   expect(await brokenLaws(sources, world)).toEqual([]);
+});
+
+// This is a fault: while the nodes store the ages of their directories, a leader sheds commits that could have finished.
+test.fails("the laws hold in the world 6100014", async () => {
+  expect(await brokenLaws(sources, drawWorld(6_100_014))).toEqual([]);
 });
