@@ -3,7 +3,7 @@
  * many idle ensembles, frames are the main cost.
  */
 import { electionDelayMs } from "#machines/peer/context";
-import type { PeerContext } from "#machines/peer/types";
+import type { PeerContext, PeerEvent } from "#machines/peer/types";
 import type { Clock } from "#machines/protocol/ports";
 import { drainTimeoutMs } from "#machines/protocol/settings";
 import { pauseUntilTick } from "../runtime/grid.ts";
@@ -12,7 +12,7 @@ import type { Timeouts } from "./timeouts.ts";
 
 export { pauseUntilTick };
 
-type DelayArgs = { readonly context: PeerContext };
+type DelayArgs = { readonly context: PeerContext; readonly event?: PeerEvent };
 
 /** Implements the chart's named delays that depend on the node's load, disk and other elections. */
 export function peerDelays(
@@ -25,7 +25,7 @@ export function peerDelays(
     tick: ({ context: { settings } }) =>
       pauseUntilTick(clock.now(), settings.tickMs) + (elections.isCrowded ? settings.tickMs : 0),
     quorumTimeout: ({ context }) => timeouts.current(context).quorumTimeoutMs,
-    electionTimeout: ({ context }) => electionDelayMs(context) + timeouts.candidacyDelayMs(context),
+    electionTimeout: ({ context, event }) => electionDelayMs(context) + timeouts.candidacyDelayMs(context, event),
     prefollowTimeout: ({ context }) => timeouts.current(context).prefollowTimeoutMs,
     followerTimeout: () => timeouts.current().followerTimeoutMs,
     drainTimeout: () => drainTimeoutMs(timeouts.current()),

@@ -2,7 +2,7 @@
  * Extends a peer's timeouts when the configured ones are too short for its disk or its network. Timeouts decide only whether an ensemble makes
  * progress, so no rule of safety depends on this file. Leases are never extended. See docs/reference/SETTINGS.md, "Slow disks and networks".
  */
-import type { PeerContext } from "#machines/peer/types";
+import type { PeerContext, PeerEvent } from "#machines/peer/types";
 import { membersOf } from "#machines/protocol/consensus/fact";
 import type { Clock } from "#machines/protocol/ports";
 import type { Settings } from "#machines/protocol/settings";
@@ -114,16 +114,16 @@ export class PeerTimeouts {
   /**
    * Returns the time that this peer waits, in addition to its random jitter, before it stands for election. Candidates collide if they start within
    * one fsync of each other, and on slow disks that is longer than the jitter. So the members take turns, in an order that changes with each epoch.
+   * @param cause has begun the election. If it names a successor, the first turn belongs to that member.
    */
-  candidacyDelayMs({ self, promised, fact, leader }: PeerContext): number {
+  candidacyDelayMs({ self, promised, fact }: PeerContext, cause?: PeerEvent): number {
     const members = membersOf(fact.views);
     const turn = (Math.max(0, members.indexOf(self)) + promised.epoch) % Math.max(1, members.length);
     // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
     this.#expireBackoff();
     const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);
     const turnMs = turnShare * (backoffMs + diskExtensionMs(this.#promiseWriteMs()));
-    // Only a handover begins an election while the leader is still known. The first turn is then the successor's.
-    const firstTurn = leader === "" ? 0 : 1;
+    const firstTurn = cause?.type === "handover" && cause.successor !== "" ? 1 : 0;
     if (fact.epoch !== this.#handedOverEpoch) return Math.ceil((turn + firstTurn) * turnMs);
     // A leader that has handed over comes last, after even a member that has missed the handover.
     const { followerTimeoutMs, electionJitterMs } = this.#ports.settings();

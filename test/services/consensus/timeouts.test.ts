@@ -36,7 +36,6 @@ function peerWith(writeMs = 0) {
   const contextOf = (epoch: number, accepted = 0, leader = "a", committedSeq = 0) =>
     ({
       self: "b",
-      leader: "",
       promised: { epoch },
       fact: { epoch: accepted, leader, views: [["a", "b", "c"]] },
       leadership: { committedSeq },
@@ -103,4 +102,10 @@ it.each([
   const { timeouts, contextOf } = peerWith(100);
   timeouts.replied(replyMs);
   expect([2, 3, 4].map((epoch) => timeouts.candidacyDelayMs(contextOf(epoch)))).toEqual([0, turnMs, 2 * turnMs]);
+});
+
+it("a handover costs the other members a turn only if it names a successor", () => {
+  const { timeouts, contextOf } = peerWith(300);
+  const delayMs = (successor) => timeouts.candidacyDelayMs(contextOf(2), { type: "handover", successor });
+  expect([delayMs(""), delayMs("c")]).toEqual([0, diskExtensionMs(300) / 2]);
 });
