@@ -240,8 +240,9 @@ describe("tasks displace nothing of the machines", () => {
 });
 
 describe("the params of guards", () => {
-  const gate = (key: string) =>
+  const gate = (key: string, id = "gate") =>
     setup({ guards: { hasKey: (_, _params: { key: string }) => true } }).createMachine({
+      id,
       on: { open: { guard: { type: "hasKey", params: { key } } } },
     });
 
@@ -261,6 +262,17 @@ describe("the params of guards", () => {
     expect(guards()).toEqual(['hasKey(key: "a")', "hasKey"]);
     const [first, second] = records.map(({ machine }) => machine);
     expect(records.map(({ machine }) => machine)).toEqual([first, second, second, first]);
+  });
+
+  it("leave room for the machines of 256 factories, and no more", async () => {
+    const charts = new Charts({ machines: {}, recorded: null, clock: new VirtualClock(), changed: () => undefined });
+    onTestFinished(() => charts.close());
+    const names = [];
+    const { follow, shown } = observer((frame) => names.push(charts.add(frame.definition, undefined, frame.key)));
+    for (let n = 0; n < 257; n += 1) for (const key of ["a", "b"]) follow(gate(key, `m${n}`));
+    await shown();
+    expect(names.slice(0, -2)).not.toContain(undefined);
+    expect(names.slice(2 * 256)).toEqual([undefined, undefined]);
   });
 
   it("make no chart for each load of a tab either", async () => {

@@ -64,11 +64,14 @@ export class Charts {
     const first = shape === undefined ? undefined : this.#firstOfShape.get(shape);
     const definition = first === undefined ? given : withoutOwnParams(given, first);
     const hash = definitionHash(definition);
-    if (this.#names.has(hash) || this.#names.size >= maxCharts) return this.#names.get(hash);
+    // The first variants have their own limit, or a factory's machines would count twice.
+    const isFirstVariant = shape !== undefined && first === undefined;
+    const count = isFirstVariant ? this.#firstOfShape.size : this.#names.size - this.#firstOfShape.size;
+    if (this.#names.has(hash) || count >= maxCharts) return this.#names.get(hash);
     const wanted = ownNames.has(definition.id) ? `app-${definition.id}` : definition.id.replaceAll(":", "-");
     const name = freeName(new Set(this.#names.values()), wanted);
     this.#names.set(hash, name);
-    if (shape !== undefined && first === undefined) this.#firstOfShape.set(shape, definition);
+    if (isFirstVariant) this.#firstOfShape.set(shape, definition);
     if (machine !== undefined) this.machines.set(name, machine);
     this.#definitions = { type: "definitions", machines: [...this.#definitions.machines, { name, definition }] };
     this.#options.changed();
