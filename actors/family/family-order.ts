@@ -81,17 +81,6 @@ export class FamilyOrder {
     return this.#hearInTurn(actor, undefined, this.#placeAt(time, eventRank), call, silentSeq);
   }
 
-  /** Does up to `count` jobs that were due until `time`. It takes no turn, so that no `send` has to wait for it. */
-  async performOldest(relatives: Relatives, count: number, time: number, call: Call): Promise<void> {
-    for (let done = 0; done < count; done += 1) {
-      const pending = oldestJob(relatives, { time, rank: eventRank }, this.#records.clock.wall());
-      if (pending === undefined) return;
-      const { address, job } = pending;
-      await this.#perform(pending, call.outOfTurn(), job.kind !== "timer" && timeOf(job) >= time);
-      await relatives.read(job.kind === "message" ? [address, job.to] : [address]);
-    }
-  }
-
   #placeAt(time: number, rank: number): Place {
     return { time: Math.ceil(Math.min(time, this.#records.clock.wall())), rank };
   }

@@ -22,13 +22,12 @@ interface Forecaster extends Stepper {
   apply(step: Step, job: Input): Step;
 }
 
-/** Has the number of steps after which each promise or child machine would be stopped. */
-export type Forecast = ReadonlyMap<Address, number>;
+/** The promises and child machines that would be stopped. */
+export type Forecast = ReadonlySet<Address>;
 
-/** Returns the number of steps that stop a promise, its actor or an ancestor of that, or Infinity. */
-export function stepsUntilStop(stops: Forecast, { address, record }: Listed, promise: JobOf<"promise">): number {
-  const lineage = lineageOf(childAddress(address, record.life, { seq: promise.child }));
-  return Math.min(...lineage.map((one) => stops.get(one) ?? Infinity));
+/** Whether a promise would be stopped, alone or with its actor or an ancestor of that. */
+export function isStopped(stops: Forecast, { address, record }: Listed, promise: JobOf<"promise">): boolean {
+  return lineageOf(childAddress(address, record.life, { seq: promise.child })).some((one) => stops.has(one));
 }
 
 /** Looks at the jobs that were due until `time`. Returns undefined if they stop nothing. */
@@ -39,12 +38,12 @@ export async function forecast(
   call: Call,
 ): Promise<Forecast | undefined> {
   const relatives = await readFamily(runtime, actor, time, call);
-  const stops = new Map<Address, number>();
+  const stops = new Set<Address>();
   for (let steps = 1; steps <= maxSteps; steps += 1) {
     const pending = oldestJob(relatives, { time, rank: eventRank }, runtime.records.clock.wall());
     if (pending === undefined) break;
     try {
-      for (const address of rehearse(runtime, relatives, pending)) stops.set(address, steps);
+      for (const address of rehearse(runtime, relatives, pending)) stops.add(address);
     } catch (error) {
       // The real step meets the same error, and reports it.
       if (!isJobFailure(error) && !hasCode(error, "ACTOR_MISMATCH", "CORRUPT")) throw error;
@@ -58,13 +57,16 @@ export async function forecast(
  * A message can move from an unread member to its parent, which was read before, so two readings must agree. One is
  * enough if only the root has children, because a claim reads the root again, and in a large family, where it is slow.
  */
-export async function readFamily({ records }: Forecaster, actor: Listed, time: number, call: Call): Promise<Relatives> {
+async function readFamily({ records }: Forecaster, actor: Listed, time: number, call: Call): Promise<Relatives> {
   const { address, record } = actor;
   const fanOuts = mustPassFanOuts(record) ? new FanOuts(actor) : undefined;
   const relatives = new Relatives(records, address, record.life, call, record, fanOuts);
   const { members } = relatives;
   for (let readings = 0; readings < maxReadings; readings += 1) {
-    const isUnchanged = await relatives.readAll({ start: 0, end: time + 1 });
+    const isUnchanged = await relatives.readAll(
+      { start: 0, end: time + 1 },
+      members.size === 0 ? undefined : [...members.keys()],
+    );
     if (isUnchanged || members.size > maxWholeFamily || [...members.values()].every(({ src }) => src.length <= 1))
       break;
   }

@@ -61,12 +61,15 @@ export class Relatives {
     return !this.#records.isKeyspace || this.#lineage.some((one) => tagOf(one) === tagOf(address));
   }
 
-  /** Reads the members anew that may have a message, an event, or a timer in `period`. Returns whether none has changed. */
-  async readAll(period: Period = { start: 0, end: 0 }): Promise<boolean> {
+  /**
+   * Reads the members anew that may have a message, an event, or a timer in `period`. Returns whether none has changed.
+   * @param first are read together, and each level of further descendants then takes a round trip.
+   */
+  async readAll(period: Period = { start: 0, end: 0 }, first = this.#closest): Promise<boolean> {
     const before = new Map(this.members);
     const seen = new Set<Address>();
     this.members.clear();
-    for (let next: readonly Address[] = this.#closest; next.length > 0;) {
+    for (let next = first; next.length > 0;) {
       await this.read(next);
       for (const address of next) seen.add(address);
       next = next.flatMap((address) => this.#childrenOf(address)).filter((child) => !seen.has(child));

@@ -2,8 +2,8 @@
  * Keeps a promise behind the steps that its family had pending when the worker's session began, if they stop it (A3).
  * They may have waited through an outage. Once the shard has no such step, this costs nothing.
  */
-import { hasCode, isJobFailure, NewerActorError } from "../errors.ts";
-import { type Forecast, forecast, readFamily, stepsUntilStop } from "../family/forecast.ts";
+import { NewerActorError } from "../errors.ts";
+import { type Forecast, forecast, isStopped } from "../family/forecast.ts";
 import { isLivingMachine } from "../family/relatives.ts";
 import type { Runtime } from "../runtime.ts";
 import type { JobOf } from "../storage/actor-record.ts";
@@ -15,6 +15,9 @@ import type { Postponed } from "./lane.ts";
 /** A forecast that is forgotten beyond this number is only made again. */
 const maxForecasts = 100_000;
 const keysPerList = 32;
+/** A postponed promise waits for the age of the session, within these bounds, so a long backlog costs few forecasts. */
+const minPauseMs = 100;
+const maxPauseMs = 5000;
 
 /** The childless members of a fan-out depend on the same relatives, so one forecast serves them all. */
 function groupOf({ address, record: { life, src, children } }: Listed): string {
@@ -27,8 +30,6 @@ export class Backlog {
   readonly #runtime: Runtime;
   /** The forecasts that are under way or stop nothing, by `groupOf`. */
   readonly #forecasts = new Map<string, Promise<Forecast | undefined>>();
-  /** The steps that a promise is making for each family, by its `life`. */
-  readonly #steps = new Map<string, Promise<void>>();
   /** The wake keys before this one are those of unknown timers, for which nothing waits. */
   #start: string;
   #isEmpty = false;
@@ -39,29 +40,11 @@ export class Backlog {
     this.#start = runtime.records.keys.dueAt("steps", 0);
   }
 
-  /**
-   * Postpones a promise until the steps that should stop it are made. One promise of a family makes them, and the others
-   * hold no slot meanwhile. A promise that is left afterwards gets a new forecast.
-   */
+  /** Postpones a promise that the lane of steps is going to stop. If it is left after all, it gets a new forecast. */
   async hear(actor: Listed, promise: JobOf<"promise">, call: Call): Promise<Postponed | undefined> {
-    const found = this.#isEmpty ? undefined : await this.#sharedForecast(actor, call);
-    const count = found === undefined ? Infinity : stepsUntilStop(found, actor, promise);
-    if (count === Infinity) return undefined;
-    const { life } = actor.record;
-    let until = this.#steps.get(life);
-    if (until !== undefined) return { until };
-    until = readFamily(this.#runtime, actor, this.time, call)
-      .then((relatives) => this.#runtime.order.performOldest(relatives, count, this.time, call))
-      .finally(() => this.#steps.delete(life));
-    this.#steps.set(life, until);
-    try {
-      await until;
-      return { until };
-    } catch (error) {
-      // A relative holds no promise back if it is failing or damaged, or if only newer code can serve it.
-      if (error instanceof NewerActorError || isJobFailure(error) || hasCode(error, "CORRUPT")) return undefined;
-      throw error;
-    }
+    const stops = this.#isEmpty ? undefined : await this.#sharedForecast(actor, call);
+    if (stops === undefined || !isStopped(stops, actor, promise)) return undefined;
+    return { pauseMs: Math.min(maxPauseMs, Math.max(minPauseMs, this.#runtime.now - this.time)) };
   }
 
   #sharedForecast(actor: Listed, call: Call): Promise<Forecast | undefined> {

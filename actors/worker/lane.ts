@@ -14,9 +14,9 @@ const maxWindow = 25_000;
  */
 const choicePerSlot = 128;
 
-/** The key is offered again when `until` settles, and holds no slot meanwhile. */
+/** The key is offered again after `pauseMs`, if it still exists, and holds no slot meanwhile. */
 export interface Postponed {
-  readonly until: Promise<unknown>;
+  readonly pauseMs: number;
 }
 
 /** It is true if the key has more work that is due. */
@@ -144,7 +144,7 @@ export class Lane {
     try {
       const served = await serve(wake, feed.shard.name);
       if (served === true) feed.consider(key);
-      else if (served !== false) void Promise.allSettled([served.until]).then(() => feed.consider(key));
+      else if (served !== false) feed.consider(key, served.pauseMs);
     } catch (error) {
       onError(error, wake);
       if (!(error instanceof NewerActorError)) {

@@ -1,6 +1,6 @@
 // @module-tag slow
 /** The pending steps of relatives that do not stop a promise delay neither that promise nor the stop of its worker. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { assign, fromPromise, sendParent, spawnChild } from "xstate";
 import { durable } from "#api/actors";
 import * as sources from "../../availability/sources.ts";
@@ -113,4 +113,28 @@ test("a worker stops at once while the relatives of a promise keep starting chil
     stopMs = clock.now() - abortedAt;
   });
   expect(stopMs).toBeLessThan(200);
+});
+
+test("the steps before the one that stops a promise are not tried again after each of them", async () => {
+  const { store, sleep, run } = await virtualStore(4);
+  const [row, charge] = [vi.fn<() => object>(() => ({})), vi.fn<() => Promise<void>>(async () => undefined)];
+  const rows = machineOf({ ...reporting(60).config, initial: "over", states: { over } });
+  const busy = {
+    invoke: [{ src: "rows", onDone: "lapsed" }, { src: "charge" }],
+    on: { ROW: { actions: assign(row) } },
+  };
+  const machine = machineOf(
+    { initial: "busy", states: { busy, lapsed: {} } },
+    { actors: { rows, charge: fromPromise(charge) } },
+  );
+  const actors = durable(machine, { store });
+  let outcome;
+  await run(async () => {
+    await actors.start("a");
+    void actors.work({ signal: new AbortController().signal });
+    await sleep(5000);
+    outcome = (await actors.get("a")).value;
+  });
+  expect([outcome, charge.mock.calls.length]).toEqual(["lapsed", 0]);
+  expect(row.mock.calls.length).toBeLessThan(8 * 60);
 });

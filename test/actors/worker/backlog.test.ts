@@ -65,19 +65,15 @@ it.each([
   expect([await outcomeOf({ actors }), call.mock.calls.length]).toEqual(days > 0 ? ["lapsed", 0] : ["booked", 1]);
 });
 
-it("the steps before the one that stops a promise are not tried again after each of them", async () => {
+it("a promise begins after all if the step that would stop it cannot be stored", async () => {
   const call = vi.fn<() => Promise<void>>(async () => undefined);
-  const row = vi.fn<() => object>(() => ({}));
-  const entry = Array.from({ length: 60 }, () => sendParent({ type: "ROW" }));
-  const reporting = machineOf({ entry, initial: "over", states: { over } });
-  const { config, implementations } = bookingOf({ hold: reporting, charge: fromPromise(call) });
-  const one = await started(
-    cluster(),
-    machineOf({ ...config, on: { ROW: { actions: assign(row) } } }, implementations),
-  );
+  const { config, implementations } = bookingOf({ hold, charge: fromPromise(call) });
+  const states = { ...config.states, lapsed: { entry: assign({ note: () => "x".repeat(2 ** 23) }) } };
+  const one = await started(cluster(), machineOf({ ...config, states }, implementations));
+  await one.actors.send("a", { type: "NOTE" });
+  await cluster().advance(2 * day);
   one.work();
-  expect([await outcomeOf(one), call.mock.calls.length]).toEqual(["lapsed", 0]);
-  expect(row.mock.calls.length).toBeLessThan(8 * entry.length);
+  expect([await outcomeOf(one), call.mock.calls.length]).toEqual(["booked", 1]);
 });
 
 it("the promises that wait for one family leave slots to others, and their successors begin afterwards", async () => {
@@ -98,7 +94,7 @@ it("the promises that wait for one family leave slots to others, and their succe
     if (keys.some((key) => key.includes("/child/"))) await (isHeld.resolve(), released.promise);
     return commit();
   };
-  one.work({ concurrency: 2 });
+  one.work({ concurrency: 1 });
   await isHeld.promise;
   await one.actors.start("b");
   await one.actors.send("b", { type: "ONE" });
