@@ -114,17 +114,19 @@ export class PeerTimeouts {
   /**
    * Returns the time that this peer waits, in addition to its random jitter, before it stands for election. Candidates collide if they start within
    * one fsync of each other, and on slow disks that is longer than the jitter. So the members take turns, in an order that changes with each epoch.
-   * @param cause has begun the election. If it names a successor, the first turn belongs to that member.
+   * @param cause has begun the election. If it names a successor, that member has the first turn, and its sender none.
    */
   candidacyDelayMs({ self, promised, fact }: PeerContext, cause?: PeerEvent): number {
     const members = membersOf(fact.views);
-    const turn = (Math.max(0, members.indexOf(self)) + promised.epoch) % Math.max(1, members.length);
+    const hasSuccessor = cause?.type === "handover" && cause.successor !== "";
+    const rivals = hasSuccessor ? members.filter((peer) => peer !== cause.successor && peer !== cause.from) : members;
+    const turn =
+      Number(hasSuccessor) + ((Math.max(0, rivals.indexOf(self)) + promised.epoch) % Math.max(1, rivals.length));
     // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
     this.#expireBackoff();
     const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);
     const turnMs = turnShare * (backoffMs + diskExtensionMs(this.#promiseWriteMs()));
-    const firstTurn = cause?.type === "handover" && cause.successor !== "" ? 1 : 0;
-    if (fact.epoch !== this.#handedOverEpoch) return Math.ceil((turn + firstTurn) * turnMs);
+    if (fact.epoch !== this.#handedOverEpoch) return Math.ceil(turn * turnMs);
     // A leader that has handed over comes last, after even a member that has missed the handover.
     const { followerTimeoutMs, electionJitterMs } = this.#ports.settings();
     return Math.ceil(members.length * turnMs + followerTimeoutMs + electionJitterMs);

@@ -104,8 +104,9 @@ it.each([
   expect([2, 3, 4].map((epoch) => timeouts.candidacyDelayMs(contextOf(epoch)))).toEqual([0, turnMs, 2 * turnMs]);
 });
 
-it("a handover costs the other members a turn only if it names a successor", () => {
+it.each([1, 2, 3])("the turn after a named successor's is never wasted, and no other is lost (epoch %i)", (epoch) => {
   const { timeouts, contextOf } = peerWith(300);
-  const delayMs = (successor) => timeouts.candidacyDelayMs(contextOf(2), { type: "handover", successor });
-  expect([delayMs(""), delayMs("c")]).toEqual([0, diskExtensionMs(300) / 2]);
+  const delayMs = (successor) =>
+    timeouts.candidacyDelayMs(contextOf(epoch), { type: "handover", from: "a", successor });
+  expect([delayMs(""), delayMs("c")]).toEqual([timeouts.candidacyDelayMs(contextOf(epoch)), diskExtensionMs(300) / 2]);
 });
