@@ -18,7 +18,6 @@ import type { TraceRecord } from "#machines/protocol/trace";
 import { transitionId } from "#machines/transition-id";
 import { statesOf } from "#services/runtime/tracer";
 import type { ApplicationFrame, SendFrame, SendOutcome } from "#visualizer/application/application-frames";
-import type { ChartDefinition } from "#visualizer/chart/definition";
 import { freeName } from "#visualizer/history/active-state";
 import { candidatesByLeaf, payloadOf, type StepAnnotations } from "#visualizer/application/step-outcome";
 import { isStateMachine } from "./is-machine.ts";
@@ -59,9 +58,8 @@ interface Subject {
   history?: History | undefined;
 }
 
-interface ObservedActor extends Subject {
+interface ObservedActor extends Subject, KeyedChart {
   readonly actor: AnyActorRef;
-  readonly definition: ChartDefinition;
   readonly isChild: boolean;
   /** Whether the option `context` applies to the actor or to an ancestor. */
   readonly hidesValues: boolean;
@@ -114,10 +112,10 @@ export function checkActor(actor: ActorLike): asserts actor is AnyActorRef {
 }
 
 export class InspectedActors {
-  readonly charts = new InspectedCharts();
   readonly #sink: FrameSink;
   readonly #reader = new PlainReader(() => performance.now());
   readonly #named = new Map<string, ObservedActor>();
+  readonly #charts = new InspectedCharts();
   #queuedCharts = new WeakSet<KeyedChart>();
   /** Actors with unfinished events. XState emits nothing when a transition throws, so their status is polled. */
   readonly #busy = new Set<ObservedActor>();
@@ -191,8 +189,8 @@ export class InspectedActors {
     this.#hasSentTaskChart = false;
     for (const observed of this.#named.values())
       this.#safely(() => {
-        const { actor, machine: key, definition, ending } = observed;
-        this.#newMachines.set(key, [{ type: "machine", key, definition }]);
+        const { actor, machine: key, definition, plain, ending } = observed;
+        this.#newMachines.set(key, [{ type: "machine", key, definition, plain }]);
         if (ending === undefined) this.#record(observed, "snapshot", actor.getSnapshot());
         else if (!this.#queue.includes(ending)) this.#queue.push(ending);
         observed.tasks.announce();
@@ -381,9 +379,10 @@ export class InspectedActors {
 
   /** Returns the machine's chart, and queues it unless the inspector has it. */
   #chartOf(machine: AnyStateMachine, hidesValues: boolean): KeyedChart {
-    const chart = this.charts.chartOf(machine, hidesValues);
-    const { machine: key, definition } = chart;
-    if (!this.#queuedCharts.has(chart)) this.#newMachines.set(key, [{ type: "machine", key, definition }, machine]);
+    const chart = this.#charts.chartOf(machine, hidesValues);
+    const { machine: key, definition, plain } = chart;
+    if (!this.#queuedCharts.has(chart))
+      this.#newMachines.set(key, [{ type: "machine", key, definition, plain }, machine]);
     this.#queuedCharts.add(chart);
     return chart;
   }

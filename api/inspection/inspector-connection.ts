@@ -2,6 +2,7 @@
 import type { AnyActorRef } from "xstate";
 import { QuorateError } from "#common/errors";
 import type { SendFrame } from "#visualizer/application/application-frames";
+import { splitGuards } from "#visualizer/application/guard-frames";
 import { closeCodes } from "#visualizer/history/stream";
 import { type ActorOptions, InspectedActors } from "./inspected-actors.ts";
 
@@ -14,13 +15,11 @@ export class InspectorConnection {
   readonly #server: string;
   readonly #onEnd: () => void;
   readonly #subscriptions = new Set<() => void>();
-  readonly #actors: InspectedActors = new InspectedActors({
+  readonly #actors = new InspectedActors({
     isOffline: () => this.#socket.readyState !== WebSocket.OPEN,
     // The last records are sent even to a slow reader, because they may say why an actor has failed.
     isReady: () => this.#subscriptions.size === 0 || this.#socket.bufferedAmount < maxUnsentBytes,
-    sendFrame: (frame) => {
-      for (const part of this.#actors.charts.forSocket(frame)) this.#socket.send(JSON.stringify(part));
-    },
+    sendFrame: (frame) => splitGuards(frame).forEach((part) => this.#socket.send(JSON.stringify(part))),
   });
   #socket: WebSocket;
   #retry: ReturnType<typeof setTimeout> | undefined;

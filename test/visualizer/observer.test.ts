@@ -15,6 +15,7 @@ import {
 import { type ActorOptions, InspectedActors } from "#api/inspection/inspected-actors";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { readApplicationFrame } from "#visualizer/application/application-frames";
+import { joiningGuards, splitGuards } from "#visualizer/application/guard-frames";
 import { taskChart } from "#visualizer/application/task-chart";
 import { InspectedState } from "#visualizer/history/world";
 import { Charts } from "#visualizer/server/charts";
@@ -30,20 +31,25 @@ function observer(onChart = (_frame) => {}) {
   const world = new InspectedState();
   const records: TraceRecord[] = [];
   const charts = new Map<string, string[]>();
+  const take = joiningGuards((frame) => {
+    if (frame.type === "machine") onChart(frame);
+    if (frame.type === "machine")
+      charts.set(
+        frame.key,
+        frame.definition.transitions.map(({ guard }) => guard),
+      );
+    for (const record of frame.type === "records" ? frame.records : []) {
+      const machine = record.machine === "task" ? taskChart.id : record.machine;
+      world.take({ what: "record", serial: records.push(record), time: 0, record: { ...record, machine } });
+    }
+  });
   const actors = new InspectedActors({
     isReady: () => true,
     sendFrame: (sent) => {
-      const frame = readApplicationFrame(JSON.stringify(sent));
-      if (frame === null) records.length = 0;
-      if (frame?.type === "machine") onChart(frame);
-      if (frame?.type === "machine")
-        charts.set(
-          frame.key,
-          frame.definition.transitions.map(({ guard }) => guard),
-        );
-      for (const record of frame?.type === "records" ? frame.records : []) {
-        const machine = record.machine === "task" ? taskChart.id : record.machine;
-        world.take({ what: "record", serial: records.push(record), time: 0, record: { ...record, machine } });
+      for (const part of splitGuards(sent)) {
+        const frame = readApplicationFrame(JSON.stringify(part));
+        if (frame === null) records.length = 0;
+        else take(frame);
       }
     },
   });
@@ -268,11 +274,22 @@ describe("the params of guards", () => {
     const charts = new Charts({ machines: {}, recorded: null, clock: new VirtualClock(), changed: () => undefined });
     onTestFinished(() => charts.close());
     const names = [];
-    const { follow, shown } = observer((frame) => names.push(charts.add(frame.definition, undefined, frame.key)));
+    const { follow, shown } = observer((frame) => names.push(charts.add(frame.definition, undefined, frame.plain)));
     for (let n = 0; n < 257; n += 1) for (const key of ["a", "b"]) follow(gate(key, `m${n}`));
     await shown();
     expect(names.slice(0, -2)).not.toContain(undefined);
     expect(names.slice(2 * 256)).toEqual([undefined, undefined]);
+  });
+
+  it("make no chart for each subset of the guards that differ", async () => {
+    const charts = new Charts({ machines: {}, recorded: null, clock: new VirtualClock(), changed: () => undefined });
+    onTestFinished(() => charts.close());
+    for (let bits = 0; bits < 8; bits += 1) {
+      const { follow, shown } = observer((frame) => charts.add(frame.definition, undefined, frame.plain));
+      follow(createMachine({ on: { go: [1, 2, 4].map((bit) => ({ guard: { type: "is", params: bits & bit } })) } }));
+      await shown();
+    }
+    expect(charts.definitions.machines).toHaveLength(2);
   });
 
   it("make no chart for each load of a tab either", async () => {
@@ -280,7 +297,7 @@ describe("the params of guards", () => {
     onTestFinished(() => charts.close());
     const names = [];
     for (const key of ["a", "b", 'c) and "(d', "a"]) {
-      const { follow, shown } = observer((frame) => names.push(charts.add(frame.definition, undefined, frame.key)));
+      const { follow, shown } = observer((frame) => names.push(charts.add(frame.definition, undefined, frame.plain)));
       follow(gate(key));
       await shown();
     }

@@ -8,7 +8,13 @@ const outcomes = ["taken", "ignored", "failed", "stopped", "refused", "unsupport
 export type SendOutcome = (typeof outcomes)[number];
 
 export type ApplicationFrame =
-  | { readonly type: "machine"; readonly key: string; readonly definition: ChartDefinition }
+  /** `plain` is the chart without the params of its guards, if it has any. On a socket, see guard-frames.ts. */
+  | {
+      readonly type: "machine";
+      readonly key: string;
+      readonly definition: ChartDefinition;
+      readonly plain?: ChartDefinition | undefined;
+    }
   /** A record names its machine by that key, and its actor as `parent/child`. `gap` counts records that were left out. */
   | { readonly type: "records"; readonly records: readonly TraceRecord[]; readonly gap: number }
   | { readonly type: "sent"; readonly id: number; readonly outcome: SendOutcome };

@@ -50,7 +50,7 @@ export class Applications {
       take: (frame, own) => {
         if (frame.type === "sent") connected.waiting.get(frame.id)?.(frame.outcome);
         if (frame.type === "machine" && names.size < maxMachines)
-          names.set(frame.key, this.#charts.add(frame.definition, own, frame.key));
+          names.set(frame.key, this.#charts.add(frame.definition, own, frame.plain));
         if (frame.type !== "records") return;
         const time = this.#clock.wall();
         if (frame.gap > 0)

@@ -3,22 +3,16 @@
  * use up its limit of charts on each new set of params. So a chart is sent twice without params, first under a key that
  * lists its guards with them. No record names that key, so such an inspector ignores it.
  */
-import type { ChartDefinition } from "../chart/definition.ts";
 import type { ApplicationFrame } from "./application-frames.ts";
-
-type ChartFrame = Extract<ApplicationFrame, { readonly type: "machine" }>;
 
 const prefix = "guards:";
 
-export function splitGuards(frame: ChartFrame, withoutParams: ChartDefinition): ChartFrame[] {
-  const guards = frame.definition.transitions.map(({ guard }, at) =>
-    guard === withoutParams.transitions[at]?.guard ? null : guard,
-  );
-  return [prefix + JSON.stringify(guards), frame.key].map((key) => ({
-    type: "machine",
-    key,
-    definition: withoutParams,
-  }));
+/** Returns the frames that stand for one on a socket. */
+export function splitGuards(frame: ApplicationFrame): ApplicationFrame[] {
+  if (frame.type !== "machine" || frame.plain === undefined) return [frame];
+  const { definition, plain } = frame;
+  const guards = definition.transitions.map(({ guard }, at) => (guard === plain.transitions[at]?.guard ? null : guard));
+  return [prefix + JSON.stringify(guards), frame.key].map((key) => ({ type: "machine", key, definition: plain }));
 }
 
 /** Returns a function that takes the frames of one socket, and gives `take` each chart with its params. */
@@ -27,12 +21,13 @@ export function joiningGuards(take: (frame: ApplicationFrame) => void): (frame: 
   return (frame) => {
     if (frame.type !== "machine") return take(frame);
     if (frame.key.startsWith(prefix)) return void (guards = listIn(frame.key.slice(prefix.length)));
+    if (guards.length === 0) return take(frame);
     const transitions = frame.definition.transitions.map((one, at) => {
       const guard = guards[at];
       return typeof guard === "string" ? { ...one, guard } : one;
     });
     guards = [];
-    return take({ ...frame, definition: { ...frame.definition, transitions } });
+    return take({ ...frame, definition: { ...frame.definition, transitions }, plain: frame.definition });
   };
 }
 

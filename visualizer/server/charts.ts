@@ -6,7 +6,6 @@ import type { ChartView, Drawing } from "../chart/drawing.ts";
 import { LayoutThread } from "../chart/layout-thread.ts";
 import { overviewOf, wholeView } from "../chart/parts.ts";
 import { drawingKey, readDrawings } from "../chart/drawings.ts";
-import { shapeIn, withoutOwnParams } from "../chart/variants.ts";
 import { freeName } from "../history/active-state.ts";
 import type { Definitions, Opening } from "../history/stream.ts";
 
@@ -15,8 +14,8 @@ export interface ChartsOptions {
   /** The charts of a recording come with it. */
   readonly recorded: Definitions | null;
   readonly clock: Clock;
-  /** There is a new chart. */
-  changed(): void;
+  /** There is a new chart, or all were replaced. */
+  changed(how: "added" | "replaced"): void;
 }
 
 const maxCharts = 256;
@@ -31,7 +30,8 @@ export class Charts {
   #definitions: Definitions;
   /** Of applications' machines, by the hash of their definition. */
   readonly #names = new Map<string, string>();
-  readonly #firstOfShape = new Map<string, ChartDefinition>();
+  /** The hash of each chart without params, and that of its first variant with params, if it has had one. */
+  readonly #shapes = new Map<string, string | undefined>();
   readonly #built = readDrawings();
   readonly #drawings = new Map<string, Promise<Drawing | null>>();
   readonly #thread: LayoutThread;
@@ -57,31 +57,30 @@ export class Charts {
 
   /**
    * A machine of an application. @returns what pages call it; undefined when there are too many.
-   * @param key is what the application calls it.
+   * @param plain is the chart without the params of its guards. Each load of a tab can bring other params, so all
+   * variants but the first share it, and they count as one machine.
    */
-  add(given: ChartDefinition, machine?: AnyStateMachine, key = ""): string | undefined {
-    const shape = shapeIn(key);
-    const first = shape === undefined ? undefined : this.#firstOfShape.get(shape);
-    const definition = first === undefined ? given : withoutOwnParams(given, first);
-    const hash = definitionHash(definition);
-    // The first variants have their own limit, or a factory's machines would count twice.
-    const isFirstVariant = shape !== undefined && first === undefined;
-    const count = isFirstVariant ? this.#firstOfShape.size : this.#names.size - this.#firstOfShape.size;
-    if (this.#names.has(hash) || count >= maxCharts) return this.#names.get(hash);
+  add(given: ChartDefinition, machine?: AnyStateMachine, plain = given): string | undefined {
+    const variant = definitionHash(given);
+    const shape = plain === given ? variant : definitionHash(plain);
+    if (!this.#shapes.has(shape) && this.#shapes.size >= maxCharts) return undefined;
+    const first = this.#shapes.get(shape) ?? (variant === shape ? undefined : variant);
+    this.#shapes.set(shape, first);
+    const [hash, definition] = variant === first ? [variant, given] : [shape, plain];
+    if (this.#names.has(hash)) return this.#names.get(hash);
     const wanted = ownNames.has(definition.id) ? `app-${definition.id}` : definition.id.replaceAll(":", "-");
     const name = freeName(new Set(this.#names.values()), wanted);
     this.#names.set(hash, name);
-    if (isFirstVariant) this.#firstOfShape.set(shape, definition);
     if (machine !== undefined) this.machines.set(name, machine);
     this.#definitions = { type: "definitions", machines: [...this.#definitions.machines, { name, definition }] };
-    this.#options.changed();
+    this.#options.changed("added");
     return name;
   }
 
   /** Replaces all charts. */
   replace(definitions: Definitions): void {
     this.#definitions = definitions;
-    this.#options.changed();
+    this.#options.changed("replaced");
   }
 
   /** Never rejects. @returns null when there is no such chart, or no layout was found in time. */

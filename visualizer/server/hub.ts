@@ -42,6 +42,7 @@ export class Hub {
   readonly #pages = new Set<PageLink>();
   readonly #listeners = new Set<(entries: readonly StreamEntry[]) => void>();
   #pending: StreamEntry[] = [];
+  #pendingCharts: Definitions | undefined;
   #timer: TimerHandle | null = null;
   #link: LinkState = "connected";
 
@@ -106,8 +107,22 @@ export class Hub {
     this.add([live.note("faults", `faults in force: ${faultsText(faults) || "none"}`, clock.wall(), { faults })]);
   }
 
+  /** Sends the charts before the next entries. Each frame has all charts, so only the last of a burst is sent. */
+  broadcastSoon(frame: Definitions): void {
+    if (this.#pages.size === 0 && this.#pendingCharts === undefined) return;
+    this.#pendingCharts = frame;
+    this.#schedule();
+  }
+
   broadcast(frame: Definitions): void {
+    this.#pendingCharts = undefined;
     for (const page of this.#pages) page.sendFrame(frame);
+  }
+
+  /** The pending entries go first, or a page that catches up would get them twice. */
+  sendAlive(page: PageLink): void {
+    this.flush();
+    page.sendAlive(() => this.snapshot());
   }
 
   snapshot(): SnapshotFrame {
@@ -185,6 +200,7 @@ export class Hub {
     const { clock, live } = this.#options;
     clock.clearTimer(this.#timer);
     this.#timer = null;
+    if (this.#pendingCharts !== undefined) this.broadcast(this.#pendingCharts);
     const entries = thin(this.#pending);
     this.#pending = [];
     const { serial } = live;

@@ -39,7 +39,9 @@ export class PageLink {
     if (this.#socket.readyState === this.#socket.OPEN) this.#socket.send(text);
   }
 
-  sendAlive(): void {
+  /** A page that is behind catches up here too, because a quiet application causes no further delta. */
+  sendAlive(snapshot: () => SnapshotFrame): void {
+    if (this.#isBehind && this.#socket.bufferedAmount <= caughtUpBytes) this.#catchUp(snapshot());
     if (this.#isWelcomed && this.#socket.bufferedAmount === 0) this.sendFrame({ type: "alive" });
   }
 

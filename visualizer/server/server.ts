@@ -130,7 +130,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
     machines: options.machines,
     recorded: options.recording?.definitions ?? null,
     clock: options.clock,
-    changed: () => hub.broadcast(charts.definitions),
+    changed: (how) => (how === "added" ? hub.broadcastSoon(charts.definitions) : hub.broadcast(charts.definitions)),
   });
   const applications = new Applications(hub, charts, options.clock);
   const hello = helloOf(options, [...commands.keys()]);
@@ -328,7 +328,7 @@ function servePage(
 }
 
 function setPulse(hub: Hub, link: PageLink): () => void {
-  return hub.every(1000, () => link.sendAlive());
+  return hub.every(1000, () => hub.sendAlive(link));
 }
 
 /** Unsent bytes at which a receiver that reads too slowly is let go: its protocol cannot say that something is missing. */

@@ -103,7 +103,7 @@ export class ClusterWatcher {
     this.#hub.add(this.#hub.live.checkSilence(now, clock.wall()));
     if (now - this.#aliveAt >= renewEveryMs) {
       this.#aliveAt = now;
-      for (const page of this.#hub.pages) page.sendAlive();
+      for (const page of this.#hub.pages) this.#hub.sendAlive(page);
     }
     this.#checkTimer = clock.setTimer(() => this.#check(), checkEveryMs);
   }
