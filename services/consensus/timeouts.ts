@@ -114,14 +114,15 @@ export class PeerTimeouts {
   /**
    * Returns the time that this peer waits, in addition to its random jitter, before it stands for election. Candidates collide if they start within
    * one fsync of each other, and on slow disks that is longer than the jitter. So the members take turns, in an order that changes with each epoch.
-   * @param cause has begun the election. If it names a successor, that member has the first turn, and its sender none.
+   * @param cause has begun the election. On a busy disk, a successor that it names has the first turn.
    */
   candidacyDelayMs({ self, promised, fact }: PeerContext, cause?: PeerEvent): number {
     const members = membersOf(fact.views);
-    const hasSuccessor = cause?.type === "handover" && cause.successor !== "";
-    const rivals = hasSuccessor ? members.filter((peer) => peer !== cause.successor && peer !== cause.from) : members;
+    // On an idle disk, a collision with the successor costs less than the wait for one that has failed.
+    const yieldsTurn = cause?.type === "handover" && cause.successor !== "" && this.#ports.isBusy?.() === true;
+    const rivals = yieldsTurn ? members.filter((peer) => peer !== cause.successor && peer !== cause.from) : members;
     const turn =
-      Number(hasSuccessor) + ((Math.max(0, rivals.indexOf(self)) + promised.epoch) % Math.max(1, rivals.length));
+      Number(yieldsTurn) + ((Math.max(0, rivals.indexOf(self)) + promised.epoch) % Math.max(1, rivals.length));
     // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
     this.#expireBackoff();
     const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);

@@ -25,13 +25,14 @@ it.each([
   });
 });
 
-function peerWith(writeMs = 0) {
+function peerWith(writeMs = 0, isBusy = false) {
   const clock = new VirtualClock();
   const timeouts = new PeerTimeouts({
     clock,
     settings: () => defaultSettings,
     writeMs: () => writeMs,
     usualWriteMs: () => writeMs,
+    isBusy: () => isBusy,
   });
   const contextOf = (epoch: number, accepted = 0, leader = "a", committedSeq = 0) =>
     ({
@@ -104,9 +105,12 @@ it.each([
   expect([2, 3, 4].map((epoch) => timeouts.candidacyDelayMs(contextOf(epoch)))).toEqual([0, turnMs, 2 * turnMs]);
 });
 
-it.each([1, 2, 3])("the turn after a named successor's is never wasted, and no other is lost (epoch %i)", (epoch) => {
-  const { timeouts, contextOf } = peerWith(300);
-  const delayMs = (successor) =>
-    timeouts.candidacyDelayMs(contextOf(epoch), { type: "handover", from: "a", successor });
-  expect([delayMs(""), delayMs("c")]).toEqual([timeouts.candidacyDelayMs(contextOf(epoch)), diskExtensionMs(300) / 2]);
+it.each([1, 2, 3])("a handover changes the turns only with a successor and a busy disk (epoch %i)", (epoch) => {
+  const delayMs = (isBusy, cause) => {
+    const { timeouts, contextOf } = peerWith(300, isBusy);
+    return timeouts.candidacyDelayMs(contextOf(epoch), cause && { type: "handover", from: "a", ...cause });
+  };
+  expect(delayMs(false, { successor: "c" })).toBe(delayMs(false));
+  expect(delayMs(true, { successor: "" })).toBe(delayMs(true));
+  expect(delayMs(true, { successor: "c" })).toBe(diskExtensionMs(3 * 300) / 2);
 });
