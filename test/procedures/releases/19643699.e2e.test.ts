@@ -1,5 +1,6 @@
 /** The upgrade from 19643699 and its rollback, as docs/operations/upgrading/0.4.0.md prints them. */
 import { it } from "vitest";
+import { eventually } from "#test/support/cluster";
 import { firstStart } from "../support/first-start.ts";
 import { withHotKey } from "../support/hot-key.ts";
 import { commandsOf, operations, from030, from040 } from "../support/pages.ts";
@@ -34,7 +35,16 @@ it(
       await site.run(...blocks);
       await expectFinalized(site);
       // The old client's watch now meets a change of leader with write chains.
-      await site.ledger.client.admin.stepDown("hot", { timeoutMs: 120_000 });
+      await eventually("a leader that steps down", () =>
+        site.ledger.client.admin.stepDown("hot", { timeoutMs: 120_000 }).then(
+          () => true,
+          (error) => {
+            // On a slow machine, an election can be under way at any time.
+            if (error.code === "UNAVAILABLE") return false;
+            throw error;
+          },
+        ),
+      );
     }),
   ),
 );
