@@ -37,6 +37,10 @@ export class FanOuts {
     for (const child of passed) if (!isOwn(child)) this.#passed.add(child);
   }
 
+  get isEmpty(): boolean {
+    return this.#passed.size === 0;
+  }
+
   /** The descendants of a passed child are passed too. */
   has(address: Address | undefined): boolean {
     return address !== undefined && (this.#passed.has(address) || this.has(parentOf(address)));

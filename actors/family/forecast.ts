@@ -15,18 +15,27 @@ import { childAt } from "./messages.ts";
 import type { Stepper } from "./rehearsal.ts";
 import { lineageOf, maxWholeFamily, Relatives } from "./relatives.ts";
 
-/** A forecast ends after this many steps, because it blocks the thread, and an exchange of messages may be endless. */
-const maxSteps = 100;
+/** A forecast ends after this many steps, because its promise waits, and an exchange of messages may be endless. */
+const maxSteps: Readonly<Record<Scope, number>> = { near: 100, whole: 1000 };
 
 interface Forecaster extends Stepper {
   apply(step: Step, job: Input): Step;
 }
 
-/** The promises and child machines that would be stopped. */
-export type Forecast = ReadonlySet<Address>;
+/** A `near` forecast may leave out fan-outs. A `whole` one reads every member of the family. */
+export type Scope = "near" | "whole";
+
+export interface Forecast {
+  /** The promises and child machines that would be stopped. */
+  readonly stops: ReadonlySet<Address>;
+  /** Whether a fan-out was left out, whose steps could prevent a stop. */
+  readonly isPartial: boolean;
+  /** The time on the monotonic clock at which the forecast was finished. */
+  readonly madeAt: number;
+}
 
 /** Whether a promise would be stopped, alone or with its actor or an ancestor of that. */
-export function isStopped(stops: Forecast, { address, record }: Listed, promise: JobOf<"promise">): boolean {
+export function isStopped({ stops }: Forecast, { address, record }: Listed, promise: JobOf<"promise">): boolean {
   return lineageOf(childAddress(address, record.life, { seq: promise.child })).some((one) => stops.has(one));
 }
 
@@ -35,32 +44,37 @@ export async function forecast(
   runtime: Forecaster,
   actor: Listed,
   time: number,
+  scope: Scope,
   call: Call,
 ): Promise<Forecast | undefined> {
-  const relatives = await readFamily(runtime, actor, time, call);
+  const { records } = runtime;
+  const { clock } = records;
+  const { address, record } = actor;
+  const fanOuts = scope === "near" && mustPassFanOuts(record) ? new FanOuts(actor) : undefined;
+  const relatives = new Relatives(records, address, record.life, call, record, fanOuts);
+  await (scope === "near" ? readNear(relatives, time) : relatives.readInFull());
   const stops = new Set<Address>();
-  for (let steps = 1; steps <= maxSteps; steps += 1) {
-    const pending = oldestJob(relatives, { time, rank: eventRank }, runtime.records.clock.wall());
+  for (let steps = 1; steps <= maxSteps[scope]; steps += 1) {
+    const pending = oldestJob(relatives, { time, rank: eventRank }, clock.wall());
     if (pending === undefined) break;
     try {
-      for (const address of rehearse(runtime, relatives, pending)) stops.add(address);
+      for (const stopped of rehearse(runtime, relatives, pending)) stops.add(stopped);
     } catch (error) {
       // The real step meets the same error, and reports it.
       if (!isJobFailure(error) && !hasCode(error, "ACTOR_MISMATCH", "CORRUPT")) throw error;
     }
     removeJob(pending.record, pending.job);
+    // Each step has its own turn of the event loop, or the forecasts of many families would cost the worker its session.
+    await new Promise<void>((resolve) => clock.defer(resolve));
   }
-  return stops.size === 0 ? undefined : stops;
+  return stops.size === 0 ? undefined : { stops, isPartial: fanOuts?.isEmpty === false, madeAt: clock.now() };
 }
 
 /**
  * A message can move from an unread member to its parent, which was read before, so two readings must agree. One is
  * enough if only the root has children, because a claim reads the root again, and in a large family, where it is slow.
  */
-async function readFamily({ records }: Forecaster, actor: Listed, time: number, call: Call): Promise<Relatives> {
-  const { address, record } = actor;
-  const fanOuts = mustPassFanOuts(record) ? new FanOuts(actor) : undefined;
-  const relatives = new Relatives(records, address, record.life, call, record, fanOuts);
+async function readNear(relatives: Relatives, time: number): Promise<void> {
   const { members } = relatives;
   for (let readings = 0; readings < maxReadings; readings += 1) {
     const isUnchanged = await relatives.readAll(
@@ -70,7 +84,6 @@ async function readFamily({ records }: Forecaster, actor: Listed, time: number, 
     if (isUnchanged || members.size > maxWholeFamily || [...members.values()].every(({ src }) => src.length <= 1))
       break;
   }
-  return relatives;
 }
 
 /** Applies a job to the records of the relatives, and returns the children that its step stops. */

@@ -83,6 +83,14 @@ export class Relatives {
     return before.size === this.members.size && [...before].every(([at, { rev }]) => this.members.get(at)?.rev === rev);
   }
 
+  /** Reads every member. The parents are then read again, because a message may have moved up to one meanwhile. */
+  async readInFull(): Promise<void> {
+    this.#isReadInFull = true;
+    await this.readAll();
+    const parents = [...this.members].filter(([, { children }]) => children.some(isLivingMachine));
+    await this.read(parents.map(([address]) => address).toReversed());
+  }
+
   async read(addresses: readonly Address[]): Promise<void> {
     for (let start = 0; start < addresses.length; start += readAtOnce) {
       const batch = addresses.slice(start, start + readAtOnce);

@@ -117,7 +117,7 @@ export class EffectRun {
     const address = this.#address;
     const wake = this.#wake;
     const { records } = runtime;
-    const call = runtime.workerCall();
+    let call = runtime.workerCall();
     const known = await records.fetch(address, call);
     const job = known.record && runnableEffects(known.record).find(({ seq }) => seq === wake.seq);
     if (known.record === undefined || job === undefined || !this.#isWoken(job)) {
@@ -126,8 +126,10 @@ export class EffectRun {
     }
     checkNotNewer(runtime.code, address, known.record);
     if (job.kind === "promise" && job.outcome === undefined && hasFamily(known.record)) {
-      const postponed = await this.#slot.lease.backlog.hear({ address, record: known.record }, job, call);
+      const postponed = await this.#slot.lease.backlog.hear({ address, record: known.record }, job);
       if (postponed !== undefined) return postponed;
+      // The forecast may have used up the first call's timeout.
+      call = runtime.workerCall();
     }
     const { life } = known.record;
     const { attempts } = job;

@@ -138,3 +138,53 @@ test("the steps before the one that stops a promise are not tried again after ea
   expect([outcome, charge.mock.calls.length]).toEqual(["lapsed", 0]);
   expect(row.mock.calls.length).toBeLessThan(8 * 60);
 });
+
+/** A root whose `parts` children end after 20 s. It counts them with `countPart`, and `config` adds to its chart. */
+function batchOf(parts, countPart, config, actors) {
+  const entry = Array.from({ length: parts }, (_, n) => spawnChild("part", { id: `k${n}` }));
+  const on = { ...config.on, "xstate.done.actor.*": { actions: countPart } };
+  return machineOf({ context: { n: 0 }, entry, ...config, on }, { actors: { part: waiting(20_000), ...actors } });
+}
+
+/** Sends GO at the start of an outage from 10 s to 30 s, and returns the actor 20 s after that. */
+async function afterOutage(machine, options = {}) {
+  const { store, sleep, run } = await virtualStore(4);
+  const actors = durable(machine, { store });
+  let snapshot;
+  await run(async () => {
+    const first = new AbortController();
+    const working = durable(machine, { store }).work({ signal: first.signal });
+    await actors.start("a");
+    await sleep(10_000);
+    first.abort();
+    await working;
+    await actors.send("a", { type: "GO" });
+    await sleep(20_000);
+    void actors.work({ signal: new AbortController().signal, ...options });
+    await sleep(20_000);
+    snapshot = await actors.get("a");
+  });
+  return snapshot;
+}
+
+test.each([
+  [3, 3, "paid"],
+  [100, 100, "paid"],
+  [100, 101, "aborted"],
+])("after %i overdue children, a deadline that wants %i leaves a charge %s", async (parts, wanted, outcome) => {
+  const charge = vi.fn<() => Promise<void>>(async () => undefined);
+  const invoke = { src: "audit", onDone: { guard: ({ context }) => context.n < wanted, target: ".aborted" } };
+  const paying = { invoke: { src: "charge", onDone: "paid" }, after: { 21_000: "late" } };
+  const states = { idle: { on: { GO: "paying" } }, paying, paid: {}, late: {}, aborted: {} };
+  const actors = { audit: waiting(25_000), charge: fromPromise(charge) };
+  const { value } = await afterOutage(batchOf(parts, count, { invoke, initial: "idle", states }, actors));
+  expect([value, charge.mock.calls.length]).toEqual([outcome, outcome === "paid" ? 1 : 0]);
+});
+
+test("promises share a forecast in which other children end", async () => {
+  const counted = vi.fn<(args) => object>(({ context }) => ({ n: context.n + 1 }));
+  const on = { GO: { actions: Array.from({ length: 100 }, (_, n) => spawnChild("mail", { id: `p${n}` })) } };
+  const machine = batchOf(40, assign(counted), { on }, { mail: fromPromise(async () => undefined) });
+  expect((await afterOutage(machine, { concurrency: 4 })).context.n).toBe(140);
+  expect(counted.mock.calls.length).toBeLessThan(2 * 140);
+});
