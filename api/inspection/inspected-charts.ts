@@ -17,8 +17,8 @@ function keyed(definition: ChartDefinition): KeyedChart {
 }
 
 function keyedWithParams(machine: AnyStateMachine, plain: KeyedChart): KeyedChart {
-  const { machine: key, definition } = keyed(chartWithParams(machine));
-  return key === plain.machine ? plain : { machine: key, definition, plain: plain.definition };
+  const definition = chartWithParams(machine, plain.definition);
+  return definition === plain.definition ? plain : { ...keyed(definition), plain: plain.definition };
 }
 
 export class InspectedCharts {

@@ -73,12 +73,15 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     const on = { open: { guard: { type: "hasKey", params: { key: "${key}" } }, target: "busy" } };
     const till = createMachine({ id: "till", initial: "idle", states: { idle: { on }, busy: {} } });`;
 
-  it("shows the params of a tab's guards", async () => {
+  it("shows the params of a tab's guards, until another tab has other ones", async () => {
     const { url, server } = await startForApplications(newFolder());
     await (await openApplication(server, gated("a"))).evaluate("mount()");
     await page.goto(url);
     await see('[data-state="idle"]');
     expect(await page.locator("body").textContent()).toContain('hasKey(key: "a")');
+    await (await openApplication(server, gated("b"))).evaluate("mount()");
+    await see("svg", "[hasKey]");
+    expect(await page.locator("body").textContent()).not.toContain('key: "a"');
   });
 
   it("sends the same chart for any params, because 0.7.0 keeps each different one", async () => {

@@ -289,7 +289,7 @@ describe("the params of guards", () => {
       follow(createMachine({ on: { go: [1, 2, 4].map((bit) => ({ guard: { type: "is", params: bits & bit } })) } }));
       await shown();
     }
-    expect(charts.definitions.machines).toHaveLength(2);
+    expect(charts.definitions.machines).toHaveLength(1);
   });
 
   it("make no chart for each load of a tab either", async () => {
@@ -302,8 +302,18 @@ describe("the params of guards", () => {
       await shown();
     }
     const guards = charts.definitions.machines.map(({ definition }) => definition.transitions[0].guard);
-    expect(guards).toEqual(['hasKey(key: "a")', "hasKey"]);
-    expect(names).toEqual([names[0], names[1], names[1], names[0]]);
+    expect(guards).toEqual(["hasKey"]);
+    expect(names).toEqual(["gate", "gate", "gate", "gate"]);
+  });
+
+  it("are read only as far as a label can show them", async () => {
+    const rows = Array.from({ length: 200 }, (_, n) => [`sku${n}`, { price: n }]);
+    const read = vi.spyOn(Object, "getOwnPropertyDescriptor");
+    const { follow, shown, guards } = observer();
+    follow(createMachine({ on: { buy: { guard: { type: "isListed", params: Object.fromEntries(rows) } } } }));
+    await shown();
+    expect(guards()).toEqual([expect.stringMatching(/^isListed\(sku0: /)]);
+    expect(read.mock.calls.filter(([, name]) => /^(sku|price)/.test(String(name))).length).toBeLessThan(100);
   });
 });
 

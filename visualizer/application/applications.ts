@@ -45,12 +45,14 @@ export class Applications {
     const boot = `b${(this.#count += 1)}`;
     const connected: Connected = { sendFrame, prefix: node === "app" ? "" : `${node} `, waiting: new Map() };
     this.#connected.set(node, connected);
-    const names = new Map<string, string | undefined>();
+    const names = new Map<string, string>();
     return {
       take: (frame, own) => {
         if (frame.type === "sent") connected.waiting.get(frame.id)?.(frame.outcome);
-        if (frame.type === "machine" && names.size < maxMachines)
-          names.set(frame.key, this.#charts.add(frame.definition, own, frame.plain));
+        if (frame.type === "machine" && names.size < maxMachines) {
+          const name = this.#charts.add(frame.definition, own, frame.plain);
+          if (name !== undefined) names.set(frame.key, name);
+        }
         if (frame.type !== "records") return;
         const time = this.#clock.wall();
         if (frame.gap > 0)

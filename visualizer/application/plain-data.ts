@@ -69,11 +69,11 @@ export class PlainReader {
   }
 }
 
-/** Converts one value. The conversion ends early once `isLate` returns true. */
-export function toPlain(value: unknown, isLate = (): boolean => false): Json {
+/** Converts one value, up to about `characters`. The conversion ends early once `isLate` returns true. */
+export function toPlain(value: unknown, isLate = (): boolean => false, characters = maxCharacters): Json {
   const conversion: Conversion = { spent: 0, names: new Map() };
   const root = partOf(value, undefined, conversion);
-  while (!root.isDone && conversion.spent < maxCharacters && !(conversion.spent > minCharacters && isLate()))
+  while (!root.isDone && conversion.spent < characters && !(conversion.spent > minCharacters && isLate()))
     root.advance();
   return root.result();
 }

@@ -77,24 +77,21 @@ export function chartDefinition(machine: AnyStateMachine): ChartDefinition {
 }
 
 /**
- * As `chartDefinition`, with the static params of guards. They can come from the environment, so only the live page
- * gets them: a picture would depend on where it is checked, and the stored chart of durable actors could keep a secret.
+ * Returns `plain` with the static params of guards, or `plain` itself if there are none. They can come from the
+ * environment, so only an inspector and its recordings get them: a picture would depend on where it is checked, and
+ * the stored chart of durable actors could keep a secret.
  */
-export function chartWithParams(machine: AnyStateMachine): ChartDefinition {
-  return chartWithGuards(machine, formatGuardWithParams);
+export function chartWithParams(machine: AnyStateMachine, plain = chartDefinition(machine)): ChartDefinition {
+  const guards = transitionsOf(machine.root).map((transition) => guardLabel(transition, formatGuardWithParams));
+  if (plain.transitions.every(({ guard }, at) => guard === guards[at])) return plain;
+  return { ...plain, transitions: plain.transitions.map((one, at) => ({ ...one, guard: guards[at] ?? one.guard })) };
 }
 
 /** As `chartDefinition`, with another wording of the guards. */
 export function chartWithGuards(machine: AnyStateMachine, format: GuardFormat): ChartDefinition {
   const root = machine.root as AnyStateNode;
-  const states: ChartState[] = [];
-  const transitions: AnyTransitionDefinition[] = [];
-  const visit = (node: AnyStateNode): void => {
-    if (node.parent !== undefined) states.push(readState(node));
-    transitions.push(...(node.always ?? []), ...[...node.transitions.values()].flat());
-    for (const child of childrenOf(node)) visit(child);
-  };
-  visit(root);
+  const states = nodesOf(root).slice(1).map(readState);
+  const transitions = transitionsOf(root);
   const isBack = retreats(root, transitions);
   const rootState = readState(root);
   return {
@@ -109,8 +106,7 @@ export function chartWithGuards(machine: AnyStateMachine, format: GuardFormat): 
 
 /** Returns each `meta.purpose` by the path of its state. Unlike a description, a purpose is not drawn. */
 export function purposesOf(machine: AnyStateMachine): Record<string, string> {
-  const within = (node: AnyStateNode): AnyStateNode[] => [node, ...childrenOf(node).flatMap(within)];
-  const all = within(machine.root).map((node) => [pathOf(node), metaText(node.meta, "purpose")] as const);
+  const all = nodesOf(machine.root).map((node) => [pathOf(node), metaText(node.meta, "purpose")] as const);
   return Object.fromEntries(all.filter(([, purpose]) => purpose !== ""));
 }
 
@@ -156,6 +152,15 @@ export function transitionText({ label, guard, actions, ignored }: ChartTransiti
 
 function childrenOf(node: AnyStateNode): AnyStateNode[] {
   return Object.values(node.states);
+}
+
+/** Returns a state and its descendants, parents before children. */
+function nodesOf(node: AnyStateNode): AnyStateNode[] {
+  return [node, ...childrenOf(node).flatMap(nodesOf)];
+}
+
+function transitionsOf(root: AnyStateNode): AnyTransitionDefinition[] {
+  return nodesOf(root).flatMap((node) => [...(node.always ?? []), ...[...node.transitions.values()].flat()]);
 }
 
 function pathOf(node: AnyStateNode): string {

@@ -42,7 +42,7 @@ function formatIn(guard: unknown, style: Style): string {
 /** Params that a function computes differ from step to step, so a chart has none to show. */
 function paramsText(params: unknown): string {
   if (params === undefined || typeof params === "function") return "";
-  const text = valueText(toPlain(params)).replace(/^\{ ?(.*?) ?\}$/s, "$1");
+  const text = valueText(toPlain(params, undefined, maxCharacters)).replace(/^\{ ?(.*?) ?\}$/s, "$1");
   return text === "" ? "" : `(${text})`;
 }
 

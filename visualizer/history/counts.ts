@@ -19,8 +19,7 @@ export class TraceCounts {
     if (record.machine === messageMachine || record.kind === "stopped") return;
     let tallies = this.#machines.get(record.machine);
     if (tallies === undefined) {
-      // An inspector has up to 256 machines, each with and without the params of its guards.
-      if (this.#machines.size >= 512) return;
+      if (this.#machines.size >= 256) return;
       tallies = { states: new Map(), transitions: new Map(), cells: new Map() };
       this.#machines.set(record.machine, tallies);
     }

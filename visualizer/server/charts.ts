@@ -14,7 +14,7 @@ export interface ChartsOptions {
   /** The charts of a recording come with it. */
   readonly recorded: Definitions | null;
   readonly clock: Clock;
-  /** There is a new chart, or all were replaced. */
+  /** One chart is new or has lost its params, or all were replaced. */
   changed(how: "added" | "replaced"): void;
 }
 
@@ -28,10 +28,8 @@ export class Charts {
   /** Those that run in this process, by the name that their records have. */
   readonly machines: Map<string, AnyStateMachine>;
   #definitions: Definitions;
-  /** Of applications' machines, by the hash of their definition. */
-  readonly #names = new Map<string, string>();
-  /** The hash of each chart without params, and that of its first variant with params, if it has had one. */
-  readonly #shapes = new Map<string, string | undefined>();
+  /** The name and the hash of each application's chart, by the hash of that chart without the params of its guards. */
+  readonly #shapes = new Map<string, { readonly name: string; readonly hash: string }>();
   readonly #built = readDrawings();
   readonly #drawings = new Map<string, Promise<Drawing | null>>();
   readonly #thread: LayoutThread;
@@ -57,24 +55,31 @@ export class Charts {
 
   /**
    * A machine of an application. @returns what pages call it; undefined when there are too many.
-   * @param plain is the chart without the params of its guards. Each load of a tab can bring other params, so all
-   * variants but the first share it, and they count as one machine.
+   * @param plain is the chart without the params of its guards. Machines that differ only in params, as those of a
+   * factory or of a reloaded tab can, share that chart, and so they also share their counts.
    */
   add(given: ChartDefinition, machine?: AnyStateMachine, plain = given): string | undefined {
-    const variant = definitionHash(given);
-    const shape = plain === given ? variant : definitionHash(plain);
-    if (!this.#shapes.has(shape) && this.#shapes.size >= maxCharts) return undefined;
-    const first = this.#shapes.get(shape) ?? (variant === shape ? undefined : variant);
-    this.#shapes.set(shape, first);
-    const [hash, definition] = variant === first ? [variant, given] : [shape, plain];
-    if (this.#names.has(hash)) return this.#names.get(hash);
-    const wanted = ownNames.has(definition.id) ? `app-${definition.id}` : definition.id.replaceAll(":", "-");
-    const name = freeName(new Set(this.#names.values()), wanted);
-    this.#names.set(hash, name);
+    const hash = definitionHash(given);
+    const shape = plain === given ? hash : definitionHash(plain);
+    const known = this.#shapes.get(shape);
+    if (known !== undefined) {
+      if (known.hash !== hash && known.hash !== shape) this.#set(shape, known.name, shape, plain);
+      return known.name;
+    }
+    if (this.#shapes.size >= maxCharts) return undefined;
+    const wanted = ownNames.has(given.id) ? `app-${given.id}` : given.id.replaceAll(":", "-");
+    const name = freeName(new Set([...this.#shapes.values()].map((one) => one.name)), wanted);
     if (machine !== undefined) this.machines.set(name, machine);
-    this.#definitions = { type: "definitions", machines: [...this.#definitions.machines, { name, definition }] };
-    this.#options.changed("added");
+    this.#set(shape, name, hash, given);
     return name;
+  }
+
+  #set(shape: string, name: string, hash: string, definition: ChartDefinition): void {
+    const { machines } = this.#definitions;
+    const at = this.#shapes.has(shape) ? machines.findLastIndex((one) => one.name === name) : machines.length;
+    this.#shapes.set(shape, { name, hash });
+    this.#definitions = { type: "definitions", machines: machines.toSpliced(at, 1, { name, definition }) };
+    this.#options.changed("added");
   }
 
   /** Replaces all charts. */

@@ -12,7 +12,7 @@ import { steady } from "../widgets/memo.ts";
 import { opening, phase } from "../state/model.ts";
 import { reads } from "../state/reads.ts";
 import { route } from "../state/route.ts";
-import { chart, hasTokens, isDurable } from "../state/selection.ts";
+import { chart, hasTokens, isDurable, isProgram } from "../state/selection.ts";
 import { isWorkbench } from "../workbench/workbench.ts";
 import { durableChart } from "../durable/durable-state.ts";
 import { frame } from "./frame.ts";
@@ -42,10 +42,16 @@ const machine = computed(() => chart.value?.name);
 export const isFirstPage = computed(() => hasTokens.value && ["cluster", "log"].includes(route.value.view));
 const showsMembers = computed(() => replayed.value?.kind === "members");
 export const place = computed(() => `${isFirstPage.value} ${isDurable.value} ${showsMembers.value} ${machine.value}`);
-/** Changes when an edit or a deployment brings another chart under the same name. */
-export const revision = computed(() =>
-  (isWorkbench.value || isDurable.value) && chart.value !== null ? definitionHash(chart.value.definition) : "",
-);
+/** Changes when an edit, a deployment or a machine with other params brings another chart under the same name. */
+export const revision = computed(() => {
+  if (chart.value === null || !(isWorkbench.value || isDurable.value || isProgram.value)) return "";
+  const { name, definition } = chart.value;
+  const hash = definitionHash(definition);
+  if (isWorkbench.value || isDurable.value) return hash;
+  // The page may have come with a drawing of the first revision.
+  const first = opening.definitions.machines.find((one) => one.name === name);
+  return first !== undefined && definitionHash(first.definition) === hash ? "" : hash;
+});
 /** Collapsed states are kept by path, because an edit changes their indexes. */
 const choices = signal<Readonly<Record<string, { readonly paths: readonly string[]; readonly view: ChartView }>>>({});
 export const chosenView = computed(() => choices.value[place.value]);
