@@ -121,13 +121,14 @@ export class PeerTimeouts {
     // On an idle disk, a collision with the successor costs less than the wait for one that has failed.
     const yieldsTurn = cause?.type === "handover" && cause.successor !== "" && this.#ports.isBusy?.() === true;
     const rivals = yieldsTurn ? members.filter((peer) => peer !== cause.successor && peer !== cause.from) : members;
-    const turn =
-      Number(yieldsTurn) + ((Math.max(0, rivals.indexOf(self)) + promised.epoch) % Math.max(1, rivals.length));
+    const turn = (Math.max(0, rivals.indexOf(self)) + promised.epoch) % Math.max(1, rivals.length);
     // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
     this.#expireBackoff();
     const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);
     const turnMs = turnShare * (backoffMs + diskExtensionMs(this.#promiseWriteMs()));
-    if (fact.epoch !== this.#handedOverEpoch) return Math.ceil(turn * turnMs);
+    // The successor's turn is short, because after its failure a longer one would end in the turn of a faster former leader.
+    const yieldedMs = yieldsTurn ? turnShare * (backoffMs + diskExtensionMs(this.#ports.usualWriteMs())) : 0;
+    if (fact.epoch !== this.#handedOverEpoch) return Math.ceil(yieldedMs + turn * turnMs);
     // A leader that has handed over comes last, after even a member that has missed the handover.
     const { followerTimeoutMs, electionJitterMs } = this.#ports.settings();
     return Math.ceil(members.length * turnMs + followerTimeoutMs + electionJitterMs);

@@ -1,6 +1,6 @@
 /** Most failovers need one election, also while the writes of another ensemble keep the disks busy. */
 import { expect, test } from "vitest";
-import { put, steady } from "../releases/same-work/streams.mjs";
+import { burst, put, steady } from "../releases/same-work/streams.mjs";
 import { allowedElections } from "./bounds.mjs";
 import { plain } from "./hard-worlds.mjs";
 import { idleEnsemble } from "./load.mjs";
@@ -53,4 +53,32 @@ test.each([10, 20, 29, 33])("a leader's stop on busy disks takes one election (s
   expect(elections()).toBe(1);
   // This allows for a second sync, because the stopping node may be a source of the first.
   expect(cluster.nowMs - stoppedMs).toBeLessThan(45 * fsyncMs);
+});
+
+test("the failure of a successor seldom makes a slow, busy member collide with the former leader", async () => {
+  const failovers = 8;
+  let elections = 0;
+  for (let seed = 1; seed <= failovers; seed += 1) {
+    const run = await busyWorld(seed, 3, 40);
+    const { cluster } = run;
+    const leader = cluster.leader(idleEnsemble);
+    const [slow, successor] = cluster.nodeNames.filter((node) => node !== leader);
+    await run.complete(1, ({ api }) => api.admin.stepDown("demo", { to: leader }));
+    run.setFsync(5);
+    const { disk } = cluster.host(slow);
+    disk.conditions = { ...disk.conditions, minSyncUs: 300_000 };
+    await run.wait(6000);
+    const count = run.countElections(idleEnsemble, successor);
+    cluster.taps.push({
+      published(_sender, _channel, { messages }) {
+        if (messages.some(({ type }) => type === "handover") && cluster.isUp(successor))
+          cluster.time.after(0, () => cluster.isUp(successor) && cluster.crash(successor, 600_000));
+      },
+    });
+    run.offer(burst(1, ({ api }) => api.admin.stepDown(idleEnsemble, { to: successor })));
+    await run.wait(55_000, () => count() > 0 && cluster.leader(idleEnsemble) !== undefined);
+    expect(cluster.isUp(successor)).toBe(false);
+    elections += count();
+  }
+  expect(elections).toBeLessThan(1.5 * failovers);
 });

@@ -112,5 +112,5 @@ it.each([1, 2, 3])("a handover changes the turns only with a successor and a bus
   };
   expect(delayMs(false, { successor: "c" })).toBe(delayMs(false));
   expect(delayMs(true, { successor: "" })).toBe(delayMs(true));
-  expect(delayMs(true, { successor: "c" })).toBe(diskExtensionMs(3 * 300) / 2);
+  expect(delayMs(true, { successor: "c" })).toBe(diskExtensionMs(300) / 2);
 });
