@@ -95,6 +95,8 @@ test.skipIf(findNatsServer() === undefined)(
     // Everybody is killed at once; the disks alone say what there is.
     await Promise.all(names.map((name) => running.kill(name)));
     for (const name of names) running.startNode(name);
+    // This call also waits for five processes to start.
+    await accounts.get("k0", { timeoutMs: 240_000 });
     for (let key = 0; key < 20; key += 1) expect((await accounts.get(`k${key}`))?.value).toBe(key);
 
     await eventually("it steps down", async () => (await run("step-down", "accounts")).code === 0);
