@@ -17,6 +17,8 @@ import { lineageOf, maxWholeFamily, Relatives } from "./relatives.ts";
 
 /** A forecast ends after this many steps, because its promise waits, and an exchange of messages may be endless. */
 const maxSteps: Readonly<Record<Scope, number>> = { near: 100, whole: 1000 };
+/** A forecast yields after this long, because those of many families would block the renewal of the worker's session. */
+const sliceMs = 5;
 
 interface Forecaster extends Stepper {
   apply(step: Step, job: Input): Step;
@@ -54,7 +56,7 @@ export async function forecast(
   const relatives = new Relatives(records, address, record.life, call, record, fanOuts);
   await (scope === "near" ? readNear(relatives, time) : relatives.readInFull());
   const stops = new Set<Address>();
-  for (let steps = 1; steps <= maxSteps[scope]; steps += 1) {
+  for (let steps = 1, resumedAt = clock.now(); steps <= maxSteps[scope]; steps += 1) {
     const pending = oldestJob(relatives, { time, rank: eventRank }, clock.wall());
     if (pending === undefined) break;
     try {
@@ -64,8 +66,9 @@ export async function forecast(
       if (!isJobFailure(error) && !hasCode(error, "ACTOR_MISMATCH", "CORRUPT")) throw error;
     }
     removeJob(pending.record, pending.job);
-    // Each step has its own turn of the event loop, or the forecasts of many families would cost the worker its session.
+    if (clock.now() - resumedAt < sliceMs) continue;
     await new Promise<void>((resolve) => clock.defer(resolve));
+    resumedAt = clock.now();
   }
   return stops.size === 0 ? undefined : { stops, isPartial: fanOuts?.isEmpty === false, madeAt: clock.now() };
 }

@@ -188,3 +188,29 @@ test("promises share a forecast in which other children end", async () => {
   expect((await afterOutage(machine, { concurrency: 4 })).context.n).toBe(140);
   expect(counted.mock.calls.length).toBeLessThan(2 * 140);
 });
+
+test.each([
+  [0, 60],
+  [1, 5],
+])("a forecast of 60 steps of %i ms makes %i in one turn of the event loop", async (stepMs, most) => {
+  const { store, clock, sleep, run } = await virtualStore(4);
+  const defer = vi.spyOn(clock, "defer");
+  const now = clock.now.bind(clock);
+  const stepsByTurn = new Map();
+  let spentMs = 0;
+  vi.spyOn(clock, "now").mockImplementation(() => Math.round(now()) + spentMs);
+  const row = assign(() => {
+    const turn = `${defer.mock.calls.length} ${now()}`;
+    stepsByTurn.set(turn, (stepsByTurn.get(turn) ?? 0) + 1);
+    spentMs += stepMs;
+    return {};
+  });
+  const config = { invoke: [{ src: "rows" }, { src: "mail" }], on: { ROW: { actions: row } } };
+  const machine = machineOf(config, { actors: { rows: reporting(60), mail: fromPromise(async () => undefined) } });
+  await run(async () => {
+    await durable(machine, { store }).start("a");
+    void durable(machine, { store }).work({ signal: new AbortController().signal });
+    await sleep(5000);
+  });
+  expect(Math.max(...stepsByTurn.values())).toBe(most);
+});

@@ -284,21 +284,3 @@ it.each(["holds", "bookings"])("a charge obeys its deadline in a fan-out of %s",
   await untilIdle(one);
   expect(call).not.toHaveBeenCalled();
 });
-
-it("a forecast leaves the event loop a turn after each step", async () => {
-  let steps = 0;
-  let mostSteps = 0;
-  const row = assign(() => {
-    if ((steps += 1) === 1) setImmediate(() => (steps = 0));
-    mostSteps = Math.max(mostSteps, steps);
-    return {};
-  });
-  const call = vi.fn<() => Promise<void>>(async () => undefined);
-  const config = { invoke: [{ src: "kid" }, { src: "mail" }], on: { ROW: { actions: row } } };
-  const actors = { kid: machineOf({ entry: rows }), mail: fromPromise(call) };
-  const one = await started(cluster(), machineOf(config, { actors }));
-  one.work();
-  await untilIdle(one);
-  expect(call).toHaveBeenCalledOnce();
-  expect(mostSteps).toBeLessThan(rows.length / 2);
-});
