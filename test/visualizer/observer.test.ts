@@ -306,13 +306,14 @@ describe("the params of guards", () => {
     expect(names).toEqual(["gate", "gate", "gate", "gate"]);
   });
 
-  it("are read only as far as a label can show them", async () => {
+  it("are read once, and only as far as a label can show them", async () => {
     const rows = Array.from({ length: 200 }, (_, n) => [`sku${n}`, { price: n }]);
     const read = vi.spyOn(Object, "getOwnPropertyDescriptor");
     const { follow, shown, guards } = observer();
-    follow(createMachine({ on: { buy: { guard: { type: "isListed", params: Object.fromEntries(rows) } } } }));
+    const guard = { type: "isListed", params: Object.fromEntries(rows) };
+    follow(createMachine({ on: { buy: { guard }, sell: { guard } } }));
     await shown();
-    expect(guards()).toEqual([expect.stringMatching(/^isListed\(sku0: /)]);
+    expect(guards()).toEqual([0, 1].map(() => expect.stringMatching(/^isListed\(sku0: /)));
     expect(read.mock.calls.filter(([, name]) => /^(sku|price)/.test(String(name))).length).toBeLessThan(100);
   });
 });

@@ -25,8 +25,15 @@ export function formatGuard(guard: unknown): string {
   return formatIn(guard, { params: () => "", junction: junctionOf });
 }
 
-export function formatGuardWithParams(guard: unknown): string {
-  return formatIn(guard, { params: paramsText, junction: junctionOf });
+/** Returns a format for the guards of one chart. It reads params that several guards share only once. */
+export function formatWithParams(): (guard: unknown) => string {
+  const texts = new Map<unknown, string>();
+  const params = (value: unknown): string => {
+    const text = texts.get(value) ?? paramsText(value);
+    texts.set(value, text);
+    return text;
+  };
+  return (guard) => formatIn(guard, { params, junction: junctionOf });
 }
 
 /** Formats a guard as releases up to 0.7.0 do, whose stored pictures carry a hash of that text. */
