@@ -9,7 +9,11 @@ test.each(Object.entries(hardWorlds))("the laws hold when %s", async (_, world) 
   expect(await brokenLaws(sources, world)).toEqual([]);
 });
 
+test("the laws hold when candidates collide after a hung disk has sent a late vote", async () => {
+  expect(await brokenLaws(sources, drawWorld(395_251_573))).toEqual([]);
+});
+
 // This is a fault: while the nodes store the ages of their directories, a leader sheds commits that could have finished.
-test.fails("the laws hold in the world 6100014", async () => {
-  expect(await brokenLaws(sources, drawWorld(6_100_014))).toEqual([]);
+test.fails.each([6_100_014, 395_251_528])("the laws hold in the world %i", async (seed) => {
+  expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]);
 });

@@ -83,6 +83,16 @@ it.each([
   },
 );
 
+it.each([
+  [false, 24_000],
+  [true, 0],
+])("a vote that has taken 24 s finds a peer in sync: %s, and leaves a backoff of %i ms", (isInSync, backoffMs) => {
+  const { timeouts, contextOf, extraMs } = peerWith();
+  timeouts.observe(contextOf(2, 2), isInSync);
+  timeouts.replied(24_000);
+  expect(extraMs()).toBe(backoffMs);
+});
+
 it("a slow member gets more time in the exchanges of that epoch", () => {
   const { timeouts, extraMs, step } = peerWith();
   const { quorumTimeoutMs, exchangeTimeoutMs } = defaultSettings;
