@@ -161,8 +161,7 @@ export class PeerTimeouts {
   replied(roundTripMs: number): void {
     if (roundTripMs <= maxUsualReplyMs) this.#latestReplyMs = Math.ceil(roundTripMs);
     this.#slowestReplyMs = Math.max(this.#slowestReplyMs, Math.ceil(roundTripMs));
-    // A peer that follows a leader has not needed the reply, which may come from a disk that has hung since the election.
-    if (this.#inSyncSinceMs === null && roundTripMs > this.current().quorumTimeoutMs)
+    if (roundTripMs > this.current().quorumTimeoutMs)
       this.#backoffMs = Math.min(maxExtensionMs, Math.max(this.#backoffMs, Math.ceil(roundTripMs)));
   }
 

@@ -83,14 +83,11 @@ it.each([
   },
 );
 
-it.each([
-  [false, 24_000],
-  [true, 0],
-])("a vote that has taken 24 s finds a peer in sync: %s, and leaves a backoff of %i ms", (isInSync, backoffMs) => {
+it("a late vote raises the backoff of a follower too, because the next election may need that slow member", () => {
   const { timeouts, contextOf, extraMs } = peerWith();
-  timeouts.observe(contextOf(2, 2), isInSync);
-  timeouts.replied(24_000);
-  expect(extraMs()).toBe(backoffMs);
+  timeouts.observe(contextOf(2, 2), true);
+  timeouts.replied(8000);
+  expect(extraMs()).toBe(8000);
 });
 
 it("a slow member gets more time in the exchanges of that epoch", () => {
