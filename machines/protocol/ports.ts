@@ -150,6 +150,8 @@ export interface WriteBatch {
   readonly byKey?: WritesByKey;
   /** Replaces the manager's state. It is opaque to the store, and is protected like the peer records. */
   readonly manager?: Uint8Array;
+  /** Whether `manager` has only new ages of directories, and no peer record changes. No object depends on such a save. */
+  readonly hasOnlyAges?: boolean;
 }
 
 export interface OpenReport {

@@ -56,6 +56,8 @@ interface OutboxTurn {
   readonly deletedRecords: string[];
   readonly objects: ObjectWrites;
   manager: Uint8Array | undefined;
+  /** Whether each change of `manager` in this turn was only an age. */
+  hasOnlyAges: boolean;
   readonly peers: Map<NodeName, PeerMessage[]>;
   readonly replies: Map<string, Message[]>;
   readonly others: { readonly channel: Channel; readonly message: Message }[];
@@ -69,6 +71,7 @@ function emptyTurn(): OutboxTurn {
     deletedRecords: [],
     objects: new Map(),
     manager: undefined,
+    hasOnlyAges: true,
     peers: new Map(),
     replies: new Map(),
     others: [],
@@ -112,7 +115,9 @@ function toBatch(turn: OutboxTurn): WriteBatch {
     removed,
     byKey: turn.objects,
     ...(deletedRecords.length === 0 ? {} : { deletedRecords }),
-    ...(manager === undefined ? {} : { manager }),
+    ...(manager === undefined
+      ? {}
+      : { manager, hasOnlyAges: turn.hasOnlyAges && records.size + deletedRecords.length === 0 }),
   };
 }
 
@@ -192,8 +197,9 @@ export class Outbox {
     if (this.#turn.deletedRecords.length === 0) this.deleteRecord(unusedLabel);
   }
 
-  saveManager(state: Uint8Array): void {
+  saveManager(state: Uint8Array, isOnlyAge = false): void {
     this.#turn.manager = state;
+    this.#turn.hasOnlyAges &&= isOnlyAge;
     this.#schedule();
   }
 

@@ -16,6 +16,11 @@ export async function runAll(steps: readonly (() => Promise<unknown>)[]): Promis
   if (errors.length > 0) throw errors[0];
 }
 
+/** Waits for all steps, even if some fail. @throws the error of the first one that has failed. */
+export async function runTogether(steps: readonly Promise<unknown>[]): Promise<void> {
+  for (const result of await Promise.allSettled(steps)) if (result.status === "rejected") throw result.reason;
+}
+
 /** Returns the result of `work`. If it fails, runs `undo`, ignores any error of `undo`, and rethrows. */
 export async function orUndo<T>(work: () => Promise<T>, undo: () => Promise<unknown>): Promise<T> {
   try {

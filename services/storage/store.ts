@@ -40,7 +40,7 @@ import { walkLog } from "./log-walk.ts";
 import { ReadBudget } from "./log/read-budget.ts";
 import { Overlay } from "./objects/overlay.ts";
 import { PeerRecords } from "./metadata/peer-records.ts";
-import { orUndo, runAll } from "../runtime/run-all.ts";
+import { orUndo, runAll, runTogether } from "../runtime/run-all.ts";
 import { type Rest, restsOf } from "./rests.ts";
 import { findDamagedChunks } from "./snapshot/checkpoint.ts";
 import { diskBytesOf } from "./space/disk-space.ts";
@@ -326,8 +326,12 @@ export class Store implements Storage {
     const blob = peers.applyBatch(batch, hasTurn ? turn : 0) ? peers.encode() : undefined;
     const entered = overlay.add(batch);
     await writer.inLogOrder(async () => {
-      if (blob !== undefined) await metadataFile.save(blob);
-      if (append !== undefined) await append();
+      if (blob !== undefined && append !== undefined && batch.hasOnlyAges === true)
+        await runTogether([metadataFile.save(blob), append()]);
+      else {
+        if (blob !== undefined) await metadataFile.save(blob);
+        if (append !== undefined) await append();
+      }
       highWater.write({ turn, chain, generation: metadataFile.generation });
     });
     overlay.markDurable(entered);

@@ -14,7 +14,7 @@ test.fails("the laws hold when candidates collide after a hung disk has sent a l
   expect(await brokenLaws(sources, drawWorld(395_251_573))).toEqual([]);
 });
 
-// This is a fault: while the nodes store the ages of their directories, a leader sheds commits that could have finished.
-test.fails.each([6_100_014, 395_251_528])("the laws hold in the world %i", async (seed) => {
-  expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]);
+// This is a fault: on fsyncs of 2 s, the recovery of the dead leader's last commit takes the failover past its bound.
+test.fails("the laws hold when a new leader with a slow disk has a commit to complete", async () => {
+  expect(await brokenLaws(sources, drawWorld(742_101_820))).toEqual([]);
 });

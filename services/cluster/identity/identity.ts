@@ -58,7 +58,7 @@ export class Identity {
     const { node, boot, clock, timeoutMs, refused, accepted, instance, versions } = ports;
     this.#ports = ports;
     this.#filter = new ClusterIdFilter({ ...ports, onForeignBatch: (batch) => this.#onForeignBatch(batch) });
-    this.record = new NodeRecord(instance, (bytes) => ports.outbox()?.saveManager(bytes));
+    this.record = new NodeRecord(instance, (bytes, isOnlyAge) => ports.outbox()?.saveManager(bytes, isOnlyAge));
     this.#handshake = new Handshake({
       node,
       boot,
@@ -191,7 +191,7 @@ export class Identity {
     const outbox = this.#ports.outbox();
     if (outbox === null || outbox.written === this.#written) return;
     const { bytes, onDurable } = this.record.grow(this.#ports.boot);
-    outbox.saveManager(bytes);
+    outbox.saveManager(bytes, true);
     outbox.whenDurable(() => {
       onDurable();
       this.#handshake.announce(false);

@@ -55,13 +55,13 @@ export class NodeRecord {
    * Only durable starts are announced. Otherwise a crash could lose an announced start, and other nodes would reject the directory as an old copy.
    */
   #durableStarts: readonly Start[] = [];
-  readonly #save: (bytes: Uint8Array) => void;
+  readonly #save: (bytes: Uint8Array, isOnlyAge: boolean) => void;
 
   /**
    * @param instance the id to use if the directory has none yet.
    * @param save makes the record durable, in order with the node's other writes.
    */
-  constructor(instance: string, save: (bytes: Uint8Array) => void) {
+  constructor(instance: string, save: (bytes: Uint8Array, isOnlyAge: boolean) => void) {
     this.#content = emptyContent(instance);
     this.#save = save;
   }
@@ -129,12 +129,13 @@ export class NodeRecord {
 
   remember(instance: string, start: Start): void {
     const others = new Map(this.#content.others);
+    const isOnlyAge = others.get(instance)?.boot === start.boot;
     // Reinsert the entry, so that the map is in LRU order and the oldest entry is evicted first.
     others.delete(instance);
     others.set(instance, start);
     const [oldest] = others.keys();
     if (others.size > maxOthers && oldest !== undefined) others.delete(oldest);
-    this.#change({ others });
+    this.#change({ others }, isOnlyAge);
   }
 
   /** @param forgotten the ensembles whose entries have left the state since the last call. */
@@ -155,9 +156,9 @@ export class NodeRecord {
     this.#change({ outlastedBy: boot });
   }
 
-  #change(change: Partial<Content>): void {
+  #change(change: Partial<Content>, isOnlyAge = false): void {
     this.#content = { ...this.#content, ...change };
-    this.#save(encode(this.#content));
+    this.#save(encode(this.#content), isOnlyAge);
   }
 }
 

@@ -1,5 +1,5 @@
 /** The outbox. Source: PROTOCOL R7, R15. */
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { initialFact, noPromise, type PeerRecord } from "#machines/protocol/consensus/fact";
 import type { Message, PeerMessage } from "#machines/protocol/messages";
 import { maxHoldBackMs, maxWaitingBytes, Outbox } from "#services/runtime/outbox";
@@ -176,6 +176,19 @@ describe("the outbox", () => {
     expect(group?.batch.objects.map(({ object }) => object.ballot.seq)).toEqual([3]);
     expect(group?.batch.removed).toEqual([{ ensemble: "demo", key: "gone" }]);
     expect(outbox.pending("demo", "k")).toBeUndefined();
+  });
+
+  it.each([
+    ["nothing else", () => undefined, true],
+    ["another change of the manager's state", () => outbox.saveManager(new Uint8Array([1])), false],
+    ["a peer's record", () => outbox.saveRecord("demo/a", record), false],
+    ["the deletion of a record", () => outbox.deleteRecord("demo/a"), false],
+  ])("tells the store whether a batch with an age and %s has only ages", async (_, change, hasOnlyAges) => {
+    const persist = vi.spyOn(storage, "persist");
+    change();
+    outbox.saveManager(new Uint8Array([2]), true);
+    await clock.settle();
+    expect(persist.mock.calls).toMatchObject([[{ hasOnlyAges }]]);
   });
 
   it("lets nothing leave any more once a write has failed, and says so once", async () => {

@@ -1,10 +1,11 @@
 // @module-tag slow
 /** The steps of a store's commits, checks and stop: their order, their failures, and what they tell others. */
+import { setImmediate } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { afterAllKeys } from "#machines/protocol/operations/key-order";
 import { readMark } from "#services/storage/log/high-water";
 import type { Files } from "#services/storage/disk/files";
-import { makeObject, makeRecord, sound } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord, sound } from "#test/suites/storage-parts";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { durable, gaugeOf, large, many, shardsOf, spoil, spoilText, storedRow, StoreRig } from "./rigs.ts";
 import { isPending } from "./trace.ts";
@@ -27,6 +28,38 @@ describe("a commit", () => {
     const files = { read: async () => rig.file("high-water") } as Partial<Files> as Files;
     expect(await readMark(files, "")).toMatchObject({ turn: 3, generation: 4 });
   });
+
+  it.each([true, false])(
+    "stores its objects beside a manager's state that has only new ages: %s",
+    async (hasOnlyAges) => {
+      const rig = await StoreRig.with({ first: "1" });
+      const batch = makeBatch({ manager: new Uint8Array([1]), objects: [["a", makeObject("k", "1")]] });
+      rig.trace.steps = [];
+      const held = rig.trace.hold(/^write facts/);
+      const stored = rig.store.persist({ ...batch, hasOnlyAges });
+      const resume = await held;
+      // The disk is in memory, so its steps need only these turns of the event loop.
+      for (let turn = 0; turn < 10; turn += 1) await setImmediate();
+      expect(rig.trace.steps.some((step) => step.includes("sync log"))).toBe(hasOnlyAges);
+      expect(await isPending(stored)).toBe(true);
+      resume();
+      await stored;
+      expect(rig.trace.steps.at(-1)).toBe("write high-water");
+    },
+  );
+
+  it.each([/^sync facts/, /^sync log/])(
+    "fails if %s fails beside the other write of a batch with ages",
+    async (step) => {
+      const rig = await StoreRig.with({ first: "1" });
+      const batch = makeBatch({ manager: new Uint8Array([1]), objects: [["a", makeObject("k", "1")]] });
+      rig.trace.failAt(step);
+      const steps = await rig.trace.of(() =>
+        expect(rig.store.persist({ ...batch, hasOnlyAges: true })).rejects.toThrow("the disk has failed"),
+      );
+      expect(steps.join()).not.toContain("high-water");
+    },
+  );
 
   it("serves a large value from memory until it is in the log, and from the log afterwards", async () => {
     const rig = await StoreRig.with();
