@@ -16,9 +16,11 @@ export async function runAll(steps: readonly (() => Promise<unknown>)[]): Promis
   if (errors.length > 0) throw errors[0];
 }
 
-/** Waits for all steps, even if some fail. @throws the error of the first one that has failed. */
-export async function runTogether(steps: readonly Promise<unknown>[]): Promise<void> {
-  for (const result of await Promise.allSettled(steps)) if (result.status === "rejected") throw result.reason;
+/** Runs all steps at the same time. @throws the first step's error among those that fail, after all have ended. */
+export async function runTogether(steps: readonly (() => Promise<unknown>)[]): Promise<void> {
+  // A step may also throw before it returns a promise.
+  const results = await Promise.allSettled(steps.map(async (step) => step()));
+  for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 
 /** Returns the result of `work`. If it fails, runs `undo`, ignores any error of `undo`, and rethrows. */

@@ -327,7 +327,7 @@ export class Store implements Storage {
     const entered = overlay.add(batch);
     await writer.inLogOrder(async () => {
       if (blob !== undefined && append !== undefined && batch.hasOnlyAges === true)
-        await runTogether([metadataFile.save(blob), append()]);
+        await runTogether([() => metadataFile.save(blob), append]);
       else {
         if (blob !== undefined) await metadataFile.save(blob);
         if (append !== undefined) await append();

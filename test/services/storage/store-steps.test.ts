@@ -61,6 +61,22 @@ describe("a commit", () => {
     },
   );
 
+  it("waits for the save of its ages if the write of its objects throws at once", async () => {
+    const rig = await StoreRig.with({ first: "1" });
+    const batch = makeBatch({ manager: new Uint8Array([1]), objects: [["a", makeObject("k", "1")]] });
+    rig.trace.failAt(/^write facts/);
+    const steps = await rig.trace.of(() => {
+      // The trace notes a synchronous write within that write.
+      const note = rig.trace.steps.push.bind(rig.trace.steps);
+      rig.trace.steps.push = (step) => {
+        if (step.includes("write log")) throw new Error("the file is too large");
+        return note(step);
+      };
+      return expect(rig.store.persist({ ...batch, hasOnlyAges: true })).rejects.toThrow("the disk has failed");
+    });
+    expect(steps.join()).toContain("write facts.a");
+  });
+
   it("serves a large value from memory until it is in the log, and from the log afterwards", async () => {
     const rig = await StoreRig.with();
     const [held, first] = [rig.trace.hold(/^sync/), rig.put({ first: "1" })];
