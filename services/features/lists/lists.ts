@@ -287,7 +287,8 @@ export class Lists {
   /** A request waits for at most half of its timeout, so that it can still settle its keys if the copies do not come. */
   #mayAwaitCopies({ request, deadline }: Operation): boolean {
     const { clock, leader } = this.#ports;
-    if (leader.replication.isCopied() || !leader.replication.isStable()) return false;
+    const { replication } = leader;
+    if (replication.isCopied() || !replication.mayBeCopied() || !replication.isStable()) return false;
     this.#copyWaitEndMs ??= clock.now() + copyWait.maxMs;
     return clock.now() < Math.min(this.#copyWaitEndMs, deadline - request.timeoutMs / 2);
   }

@@ -96,6 +96,7 @@ export class LeaderHarness {
       chart: {
         knowsViews: (member) => !this.unaware.has(member),
         isCopied: () => false,
+        mayBeCopied: () => true,
         isStable: () => this.isSettled,
         isServing: () => this.isSettled,
         higherEpochSeen: (epoch) => {
