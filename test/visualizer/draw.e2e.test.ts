@@ -9,7 +9,7 @@ import { addDrawCommand } from "#cli/commands/draw";
 import { runProgram } from "#cli/run/run-program";
 import { catalogue } from "#machines/catalogue";
 import { peerMachine } from "#machines/peer/machine";
-import { formatGuard, formatWithParams } from "#visualizer/chart/guard-text";
+import { formatGuard, formatGuardWithParams } from "#visualizer/chart/guard-text";
 
 const repository = join(import.meta.dirname, "../..");
 const root = mkdtempSync(join(tmpdir(), "quorate-draw-"));
@@ -186,9 +186,9 @@ it("a guard is labelled with its name, its operands or its source text", () => {
   expect(formatGuard(inline.guard)).toBe('context.name === "a  //b"');
   expect(formatGuard(and(["a", or([not("b"), stateIn("c")])] as never))).toBe("a and ((not b) or in c)");
   expect(formatGuard({ type: "named", params: 1 })).toBe("named");
-  expect(formatWithParams()({ type: "named", params: 1 })).toBe("named(1)");
-  expect(formatWithParams()({ type: "named", params: { roles: ["a"], n: 2 } })).toBe('named(roles: ["a"], n: 2)');
-  expect(formatWithParams()({ type: "named", params: () => 1 })).toBe("named");
+  expect(formatGuardWithParams({ type: "named", params: 1 })).toBe("named(1)");
+  expect(formatGuardWithParams({ type: "named", params: { roles: ["a"], n: 2 } })).toBe('named(roles: ["a"], n: 2)');
+  expect(formatGuardWithParams({ type: "named", params: () => 1 })).toBe("named");
   for (const name of ["and2", "t", ""]) {
     const renamed = (guard: object): string => formatGuard(Object.defineProperty(guard, "name", { value: name }));
     expect([and, or].map((join) => renamed(join(["a", "b"] as never)))).toEqual(["a and b", "a or b"]);

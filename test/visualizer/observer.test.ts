@@ -306,15 +306,17 @@ describe("the params of guards", () => {
     expect(names).toEqual(["gate", "gate", "gate", "gate"]);
   });
 
-  it("are read once, and only as far as a label can show them", async () => {
-    const rows = Array.from({ length: 200 }, (_, n) => [`sku${n}`, { price: n }]);
-    const read = vi.spyOn(Object, "getOwnPropertyDescriptor");
+  it("are read only as far as a label can show them, and a table that guards share is listed once", async () => {
+    const table = Object.fromEntries(Array.from({ length: 300 }, (_, n) => [`sku${n}`, { price: n }]));
+    const [read, listed] = [vi.spyOn(Object, "getOwnPropertyDescriptor"), vi.spyOn(Object, "keys")];
+    onTestFinished(() => [read, listed].forEach((spy) => spy.mockRestore()));
     const { follow, shown, guards } = observer();
-    const guard = { type: "isListed", params: Object.fromEntries(rows) };
-    follow(createMachine({ on: { buy: { guard }, sell: { guard } } }));
+    const guarded = (step) => ({ guard: { type: "isListed", params: { table, step } } });
+    for (const id of ["a", "b"]) follow(createMachine({ id, on: { buy: guarded(1), sell: guarded(2) } }));
     await shown();
-    expect(guards()).toEqual([0, 1].map(() => expect.stringMatching(/^isListed\(sku0: /)));
-    expect(read.mock.calls.filter(([, name]) => /^(sku|price)/.test(String(name))).length).toBeLessThan(100);
+    expect(listed.mock.calls.filter(([value]) => value === table)).toHaveLength(1);
+    expect(read.mock.calls.filter(([, name]) => /^(sku|price)/.test(String(name))).length).toBeLessThan(4 * 50);
+    expect(guards()).toEqual(Array(4).fill("isListed(…)"));
   });
 });
 

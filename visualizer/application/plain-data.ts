@@ -69,9 +69,21 @@ export class PlainReader {
   }
 }
 
-/** Converts one value, up to about `characters`. The conversion ends early once `isLate` returns true. */
-export function toPlain(value: unknown, isLate = (): boolean => false, characters = maxCharacters): Json {
-  const conversion: Conversion = { spent: 0, names: new Map() };
+/** Converts one value. The conversion ends early once `isLate` returns true. */
+export function toPlain(value: unknown, isLate = (): boolean => false): Json {
+  return convert(value, maxCharacters, new WeakMap(), isLate);
+}
+
+/** Each large record is listed only once for `startOf`, because all guards of all machines can refer to one table. */
+const namesOfStarts: Conversion["names"] = new WeakMap();
+
+/** Converts enough of a value to tell whether it fits a line: a result that is cut has over 80 characters of JSON. */
+export function startOf(value: unknown): Json {
+  return convert(value, minCharacters, namesOfStarts, () => false);
+}
+
+function convert(value: unknown, characters: number, names: Conversion["names"], isLate: () => boolean): Json {
+  const conversion: Conversion = { spent: 0, names };
   const root = partOf(value, undefined, conversion);
   while (!root.isDone && conversion.spent < characters && !(conversion.spent > minCharacters && isLate()))
     root.advance();
@@ -104,7 +116,7 @@ interface Conversion {
   /** The characters that have been converted. */
   spent: number;
   /** The field names of large records. Listing them is slow, and many rows can refer to one record. */
-  readonly names: Map<object, readonly string[]>;
+  readonly names: WeakMap<object, readonly string[]>;
 }
 
 /** A value that is converted step by step. */

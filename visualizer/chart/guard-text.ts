@@ -2,7 +2,8 @@
 import { asWritten } from "#coverage/as-written";
 import { type GuardFunction, junctionOf } from "#common/xstate-internals";
 import type { Json } from "#machines/protocol/trace";
-import { toPlain } from "../application/plain-data.ts";
+import { own } from "../application/opaque-values.ts";
+import { startOf } from "../application/plain-data.ts";
 import { plainText } from "../application/plain-text.ts";
 
 /** Longer source text is truncated. */
@@ -11,12 +12,15 @@ const maxCharacters = 1000;
 /** Strings come first, so that comment markers and spaces inside them stay as they are. */
 const tokens = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`(?:\\.|[^`\\])*`|\\.|(?:\s|\/\/[^\n]*|\/\*.*?\*\/)+/gs;
 
-/** A longer text among the params is left out whole. */
-const maxParamText = 60;
+/** A label shows this much of a guard, in about three lines. */
+export const maxGuardLength = 72;
+
+/** Longer params are left out whole, so that no part of a token is shown. */
+const maxParamsLength = 60;
 
 /** How the params and the operator of a guard are written. */
 interface Style {
-  params(params: unknown): string;
+  params(guard: object): string;
   junction(guard: GuardFunction): string | undefined;
 }
 
@@ -25,15 +29,10 @@ export function formatGuard(guard: unknown): string {
   return formatIn(guard, { params: () => "", junction: junctionOf });
 }
 
-/** Returns a format for the guards of one chart. It reads params that several guards share only once. */
-export function formatWithParams(): (guard: unknown) => string {
-  const texts = new Map<unknown, string>();
-  const params = (value: unknown): string => {
-    const text = texts.get(value) ?? paramsText(value);
-    texts.set(value, text);
-    return text;
-  };
-  return (guard) => formatIn(guard, { params, junction: junctionOf });
+/** As `formatGuard`, with the static params if the label has room for them. */
+export function formatGuardWithParams(guard: unknown): string {
+  const text = formatIn(guard, { params: paramsText, junction: junctionOf });
+  return text.length <= maxGuardLength ? text : formatGuard(guard);
 }
 
 /** Formats a guard as releases up to 0.7.0 do, whose stored pictures carry a hash of that text. */
@@ -47,14 +46,14 @@ function formatIn(guard: unknown, style: Style): string {
 }
 
 /** Params that a function computes differ from step to step, so a chart has none to show. */
-function paramsText(params: unknown): string {
+function paramsText(guard: object): string {
+  const params = own(guard, "params");
   if (params === undefined || typeof params === "function") return "";
-  const text = valueText(toPlain(params, undefined, maxCharacters)).replace(/^\{ ?(.*?) ?\}$/s, "$1");
-  return text === "" ? "" : `(${text})`;
+  const text = valueText(startOf(params)).replace(/^\{ ?(.*?) ?\}$/s, "$1");
+  return text === "" ? "" : `(${text.length <= maxParamsLength ? text : "…"})`;
 }
 
 function valueText(value: Json): string {
-  if (typeof value === "string" && value.length > maxParamText) return "…";
   if (typeof value !== "object" || value === null) return plainText(value);
   if (Array.isArray(value)) return `[${value.map(valueText).join(", ")}]`;
   const fields = Object.entries(value).map(([name, item]) => `${name}: ${valueText(item)}`);
@@ -63,8 +62,8 @@ function valueText(value: Json): string {
 
 function format(guard: unknown, isOperand: boolean, style: Style): string {
   if (typeof guard === "string") return guard;
-  const { type, params, name, guards, stateValue } = (guard ?? {}) as Readonly<Record<string, unknown>>;
-  if (typeof type === "string") return type + style.params(params);
+  const { type, name, guards, stateValue } = (guard ?? {}) as Readonly<Record<string, unknown>>;
+  if (typeof type === "string") return type + style.params(guard as object);
   if (typeof guard !== "function") return "";
   if (stateValue !== undefined) return `in ${typeof stateValue === "string" ? stateValue : JSON.stringify(stateValue)}`;
   const group = (text: string): string => (isOperand && text.includes(" ") ? `(${text})` : text);

@@ -1,9 +1,7 @@
 /** Words events and guards for people. A definition keeps XState's own words, because stored pictures depend on them. */
 import { type ChartDefinition, type ChartTransition, rootInvokesOf } from "./definition.ts";
+import { maxGuardLength } from "./guard-text.ts";
 import { shorten } from "./text.ts";
-
-/** About three lines of a label. */
-const maxGuardLength = 72;
 
 /** Each unit has its size in milliseconds, and the smallest number of it that is written. */
 const delayUnits = [
