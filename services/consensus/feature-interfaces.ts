@@ -89,8 +89,6 @@ export interface ReplicationState {
   isSettled(object: StoredObject): boolean;
   /** Whether enough members have copied this leader for its objects of earlier epochs to be settled (PROTOCOL R17). */
   isCopied(): boolean;
-  /** Whether `isCopied` can become true. It cannot without the features of PROTOCOL R17, which fixed members never use. */
-  mayBeCopied(): boolean;
   /** Whether the leader has synced with a quorum, and no membership change is in progress. */
   isStable(): boolean;
   /** Whether the leader has synced with a quorum. */

@@ -690,7 +690,6 @@ export class PeerHost {
           this.#exchange.copiedEpoch === epoch
             ? isCopiedByQuorum(this.context)
             : isCopiedByAll(this.context) && this.#options.uses("exact-copies"),
-        mayBeCopied: () => this.#exchange.copiedEpoch === epoch || this.#options.uses("exact-copies"),
         higherEpochSeen: (seen) => this.#send({ type: "higherEpochSeen", epoch: seen }),
         leaseLost: () => this.#send({ type: "leaseLost", epoch }),
       },

@@ -18,3 +18,8 @@ test.fails("the laws hold when candidates collide after a hung disk has sent a l
 test.fails("the laws hold when a new leader with a slow disk has a commit to complete", async () => {
   expect(await brokenLaws(sources, drawWorld(742_101_820))).toEqual([]);
 });
+
+// This is a fault: with fixed members, a watch's page waits 2 s for copies, and its rewrites then fill the leader's link.
+test.fails("the laws hold when a watch reads old values from a new leader on a slow link", async () => {
+  expect(await brokenLaws(sources, drawWorld(345_790_090))).toEqual([]);
+});

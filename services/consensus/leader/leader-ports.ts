@@ -59,8 +59,6 @@ export interface LeaderChart {
   isServing(): boolean;
   /** Whether enough members have copied this leader for its objects of earlier epochs to be settled (PROTOCOL R17). */
   isCopied(): boolean;
-  /** Whether `isCopied` can become true. It cannot without the features of PROTOCOL R17, which fixed members never use. */
-  mayBeCopied(): boolean;
   higherEpochSeen(epoch: number): void;
   leaseLost(): void;
 }

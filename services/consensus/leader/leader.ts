@@ -183,7 +183,6 @@ export class KvLeader {
         unsettled: this.#unsettled,
         isSettled: (object) => this.#settlementOf(object) === "settled",
         isCopied: chart.isCopied,
-        mayBeCopied: chart.mayBeCopied,
         isStable: chart.isStable,
         isServing: () => chart.isServing(),
       },

@@ -96,7 +96,6 @@ export class LeaderHarness {
       chart: {
         knowsViews: (member) => !this.unaware.has(member),
         isCopied: () => false,
-        mayBeCopied: () => true,
         isStable: () => this.isSettled,
         isServing: () => this.isSettled,
         higherEpochSeen: (epoch) => {
