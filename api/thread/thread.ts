@@ -2,6 +2,7 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { distPath } from "#common/dist-path";
 import { type ErrorCode, QuorateError } from "#common/errors";
+import { awaitSignal } from "#common/thread-signal";
 import { onAbort } from "#common/waits";
 import { checkOptions } from "#services/rpc/arguments";
 import type { CallOptions, NodeOptions, NodeStatus, QuorateNode } from "#services/types/public-types";
@@ -110,7 +111,7 @@ class ThreadNode implements QuorateNode {
     if (this.#ended === null) {
       Atomics.store(this.#statusReady, 0, 0);
       this.#status.port1.postMessage(null);
-      Atomics.wait(this.#statusReady, 0, 0, statusTimeoutMs);
+      awaitSignal(this.#statusReady, statusTimeoutMs);
       const found = receiveMessageOnPort(this.#status.port1) as { readonly message: NodeStatus } | undefined;
       if (found !== undefined) this.#lastStatus = found.message;
     }

@@ -22,6 +22,10 @@ const program = `
   await node.whenJoined(call);
   await node.createEnsemble("a", { members: ["n1"] }, call);
   await node.ready("a", call);
+  // The late notification of one reply wakes the next call early. That call must still get the current status.
+  const { wait } = Atomics;
+  Atomics.wait = () => ((Atomics.wait = wait), "ok");
+  console.log(node.status().peers.some(({ ensemble }) => ensemble === "a") ? "current" : "stale");
   console.log(await codeOf(node.createEnsemble("a", { members: ["n1"] }, call)));
   const epochs = () => JSON.stringify(node.status().peers.map(({ ensemble, epoch, serving }) => [ensemble, epoch, serving]));
   const before = epochs();
@@ -41,7 +45,14 @@ it.skipIf((await findNatsServer()) === null)("does not stop a node in a thread o
   try {
     const args = ["--input-type=module", "-e", program, nats.url, directory];
     const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
-    expect(stdout.trim().split("\n")).toEqual(["CONFIG", "ENSEMBLE_EXISTS", "the same leader", "ok", "CLOSED"]);
+    expect(stdout.trim().split("\n")).toEqual([
+      "CONFIG",
+      "current",
+      "ENSEMBLE_EXISTS",
+      "the same leader",
+      "ok",
+      "CLOSED",
+    ]);
   } finally {
     await nats.stop();
     rmSync(directory, { recursive: true, force: true });

@@ -4,6 +4,7 @@
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { distPath } from "#common/dist-path";
+import { awaitSignal } from "#common/thread-signal";
 import type { Compiled } from "./compile.ts";
 import { beat } from "../../heartbeat.ts";
 import { unblocked } from "../../side-effects/block.ts";
@@ -82,7 +83,7 @@ export class Compiler {
     const { port, signal } = (this.#thread ??= unblocked(() => this.#start()));
     Atomics.store(signal, 0, 0);
     port.postMessage(call);
-    Atomics.wait(signal, 0, 0, replyTimeoutMs);
+    awaitSignal(signal, replyTimeoutMs);
     beat();
     const reply = receiveMessageOnPort(port)?.message as CompilerReply | undefined;
     if (reply === undefined) {
