@@ -545,7 +545,7 @@ export class Requests {
     const isGet = operation.command.op === "get";
     if (response.value !== null) {
       queue.readBytes = nextReadBytes(queue.readBytes, response.value.length);
-      if (isGet) queue.foundBytes = response.value.length;
+      if (isGet) queue.foundBytes = nextReadBytes(queue.foundBytes, response.value.length);
     } else if (isGet && response.code === "absent" && queue.readBytes > queue.foundBytes)
       queue.readBytes = nextReadBytes(queue.readBytes, queue.foundBytes);
     const code = batch.boot === leader.boot ? response.code : this.#codeOfOtherBoot(attempt, response);

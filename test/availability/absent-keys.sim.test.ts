@@ -28,7 +28,7 @@ test.each(fc.sample(page, { seed: 1, numRuns: 4, unbiased: true }))(
   },
 );
 
-test("a client that has got a large value still expects one after many absent keys", async () => {
+test("a client that has got a large value and a small one still expects one after many absent keys", async () => {
   let gets = 0;
   class Cluster extends sources.Cluster {
     constructor(options: ClusterOptions) {
@@ -41,12 +41,13 @@ test("a client that has got a large value still expects one after many absent ke
   const run = new RunningWorld({ ...sources, Cluster }, { ...plain, roundTripMs: 80, bytes: 100_000 });
   await run.begin();
   await run.complete(1, ({ store }) => store.get("sized"));
+  await run.complete(1, ({ store }) => store.get("listed/0"));
   await run.complete(100, ({ store }, n) => store.get(`absent/${n}`));
   gets = 0;
   run.offer({ count: 200, gapMs: 0, call: ({ store }) => store.get("sized") });
   await run.wait(70);
   expect(gets).toBeGreaterThan(0);
-  expect(gets * 100_000).toBeLessThan(5 * 2 ** 20);
+  expect(gets * 100_000).toBeLessThan(6 * 2 ** 20);
 });
 
 test("the laws hold in a world whose watch catches up between the gets of a failover", async () => {

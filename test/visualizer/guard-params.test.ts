@@ -53,3 +53,7 @@ it("a getter of params is not called", () => {
   expect(chartWithParams(machine).transitions[0].guard).toMatch(/^k/);
   expect(get).not.toHaveBeenCalled();
 });
+
+it("a guard behind a proxy shows its name", () => {
+  expect(labelOf(new Proxy({ type: "k" }, {})).guard).toBe("k");
+});

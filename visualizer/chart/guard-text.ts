@@ -2,7 +2,7 @@
 import { asWritten } from "#coverage/as-written";
 import { type GuardFunction, junctionOf } from "#common/xstate-internals";
 import type { Json } from "#machines/protocol/trace";
-import { own } from "../application/opaque-values.ts";
+import { own, types } from "../application/opaque-values.ts";
 import { startOf } from "../application/plain-data.ts";
 import { plainText } from "../application/plain-text.ts";
 
@@ -47,7 +47,7 @@ function formatIn(guard: unknown, style: Style): string {
 
 /** Params that a function computes differ from step to step, so a chart has none to show. */
 function paramsText(guard: object): string {
-  const params = own(guard, "params");
+  const params = types.isProxy(guard) ? undefined : own(guard, "params");
   if (params === undefined || typeof params === "function") return "";
   const text = valueText(startOf(params)).replace(/^\{ ?(.*?) ?\}$/s, "$1");
   return text === "" ? "" : `(${text.length <= maxParamsLength ? text : "…"})`;

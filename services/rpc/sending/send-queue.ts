@@ -32,7 +32,7 @@ export interface Charge extends Flight {
 export class SendQueue<Call extends { readonly timeoutMs: number }> {
   /** The size that the next read is expected to return. */
   readBytes = 0;
-  /** The size of the last value that a get has found. A get of an absent key counts as much, and not as a page. */
+  /** The same from the values of gets alone. Gets of absent keys lower `readBytes` to it, and so forget a large page. */
   foundBytes = 0;
   maxOpenBytes = maxWindowBytes;
   readonly window: CongestionWindow;
