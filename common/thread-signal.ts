@@ -1,10 +1,18 @@
 /** Blocks a thread until another one has replied. */
 
 /**
- * Returns once `signal[0]` is no longer 0, or after a timeout. The other thread stores the value and then notifies, so
- * the notification of one reply can arrive during the wait for the next.
+ * Returns the next message of `receive`, or undefined after a timeout. The other thread posts, stores 1 in `signal[0]`,
+ * and then notifies. The signal of one reply can arrive during the wait for the next, so only a message ends the wait.
  */
-export function awaitSignal(signal: Int32Array, timeoutMs: number): void {
-  let outcome = Atomics.wait(signal, 0, 0, timeoutMs);
-  while (outcome === "ok") outcome = Atomics.wait(signal, 0, 0, timeoutMs);
+export function awaitReply(
+  receive: () => { readonly message: unknown } | undefined,
+  signal: Int32Array,
+  timeoutMs: number,
+): unknown {
+  for (;;) {
+    Atomics.store(signal, 0, 0);
+    const found = receive();
+    if (found !== undefined) return found.message;
+    if (Atomics.wait(signal, 0, 0, timeoutMs) === "timed-out") return receive()?.message;
+  }
 }

@@ -2,7 +2,7 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { distPath } from "#common/dist-path";
 import { type ErrorCode, QuorateError } from "#common/errors";
-import { awaitSignal } from "#common/thread-signal";
+import { awaitReply } from "#common/thread-signal";
 import { onAbort } from "#common/waits";
 import { checkOptions } from "#services/rpc/arguments";
 import type { CallOptions, NodeOptions, NodeStatus, QuorateNode } from "#services/types/public-types";
@@ -79,6 +79,8 @@ class ThreadNode implements QuorateNode {
   readonly #pending = new Map<number, ReplyHandler>();
   readonly #status = new MessageChannel();
   readonly #statusReady = new Int32Array(new SharedArrayBuffer(4));
+  /** The replies to calls of `status` that have timed out arrive before the current one. */
+  #statusesOwed = 0;
   #lastStatus: NodeStatus | undefined;
   #lastId = 0;
   #ended: ThreadError | null = null;
@@ -109,11 +111,13 @@ class ThreadNode implements QuorateNode {
 
   status(): NodeStatus {
     if (this.#ended === null) {
-      Atomics.store(this.#statusReady, 0, 0);
-      this.#status.port1.postMessage(null);
-      awaitSignal(this.#statusReady, statusTimeoutMs);
-      const found = receiveMessageOnPort(this.#status.port1) as { readonly message: NodeStatus } | undefined;
-      if (found !== undefined) this.#lastStatus = found.message;
+      const { port1 } = this.#status;
+      port1.postMessage(null);
+      for (this.#statusesOwed += 1; this.#statusesOwed > 0; this.#statusesOwed -= 1) {
+        const status = awaitReply(() => receiveMessageOnPort(port1), this.#statusReady, statusTimeoutMs);
+        if (status === undefined) break;
+        this.#lastStatus = status as NodeStatus;
+      }
     }
     if (this.#lastStatus === undefined) throw new QuorateError("CLOSED", `the thread of ${this.name} does not answer`);
     return this.#lastStatus;

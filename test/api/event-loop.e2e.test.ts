@@ -20,10 +20,15 @@ const program = `
   console.log(await codeOf(startNode({ ...options, dataDir: "/dev/null/n1" })));
   const node = await startNode(options);
   await node.whenJoined(call);
+  // A call that has timed out leaves its reply behind, which no later call may take for its own.
+  const { wait } = Atomics;
+  node.status();
+  Atomics.wait = () => "timed-out";
+  for (let count = 0; count < 20; count += 1) node.status();
+  Atomics.wait = wait;
   await node.createEnsemble("a", { members: ["n1"] }, call);
   await node.ready("a", call);
   // The late notification of one reply wakes the next call early. That call must still get the current status.
-  const { wait } = Atomics;
   Atomics.wait = () => ((Atomics.wait = wait), "ok");
   console.log(node.status().peers.some(({ ensemble }) => ensemble === "a") ? "current" : "stale");
   console.log(await codeOf(node.createEnsemble("a", { members: ["n1"] }, call)));

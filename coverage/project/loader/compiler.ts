@@ -4,7 +4,7 @@
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { distPath } from "#common/dist-path";
-import { awaitSignal } from "#common/thread-signal";
+import { awaitReply } from "#common/thread-signal";
 import type { Compiled } from "./compile.ts";
 import { beat } from "../../heartbeat.ts";
 import { unblocked } from "../../side-effects/block.ts";
@@ -81,11 +81,9 @@ export class Compiler {
 
   #call(call: CompilerCall): unknown {
     const { port, signal } = (this.#thread ??= unblocked(() => this.#start()));
-    Atomics.store(signal, 0, 0);
     port.postMessage(call);
-    awaitSignal(signal, replyTimeoutMs);
+    const reply = awaitReply(() => receiveMessageOnPort(port), signal, replyTimeoutMs) as CompilerReply | undefined;
     beat();
-    const reply = receiveMessageOnPort(port)?.message as CompilerReply | undefined;
     if (reply === undefined) {
       this.#thread = undefined;
       throw new Error(`esbuild has not answered in ${replyTimeoutMs / 1000} s`);
