@@ -141,6 +141,8 @@ describe.each([
     await site.stop(...members);
     for (const node of members) await flipObjects(site.path(node), "orders", [...damaged, lockKey("counter", "lost")]);
     await site.start(members);
+    // A backup waits only briefly for the root ensemble, and then warns that it cannot read the access rules.
+    for (const node of site.nodes.values()) await node.ready("root", patient);
 
     const refused = await backup(site);
     expect(JSON.parse(refused.err).error).toMatchObject({

@@ -35,6 +35,12 @@ const see = (selector: string, hasText: string | RegExp = ""): Promise<void> =>
   page.locator(selector, { hasText }).first().waitFor();
 const seeHeadline = (tone: string, text: string): Promise<void> => see(`[data-health="${tone}"] .verdict`, text);
 
+/** A node whose status is late also counts against the majority, so the headline alone does not show that n2 is full. */
+async function seeRefusal(finding: string, headline: string): Promise<void> {
+  await see(`[data-finding="${finding}"] button`, "n2");
+  await seeHeadline("bad", headline);
+}
+
 /** Begins a fault of strained-host.cjs, and returns the function that ends it. */
 function strain(node: string, fault: "hung" | "full" | "ballast"): () => void {
   const marker = join(cluster.directory, `${node}.${fault}`);
@@ -153,7 +159,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     await seeHeadline("weak", "Working, with a full disk on n3");
     await putSurely(shop, "basket", 5);
     strain("n2", "full");
-    await seeHeadline("bad", "Writes to shop are refused");
+    await seeRefusal("disk-full", "Writes to shop are refused");
     await expect(shop.put("basket", 6)).rejects.toMatchObject({ code: "NO_SPACE" });
     await checkScreen("disks");
   });
@@ -163,7 +169,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     await seeHeadline("weak", "Working, with full memory on n3");
     await putSurely(shop, "coupon", 1);
     strain("n2", "ballast");
-    await seeHeadline("bad", "New keys in shop are refused");
+    await seeRefusal("memory-full", "New keys in shop are refused");
     await expect(shop.put("discount", 1)).rejects.toMatchObject({ code: "NO_SPACE" });
     await putSurely(shop, "account", 2);
     await checkScreen("memory");

@@ -61,4 +61,12 @@ export const differences = [
       "The restore ends the session at its next renewal, as in 0.7.0. The test passes only if it ends before that.",
     when: /expected true to be false/,
   },
+  {
+    file: "test/cli/backup-gaps.e2e.test.ts",
+    test: 'values that are damaged on all of ["n1","n2","n3"] > are named, and cost no other key',
+    kind: "speed",
+    reason:
+      "The backup warns if the root ensemble takes over 3 s after the restart, as in 0.7.0. The current test waits for it.",
+    when: /"warning: t"\.\.\. is not valid JSON/,
+  },
 ];
