@@ -542,12 +542,7 @@ export class Requests {
     this.#endAttempt(attempt);
     if (batch.boot === leader.boot && response.nodeTime > leader.time.seconds)
       this.#ports.locator.updateTime(leader, response.nodeTime);
-    const isGet = operation.command.op === "get";
-    if (response.value !== null) {
-      queue.readBytes = nextReadBytes(queue.readBytes, response.value.length);
-      if (isGet) queue.foundBytes = nextReadBytes(queue.foundBytes, response.value.length);
-    } else if (isGet && response.code === "absent" && queue.readBytes > queue.foundBytes)
-      queue.readBytes = nextReadBytes(queue.readBytes, queue.foundBytes);
+    if (response.value !== null) queue.readBytes = nextReadBytes(queue.readBytes, response.value.length);
     const code = batch.boot === leader.boot ? response.code : this.#codeOfOtherBoot(attempt, response);
     switch (code) {
       case "redirect":

@@ -1,32 +1,41 @@
-/** A client expects its gets to be as large as recent responses. A page must not hold back gets of absent keys for good. */
-import fc from "fast-check";
+/** A client expects its reads to be as large as recent responses. Gets of absent keys must not make it flood its link. */
 import { expect, test } from "vitest";
 import type { ClusterOptions } from "#simulation/cluster";
+import { burst, steady } from "../releases/same-work/streams.mjs";
 import { plain } from "./hard-worlds.mjs";
-import { brokenLaws } from "./laws.mjs";
 import { RunningWorld } from "./running-world.mjs";
 import * as sources from "./sources.ts";
-import { drawWorld } from "./worlds.mjs";
 
-const page = fc.record({
-  seed: fc.integer({ min: 1, max: 1e6 }),
-  roundTripMs: fc.constantFrom(40, 80),
-  keys: fc.integer({ min: 5, max: 12 }),
-  misses: fc.integer({ min: 500, max: 1000 }),
+const list = ({ store }) => store.list({ prefix: "large/" }).toArray();
+const miss = ({ store }, n) => store.get(`absent/${n}`);
+
+/** The client has read one list of 160 kB, and its link carries 15 of them in a second. */
+async function afterOneList(seed: number): Promise<RunningWorld> {
+  const run = new RunningWorld(sources, { ...plain, seed, mbit: 20, roundTripMs: 20 });
+  await run.begin();
+  for (let n = 0; n < 8; n += 1)
+    await run.complete(1, ({ store }) => store.put(`large/${n}`, "x".repeat(20_000)), [run.bystander]);
+  await run.complete(1, list);
+  return run;
+}
+
+test.each([1, 2, 3, 4])("a burst of lists completes after gets of absent keys, with seed %i", async (seed) => {
+  const run = await afterOneList(seed);
+  await run.complete(60, miss);
+  const lists = run.offer(burst(60, list));
+  await run.wait(60_000, () => lists.open === 0);
+  expect([lists.latenciesMs.length, lists.errors]).toEqual([60, {}]);
 });
 
-test.each(fc.sample(page, { seed: 1, numRuns: 4, unbiased: true }))(
-  "gets of absent keys take few round trips after a large page: %j",
-  async ({ keys, misses, ...world }) => {
-    const run = new RunningWorld(sources, { ...plain, ...world });
-    await run.begin();
-    await run.complete(keys, ({ store }, n) => store.put(`large/${n}`, "x".repeat(20_000)));
-    await run.complete(1, ({ store }) => store.list({ prefix: "large/" }).toArray());
-    const startMs = run.cluster.nowMs;
-    await run.complete(misses, ({ store }, n) => store.get(`absent/${n}`, { timeoutMs: 60_000 }));
-    expect(run.cluster.nowMs - startMs).toBeLessThan(8 * world.roundTripMs);
-  },
-);
+test.each([1, 2, 3])("puts complete beside too many lists and gets of absent keys, with seed %i", async (seed) => {
+  const run = await afterOneList(seed);
+  run.offer(steady(200, 8, miss));
+  run.offer(steady(20, 8, list));
+  const put = ({ store }, n) => store.put(`small/${n}`, n, { timeoutMs: 500 });
+  const puts = run.offer(steady(4, 8, put), [run.bystander]);
+  await run.wait(60_000, () => puts.open === 0);
+  expect([puts.latenciesMs.length, puts.errors]).toEqual([32, {}]);
+});
 
 test("a client that has got a large value and a small one still expects one after many absent keys", async () => {
   let gets = 0;
@@ -48,8 +57,4 @@ test("a client that has got a large value and a small one still expects one afte
   await run.wait(70);
   expect(gets).toBeGreaterThan(0);
   expect(gets * 100_000).toBeLessThan(6 * 2 ** 20);
-});
-
-test("the laws hold in a world whose watch catches up between the gets of a failover", async () => {
-  expect(await brokenLaws(sources, drawWorld(218_281_508))).toEqual([]);
 });

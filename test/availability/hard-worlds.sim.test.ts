@@ -23,3 +23,8 @@ test.fails("the laws hold when a new leader with a slow disk has a commit to com
 test.fails("the laws hold when a watch reads old values from a new leader on a slow link", async () => {
   expect(await brokenLaws(sources, drawWorld(345_790_090))).toEqual([]);
 });
+
+// This is a fault: after a watch's large page, the client expects each get to be as large, and sends few at a time.
+test.fails("the laws hold when a watch catches up between the gets of a failover", async () => {
+  expect(await brokenLaws(sources, drawWorld(218_281_508))).toEqual([]);
+});

@@ -32,8 +32,6 @@ export interface Charge extends Flight {
 export class SendQueue<Call extends { readonly timeoutMs: number }> {
   /** The size that the next read is expected to return. */
   readBytes = 0;
-  /** The same from the values of gets alone. Gets of absent keys lower `readBytes` to it, and so forget a large page. */
-  foundBytes = 0;
   maxOpenBytes = maxWindowBytes;
   readonly window: CongestionWindow;
   readonly #lanes = new Map<string, Lane<Call>>();
