@@ -46,6 +46,18 @@ it("params push no name off a label", () => {
   expect(labelOf(and([{ type: "isOver", params: 18 }, "isPaid"])).shownGuard).toBe("isOver(18) and isPaid");
 });
 
+it("a route's destination counts towards the length of its label", () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 70 }), (idLength, length) => {
+      const guard = and([{ type: "k", params: "x".repeat(length) }, "isPaid"]);
+      const states = { a: {}, b: { id: "b".repeat(idLength), route: { guard } } };
+      const [{ shownGuard }] = worded(chartWithParams(createMachine({ initial: "a", states })));
+      expect(shownGuard).toMatch(/^to #b+ and k(\("x+"\)|\(…\))? and isPaid$/);
+    }),
+    { seed: 1 },
+  );
+});
+
 it("a getter of params is not called", () => {
   const get = vi.fn(() => 1);
   const machine = createMachine({ on: { go: { guard: Object.defineProperty({ type: "k" }, "params", { get }) } } });

@@ -5,7 +5,7 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import type { BuiltInAction } from "#common/xstate-internals";
 import { transitionId } from "#machines/transition-id";
-import { formatGuard, formatGuardWithParams } from "./guard-text.ts";
+import { formatGuard, formatGuardWithParams, maxGuardLength } from "./guard-text.ts";
 
 export type StateType = "atomic" | "compound" | "parallel" | "final" | "history";
 
@@ -82,7 +82,11 @@ export function chartDefinition(machine: AnyStateMachine): ChartDefinition {
  * the stored chart of durable actors could keep a secret.
  */
 export function chartWithParams(machine: AnyStateMachine, plain = chartDefinition(machine)): ChartDefinition {
-  const guards = transitionsOf(machine.root).map((transition) => guardLabel(transition, formatGuardWithParams));
+  const guards = transitionsOf(machine.root).map((transition) => {
+    const label = guardLabel(transition, formatGuardWithParams);
+    // A longer label is cut, which could hide a name or show a part of the params.
+    return label.length <= maxGuardLength ? label : guardLabel(transition, formatGuard);
+  });
   if (plain.transitions.every(({ guard }, at) => guard === guards[at])) return plain;
   return { ...plain, transitions: plain.transitions.map((one, at) => ({ ...one, guard: guards[at] ?? one.guard })) };
 }

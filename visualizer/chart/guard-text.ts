@@ -29,10 +29,9 @@ export function formatGuard(guard: unknown): string {
   return formatIn(guard, { params: () => "", junction: junctionOf });
 }
 
-/** As `formatGuard`, with the static params if the label has room for them. */
+/** As `formatGuard`, with the static params. */
 export function formatGuardWithParams(guard: unknown): string {
-  const text = formatIn(guard, { params: paramsText, junction: junctionOf });
-  return text.length <= maxGuardLength ? text : formatGuard(guard);
+  return formatIn(guard, { params: paramsText, junction: junctionOf });
 }
 
 /** Formats a guard as releases up to 0.7.0 do, whose stored pictures carry a hash of that text. */
