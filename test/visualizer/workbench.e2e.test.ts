@@ -333,6 +333,28 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     expect(await page.locator(".edge-label").count()).toBe(13);
   });
 
+  it.each([6, 7, 8])("opens a chart of %i states whole above the log, with its guards", async (count) => {
+    const next = (n: number) => ({ target: `step${n + 1}`, guard: "isComplete" });
+    const states = Array.from({ length: count }, (_, n) => [
+      `step${n}`,
+      {
+        on: {
+          ...(n + 1 < count && { NEXT: next(n) }),
+          ...(n === 0 && { SKIP: "step2" }),
+          ...(n === 4 && { BACK: "step3" }),
+        },
+      },
+    ]);
+    const guards = { isComplete: () => true };
+    await inspected(createMachine({ initial: "step0", states: Object.fromEntries(states) }, { guards }));
+    // The search for a level passes through pictures that are whole but too small to read.
+    const readGuards = `[...document.querySelectorAll('[data-layout="final"]:not(:has(.minimap)) .edge-label text')]
+      .filter((label) => label.textContent.includes("isComplete") && label.getScreenCTM().a >= 0.92).length`;
+    expect(await eventually("the guards are readable", async () => (await page.evaluate(readGuards)) || false)).toBe(
+      count - 1,
+    );
+  });
+
   it("fits a chart again when the window is resized", async () => {
     onTestFinished(() => page.setViewportSize({ width: 1440, height: 900 }));
     await page.setViewportSize({ width: 390, height: 400 });
