@@ -353,6 +353,9 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     expect(await eventually("the guards are readable", async () => (await page.evaluate(readGuards)) || false)).toBe(
       count - 1,
     );
+    await press("Details");
+    await page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))");
+    expect(await page.evaluate(readGuards)).toBe(count - 1);
   });
 
   it("fits a chart again when the window is resized", async () => {
