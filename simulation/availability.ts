@@ -1,6 +1,6 @@
 /** Connects the availability checker to a running cluster, and describes an ensemble that does not serve. */
 import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
 import { ServiceChecker, type ServiceWitness } from "./checkers/service.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Nemesis } from "./nemesis.ts";
@@ -15,10 +15,11 @@ export function ensemblesOf({ ledger }: Cluster, { operator }: Nemesis): readonl
 }
 
 export function watchService({ cluster, nemesis, withinMs }: Stage): ServiceChecker {
+  const canVote = (node: NodeName): boolean => nemesis.isWell(node) && !cluster.isInHandshake(node);
   const witness: ServiceWitness = {
     ensembles: () => ensemblesOf(cluster, nemesis),
     nowMs: () => cluster.nowMs,
-    hasQuorum: (ensemble) => nemesis.losses.hasQuorumOf(cluster.ledger.idOf(ensemble), (node) => nemesis.isWell(node)),
+    hasQuorum: (ensemble) => nemesis.losses.hasQuorumOf(cluster.ledger.idOf(ensemble), canVote),
     isServed: (ensemble) => {
       const leader = cluster.leader(ensemble);
       return leader !== undefined && nemesis.isWell(leader);

@@ -1,6 +1,7 @@
 /** Each excuse of a checker, beside the nearest case that must still fail. disk.test.ts has that of the store. */
 import { expect, it } from "vitest";
 import { initialFact } from "#machines/protocol/consensus/fact";
+import { watchService } from "#simulation/availability";
 import { Cluster } from "#simulation/cluster";
 import { Nemesis } from "#simulation/nemesis";
 import { calmNetwork } from "#simulation/network";
@@ -53,4 +54,27 @@ it.each([
   const cluster = new Cluster({ seed: 1, nodes: 1 });
   await new Waits(cluster, "service").until("the time has come", () => cluster.nowMs >= ms);
   expect([cluster.calmedWaits, cluster.violations.length]).toEqual([calmed, violations]);
+});
+
+it.each([
+  ["wait for the end of their handshake", false, 0],
+  ["are still starting after it, because their disks hang", true, 1],
+])("the leader and one of its two followers restart, and %s", async (_, isHung, violations) => {
+  const cluster = new Cluster({ seed: 1, nodes: 3, settings: { quorumTimeoutMs: 12_000 } });
+  const plan = planRun({ seed: 1, nodes: 3, minutes: 0.01 });
+  const stage = new Stage(1, cluster, new Nemesis(cluster, calmNetwork, plan.setup.disk, 1), plan);
+  for (const name of cluster.nodeNames) cluster.start(name);
+  await cluster.runUntil(30_000, () => cluster.leader() !== undefined);
+  watchService(stage);
+  const survivor = cluster.nodeNames.find((name) => name !== cluster.leader());
+  for (const name of cluster.nodeNames.filter((one) => one !== survivor)) {
+    // The server keeps the subscription of the dead process, so the new one waits for a reply from its own name.
+    cluster.crash(name, 60_000);
+    cluster.start(name);
+    if (isHung) cluster.host(name).disk.hang();
+  }
+  await cluster.runUntil(cluster.nowMs + 25_000, () => false);
+  const found = cluster.violations.filter(({ what }) => what.startsWith(`${cluster.home} has had a quorum`));
+  expect(found).toHaveLength(violations);
+  expect(cluster.leader() === undefined).toBe(violations > 0);
 });
