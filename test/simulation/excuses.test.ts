@@ -78,3 +78,15 @@ it.each([
   expect(found).toHaveLength(violations);
   expect(cluster.leader() === undefined).toBe(violations > 0);
 });
+
+it("a node that restarts in a formed cluster keeps its directory, and so its part in a quorum", async () => {
+  const cluster = new Cluster({ seed: 1, nodes: 3, ensembles: {}, members: ["n1", "n2", "n3"] });
+  for (const name of cluster.nodeNames) cluster.start(name);
+  await cluster.runUntil(30_000, () => cluster.node("n2")?.status().membership.incarnation === 1);
+  cluster.crash("n2");
+  cluster.start("n2");
+  expect(cluster.hasDirectoryOf("n2")).toBe(true);
+  cluster.crash("n2");
+  cluster.replaceDisk("n2");
+  expect(cluster.hasDirectoryOf("n2")).toBe(false);
+});
