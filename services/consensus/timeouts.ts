@@ -157,12 +157,17 @@ export class PeerTimeouts {
     this.#inSyncSinceMs = isInSync ? (this.#inSyncSinceMs ?? this.#ports.clock.now()) : null;
   }
 
-  /** Records the round trip of a reply in an election. A reply that comes after the timeout raises the backoff to that round trip. */
-  replied(roundTripMs: number): void {
+  /**
+   * Records the round trip of a reply in an election. A reply that comes after the timeout raises the backoff to that round trip.
+   * @returns whether the backoff has risen.
+   */
+  replied(roundTripMs: number): boolean {
     if (roundTripMs <= maxUsualReplyMs) this.#latestReplyMs = Math.ceil(roundTripMs);
     this.#slowestReplyMs = Math.max(this.#slowestReplyMs, Math.ceil(roundTripMs));
-    if (roundTripMs > this.current().quorumTimeoutMs)
-      this.#backoffMs = Math.min(maxExtensionMs, Math.max(this.#backoffMs, Math.ceil(roundTripMs)));
+    if (roundTripMs <= this.current().quorumTimeoutMs) return false;
+    const beforeMs = this.#backoffMs;
+    this.#backoffMs = Math.min(maxExtensionMs, Math.max(beforeMs, Math.ceil(roundTripMs)));
+    return this.#backoffMs > beforeMs;
   }
 
   #promiseWriteMs(): number {

@@ -1,6 +1,7 @@
 /** Connects locks, expiry, lists, watches and transactions to the consensus core, and to each other. See services/consensus/feature-interfaces.ts. */
 import { expiryClockFeature } from "#machines/protocol/cluster/features";
 import type { StoredObject } from "#machines/protocol/consensus/object";
+import type { Log } from "#machines/protocol/ports";
 import type {
   LeaderContext,
   LeaderFeatures,
@@ -29,6 +30,12 @@ interface MemberState {
   readonly pages: PageCache;
 }
 
+/** What the leaders of a node share. */
+interface NodePorts {
+  readonly skippedMs: () => number;
+  readonly log: Log | undefined;
+}
+
 /** The features of one leader. */
 interface FeatureSet {
   readonly locks: LockOperations;
@@ -44,6 +51,7 @@ interface FeatureSet {
 export function nodeFeatures(
   tracer: Pick<Tracer, "report">,
   skips?: TimeSkips,
+  log?: Log,
 ): (peer: PeerEnvironment) => PeerFeatures {
   const pages = new PageCache();
   const skippedMs = (): number => skips?.skippedMs() ?? 0;
@@ -64,7 +72,7 @@ export function nodeFeatures(
         },
       },
       lead(context, previousEpoch): LeaderFeatures {
-        const features = createFeatureSet(peer, { index, recent, pages }, context, previousEpoch, skippedMs);
+        const features = createFeatureSet(peer, { index, recent, pages }, context, previousEpoch, { skippedMs, log });
         ({ locks } = features);
         const catchUp = (): boolean => features.expiries.catchUp();
         skips?.leaders.add(catchUp);
@@ -95,15 +103,24 @@ export function nodeFeatures(
 }
 
 function createFeatureSet(
-  { ensembleId, clock, objects, settings, maxReplyBytes, uses, lacks }: PeerEnvironment,
+  { label, ensembleId, clock, objects, settings, maxReplyBytes, uses, lacks }: PeerEnvironment,
   { index, recent, pages }: MemberState,
   leader: LeaderContext,
   previousEpoch: number,
-  skippedMs: () => number,
+  { skippedMs, log }: NodePorts,
 ): FeatureSet {
   const visibleValue = (object: Pick<StoredObject, "key" | "value">): Uint8Array | null =>
     expiries.visibleValue(object);
-  const recovery = new Recovery({ clock, leader, objects });
+  const recovery = new Recovery({
+    clock,
+    leader,
+    objects,
+    completed: (writes, ms) =>
+      log?.write("info", `${label} has completed the last commits of an earlier leader`, {
+        writes,
+        ms: Math.round(ms),
+      }),
+  });
   const locks: LockOperations = new LockOperations({
     clock,
     leader,
@@ -136,6 +153,8 @@ function createFeatureSet(
     maxReplyBytes,
     visibleValue,
     isExpired: (object) => expiries.isExpired(object),
+    beginsRewrites: () =>
+      log?.write("info", `${label} replicates the keys of earlier leaders again, for a list or a watch`),
   });
   const watches = new Watches({
     clock,

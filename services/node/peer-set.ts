@@ -100,7 +100,7 @@ export class PeerSet {
       backlogs: new Map(),
       elections: new ElectionQueue(clock, random),
       budget: new ByteBudget(clock, () => inFlightLimit(options.fullNodes.space), link),
-      createFeatures: nodeFeatures(tracer, options.timeSkips),
+      createFeatures: nodeFeatures(tracer, options.timeSkips, log),
       maxReplyBytes: () => Math.floor(maxFrameBytes() / 2),
     };
     this.#options = options;

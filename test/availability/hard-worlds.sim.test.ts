@@ -1,5 +1,5 @@
 /** Source: docs/reference/GUARANTEES.md, "Availability". */
-import { expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { hardWorlds } from "./hard-worlds.mjs";
 import { brokenLaws } from "./laws.mjs";
 import * as sources from "./sources.ts";
@@ -9,19 +9,25 @@ test.each(Object.entries(hardWorlds))("the laws hold when %s", async (_, world) 
   expect(await brokenLaws(sources, world)).toEqual([]);
 });
 
-// This is a fault: the late vote raises the backoff to the length of the hang, and a split election waits that long.
-test.fails("the laws hold when candidates collide after a hung disk has sent a late vote", async () => {
-  expect(await brokenLaws(sources, drawWorld(395_251_573))).toEqual([]);
-});
+/** These are faults: each world breaks a law. Where a node causes the delay, its log must name the cause. */
+describe.each([
+  // The late vote raises the backoff to the length of the hang, and a split election waits that long.
+  ["candidates collide after a hung disk has sent a late vote", 395_251_573, /has got a late vote from/],
+  // The recovery of the dead leader's last commit takes the failover past its bound.
+  ["a new leader has a commit to complete, on fsyncs of 2 s", 742_101_820, /has completed the last commits/],
+  ["a new leader has a commit to complete, on fsyncs of 300 ms", 210_508_585, /has completed the last commits/],
+  // With fixed members, a watch's page waits 2 s for copies, and its rewrites then fill the leader's link.
+  ["a watch reads old values from a new leader on a slow link", 345_790_090, /replicates the keys of earlier leaders/],
+  ["a watch does so after two failovers", 210_508_504, /replicates the keys of earlier leaders/],
+])("when %s", (_, seed, cause) => {
+  const messages = [];
+  let broken;
+  beforeAll(async () => {
+    broken = await brokenLaws(sources, drawWorld(seed), ({ message }) => messages.push(message));
+  });
 
-// This is a fault: on fsyncs of 2 s, the recovery of the dead leader's last commit takes the failover past its bound.
-test.fails("the laws hold when a new leader with a slow disk has a commit to complete", async () => {
-  expect(await brokenLaws(sources, drawWorld(742_101_820))).toEqual([]);
-});
-
-// This is a fault: with fixed members, a watch's page waits 2 s for copies, and its rewrites then fill the leader's link.
-test.fails("the laws hold when a watch reads old values from a new leader on a slow link", async () => {
-  expect(await brokenLaws(sources, drawWorld(345_790_090))).toEqual([]);
+  test.fails("the laws hold", () => expect(broken).toEqual([]));
+  test("the log names the cause", () => expect(messages).toContainEqual(expect.stringMatching(cause)));
 });
 
 // This is a fault: after a watch's large page, the client expects each get to be as large, and sends few at a time.

@@ -46,7 +46,7 @@ interface Comparison {
 export interface ListPorts {
   readonly clock: Clock;
   readonly leader: LeaderContext;
-  readonly objects: Pick<PeerObjects, "read">;
+  readonly objects: Pick<PeerObjects, "leaf" | "read">;
   readonly index: KeyIndex;
   readonly pages: PageCache;
   /** The limit on the total size of the values in one reply. */
@@ -54,6 +54,8 @@ export interface ListPorts {
   /** The value as a client receives it. */
   visibleValue(object: StoredObject): Uint8Array | null;
   isExpired(object: StoredObject): boolean;
+  /** Called once, when a page has waited in vain for the followers' copies, and this leader begins to replicate old keys again. */
+  beginsRewrites?(): void;
 }
 
 const maxPageBytes = 256 * 1024;
@@ -89,6 +91,7 @@ export class Lists {
   #created: InFlight<string, true> | null = null;
   /** The time at which pages stop waiting for the followers' copies; null until the first page has waited. */
   #copyWaitEndMs: number | null = null;
+  #hasReportedRewrites = false;
   /** The first pages that are being continued, each with its request. */
   readonly #unfinished = new Map<FirstPage, PageRequest>();
   #isClosed = false;
@@ -270,6 +273,7 @@ export class Lists {
     if (first.isWhole) return end(first);
     if (first.keys.length >= copyWait.minKeys && this.#mayAwaitCopies(operation))
       return void this.#ports.clock.setTimer(() => this.#collect(wanted, slice, triesLeft, release), copyWait.pollMs);
+    this.#reportRewrites(first.keys);
     // The search for a copy of a damaged key lasts until its deadline. It gets half of the time, so that its failure reaches the client.
     const timeLeftMs = operation.deadline - this.#ports.clock.now();
     const deadline = operation.deadline - (first.hasDamage ? timeLeftMs / 2 : 0);
@@ -291,6 +295,17 @@ export class Lists {
     if (leader.replication.isCopied() || !leader.replication.isStable()) return false;
     this.#copyWaitEndMs ??= clock.now() + copyWait.maxMs;
     return clock.now() < Math.min(this.#copyWaitEndMs, deadline - request.timeoutMs / 2);
+  }
+
+  #reportRewrites(keys: readonly string[]): void {
+    const { leader, objects } = this.#ports;
+    if (this.#hasReportedRewrites || this.#copyWaitEndMs === null || leader.replication.isCopied()) return;
+    const isOld = (key: string): boolean => {
+      const leaf = objects.leaf(key);
+      return leaf.kind === "found" && leaf.entry.ballot.epoch < leader.epoch;
+    };
+    this.#hasReportedRewrites = keys.some(isOld);
+    if (this.#hasReportedRewrites) this.#ports.beginsRewrites?.();
   }
 
   /** Adds a part with unsettled keys to a first page. Keys that appear while its keys are being held reach the page as changes. */

@@ -21,6 +21,8 @@ export interface RecoveryPorts {
   readonly clock: Clock;
   readonly leader: Pick<LeaderContext, "hold" | "writer">;
   readonly objects: Pick<PeerObjects, "leaf" | "read">;
+  /** Called when a recovery has ended whose record listed writes. The leader has refused all requests for `ms`. */
+  completed?(writes: number, ms: number): void;
 }
 
 /** The refusal has the code `redirect`, because that is a response after which clients retry every kind of request. */
@@ -43,6 +45,9 @@ export class Recovery {
   readonly #ports: RecoveryPorts;
   #refusal: Result | null = recovering;
   #isRunning = false;
+  #beganMs: number | null = null;
+  /** The number of writes in the record. A repeated attempt may find the record emptied. */
+  #writes = 0;
 
   constructor(ports: RecoveryPorts) {
     this.#ports = ports;
@@ -62,6 +67,7 @@ export class Recovery {
   #run(): void {
     const { leader, clock } = this.#ports;
     this.#isRunning = true;
+    const beganMs = (this.#beganMs ??= clock.now());
     const isLostEmpty = this.#isLostEmptyRecord();
     // Holding the record's key settles the record under a ballot of this epoch, which supersedes any later record that only a minority has stored.
     const isQueued = leader.hold(commitRecordKey, clock.now() + (isLostEmpty ? 0 : holdTimeoutMs), (held, release) => {
@@ -69,6 +75,7 @@ export class Recovery {
         invariant(this.#isRunning && this.#refusal !== null, "X1: a recovery ends once, before any request is served");
         this.#refusal = refusal;
         this.#isRunning = false;
+        if (refusal === null && this.#writes > 0) this.#ports.completed?.(this.#writes, clock.now() - beganMs);
         release();
       };
       const clear = (): void => {
@@ -83,6 +90,7 @@ export class Recovery {
       const writes = decodeCommitRecord(held.object?.value ?? null);
       if (writes === null) return end(recordLost);
       if (writes.length === 0) return end(null);
+      this.#writes = writes.length;
       return this.#applyAll(writes, (failure) => (failure === null ? clear() : end(failure)));
     });
     if (!isQueued) this.#isRunning = false;
