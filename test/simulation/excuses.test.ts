@@ -79,11 +79,12 @@ it.each([
   expect(cluster.leader() === undefined).toBe(violations > 0);
 });
 
-it("a node that restarts in a formed cluster keeps its directory, and so its part in a quorum", async () => {
+it.each(["crash", "stop"])("after a %s, a node of a formed cluster keeps its directory", async (end) => {
   const cluster = new Cluster({ seed: 1, nodes: 3, ensembles: {}, members: ["n1", "n2", "n3"] });
   for (const name of cluster.nodeNames) cluster.start(name);
   await cluster.runUntil(30_000, () => cluster.node("n2")?.status().membership.incarnation === 1);
-  cluster.crash("n2");
+  cluster[end]("n2");
+  await cluster.runUntil(cluster.nowMs + 10_000, () => !cluster.isUp("n2"));
   cluster.start("n2");
   expect(cluster.hasDirectoryOf("n2")).toBe(true);
   cluster.crash("n2");
