@@ -654,16 +654,16 @@ export class PeerHost {
     } else if (req >= firstReq + exchangeReqs) this.#exchange.reply(message);
     else {
       const sent = this.#gate.serving ? undefined : this.#sentAt.find((round) => round.req === req);
-      if (sent !== undefined) this.#noteRoundTrip(from, clock.now() - sent.at.now);
+      if (sent !== undefined) this.#noteRoundTrip(clock.now() - sent.at.now);
       const event = { type: "reply", from, req, epoch, body, at: clock.now() } as const;
       const plan = stageOf(this.context.fact) === "proposed" ? this.#options.plan?.() : undefined;
       this.#send(plan === undefined ? event : { ...event, plan });
     }
   }
 
-  #noteRoundTrip(from: PeerId, ms: number): void {
+  #noteRoundTrip(ms: number): void {
     if (!this.#options.timeouts.replied(ms)) return;
-    const message = `${this.label} has got a late vote from ${from}, so its elections wait longer`;
+    const message = `${this.label} extends its timeouts after a late reply`;
     this.#node.log.write("info", message, { ms: Math.round(ms) });
   }
 

@@ -12,7 +12,7 @@ test.each(Object.entries(hardWorlds))("the laws hold when %s", async (_, world) 
 /** These are faults: each world breaks a law. Where a node causes the delay, its log must name the cause. */
 describe.each([
   // The late vote raises the backoff to the length of the hang, and a split election waits that long.
-  ["candidates collide after a hung disk has sent a late vote", 395_251_573, /has got a late vote from/],
+  ["candidates collide after a hung disk has sent a late vote", 395_251_573, /extends its timeouts/],
   // The recovery of the dead leader's last commit takes the failover past its bound.
   ["a new leader has a commit to complete, on fsyncs of 2 s", 742_101_820, /has completed the last commits/],
   ["a new leader has a commit to complete, on fsyncs of 300 ms", 210_508_585, /has completed the last commits/],
