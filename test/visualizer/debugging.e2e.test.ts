@@ -237,7 +237,7 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     const [third, timeline] = [page.locator("[data-log]").nth(2), page.locator(".timeline")];
     const { y, height } = (await third.boundingBox())!;
     expect(y + height).toBeLessThan((await timeline.boundingBox())!.y);
-    const chart = (await page.locator(".chart-pane").boundingBox())!;
-    expect(y).toBeGreaterThan(chart.y + chart.height);
+    const log = (await page.locator(".log").boundingBox())!;
+    expect(y + height).toBeLessThan(log.y + log.height);
   });
 });

@@ -61,6 +61,16 @@ async function expectFit(name: string, faults = sizeFaults): Promise<void> {
   expect.soft(await faults(page), label).toEqual([]);
 }
 
+/** A lower frame makes a chart open with less detail, so no pane may stand above or below it. */
+async function expectChartOfFullHeight(): Promise<void> {
+  const [chart, side, log] = await Promise.all(
+    [".chart-pane", ".side", ".log"].map(async (selector) => (await page.locator(selector).boundingBox())!),
+  );
+  expect(chart.y).toBeCloseTo(side.y, 0);
+  expect(chart.y + chart.height).toBeCloseTo(log.y + log.height, 0);
+  await expectInView(".log");
+}
+
 async function inEachWindow(check: (isWide: boolean) => Promise<void>): Promise<void> {
   for (const [at, size] of windows.entries()) {
     await page.setViewportSize(size);
@@ -97,6 +107,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await page.goto(url);
       await see("[data-log]");
       if (isWide) await expectInView("[data-event]:last-child");
+      if (isWide) await expectChartOfFullHeight();
       await expectFit("application", faultsOf);
       await page.getByRole("button", { name: "Replay" }).click();
       await expectReplayInView("application-replay");
@@ -111,7 +122,8 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     onTestFinished(() => void child.kill());
     await page.goto(await url);
     await page.locator("[data-input]").first().click();
-    await inEachWindow(async () => {
+    await inEachWindow(async (isWide) => {
+      if (isWide) await expectChartOfFullHeight();
       expect((await page.locator('[data-step="1"] .step-name').boundingBox())?.height).toBeLessThan(40);
       await expectFit("file", faultsOf);
     });

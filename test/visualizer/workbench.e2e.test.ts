@@ -333,7 +333,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     expect(await page.locator(".edge-label").count()).toBe(13);
   });
 
-  it.each([6, 7, 8])("opens a chart of %i states whole above the log, with its guards", async (count) => {
+  it.each([5, 6, 7])("opens a chart of %i states whole, with its guards", async (count) => {
     const next = (n: number) => ({ target: `step${n + 1}`, guard: "isComplete" });
     const states = Array.from({ length: count }, (_, n) => [
       `step${n}`,
@@ -353,9 +353,10 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     expect(await eventually("the guards are readable", async () => (await page.evaluate(readGuards)) || false)).toBe(
       count - 1,
     );
+    await press("Overview");
+    await page.locator(".chart tspan.guard").first().waitFor({ state: "detached" });
     await press("Details");
-    await page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))");
-    expect(await page.evaluate(readGuards)).toBe(count - 1);
+    await expect.poll(() => page.evaluate(readGuards), { timeout: 30_000 }).toBe(count - 1);
   });
 
   it("fits a chart again when the window is resized", async () => {

@@ -39,8 +39,6 @@ export interface ChartView {
   readonly hasLabels: boolean;
   /** In a view without labels: events are still named, without guards and actions. */
   readonly hasEventNames?: boolean;
-  /** In a view with labels: the layout is as tight as that of event names, and may wrap. */
-  readonly isCompact?: boolean;
   /** If present, the top-level states are packed into rows without arrows, and the rows have this ratio of width to height. */
   readonly listAspect?: number;
   /** The width of the frame on the page over its height. A file has none, so that its picture is always the same. */

@@ -18,10 +18,10 @@ const hashes = new WeakMap<ChartDefinition, string>();
 
 export function drawingKey(
   definition: ChartDefinition,
-  { collapsed, hasLabels, hasTokens, hasEventNames = false, isCompact = false, aspect }: ChartView,
+  { collapsed, hasLabels, hasTokens, hasEventNames = false, aspect }: ChartView,
 ): string {
   if (!hashes.has(definition)) hashes.set(definition, definitionHash(definition));
-  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}${aspect === undefined ? "" : `@${aspect}`}${isCompact ? " compact" : ""}`;
+  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}${aspect === undefined ? "" : `@${aspect}`}`;
 }
 
 function drawingsFile(): string {

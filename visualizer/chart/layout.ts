@@ -48,7 +48,7 @@ const tightOptions: LayoutOptions = {
 };
 const wrapping = "elk.layered.wrapping.strategy";
 
-/** A compact view only exists to fit a window. So it is tight, and a tall chart may continue in a second column. */
+/** The view with event names only exists to fit a window. So it is tight, and a tall chart may continue in a second column. */
 const compactVariants: readonly LayoutOptions[] = [
   tightOptions,
   { ...tightOptions, "elk.layered.edgeLabels.centerLabelPlacementStrategy": "TAIL_LAYER" },
@@ -100,7 +100,7 @@ export async function layoutChart(
   view: ChartView = wholeView,
   limit: SearchLimit = () => false,
 ): Promise<Drawing> {
-  const isCompact = (view.hasLabels ? view.isCompact : view.hasEventNames) === true;
+  const isCompact = !view.hasLabels && view.hasEventNames === true;
   const isFlat = view.hasTokens && !view.hasLabels && !isCompact;
   const goal = { isCompact, isFlat, aspect: view.aspect };
   return { machine: definition.id, ...(await layoutPart(partsOf(definition, view), limit, goal)) };

@@ -10,12 +10,11 @@ const maxLiveTransitions = 25;
 
 /**
  * Lists views from the most detailed to the overview. Labels are given up before states are: each depth of nesting comes first with its
- * labels, then with event names only, then without text on arrows. A user's small chart also tries its labels in a
- * compact layout. A cluster's large charts have only the two views that the build lays out.
+ * labels, then with event names only, then without text on arrows. A cluster's large charts have only the two views that the build lays out.
  */
 export function levelsOf(definition: ChartDefinition, hasTokens: boolean): ChartView[] {
-  const isSmall = definition.transitions.length <= maxLiveTransitions;
-  if (hasTokens && !isSmall) return [{ ...wholeView, hasTokens }, overviewOf(definition, true)];
+  if (hasTokens && definition.transitions.length > maxLiveTransitions)
+    return [{ ...wholeView, hasTokens }, overviewOf(definition, true)];
   const depths = new Map([["", -1]]);
   for (const { path, parent } of definition.states) depths.set(path, (depths.get(parent) ?? -1) + 1);
   const levels: ChartView[] = [];
@@ -25,7 +24,6 @@ export function levelsOf(definition: ChartDefinition, hasTokens: boolean): Chart
     );
     levels.push(
       { collapsed, hasLabels: true, hasTokens },
-      ...(isSmall && !hasTokens ? [{ collapsed, hasLabels: true, hasTokens, isCompact: true }] : []),
       { collapsed, hasLabels: false, hasTokens, hasEventNames: true },
       { collapsed, hasLabels: false, hasTokens },
     );

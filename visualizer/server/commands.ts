@@ -120,14 +120,13 @@ export function readPageFrame(text: string): PageFrame | null {
 
 /** Returns null if a page has sent something else. */
 export function readChartView(view: unknown): ChartView | null {
-  const { collapsed, hasLabels, hasTokens, hasEventNames, isCompact, aspect } = (view ?? {}) as Record<string, unknown>;
+  const { collapsed, hasLabels, hasTokens, hasEventNames, aspect } = (view ?? {}) as Record<string, unknown>;
   if (!Array.isArray(collapsed) || !collapsed.every(Number.isSafeInteger)) return null;
   return {
     collapsed: collapsed as number[],
     hasLabels: hasLabels === true,
     hasTokens: hasTokens === true,
     ...(hasEventNames === true && { hasEventNames }),
-    ...(isCompact === true && { isCompact }),
     ...(typeof aspect === "number" && { aspect: nearestAspect(aspect) }),
   };
 }

@@ -194,7 +194,6 @@ function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
     follow(wanted === "");
     if (wanted !== "") revealState(state.path);
   };
-  const isDetailed = view.value.hasLabels && view.value.collapsed.length === 0;
   return (
     <>
       {hasCamera && (
@@ -218,8 +217,8 @@ function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
         <button
           type="button"
           title="All states and events"
-          aria-pressed={isDetailed}
-          onClick={() => chooseView(isDetailed ? view.value : wholeView)}
+          aria-pressed={view.value.hasLabels && view.value.collapsed.length === 0}
+          onClick={() => chooseView(wholeView)}
         >
           Details
         </button>
