@@ -59,12 +59,18 @@ function asConfig(error: unknown): unknown {
     : error;
 }
 
+/** Accepts a promise of any realm, but no other thenable, because `then` can start the work of a lazy one. */
+function isPromise(value: unknown): value is Promise<unknown> {
+  return Object.prototype.toString.call(value) === "[object Promise]";
+}
+
 /** Adapts the application's logger. Without a logger, entries are discarded. */
 export function logOf(logger: Logger | undefined): Log {
   return {
     write: (level, message, fields = {}) => {
       try {
-        logger?.(level, message, fields);
+        const result: unknown = logger?.(level, message, fields);
+        if (isPromise(result)) result.catch(() => undefined);
       } catch {
         // An exception from the application's logger must not fail the operation that logs.
       }
