@@ -113,6 +113,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await expectReplayInView("application-replay");
       await page.locator('[data-view="sequence"]').click();
       await page.locator("[data-log] button").first().click();
+      if (isWide) await expectInView("[data-detail] .headline-record");
       await expectFit("application-sequence");
     });
   });

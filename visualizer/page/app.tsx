@@ -134,8 +134,10 @@ function Application() {
       {route.value.view === "sequence" ? <SequencePane /> : isThere ? <ChartPane /> : <NoActors />}
       <Side>
         {actors.value.length > 0 && <ActorList />}
+        {/* A chosen step comes before the buttons, which are disabled in the past and could push it out of sight. */}
+        {!isLive.value && <DetailPane />}
         {isThere && <SendPane key={chosenActor.value?.actor} />}
-        {isLive.value ? <ContextPane /> : <DetailPane />}
+        {isLive.value && <ContextPane />}
       </Side>
       <Later at={2}>
         <LogPane />
