@@ -30,6 +30,11 @@ describe.each([
   test("the log names the cause", () => expect(messages).toContainEqual(expect.stringMatching(cause)));
 });
 
+// This is a fault: the write of a directory's age delays a candidate's request into its rival's turn, and the commit's recovery ends after the bound.
+test.fails("the laws hold when three elections precede the recovery of a commit, on fsyncs of 2 s", async () => {
+  expect(await brokenLaws(sources, drawWorld(210_508_502))).toEqual([]);
+});
+
 // This is a fault: after a watch's large page, the client expects each get to be as large, and sends few at a time.
 test.fails("the laws hold when a watch catches up between the gets of a failover", async () => {
   expect(await brokenLaws(sources, drawWorld(218_281_508))).toEqual([]);
