@@ -73,7 +73,7 @@ export interface SimulationStats {
   readonly calmedWaits: number;
   /** The number of the schedule's faults and operations that were skipped because they were due too late. */
   readonly lateEvents: number;
-  /** The longest time that an ensemble with a quorum had no leader that served. */
+  /** The longest time that an ensemble with a quorum had no leader that served. A node in its handshake counts towards no quorum. */
   readonly longestOutageMs: number;
   /** The time from the healing until a get and a put succeeded on every key, or null if they did not in time. */
   readonly recoveredAfterMs: number | null;

@@ -30,7 +30,7 @@ interface MemberState {
   readonly pages: PageCache;
 }
 
-/** What the leaders of a node share. */
+/** All leaders of a node share these ports. */
 interface NodePorts {
   readonly skippedMs: () => number;
   readonly log: Log | undefined;

@@ -54,7 +54,7 @@ export interface ListPorts {
   /** The value as a client receives it. */
   visibleValue(object: StoredObject): Uint8Array | null;
   isExpired(object: StoredObject): boolean;
-  /** Called once, when a page has waited in vain for the followers' copies, and this leader begins to replicate old keys again. */
+  /** The lists call this once, when a page has waited in vain for the followers' copies, and the leader begins to replicate old keys again. */
   beginsRewrites?(): void;
 }
 

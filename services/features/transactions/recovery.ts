@@ -21,7 +21,7 @@ export interface RecoveryPorts {
   readonly clock: Clock;
   readonly leader: Pick<LeaderContext, "hold" | "writer">;
   readonly objects: Pick<PeerObjects, "leaf" | "read">;
-  /** Called when a recovery has ended whose record listed writes. The leader has refused all requests for `ms`. */
+  /** The recovery calls this at its end, if its record listed writes. The leader has refused all requests for `ms`. */
   completed?(writes: number, ms: number): void;
 }
 
