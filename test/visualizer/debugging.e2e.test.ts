@@ -218,6 +218,24 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     await see("[data-cut-off]", "more items, not shown");
   });
 
+  it("keeps a changed field's name on one line beside a long value", async () => {
+    const address = { street: "Lange Straße 1", city: "Köln", note: "Ring twice, and wait at the side door." };
+    const load = { actions: assign({ customer: () => ({ billing: address, shipping: address }) }) };
+    const actor = createActor(createMachine({ id: "shop", context: { customer: null }, on: { load, ping: {} } })).start();
+    const { url, stop } = await inspectActor(actor, { port: 0 });
+    onTestFinished(stop);
+    for (const type of ["ping", "load"]) actor.send({ type });
+    await page.goto(url);
+    await page.locator("[data-log] button", { hasText: "load" }).click();
+    await see(".difference ins", "side door");
+    const lines = `(() => {
+      const name = document.createRange();
+      name.selectNodeContents(document.querySelector(".difference tbody th"));
+      return name.getClientRects().length;
+    })()`;
+    expect(await page.evaluate(lines)).toBe(1);
+  });
+
   it("lists a promise below its parent, and keeps the log in sight beside a chosen step", async () => {
     const load = fromPromise(async () => ({ name: "Ada" }));
     const on = Object.fromEntries(Array.from({ length: 10 }, (_, n) => [`field${n}.changed`, { actions: "note" }]));
