@@ -59,7 +59,7 @@ function asConfig(error: unknown): unknown {
     : error;
 }
 
-/** Accepts a promise of any realm, but no other thenable, because `then` can start the work of a lazy one. */
+/** Accepts a promise of any realm, but no other thenable. */
 function isPromise(value: unknown): value is Promise<unknown> {
   return Object.prototype.toString.call(value) === "[object Promise]";
 }
@@ -70,7 +70,8 @@ export function logOf(logger: Logger | undefined): Log {
     write: (level, message, fields = {}) => {
       try {
         const result: unknown = logger?.(level, message, fields);
-        if (isPromise(result)) result.catch(() => undefined);
+        // The result's own `then` could start the work of a lazy promise.
+        if (isPromise(result)) void Promise.prototype.then.call(result, undefined, () => undefined);
       } catch {
         // An exception from the application's logger must not fail the operation that logs.
       }

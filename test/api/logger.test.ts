@@ -23,10 +23,11 @@ it.each([
   expect({ lines, unhandled }).toEqual({ lines: [["info", "n1 leads demo"]], unhandled: [] });
 });
 
-it("starts no lazy query that a logger returns", async () => {
+it.each([{}, Promise.resolve()])("starts no lazy query that a logger returns, based on %o", async (base) => {
   let starts = 0;
+  const start = () => (starts += 1);
   // oxlint-disable-next-line unicorn/no-thenable
-  logOf(() => ({ then: () => (starts += 1), catch: () => (starts += 1) })).write("info", "n1 leads demo");
+  logOf(() => Object.assign(base, { then: start, catch: start })).write("info", "n1 leads demo");
   await setImmediate();
   expect(starts).toBe(0);
 });
