@@ -221,7 +221,9 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
   it("keeps a changed field's name on one line beside a long value", async () => {
     const address = { street: "Lange Straße 1", city: "Köln", note: "Ring twice, and wait at the side door." };
     const load = { actions: assign({ customer: () => ({ billing: address, shipping: address }) }) };
-    const actor = createActor(createMachine({ id: "shop", context: { customer: null }, on: { load, ping: {} } })).start();
+    const actor = createActor(
+      createMachine({ id: "shop", context: { customer: null }, on: { load, ping: {} } }),
+    ).start();
     const { url, stop } = await inspectActor(actor, { port: 0 });
     onTestFinished(stop);
     for (const type of ["ping", "load"]) actor.send({ type });
