@@ -633,7 +633,8 @@ export class Requests {
     const { clock, deadlines, locator, random } = this.#ports;
     locator.invalidateLeader(operation.command.ensemble, leader);
     operation.lastRefusal = reason;
-    if (operation.open.length > 0) return;
+    // A read does not wait for its request to an earlier leader, which is probably dead.
+    if (operation.open.some((attempt) => operation.isWrite || attempt.leader.epoch >= leader.epoch)) return;
     locator.stopWaiting(operation.command.ensemble, operation);
     operation.refusals += 1;
     deadlines.cancel(operation.retryTimer);

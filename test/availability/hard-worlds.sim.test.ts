@@ -9,6 +9,11 @@ test.each(Object.entries(hardWorlds))("the laws hold when %s", async (_, world) 
   expect(await brokenLaws(sources, world)).toEqual([]);
 });
 
+test.each([218_281_508, 488_766_274, 488_766_343])(
+  "the laws hold when a new leader refuses the open gets of world %i",
+  async (seed) => expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]),
+);
+
 /** These are faults: each world breaks a law. Where a node causes the delay, its log must name the cause. */
 describe.each([
   // The late vote raises the backoff to the length of the hang, and a split election waits that long.
@@ -16,6 +21,7 @@ describe.each([
   // The recovery of the dead leader's last commit takes the failover past its bound.
   ["a new leader has a commit to complete, on fsyncs of 2 s", 742_101_820, /has completed the last commits/],
   ["a new leader has a commit to complete, on fsyncs of 300 ms", 210_508_585, /has completed the last commits/],
+  ["a new leader has a commit to complete, over round trips of 80 ms", 488_766_344, /has completed the last commits/],
   // With fixed members, a watch's page waits 2 s for copies, and its rewrites then fill the leader's link.
   ["a watch reads old values from a new leader on a slow link", 345_790_090, /replicates the keys of earlier leaders/],
   ["a watch does so after two failovers", 210_508_504, /replicates the keys of earlier leaders/],
@@ -33,9 +39,4 @@ describe.each([
 // This is a fault: the write of a directory's age delays a candidate's request into its rival's turn, and the commit's recovery ends after the bound.
 test.fails("the laws hold when three elections precede the recovery of a commit, on fsyncs of 2 s", async () => {
   expect(await brokenLaws(sources, drawWorld(210_508_502))).toEqual([]);
-});
-
-// This is a fault: after a watch's large page, the client expects each get to be as large, and sends few at a time.
-test.fails("the laws hold when a watch catches up between the gets of a failover", async () => {
-  expect(await brokenLaws(sources, drawWorld(218_281_508))).toEqual([]);
 });
