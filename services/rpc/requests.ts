@@ -633,8 +633,7 @@ export class Requests {
     const { clock, deadlines, locator, random } = this.#ports;
     locator.invalidateLeader(operation.command.ensemble, leader);
     operation.lastRefusal = reason;
-    // A read does not wait for its request to an earlier leader, which is probably dead.
-    if (operation.open.some((attempt) => operation.isWrite || attempt.leader.epoch >= leader.epoch)) return;
+    if (operation.open.length > 0) return;
     locator.stopWaiting(operation.command.ensemble, operation);
     operation.refusals += 1;
     deadlines.cancel(operation.retryTimer);

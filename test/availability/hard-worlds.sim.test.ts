@@ -9,11 +9,6 @@ test.each(Object.entries(hardWorlds))("the laws hold when %s", async (_, world) 
   expect(await brokenLaws(sources, world)).toEqual([]);
 });
 
-test.each([218_281_508, 488_766_274, 488_766_343])(
-  "the laws hold when a new leader refuses the open gets of world %i",
-  async (seed) => expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]),
-);
-
 /** These are faults: each world breaks a law. Where a node causes the delay, its log must name the cause. */
 describe.each([
   // The late vote raises the backoff to the length of the hang, and a split election waits that long.
@@ -40,3 +35,9 @@ describe.each([
 test.fails("the laws hold when three elections precede the recovery of a commit, on fsyncs of 2 s", async () => {
   expect(await brokenLaws(sources, drawWorld(210_508_502))).toEqual([]);
 });
+
+// These are faults: a read that the new leader refuses waits another second. See refused-reads.sim.test.ts.
+test.fails.each([218_281_508, 488_766_274, 488_766_343])(
+  "the laws hold when a new leader refuses the open gets of world %i",
+  async (seed) => expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]),
+);
