@@ -31,9 +31,12 @@ describe.each([
   test("the log names the cause", () => expect(messages).toContainEqual(expect.stringMatching(cause)));
 });
 
-// This is a fault: the write of a directory's age delays a candidate's request into its rival's turn, and the commit's recovery ends after the bound.
-test.fails("the laws hold when three elections precede the recovery of a commit, on fsyncs of 2 s", async () => {
-  expect(await brokenLaws(sources, drawWorld(210_508_502))).toEqual([]);
+// These are faults: other writes delay a candidate's request into its rival's turn, and a commit's recovery then ends after the bound.
+test.fails.each([
+  [3, 210_508_502],
+  [4, 986_350_828],
+])("the laws hold when a failover on fsyncs of 2 s takes %i elections", async (_, seed) => {
+  expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]);
 });
 
 // These are faults: a read that the new leader refuses waits another second. See refused-reads.sim.test.ts.
