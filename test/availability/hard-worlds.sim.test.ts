@@ -40,7 +40,7 @@ test.fails.each([
 });
 
 // These are faults: a read that the new leader refuses waits another second. See refused-reads.sim.test.ts.
-test.fails.each([218_281_508, 488_766_274, 488_766_343])(
+test.fails.each([218_281_508, 488_766_274, 488_766_343, 768_749_010])(
   "the laws hold when a new leader refuses the open gets of world %i",
   async (seed) => expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]),
 );
