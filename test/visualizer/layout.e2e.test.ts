@@ -118,6 +118,25 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     });
   });
 
+  it.each([
+    { width: 1280, height: 585 },
+    { width: 1001, height: 599 },
+    { width: 1000, height: 600 },
+    { width: 390, height: 750 },
+  ])("has a chosen step right above the log in $width × $height, where the whole page scrolls", async (size) => {
+    const actor = createActor(claim).start();
+    const inspection = await inspectActor(actor, { port: 0 });
+    onTestFinished(inspection.stop);
+    actor.send({ type: "submitForIndependentAssessment" });
+    await page.setViewportSize(size);
+    await page.goto(inspection.url);
+    await page.locator("[data-log] button").first().click();
+    await see("[data-detail]");
+    const step = (await page.locator(".detail").boundingBox())!;
+    const log = (await page.locator(".log").boundingBox())!;
+    expect(Math.abs(log.y - step.y - step.height)).toBeLessThan(20);
+  });
+
   it("of a source file", async () => {
     const { child, url } = startInspect([join(import.meta.dirname, "long-names.ts")]);
     onTestFinished(() => void child.kill());

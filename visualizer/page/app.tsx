@@ -134,10 +134,8 @@ function Application() {
       {route.value.view === "sequence" ? <SequencePane /> : isThere ? <ChartPane /> : <NoActors />}
       <Side>
         {actors.value.length > 0 && <ActorList />}
-        {/* A chosen step comes before the buttons, which are disabled in the past and could push it out of sight. */}
-        {!isLive.value && <DetailPane />}
         {isThere && <SendPane key={chosenActor.value?.actor} />}
-        {isLive.value && <ContextPane />}
+        {isLive.value ? <ContextPane /> : <DetailPane />}
       </Side>
       <Later at={2}>
         <LogPane />
