@@ -2,7 +2,7 @@
  * Runs one peer's exchanges, which compare its hash tree with other members' and fetch the differences. One exchange chart runs at a time, under the
  * job number that the peer's chart has given it.
  */
-import { compareBallots, sameBallot } from "#machines/protocol/consensus/ballot";
+import { type Ballot, compareBallots, sameBallot } from "#machines/protocol/consensus/ballot";
 import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
 import type { ReplyBody } from "#machines/protocol/messages";
 import type { StoredObject } from "#machines/protocol/consensus/object";
@@ -88,6 +88,8 @@ interface ExchangeJob {
   isPartial: boolean;
   /** The leader's next request id when it agreed to this exchange, or 0. */
   offeredReq: number;
+  /** The seq of the leader's reap floor when it agreed to this exchange, or 0. */
+  reapFloor: number;
   /** How many of the fetched objects hold a user's value. Tombstones and internal keys do not count. */
   userKeys: number;
 }
@@ -188,7 +190,7 @@ export class ExchangeRunner {
         peers: [...context.peers],
       };
     });
-    running = { job, actor, unfollow, damagedKeys, isPartial: false, offeredReq: 0, userKeys: 0 };
+    running = { job, actor, unfollow, damagedKeys, isPartial: false, offeredReq: 0, reapFloor: 0, userKeys: 0 };
     this.#running = running;
     actor.start();
   }
@@ -204,7 +206,7 @@ export class ExchangeRunner {
     if (value === "complete" && ports.room?.endExchange() === false) ports.failed(job, noRoom);
     else if (value === "complete" && running.isPartial) ports.failed(job, "the leader has lost an object");
     else if (value === "complete") {
-      this.#forgetDamaged(damagedKeys, params.epoch);
+      this.#forgetDamaged(damagedKeys, { epoch: params.epoch, seq: running.reapFloor });
       this.#yields = 0;
       ports.complete(params, context.base, running.offeredReq);
     } else if (value === "corrupted") ports.damaged(context.reason);
@@ -232,7 +234,10 @@ export class ExchangeRunner {
     const running = this.#running;
     const whole = this.#requests.reply(from, req, body);
     if (running === null || whole === null) return;
-    if (body.kind === "exchanging") running.offeredReq = body.nextReq ?? 0;
+    if (body.kind === "exchanging") {
+      running.offeredReq = body.nextReq ?? 0;
+      running.reapFloor = body.reapFloor ?? 0;
+    }
     running.actor.send({ type: "reply", from, epoch, ...whole });
   }
 
@@ -274,16 +279,17 @@ export class ExchangeRunner {
   };
 
   /**
-   * Clears the damaged keys that a completed exchange has not fetched, and deletes their objects if these are from an earlier epoch. The leader does
-   * not have such an object, so it either never reached a quorum or has been deleted.
+   * Clears the damaged keys that a completed exchange has not fetched, and deletes their objects up to the leader's reap floor. The leader does
+   * not have such an object, so it either never reached a quorum or has been deleted (PROTOCOL R23). The comparison cannot find these objects as
+   * surplus, because they are hidden from it.
    */
-  #forgetDamaged(keys: ReadonlySet<string>, epoch: number): void {
+  #forgetDamaged(keys: ReadonlySet<string>, floor: Ballot): void {
     const { damagedKeys, objects } = this.#ports;
     for (const key of keys) {
       if (!damagedKeys.delete(key)) continue;
       const leaf = objects.leaf(key);
-      if (leaf.kind === "found" && leaf.entry.ballot.epoch < epoch && objects.read(key).kind === "damaged")
-        objects.remove(key);
+      const isSurplus = leaf.kind === "found" && compareBallots(leaf.entry.ballot, floor) <= 0;
+      if (isSurplus && objects.read(key).kind === "damaged") objects.remove(key);
     }
   }
 
