@@ -37,5 +37,7 @@ test.each(cases)("a damaged $object, reaped in $epoch epoch by $nodes members", 
   for (const name of new Set([await s.leader(), ...names.filter((one) => one !== rolled)]))
     if (names.filter((one) => s.stateOf(one) !== "down").length > (nodes + 1) / 2) s.cluster.crash(name);
   expect(await s.client(20_000).get("gone")).toBeUndefined();
-  expect(await s.settle(alice.ensemble.list({ prefix: "" }).toArray())).toMatchObject([{ key: "kept", value: "again" }]);
+  expect(await s.settle(alice.ensemble.list({ prefix: "" }).toArray())).toMatchObject([
+    { key: "kept", value: "again" },
+  ]);
 });

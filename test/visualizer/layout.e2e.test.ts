@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { createActor } from "xstate";
+import { createActor, createMachine } from "xstate";
 import { durable } from "#api/actors";
 import { connect } from "#api/client";
 import { inspectActor } from "#api/inspector";
@@ -135,6 +135,27 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     const step = (await page.locator(".detail").boundingBox())!;
     const log = (await page.locator(".log").boundingBox())!;
     expect(Math.abs(log.y - step.y - step.height)).toBeLessThan(20);
+  });
+
+  it("shows a chosen step after the side panes were scrolled, and Tab follows the panes' order", async () => {
+    const types = Array.from({ length: 14 }, (_, n) => `NEXT_TRACK_${n}`);
+    const on = Object.fromEntries(types.map((type) => [type, ".busy"]));
+    const context = { volume: 5, position: 0, track: "Intro" };
+    const actor = createActor(createMachine({ context, on, initial: "idle", states: { idle: {}, busy: {} } })).start();
+    const inspection = await inspectActor(actor, { port: 0 });
+    onTestFinished(inspection.stop);
+    actor.send({ type: types[0] });
+    await page.setViewportSize({ width: 1366, height: 650 });
+    await page.goto(inspection.url);
+    await see("[data-log]");
+    await page.evaluate(
+      'document.querySelector(".side").scrollTop = document.querySelector(".actors").offsetHeight + 1',
+    );
+    await expect.poll(() => page.evaluate('document.querySelector(".side").scrollTop')).toBeGreaterThan(0);
+    await page.locator("[data-log] button").first().click();
+    await expectInView("[data-detail] .headline-record");
+    await page.locator("[data-actor]").last().press("Tab");
+    expect(await page.locator(".detail :focus").count()).toBe(1);
   });
 
   it("of a source file", async () => {
