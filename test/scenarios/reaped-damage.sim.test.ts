@@ -1,7 +1,7 @@
 /** A reaped key stays away, even if it returns to one member as a damaged object. Source: PROTOCOL R23. */
 import { expect, test } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import { copyOf } from "#test/planted/script";
+import { copyOf, Script } from "#test/planted/script";
 import { heldAt } from "./damage.ts";
 import { beginStory } from "./story.ts";
 
@@ -40,4 +40,20 @@ test.each(cases)("a damaged $object, reaped in $epoch epoch by $nodes members", 
   expect(await s.settle(alice.ensemble.list({ prefix: "" }).toArray())).toMatchObject([
     { key: "kept", value: "again" },
   ]);
+});
+
+/** Decision 0015 describes this gap. The error names the remedy, which is to write or delete the key. */
+test.fails("a missed order to reap, and unnoticed damage of that tombstone, cost the next leader no key", async () => {
+  const s = beginStory("missed reap");
+  const alice = s.client();
+  const leader = await s.leader();
+  const [missing, other] = s.cluster.nodeNames.filter((name) => name !== leader);
+  await alice.put("gone", "old");
+  new Script(s.cluster).lose({ to: [missing], holding: ({ type }) => type === "reap" });
+  await s.settle(alice.ensemble.delete("gone"));
+  await s.until("the others have reaped it", () => heldAt(s, other, "gone") === "absent");
+  await s.wait(300);
+  s.cluster.host(missing).disk.rot(ensembleName, "gone");
+  s.cluster.crash(leader);
+  expect(await s.client(20_000).get("gone")).toBeUndefined();
 });
