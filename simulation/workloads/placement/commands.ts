@@ -30,13 +30,21 @@ export async function placeByHand(
       const views = ensembles[ensemble]?.views ?? [];
       return views.flat().length === count && moves === undefined ? "" : JSON.stringify(views);
     });
+  // The planner may notice a node's return only after the pause, and then wants a larger root ensemble. One resume must suffice.
+  const untilWhole = async (): Promise<void> => {
+    if (await roster.isWholeWhilePaused()) return;
+    await setPaused(false);
+    await roster.untilWhole();
+    await setPaused(true);
+    await roster.untilWhole();
+  };
 
   await setPaused(true);
-  await roster.untilWhole();
+  await untilWhole();
   const [add = ""] = cluster.membersOf(ensemble);
   await waits.ask(client(), "the refusal", (admin) => admin.updateMembers(ensemble, [{ add }]), "ALREADY_MEMBER");
   // A whole cluster has no pinned ensemble.
-  await roster.untilWhole();
+  await untilWhole();
   await place(replicas + 1);
   await waits.pass(noticeMs);
   if (cluster.membersOf(ensemble).length > replicas) stage.found("placement", `M7: ${ensemble} grows during a pause`);

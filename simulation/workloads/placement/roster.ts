@@ -88,6 +88,16 @@ export class Roster {
     });
   }
 
+  /** Waits until a paused cluster is whole, or its health asks for moves. @returns whether it is whole. */
+  async isWholeWhilePaused(): Promise<boolean> {
+    let flaw = "";
+    await this.waits.untilStatus(this.client(), "the cluster is whole", (status) => {
+      flaw = this.#flawOf(status);
+      return flaw.endsWith("call quorate cluster resume") ? "" : flaw;
+    });
+    return flaw === "";
+  }
+
   /** Removes a node from the cluster, and then stops it for good. */
   async remove(node: NodeName): Promise<void> {
     const remove = (admin: AdminClient): Promise<void> =>

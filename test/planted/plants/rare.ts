@@ -69,4 +69,8 @@ export const drilled: readonly Flagged[] = [
   short("surplus", "a live replica goes in place of one that is down", placement("placeByHand"), /count:/, [
     [planner, "surplus = nodes.find(isDown)", "surplus = nodes.find((one) => !isDown(one))"],
   ]),
+  // In this seed the operator has to resume once, which must not excuse a cluster that stays short of a replica.
+  searching(0.5, [865_297_234])("endlessPause", "a resume keeps the pause", { nodes: [5] }, /whole.*cluster resume/, [
+    ["machines/protocol/cluster/placement-operations.ts", "isPaused === placementOf(state).isPaused", "!isPaused"],
+  ]),
 ];
