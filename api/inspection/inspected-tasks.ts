@@ -1,6 +1,7 @@
 /** Follows the tasks of one actor: the children that run no machine, such as promises and callbacks. */
 import type { AnyActorRef, AnyStateMachine, AnyStateNode } from "xstate";
 import { inputOf } from "#common/xstate-internals";
+import type { Reading } from "#visualizer/application/plain-data";
 import { freeName } from "#visualizer/history/active-state";
 import { isStateMachine } from "./is-machine.ts";
 
@@ -9,8 +10,12 @@ export interface TaskReport {
   /** `active`, `done`, `error` or `stopped`. */
   readonly status: string;
   /** The input, and the output or the error. It is absent once the task is no longer listed. */
-  readonly values?: Readonly<Record<string, unknown>>;
+  readonly values?: Values;
+  /** The reading of `values`, if the task has ended. */
+  readonly reading?: Reading;
 }
+
+type Values = Readonly<Record<string, unknown>>;
 
 interface TaskSnapshot {
   readonly status: string;
@@ -20,15 +25,17 @@ interface TaskSnapshot {
 }
 
 interface Task {
-  readonly actor: AnyActorRef;
+  /** It is absent once the task has ended, because it holds the input and the result. */
+  actor: AnyActorRef | undefined;
   readonly name: string;
   /** The name without the suffix that tells it from a running namesake. */
   readonly baseName: string;
-  readonly input: unknown;
   /** Whether the parent still has it as a child. */
   isChild: boolean;
   /** The status of the last report. */
   reported?: string | undefined;
+  /** The last report, if the task has ended. It holds none of the application's objects. */
+  ending?: TaskReport;
 }
 
 /** The limit applies to the tasks of one actor. Those that have ended make room for new ones. */
@@ -66,25 +73,29 @@ const hasEnded = ({ reported }: Task): boolean => reported !== "active";
 export class InspectedTasks {
   readonly #report: (report: TaskReport) => void;
   readonly #nameOf: (actor: AnyActorRef) => string;
-  readonly #tasks = new Map<unknown, Task>();
-  /** XState keeps a spawned child after its end, and such a child must not be listed a second time. */
-  readonly #dropped = new WeakSet<AnyActorRef>();
+  readonly #read: (values: Values) => Reading;
+  readonly #tasks = new Set<Task>();
+  /** It also has the dropped tasks: XState keeps a spawned child after its end, which must not be listed again. */
+  readonly #known = new WeakMap<object, { readonly task: Task; readonly input: unknown }>();
 
-  constructor(report: (report: TaskReport) => void, nameOf = taskName) {
+  /** @param read converts the values of an ended task to bounded plain data. */
+  constructor(report: (report: TaskReport) => void, read: (values: Values) => Reading, nameOf = taskName) {
     this.#report = report;
+    this.#read = read;
     this.#nameOf = nameOf;
   }
 
   /** Takes the children that the parent has after a step. */
   sync(children: ReadonlySet<AnyActorRef | undefined>): void {
-    for (const task of this.#tasks.values()) {
+    for (const task of this.#tasks) {
+      if (task.actor === undefined) continue;
       task.isChild = children.has(task.actor);
       this.refresh(task.actor);
     }
     let isFull = this.#isFull;
     for (const child of children) {
       if (isFull) return;
-      if (child === undefined || this.#tasks.has(child) || this.#dropped.has(child)) continue;
+      if (child === undefined || this.#known.has(child)) continue;
       if (isStateMachine((child as { readonly logic?: unknown }).logic)) continue;
       this.#add(child);
       isFull = this.#isFull;
@@ -92,26 +103,31 @@ export class InspectedTasks {
   }
 
   /** Reports an actor if it is one of these tasks, and its status has changed. */
-  refresh(actor: unknown): void {
-    const task = this.#tasks.get(actor);
-    if (task === undefined) return;
-    const snapshot = task.actor.getSnapshot() as TaskSnapshot;
+  refresh(actor: object | undefined): void {
+    const { task, input } = (actor && this.#known.get(actor)) ?? {};
+    if (task === undefined || !this.#tasks.has(task)) return;
+    const snapshot = (actor as AnyActorRef).getSnapshot() as TaskSnapshot;
     // A task that is stopped before its start keeps the status `active`.
     const status = snapshot.status === "active" && !task.isChild ? "stopped" : snapshot.status;
     if (status === task.reported) return;
     task.reported = status;
     const { output, error } = snapshot;
-    const values = Object.entries({ input: task.input, output, error });
+    const values = Object.entries({ input, output, error });
     // A result is reported even if it is undefined, because that is often the fault.
     const result = status === "done" ? "output" : status;
     const known = Object.fromEntries(values.filter(([name, value]) => value !== undefined || name === result));
-    this.#report({ name: task.name, status, values: known });
+    if (status === "active") return this.#report({ name: task.name, status, values: known });
+    const reading = this.#read(known);
+    task.actor = undefined;
+    task.ending = { name: task.name, status, values: reading.plain, reading };
+    return this.#report(task.ending);
   }
 
   /** Reports all tasks again. */
   announce(): void {
-    for (const task of this.#tasks.values()) {
-      task.reported = undefined;
+    for (const task of this.#tasks) {
+      if (task.ending === undefined) task.reported = undefined;
+      else this.#report(task.ending);
       this.refresh(task.actor);
     }
   }
@@ -132,14 +148,15 @@ export class InspectedTasks {
     if (replaced !== undefined) this.#drop(replaced, replaced === namesake);
     const name = namesake?.name ?? freeName(new Set(Array.from(this.#tasks.values(), (task) => task.name)), baseName);
     const { input = inputOf(actor) } = actor.getSnapshot() as TaskSnapshot;
-    this.#tasks.set(actor, { actor, name, baseName, input, isChild: true });
+    const task: Task = { actor, name, baseName, isChild: true };
+    this.#tasks.add(task);
+    this.#known.set(actor, { task, input });
     this.refresh(actor);
   }
 
   /** @param isReplaced whether the next report has the same name, which makes a report of the removal needless. */
-  #drop({ actor, name, reported }: Task, isReplaced = false): void {
-    this.#tasks.delete(actor);
-    this.#dropped.add(actor);
-    if (!isReplaced) this.#report({ name, status: reported ?? "stopped" });
+  #drop(task: Task, isReplaced = false): void {
+    this.#tasks.delete(task);
+    if (!isReplaced) this.#report({ name: task.name, status: task.reported ?? "stopped" });
   }
 }

@@ -1,5 +1,6 @@
 // @module-tag users-xstate
 /** What an observer tells the inspector about contexts and tasks. Source: docs/guides/INSPECTOR.md, "Your own statecharts". */
+import { setImmediate } from "node:timers";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import {
   type AnyStateMachine,
@@ -13,6 +14,7 @@ import {
   spawnChild,
 } from "xstate";
 import { type ActorOptions, InspectedActors } from "#api/inspection/inspected-actors";
+import { collectGarbage } from "#api/wiring/garbage-collector";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { readApplicationFrame } from "#visualizer/application/application-frames";
 import { joiningGuards, splitGuards } from "#visualizer/application/guard-frames";
@@ -158,6 +160,50 @@ describe("promises and callbacks", () => {
     expect(Object.keys(await shown())).toHaveLength(3);
     stop();
     expect(await shown()).toEqual({});
+  });
+
+  it.each(["done", "error", "stopped"])(
+    "that are %s keep nothing alive, and a later page still shows them",
+    async (status) => {
+      const { follow, shown, records, actors } = observer();
+      const held: WeakRef<object>[] = [];
+      const watched = <T extends object>(value: T): T => (held.push(new WeakRef(value)), value);
+      const src = fromPromise(async ({ self }) => {
+        watched(self);
+        if (status === "stopped") await new Promise(() => {});
+        if (status === "error") throw watched(new Error("torn"));
+        return watched({ rows: 3 });
+      });
+      const invoke = { id: "load", src, input: () => watched({ id: 1 }), onDone: "idle", onError: "idle" };
+      const states = { loading: { invoke, on: { close: "idle" } }, idle: {} };
+      const { actor } = follow(createMachine({ id: "app", initial: "loading", states }));
+      await shown();
+      actor.send({ type: "close" });
+      const first = (await shown())["app/load"];
+      await new Promise((resolve) => setImmediate(resolve));
+      collectGarbage();
+      expect(held.map((one) => one.deref()).filter(Boolean)).toEqual([]);
+      records.length = 0;
+      actors.announce();
+      await shown();
+      const result = { done: { output: { rows: 3 } }, error: { error: "Error: torn" } }[status];
+      expect(first).toEqual([status, { input: { id: 1 }, ...result }]);
+      expect(records.find((record) => record.actor === "app/load")).toMatchObject({
+        after: [status],
+        context: first[1],
+      });
+    },
+  );
+
+  it("keep only the shown start of a long text", async () => {
+    const { follow, shown } = observer();
+    const src = fromPromise(async () => "ü€".repeat(2 ** 20).toUpperCase());
+    const states = { loading: { invoke: { src, onDone: "idle" } }, idle: {} };
+    const heapBytes = () => (collectGarbage(), process.memoryUsage().heapUsed);
+    const before = heapBytes();
+    for (let n = 0; n < 20; n += 1) follow(createMachine({ initial: "loading", states }));
+    await shown();
+    expect(heapBytes() - before).toBeLessThan(20 * 2 ** 20);
   });
 
   it("show an output that is undefined", async () => {

@@ -11,7 +11,8 @@ export const cutMark = "…";
 export const leftOut = { [cutMark]: "left out: to read it each time takes too long" } as const;
 
 export function cutText(start: string, length: number): string {
-  return start.length === length ? start : `${start}… (${length} characters)`;
+  // In V8, a slice keeps its whole string alive. Slicing a concatenation copies its characters first.
+  return (start.length === length ? ` ${start}` : ` ${start}… (${length} characters)`).slice(1);
 }
 
 export function cutList(items: readonly Json[], size: number): Json {
