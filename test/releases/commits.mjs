@@ -13,6 +13,7 @@ export const versions = new Map([
   ["153b2fae", "0.5.0"],
   ["580f914e", "0.6.0"],
   ["47e683c4", "0.7.0"],
+  ["e4225970", "0.8.0"],
 ]);
 export const releases = [...versions.keys()];
 

@@ -4,7 +4,7 @@ import { buildOf } from "../../releases/builds.mjs";
 import { releases } from "../../releases/commits.mjs";
 import { programs, typeErrorsOf } from "../../releases/typed-programs.ts";
 
-const withPrograms = releases.filter((release) => programs.includes(`${release}.ts`));
+const withPrograms = releases.filter((release) => programs.includes(`${release}-types.ts`));
 
 it.each(withPrograms.slice(-2))("%s compiles its own programs", (release) => {
   const own = programs.filter((name) => name.startsWith(release));
