@@ -27,3 +27,9 @@ export function isMark({ key, value }: EntryLine): boolean {
   const sha256 = Buffer.from(value, "base64").toString("latin1").slice(-64);
   return /^[0-9a-f]{64}$/.test(sha256) && (key === olderUnfinishedKey || key === unfinishedKey(sha256));
 }
+
+/** The inverse of `unfinishedKey`. It returns undefined for any other key. */
+export function markedHashOf(key: string): string | undefined {
+  const sha256 = key.slice(-64);
+  return /^[0-9a-f]{64}$/.test(sha256) && key === unfinishedKey(sha256) ? sha256 : undefined;
+}

@@ -49,6 +49,7 @@ import { closedName, start, type Started } from "./startup.ts";
 import type { StorageOptions } from "./storage-options.ts";
 import { Upkeep } from "./upkeep.ts";
 import { Scrubs } from "./scrubs.ts";
+import { selectRows } from "./index/key-ranges.ts";
 import { trailerBytes } from "./index/rows.ts";
 import type { IndexMemory } from "./space/memory-space.ts";
 
@@ -163,6 +164,13 @@ export class Store implements Storage {
 
   async scan(ensemble: EnsembleName, keys: KeyScan): Promise<ScanResult> {
     return scanKeys(this.#requireOpen().contents, ensemble, keys);
+  }
+
+  firstKey(ensemble: EnsembleName, range: KeyRange): string | undefined {
+    const index = this.#opened?.contents.ensembles.get(ensemble);
+    if (index === undefined) return undefined;
+    const [row] = selectRows(index, { ...range, reverse: false, limit: 1, maxBytes: 0, settledEpoch: 0 }).selected;
+    return row === undefined ? undefined : index.rows.key(row);
   }
 
   async sums(ensemble: EnsembleName, ranges: readonly KeyRange[]): Promise<KeySum[]> {

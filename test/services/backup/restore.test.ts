@@ -9,6 +9,7 @@ import { restore, type RestorePlan } from "#services/backup/restore";
 import { restoreDataLine } from "#services/backup/restore-data";
 import { unfinishedKey } from "#services/backup/restore-mark";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
+import { patience } from "#test/support/test-cluster";
 import { clientOf, contentsOf, useOneNode } from "./clients.ts";
 import { backupText, entry, recordingJob, streamed } from "./jobs.ts";
 import { replace, Steps } from "./steps.ts";
@@ -243,4 +244,21 @@ describe("one line", () => {
     vi.spyOn(client.ensemble("counts"), "create").mockRejectedValueOnce(error);
     await expect(write(entry("k", 1))).rejects.toBe(error);
   });
+});
+
+it("health warns of an ensemble for as long as it has the mark of a restore, and stays healthy", async () => {
+  const [older, newer] = ["0".repeat(64), "f".repeat(64)];
+  await Promise.all([a.put(unfinishedKey(older), older), b.put(unfinishedKey("1 of a user"), 1)]);
+  await a.delete(unfinishedKey(older));
+  await a.put(unfinishedKey(newer), newer);
+  const found = async () => {
+    const { healthy, warnings } = await client.health();
+    return {
+      healthy,
+      of: warnings.filter(({ kind }) => kind === "restore-unfinished").map(({ ensemble }) => ensemble),
+    };
+  };
+  await expect.poll(found, patience).toEqual({ healthy: true, of: ["a"] });
+  await a.delete(unfinishedKey(newer));
+  await expect.poll(found, patience).toEqual({ healthy: true, of: [] });
 });

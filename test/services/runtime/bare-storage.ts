@@ -21,6 +21,9 @@ export class BareStorage {
   rowBytes() {
     return 0;
   }
+  firstKey() {
+    return undefined;
+  }
   scrubAgeMs() {
     return undefined;
   }
