@@ -74,6 +74,18 @@ export function isJobFailure(error: unknown): boolean {
   return hasCode(error, "STEP_FAILED", "ACTOR_MISMATCH", "INVALID_ARGUMENT") && !(error instanceof NewerActorError);
 }
 
+const notices = new WeakSet<object>();
+
+/** Marks an error that the error callback gets although no job has failed, such as advice about the machine. */
+export function asNotice<E>(error: E): E {
+  if (typeof error === "object" && error !== null) notices.add(error);
+  return error;
+}
+
+export function isNotice(error: unknown): boolean {
+  return notices.has(error as object);
+}
+
 /** Whether the same request may succeed later without anybody's help. */
 export function isTransient(error: unknown): boolean {
   return hasCode(error, "UNAVAILABLE", "TIMEOUT", "UNKNOWN_OUTCOME", "PRECONDITION_FAILED", "LOCK_LOST");

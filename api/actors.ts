@@ -5,6 +5,7 @@ import type { AnyStateMachine, SnapshotFrom } from "xstate";
 import { delayUntil } from "#actors/step/at";
 import { framesOf } from "#actors/storage/diagnosis";
 import { checkDurable, createDurable } from "#actors/calls/durable";
+import { isNotice } from "#actors/errors";
 import { statesWithInlineLogic } from "#actors/step/logic";
 import { mergeMetrics } from "#actors/calls/metrics";
 import type { Reporter } from "#actors/runtime";
@@ -140,8 +141,10 @@ function warnOfInlineLogic(machine: AnyStateMachine, reporter: Reporter): void {
 function reporterOf({ onError }: DurableOptions): Reporter {
   const warn = (message: string): void => process.emitWarning(redact(message), "QuorateWarning");
   const warnOf = (error: unknown, actor: string): void => {
-    const subject = actor === "" ? "a worker" : `a job of the actor ${formatArgument(actor)}`;
-    warn(`${subject} has failed: ${isError(error) ? JSON.stringify(error.message) : formatArgument(error)}`);
+    const text = isError(error) ? JSON.stringify(error.message) : formatArgument(error);
+    const named = `the actor ${formatArgument(actor)}`;
+    if (isNotice(error)) warn(`a notice about ${actor === "" ? "durable actors" : named}: ${text}`);
+    else warn(`${actor === "" ? "a worker" : `a job of ${named}`} has failed: ${text}`);
   };
   return {
     warn,

@@ -302,6 +302,7 @@ export interface StepHost<Ref> {
   /** Receives work that must run after the macrostep. */
   readonly defer: (run: () => void) => void;
   readonly log: (...values: unknown[]) => void;
+  readonly emit?: () => void;
   readonly send: (to: unknown, event: AnyEventObject) => void;
   readonly schedule: (to: unknown, event: AnyEventObject, delayMs: number, id?: string) => void;
   readonly cancel: (id: string) => void;
@@ -337,7 +338,7 @@ export function hostedScope<Ref>(host: StepHost<Ref>): never {
     system,
     defer,
     stopChild,
-    emit: ignore,
+    emit: host.emit ?? ignore,
     logger: host.log,
     actionExecutor: host.execute,
   } as never;

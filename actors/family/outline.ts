@@ -5,6 +5,7 @@
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { QuorateError } from "#common/errors";
 import { isBuiltInAction } from "#common/xstate-internals";
+import { asNotice } from "../errors.ts";
 import { digestOf, familyOf, nodesOf } from "../step/logic.ts";
 import { workerTimeoutMs } from "../storage/call.ts";
 import { type ChartPorts, publishPauseMs, type StoredChart } from "../storage/chart.ts";
@@ -72,6 +73,6 @@ export class OutlineCheck {
     this.#nextReadAt = Infinity;
     const message =
       "send computes steps of children with the machines of this process, which differ from those of a worker: unless a deployment is under way, provide the workers' children, guards and delays here too";
-    this.#report(new QuorateError("CONFIG", message), child);
+    this.#report(asNotice(new QuorateError("CONFIG", message)), child);
   }
 }

@@ -5,7 +5,7 @@
 import { QuorateError } from "#common/errors";
 import { formatArgument } from "#services/rpc/arguments";
 import { Call, workerTimeoutMs } from "../storage/call.ts";
-import { describeActor } from "../errors.ts";
+import { asNotice, describeActor } from "../errors.ts";
 import { type Address, childAddress, isColocated, parentOf } from "../storage/keys.ts";
 import { lastMessages, type Open } from "./last-messages.ts";
 import { type ActorRecord, type Child, type Message, shortened } from "../storage/actor-record.ts";
@@ -26,7 +26,7 @@ export function tornError(address: Address, why: string): QuorateError {
 export function markTorn(runtime: Reporting, address: Address, record: ActorRecord, why: string): Change {
   const error = tornError(address, why);
   record.alert = shortened(error.message);
-  return { record, committed: () => runtime.report(error, address) };
+  return { record, committed: () => runtime.report(asNotice(error), address) };
 }
 
 function isSending({ jobs }: ActorRecord, to: Address, type: Message["type"]): boolean {

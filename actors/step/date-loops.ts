@@ -8,7 +8,7 @@ import { formatArgument } from "#services/rpc/arguments";
 import { encodeValue } from "#services/rpc/values/values";
 import { dateText } from "./at.ts";
 import { nameOf } from "../storage/drops.ts";
-import { describeActor } from "../errors.ts";
+import { asNotice, describeActor } from "../errors.ts";
 import { type Address, parentOf } from "../storage/keys.ts";
 import type { ActorRecord, DateLoop, Job, JobOf } from "../storage/actor-record.ts";
 
@@ -74,6 +74,6 @@ export function reportLoops(record: ActorRecord, address: Address, lastSeq: numb
     loop.isReported = true;
     const what = `the timer ${formatArgument(loop.name)} of ${describeActor(address)}`;
     const message = `${what} has fired ${loop.count} times in a row for the past date ${dateText(loop.date)}, with an unchanged context, and goes on. If that is a mistake, move the date or do not return to its state. If not, count the rounds in the context`;
-    return new QuorateError("CONFIG", message);
+    return asNotice(new QuorateError("CONFIG", message));
   });
 }

@@ -9,7 +9,7 @@ import { activeNodes } from "#common/xstate-internals";
 import { formatArgument } from "#services/rpc/arguments";
 import { delayNamed } from "./adapt-timers.ts";
 import { type ComputedDate, dateText, isDated, stepTime } from "./at.ts";
-import { describeActor } from "../errors.ts";
+import { asNotice, describeActor } from "../errors.ts";
 import { type Address, latestTime } from "../storage/keys.ts";
 import type { ActorRecord, JobOf } from "../storage/actor-record.ts";
 import type { Refs } from "./refs.ts";
@@ -128,7 +128,7 @@ function noteMove(address: Address, { job, name, state }: DatedTimer, date: numb
   if (date === (job.pastDate ?? job.due)) return [];
   const what = `the date ${formatArgument(name)} of the state ${formatArgument(state)}`;
   const message = `${describeActor(address)} has moved ${what} to ${date === null ? "no valid time" : dateText(date)}, but its timer still fires at ${dateText(job.due)}: enter the state again with reenter: true`;
-  return [new QuorateError("CONFIG", message)];
+  return [asNotice(new QuorateError("CONFIG", message))];
 }
 
 function deadlineOf({ self }: Refs, delay: DatedTimer["delay"], event: unknown, { setAt, causedAt }: Times): Deadline {

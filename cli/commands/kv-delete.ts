@@ -40,7 +40,7 @@ export function addKvDeletes(kv: Command, terminal: Terminal, connect: Connect):
       checkKey(key);
       const wasAbsent = await withClient(connect, options, terminal.env, async (client) => {
         const store = await storeNamed(client, ensemble, within(options.timeout));
-        const isMissing = await isAbsent(store, key, options);
+        const isMissing = options.json !== true && (await isAbsent(store, key, options));
         await store.delete(key, within(options.timeout));
         return isMissing;
       });

@@ -20,7 +20,10 @@ export interface Terminal {
   readonly reserveOut?: () => void;
   /** What standard input is connected to. With `shell`, it belongs to `quorate shell`, which runs the command. */
   readonly stdin?: "terminal" | "redirected" | "shell";
-  /** Prints a warning once the command has succeeded. After a failure, a script may parse all of stderr as the error. */
+  /**
+   * Prints a warning once the command has succeeded, unless it has `--json`. A script may parse all of stderr as the
+   * error, or both streams as JSON.
+   */
   readonly warnAfterwards?: (warning: string) => void;
   /** Receives the code of each error that is printed. */
   readonly onError?: (code: ErrorCode) => void;

@@ -2,7 +2,7 @@
 // @module-tag keyspace
 /** The rules of docs/internals/ACTORS.md for steps and timers: A1, A2, A3, A6, A8 and A10. */
 import { describe, expect, it, vi } from "vitest";
-import { assign, cancel, createMachine, raise, sendTo, setup } from "xstate";
+import { assign, cancel, createMachine, emit, raise, sendTo, setup } from "xstate";
 import { QuorateError } from "#common/errors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
 import { all, day, ensemble, processOf, until, untilIdle } from "./support.ts";
@@ -307,6 +307,23 @@ describe("A6: an inline action", () => {
     expect(warn.mock.calls).toEqual([[expect.stringContaining('"m.idle" has an inline action'), "QuorateWarning"]]);
     expect((await keys()).filter((key) => key.startsWith("effects"))).toEqual([]);
   });
+});
+
+it("emit causes one warning, unless the program has replaced it", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue().mockClear();
+  const machine = createMachine(
+    { id: "m", on: { GO: { actions: "tell" } } },
+    { actions: { tell: emit({ type: "told" }) } },
+  );
+  for (const [one, warnings] of [
+    [machine.provide({ actions: { tell: () => {} } }), 0],
+    [machine, 1],
+  ] as const) {
+    const { actors } = await processOf(cluster(), one);
+    await actors.start("a");
+    for (const type of ["GO", "GO"]) await actors.send("a", { type });
+    expect(warn.mock.calls.filter(([text]) => String(text).includes('"m" emits'))).toHaveLength(warnings);
+  }
 });
 
 describe("A8: what a step cannot store", () => {

@@ -21,7 +21,7 @@ it.each([
   ["1e3", "the number 1000;"],
   ["2.0", "the number 2;"],
   ["v --ttl 60000", "milliseconds"],
-  ["v --ttl=60000 --json", "milliseconds"],
+  ["v --ttl=60000", "milliseconds"],
 ])("put %s warns of %s", async (rest, words) => {
   expect(await quorate(`kv put shop k ${rest}`)).toMatchObject({ code: 0, err: expect.stringContaining(words) });
 });

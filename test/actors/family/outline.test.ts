@@ -1,7 +1,8 @@
 /** "Senders with other code" in docs/reference/ACTOR_RULES.md. */
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { type AnyStateMachine, assign, forwardTo, fromPromise, sendParent } from "xstate";
 import { outlineOf } from "#actors/family/outline";
+import { durable } from "#api/actors";
 import { useTestCluster } from "#test/support/test-cluster";
 import { ensemble, machineOf, processOf, started, until, untilIdle } from "../support.ts";
 
@@ -42,4 +43,16 @@ it("only a sender with other children is told, once, and its results stay", asyn
   await until(() => other.errors.length > 0);
   expect(values).toEqual(["open", "granted", "granted"]);
   expect([worker.errors, same.errors, other.errors]).toMatchObject([[], [], [{ code: "CONFIG" }]]);
+});
+
+it("without an error callback, the warning speaks of no failure", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  const worker = await started(cluster(), loanOf(review));
+  await untilIdle(worker).then(worker.work());
+  const actors = durable(loanOf(placeholder), { store: worker.store, name: worker.name });
+  await actors.start("loan");
+  for (const type of ["ASK", "NOTE"]) await actors.send("loan", { type });
+  await until(() => warn.mock.calls.length > 0);
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/^a notice about the actor "loan": /), "QuorateWarning"]]);
+  warn.mockRestore();
 });

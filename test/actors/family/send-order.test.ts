@@ -170,3 +170,16 @@ describe.each([
     expect(await taken({ url: new URL("https://example.com/") }, take)).toBe("?ref=mail");
   });
 });
+
+it("a send delivers the silent messages that no worker has taken for a second, so that later sends read less", async () => {
+  const machine = parentOf({});
+  const { store, name } = await resting(machine);
+  const get = vi.fn<typeof store.get>(store.get);
+  const actors = durable(machine, { store: { ...store, get } as typeof store, name });
+  const readsOfSend = async () => (get.mockClear(), await actors.send("a", { type: "NOTE" }), get.mock.calls.length);
+  const withoutMessage = await readsOfSend();
+  await actors.send("a", { type: "ASK" });
+  await cluster().advance(1100);
+  await readsOfSend();
+  expect(await readsOfSend()).toBeLessThanOrEqual(withoutMessage);
+});
