@@ -54,6 +54,22 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No ensemble has a leader, so nothing is served."
+      # One member's word that the ensemble is served suffices, so an isolated node pages nobody. While "root" has no
+      # leader to list the ensembles, their members name them. A node up to 0.8.0 does not report which ones it leads.
+      - alert: QuorateEnsembleDown
+        expr: |
+          group by (job, namespace, ensemble) (
+            quorate_ensemble_expected
+            or (quorate_ensemble_served unless on (job, namespace) quorate_ensemble_expected{ensemble="root"})
+          )
+          unless on (job, namespace, ensemble) quorate_ensemble_served == 1
+          unless on (job, namespace) (
+            quorate_ensembles_leading > 0 unless on (job, namespace, instance) quorate_ensemble_served
+          )
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.ensemble }} has no leader, and refuses all calls. "quorate cluster health" says why.'
       - alert: QuorateDiskFilling
         expr: predict_linear(quorate_disk_free_bytes[1h], 86400) < quorate_disk_reserve_bytes
         for: 1h

@@ -34,6 +34,78 @@ tests:
       - expr: *firing
         eval_time: 13m
         exp_samples: [{ labels: '{alertname="QuorateNoLeader"}', value: 1 }]
+  - name: EnsembleDown
+    interval: 1m
+    input_series:
+      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="orders"}', values: 1x30 }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n3", ensemble="orders"}', values: 1x10 0x20 }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n4", ensemble="orders"}', values: 1x10 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: &down count by (alertname, ensemble) (ALERTS{alertstate="firing"})
+        eval_time: 13m
+        exp_samples:
+          - { labels: '{alertname="QuorateEnsembleDown", ensemble="orders"}', value: 1 }
+  - name: all members of an ensemble are down
+    interval: 1m
+    input_series:
+      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="orders"}', values: 1x30 }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n4", ensemble="orders"}', values: 1x10 stale }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: *down
+        eval_time: 13m
+        exp_samples:
+          - { labels: '{alertname="QuorateEnsembleDown", ensemble="orders"}', value: 1 }
+  - name: root and another ensemble have no leader, and a third has one
+    interval: 1m
+    input_series:
+      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="root"}', values: 1x10 0x20 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="root"}', values: 1x10 stale }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="orders"}', values: 1x10 0x20 }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="carts"}', values: 1x30 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: *down
+        eval_time: 13m
+        exp_samples:
+          - { labels: '{alertname="QuorateEnsembleDown", ensemble="root"}', value: 1 }
+          - { labels: '{alertname="QuorateEnsembleDown", ensemble="orders"}', value: 1 }
+  - name: an isolated node, which has also missed a deletion
+    interval: 1m
+    input_series:
+      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="orders"}', values: 1x30 }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="orders"}', values: 1x30 }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n2", ensemble="orders"}', values: 1x10 0x20 }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n2", ensemble="root"}', values: 1x10 0x20 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="deleted"}', values: 1x10 stale }
+      - { series: 'quorate_ensemble_served{job="pods", instance="n2", ensemble="deleted"}', values: 1x10 0x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: *down
+        eval_time: 13m
+  - name: a node of an earlier release leads the ensemble
+    interval: 1m
+    input_series:
+      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
+      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="orders"}', values: 1x30 }
+      - { series: 'quorate_ensembles_leading{job="pods", instance="n2"}', values: 1x30 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+      - expr: *down
+        eval_time: 13m
   - name: DiskFilling
     interval: 1m
     input_series:

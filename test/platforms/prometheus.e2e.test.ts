@@ -65,7 +65,11 @@ it("each query of the dashboard, and each metric of an alert, has data", async (
 
   const panels: { targets: { expr: string }[] }[] = JSON.parse(read("deploy/grafana.json")).panels;
   const queries = [
-    ...panels.flatMap((panel) => panel.targets.map(({ expr }) => expr)),
+    // Only the embedded cluster has own commands. Grafana gives a variable without values the empty text.
+    ...panels
+      .flatMap((panel) => panel.targets.map(({ expr }) => expr))
+      .map((expr) => expr.replaceAll("$job", expr.includes("ring_command") ? "embedded" : "quorate"))
+      .map((expr) => expr.replaceAll("$namespace", "")),
     ...rules.match(/quorate_\w+/g)!,
   ];
   const withoutData = async () => {
