@@ -107,6 +107,23 @@ it("The whole cluster is lost: the application may call ensureEnsemble and watch
 });
 
 it(
+  "With requireAccessRules: the operator's rule lets the restore write",
+  procedure(backups, "With requireAccessRules", async (site, blocks) => {
+    const [creation, restore] = commandsOf(backups, "The whole cluster is lost");
+    const from = await backUp(site);
+    await site.destroy("n1", "n2", "n3");
+    site.ledger.excuse(savedKinds, from, site.ledger.now());
+    await site.runLines(
+      creation.lines.map((line) => line.replace(/^quorate node/, "$& --set requireAccessRules=true")),
+    );
+    await expect(site.runLines(restore.lines.slice(0, 1))).rejects.toThrow(/requireAccessRules.*FORBIDDEN/s);
+    await site.run(...blocks);
+    site.ledger.excuseFailures("SPLIT_CLUSTER");
+    await site.runLines(["quorate cluster access ops --clear --cluster shop"]);
+  }),
+);
+
+it(
   "One disk is left, and no backup: the dump has what n1 had",
   procedure(backups, "One disk is left, and no backup", async (site, blocks) => {
     // When n1 is ready after its restart, it has all that was acknowledged before.
