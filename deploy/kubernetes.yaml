@@ -1,4 +1,5 @@
 # Three nodes in Kubernetes. Set NATS_URL below, and apply it with: kubectl apply -f deploy/kubernetes.yaml
+# Credentials and certificates come from two Secrets: see "Kubernetes" in docs/operations/OPERATIONS.md.
 # A later change reaches the pods only through: sh deploy/kubernetes-update.sh NAMESPACE
 # Create ensembles with "quorate cluster create-ensemble NAME --replicas 3". They spread over the pods by themselves.
 apiVersion: v1
@@ -31,6 +32,7 @@ metadata:
 spec:
   serviceName: quorate
   # To grow the cluster, raise this and leave QUORATE_MEMBERS as it is. Before you lower it, call "quorate cluster remove".
+  # Afterwards, delete the volume claims of the removed pods.
   replicas: 3
   # No node is ready without a quorum, so ordered starts would block the first start, and each start after a full outage.
   podManagementPolicy: Parallel
@@ -78,6 +80,18 @@ spec:
             # Name every NATS server, so that a node starts and reconnects while one of them is down.
             - name: NATS_URL
               value: "nats://nats-0.nats-headless:4222,nats://nats-1.nats-headless:4222,nats://nats-2.nats-headless:4222"
+            # Without the Secret "quorate-login", the node connects without a login.
+            - name: NATS_USER
+              valueFrom:
+                secretKeyRef: { name: quorate-login, key: user, optional: true }
+            - name: NATS_PASSWORD
+              valueFrom:
+                secretKeyRef: { name: quorate-login, key: password, optional: true }
+            # Enable the lines for the files that the Secret "quorate-files" has. NATS_CA makes TLS mandatory.
+            # - { name: NATS_CA, value: /etc/quorate/ca.crt }
+            # - { name: NATS_CERT, value: /etc/quorate/tls.crt }
+            # - { name: NATS_KEY, value: /etc/quorate/tls.key }
+            # - { name: NATS_CREDS, value: /etc/quorate/nodes.creds }
           ports:
             - { name: metrics, containerPort: 9464 }
           livenessProbe:
@@ -99,11 +113,16 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
+            # A mount with subPath would never get a renewed certificate.
+            - { name: files, mountPath: /etc/quorate, readOnly: true }
             # Commands that run in the pod, such as backup, restore and verify, keep temporary files here.
             - { name: tmp, mountPath: /tmp }
       volumes:
         # It is on the machine's disk, because a file can be as large as an ensemble and must not count as the node's memory.
         - { name: tmp, emptyDir: {} }
+        # The mode 288 is 0440 in octal. The node reads the files through the pod's fsGroup.
+        - name: files
+          secret: { secretName: quorate-files, optional: true, defaultMode: 288 }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -22,11 +22,18 @@ export function killIfStuck(stopped: Promise<void>, announce: () => void): () =>
   };
 }
 
-/** Resolves on SIGINT, SIGTERM or SIGHUP, or when the `quorate up` that started this process is gone. */
-export function whenStopRequested(parent?: Parent): Promise<void> {
+/**
+ * Resolves on SIGINT, SIGTERM or SIGHUP, or when the `quorate up` that started this process is gone.
+ * @param onRequest gets the reason of each request.
+ */
+export function whenStopRequested(parent?: Parent, onRequest?: (reason: string) => void): Promise<void> {
   return new Promise((resolve) => {
+    const request = (reason: string): void => {
+      onRequest?.(reason);
+      resolve();
+    };
     // Listeners stay, so that an impatient second signal does not end the process in the middle of its last write.
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => resolve());
-    parent?.onGone(() => resolve());
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => request(signal));
+    parent?.onGone(() => request("quorate up has ended"));
   });
 }

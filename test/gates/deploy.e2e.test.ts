@@ -61,6 +61,30 @@ it("the unit reads its configuration as a credential, so that the original can b
   expect(unit).toContain(`\nLoadCredential=${name}:/etc/quorate/node.json\n`);
 });
 
+it("the unit restarts a node after any end, but gives up on one that fails at every start", () => {
+  const unit = readFileSync(join(folder, "quorate.service"), "utf8");
+  const valueOf = (name: string) => new RegExp(`^${name}=(.*)$`, "m").exec(unit)?.[1];
+  expect([valueOf("Restart"), valueOf("StartLimitIntervalSec")]).toEqual(["always", "1h"]);
+  // The limit is reached only if that many starts, which may take half a minute each, fit into the interval.
+  expect(Number(valueOf("StartLimitBurst")) * (Number(valueOf("RestartSec")) + 30)).toBeLessThan(3600);
+});
+
+it("the manifest names only variables of ACCESS.md, and only files in the folder of its Secret", () => {
+  const manifest = readFileSync(join(folder, "kubernetes.yaml"), "utf8");
+  const page = readFileSync(join(folder, "../docs/operations/ACCESS.md"), "utf8");
+  expect(manifest.match(/NATS_\w+/g)?.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+  const folders = manifest.match(/(?<=name: NATS_\w+, value: )\S+(?=\/)/g);
+  expect(new Set(folders)).toEqual(new Set(manifest.match(/(?<=name: files, mountPath: )[^,]+/g) ?? ["no mount"]));
+});
+
+it("each query of the dashboard selects one cluster", () => {
+  const dashboard = JSON.parse(readFileSync(join(folder, "grafana.json"), "utf8"));
+  expect(dashboard.templating.list.map(({ name }) => name)).toEqual(["source", "job", "namespace"]);
+  const queries = dashboard.panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
+  const unselected = /quorate_\w+\b(?!\{job="\$job", namespace="\$namespace"\})/;
+  expect(queries.filter((query) => unselected.test(query))).toEqual([]);
+});
+
 const systemdAnalyze = findTool(systemdTool);
 
 it.skipIf(systemdAnalyze === undefined)("systemd accepts the unit", () => {

@@ -36,6 +36,8 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     "Run nodes as services": {
       exempt: "The tests have no systemd, Docker or Kubernetes. See test/gates/deploy.e2e.test.ts.",
     },
+    systemd: { reference: "It describes the unit. See test/gates/deploy.e2e.test.ts." },
+    Kubernetes: { reference: "It describes the manifest. See test/platforms/kubernetes.e2e.test.ts." },
     "What an ensemble survives": { reference: "It gives the sizes of majorities." },
     "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
     "The data directory": { reference: "It lists files." },
