@@ -38,6 +38,7 @@ const setupRules = {
   disk: object,
   hasDrills: flag,
   hasAccessRules: flag,
+  isFixed: flag,
   hasRing: flag,
   checksReplicas: flag,
   variesStores: flag,

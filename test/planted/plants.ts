@@ -10,6 +10,7 @@ import { data } from "./plants/data.ts";
 import { elections } from "./plants/elections.ts";
 import { expiry } from "./plants/expiry.ts";
 import { gateway } from "./plants/gateway.ts";
+import { identity } from "./plants/identity.ts";
 import { integrity } from "./plants/integrity.ts";
 import { leases } from "./plants/leases.ts";
 import { members } from "./plants/members.ts";
@@ -40,6 +41,7 @@ export const plants: readonly Plant[] = [
   ...progress,
   ...control,
   ...chains,
+  ...identity,
 ];
 
 const flagged = [...rare, ...drilled].map((one): Plant => ({ ...one, run: (seed) => optionsOf(seed, one.flags) }));
