@@ -2,8 +2,10 @@
 import { hostname } from "node:os";
 import process from "node:process";
 import { QuorateError } from "#common/errors";
+import { redact } from "#common/secrets";
 import type { Bus, Clock, Log } from "#machines/protocol/ports";
 import { createClient } from "#services/client/client";
+import type { FailureLog } from "#services/rpc/warnings";
 import type { ClientOptions, Logger, ConnectedClient } from "#services/types/public-types";
 import { makeId, systemClock, systemRandom } from "./system-ports.ts";
 import { findOpenTelemetry } from "./open-telemetry.ts";
@@ -42,6 +44,7 @@ export async function assembleClient(
       maxValueBytes,
       log,
       warnings: options.log === undefined ? processWarnings : log,
+      failures: options.log === undefined ? failureWarnings() : log,
       ...(observe === undefined ? {} : { observe }),
     });
   } catch (error) {
@@ -52,6 +55,19 @@ export async function assembleClient(
 
 /** Reports warnings about API misuse as process warnings, for programs that have no logger. */
 const processWarnings: Log = { write: (_level, message) => process.emitWarning(message, "QuorateWarning") };
+
+function failureWarnings(): FailureLog {
+  const reported = new Set<string>();
+  return {
+    write: (level, message, fields, cause) => {
+      // A listener counts by its source text, so the closures of one function are one cause.
+      const key = `${message} ${String(cause)}`;
+      if (reported.has(key)) return;
+      reported.add(key);
+      processWarnings.write(level, redact(`${message}: ${JSON.stringify(fields)}`));
+    },
+  };
+}
 
 function asConfig(error: unknown): unknown {
   return error instanceof QuorateError && error.code === "INVALID_ARGUMENT"

@@ -236,7 +236,7 @@ async function access(client: QuorateClient, user: string | undefined, options: 
   const rights = clear === true ? null : { read: read ?? [], write: write ?? [] };
   const rules =
     isChange && user !== undefined
-      ? await client.admin.setAccess(user, rights, within(timeout))
+      ? await internalsOf(client.admin).setAccess(user, rights, within(timeout))
       : await client.admin.access(within(timeout));
   const rows = Object.entries(rules)
     .filter(([name]) => user === undefined || name === user || isChange)

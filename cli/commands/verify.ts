@@ -1,4 +1,5 @@
-/** `quorate verify DIR`: is what a stopped node has on disk what it once wrote? */
+/** `quorate verify DIR`: is what a stopped node has on disk what it once wrote? A file goes to verify-backup.ts. */
+import { stat } from "node:fs/promises";
 import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
@@ -16,10 +17,12 @@ const maxShown = 40;
 const details = `
 It reads everything and changes nothing: promises in all copies, tables, the log against the checkpoint and the
 high-water mark, trees, every object against its entry, and the ring. A directory that a node uses is refused (LOCKED).
+For a backup file, it needs no cluster, and prints what the file holds and lacks.
 
 Examples:
   quorate verify .quorate/nodes/n1
   quorate verify data/n1 --json
+  quorate verify monday.backup
 
 Exit codes: 0 sound, 1 damaged (or LOCKED), 2 the command line is wrong.
 `;
@@ -27,14 +30,17 @@ Exit codes: 0 sound, 1 damaged (or LOCKED), 2 the command line is wrong.
 export function addVerifyCommand(program: Command, terminal: Terminal): void {
   program
     .command("verify")
-    .description("check the store of a node that is stopped")
-    .argument("<dir>", "the node's data directory")
+    .description("check the store of a node that is stopped, or a backup file")
+    .argument("<dir>", "the node's data directory, or a backup file; - is standard input")
     .option("--json", "print the report as JSON, errors too")
     .addHelpText("after", details)
     .action(async (dir: string, options: VerifyFlags) => verify(dir, options, terminal));
 }
 
 async function verify(dir: string, options: VerifyFlags, terminal: Terminal): Promise<void> {
+  const isDirectory = (await stat(dir).catch(() => undefined))?.isDirectory();
+  if (isDirectory === undefined ? dir === "-" : !isDirectory)
+    return (await import("./verify-backup.ts")).verifyBackup(dir, options, terminal);
   const { describeNonStore, isStore } = await import("#services/storage/check/store-check");
   if (!(await isStore(dir))) throw new UsageError(await describeNonStore(dir));
   const { checkRing } = await import("#services/ring/ring-dump");

@@ -5,8 +5,9 @@ import { toCodedError } from "#common/coded-error";
 import { onAbort } from "#common/waits";
 import { QuorateError } from "#common/errors";
 import { isStream, openInput } from "#common/input/input-files";
-import type { Clock, Log } from "#machines/protocol/ports";
+import type { Clock } from "#machines/protocol/ports";
 import { closed } from "../rpc/call-errors.ts";
+import type { FailureLog, Warn } from "../rpc/warnings.ts";
 import type {
   BackupCallOptions,
   BackupOptions,
@@ -27,7 +28,8 @@ import { chunksFrom, isStandardStream, outputError, outputTo, sourceError } from
 export interface BackupPorts {
   readonly cluster: string;
   readonly clock: Clock;
-  readonly log: Log | undefined;
+  readonly log: FailureLog | undefined;
+  readonly warn: Warn;
   /** Aborts when the client is closed. */
   readonly closing: AbortSignal;
 }
@@ -91,7 +93,7 @@ export async function restoreFrom(
  */
 async function run<T>(
   what: "backup" | "restore",
-  { clock, log, closing }: BackupPorts,
+  { clock, log, closing, warn: warnClient }: BackupPorts,
   options: BackupCallOptions & { readonly timeoutMs: number },
   work: (job: Job, stop: (error: QuorateError) => void) => Promise<T>,
 ): Promise<T> {
@@ -107,7 +109,8 @@ async function run<T>(
   const onWarning = guarded("onWarning", options.onWarning, log);
   const warn = (text: string, label = "warning"): void => onWarning(label === "warning" ? text : `${label}: ${text}`);
   try {
-    const job = { clock, timeoutMs, signal: stopping.signal, progress, warn, wording: optionWording };
+    const advise = options.onWarning === undefined ? warnClient : warn;
+    const job = { clock, timeoutMs, signal: stopping.signal, progress, warn, advise, wording: optionWording };
     const result = await work(job, stop);
     progress.flush();
     return result;
@@ -126,10 +129,11 @@ async function run<T>(
 function guarded<Event>(
   name: string,
   listener: ((event: Event) => unknown) | undefined,
-  log: Log | undefined,
+  log: FailureLog | undefined,
 ): (event: Event) => void {
   const notify = async (event: Event): Promise<unknown> => listener?.(event);
-  const report = (error: unknown): void => log?.write("error", `${name} has thrown`, { error: String(error) });
+  const report = (error: unknown): void =>
+    log?.write("error", `${name} has thrown`, { error: String(error) }, listener);
   return (event) => void notify(event).catch(report);
 }
 

@@ -2,11 +2,11 @@
 import { QuorateError } from "#common/errors";
 import { hasRingEntries, readRingEntries } from "../ring/ring-dump.ts";
 import { findLosses, readDirectory } from "../storage/check/dump.ts";
-import type { BackupReport } from "../types/public-types.ts";
 import { allOmissions, type BackupLine, entryLine, writeBackup } from "./file-format.ts";
 import { Gaps } from "./gaps.ts";
 import type { Job, ProgressSink } from "./job.ts";
 import { ringLine } from "./read-ring.ts";
+import { type FileReport, Replacement } from "./replacement.ts";
 
 export interface DumpJob extends Pick<Job, "warn" | "wording"> {
   /** `show` receives the finished share of a stage that counts no entries, from 0 to 1. */
@@ -14,7 +14,7 @@ export interface DumpJob extends Pick<Job, "warn" | "wording"> {
 }
 
 export interface DumpResult {
-  readonly report: BackupReport;
+  readonly report: FileReport;
   /** The error CORRUPT if the directory is damaged. The file is complete and can be restored even then. */
   readonly damage: QuorateError | undefined;
 }
@@ -70,7 +70,15 @@ export async function dump(dir: string, out: string, job: DumpJob): Promise<Dump
   }
   try {
     const omits = allOmissions.filter((kind) => kind !== "ring" && kind !== "once");
-    const count = await writeBackup(out, directory.cluster, gaps.notingMarks(lines()), { omits }, hasRing, gaps.list);
+    const replacement = new Replacement(gaps, progress);
+    const count = await writeBackup(
+      replacement.outputTo(out),
+      directory.cluster,
+      gaps.notingMarks(lines()),
+      { omits },
+      hasRing,
+      gaps.list,
+    );
     const report = {
       ensembles,
       entries: count - ensembles.length - ringEntries,
@@ -78,6 +86,7 @@ export async function dump(dir: string, out: string, job: DumpJob): Promise<Dump
       damaged: damaged.size,
       omits,
       ...gaps.report(),
+      ...replacement.report(),
     };
     return { report, damage: damaged.size > 0 || hasLosses ? damageError(dir, out) : undefined };
   } finally {

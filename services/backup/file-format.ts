@@ -44,7 +44,7 @@ export interface BackupScope {
   readonly access?: AccessRules;
 }
 
-interface BackupHeader extends Partial<BackupScope> {
+export interface BackupHeader extends Partial<BackupScope> {
   readonly quorate: "backup";
   readonly format: number;
   readonly cluster: string;
@@ -105,7 +105,7 @@ const gzipMark = "1f8b";
  * The last line. Gaps are known only at the end, and older releases ignore unknown fields here but no unknown line. So
  * `lacks` stands here, with a hash of its own.
  */
-interface BackupEnd {
+export interface BackupEnd {
   readonly sha256: string;
   readonly lacks?: readonly string[];
   readonly lacksSha256?: string;
@@ -161,6 +161,13 @@ async function writeLines(
   return count;
 }
 
+/** The file does not begin like a backup. */
+export class NoBackup extends QuorateError {
+  constructor(name: string) {
+    super("CONFIG", `${name} is no backup of Quorate`);
+  }
+}
+
 /** A backup that can be read only once. */
 export interface StreamedBackup {
   /** Names the source in messages. */
@@ -171,7 +178,7 @@ export interface StreamedBackup {
 /** A string is a path, where `-` means standard input. */
 export type BackupSource = string | StreamedBackup;
 
-type Reading = Partial<Pick<Job, "progress" | "signal" | "wording">>;
+export type Reading = Partial<Pick<Job, "progress" | "signal" | "wording">>;
 
 export interface CheckedBackup extends BackupScope {
   readonly ensembles: readonly EnsembleLine[];
@@ -224,6 +231,33 @@ export async function openBackup(source: BackupSource, reading: Reading = {}): P
   } catch (error) {
     await file.close();
     throw error;
+  }
+}
+
+/**
+ * Checks a backup in one pass, without a copy, and shows each line to `visit`.
+ * @param path `-` means standard input.
+ * @throws QuorateError as `openBackup`.
+ */
+export async function scanBackup(
+  path: string,
+  reading: Reading,
+  visit: (line: BackupLine) => void,
+): Promise<{ readonly head: Partial<BackupHeader>; readonly end: BackupEnd }> {
+  const input = openInput(path);
+  let found = { head: {}, end: { sha256: "" } };
+  try {
+    const name = path === "-" ? "standard input" : path;
+    for await (const line of checkedLines(
+      name,
+      counted(input, reading),
+      reading,
+      (end, head) => (found = { head, end }),
+    ))
+      visit(line);
+    return found;
+  } finally {
+    input.destroy();
   }
 }
 
@@ -281,7 +315,7 @@ async function* checkedLines(
     if (line.sha256 === undefined) hash.update(`${text}\n`);
     if (head === undefined) {
       head = line;
-      if (head.quorate !== "backup") throw new QuorateError("CONFIG", `${name} is no backup of Quorate`);
+      if (head.quorate !== "backup") throw new NoBackup(name);
       if (head.format !== formats.withoutRing && head.format !== formats.withRing)
         throw new QuorateError("CONFIG", `${name} has format ${String(head.format)}, and this version reads 1 and 2`);
     } else if (line.sha256 === undefined) yield line as BackupLine;
@@ -319,7 +353,7 @@ function parsed(path: string, text: string, isFirst: boolean): object {
   } catch {
     // The error below also covers JSON that is not an object.
   }
-  throw isFirst ? new QuorateError("CONFIG", `${path} is no backup of Quorate`) : damaged(path);
+  throw isFirst ? new NoBackup(path) : damaged(path);
 }
 
 function damaged(path: string, detail?: string): QuorateError {

@@ -5,7 +5,7 @@
 import type { BackupReport } from "../types/public-types.ts";
 import type { BackupLine } from "./file-format.ts";
 import type { Job } from "./job.ts";
-import { isMark } from "./restore-mark.ts";
+import { Tally } from "./summary.ts";
 
 /**
  * The file and the report list at most this many gaps, because all of them stand in one line. The warnings name every
@@ -16,7 +16,8 @@ const maxListed = 1000;
 export class Gaps {
   readonly #job: Pick<Job, "warn" | "wording">;
   readonly #listed: string[] = [];
-  readonly #unfinished = new Set<string>();
+  /** Counts the lines that `notingMarks` has passed on. */
+  readonly tally = new Tally();
   #count = 0;
 
   constructor(job: Pick<Job, "warn" | "wording">) {
@@ -38,13 +39,11 @@ export class Gaps {
    * backups of all others.
    */
   async *notingMarks(lines: AsyncIterable<BackupLine>): AsyncGenerator<BackupLine> {
-    let store = "";
     for await (const line of lines) {
-      if ("ensemble" in line) store = line.keyspace ?? line.ensemble;
-      else if ("key" in line && isMark(line)) this.#unfinished.add(store);
+      this.tally.add(line);
       yield line;
     }
-    for (const name of this.#unfinished)
+    for (const name of this.tally.counts().unfinished)
       this.add(
         `the restore of ${name} is not finished, so this file may have only a part of its data. ` +
           `Finish it with ${this.#job.wording.continuedRestore}, and make a new backup`,
@@ -52,9 +51,10 @@ export class Gaps {
   }
 
   report(): Pick<BackupReport, "lacks" | "unfinished"> {
+    const { unfinished } = this.tally.counts();
     return {
       ...(this.#count > 0 && { lacks: this.list() }),
-      ...(this.#unfinished.size > 0 && { unfinished: [...this.#unfinished] }),
+      ...(unfinished.length > 0 && { unfinished }),
     };
   }
 }

@@ -17,6 +17,9 @@ export type WriteText = (text: string) => Promise<void>;
 /** Runs `produce`, and resolves when everything that it has written is delivered. */
 export type Output = <T>(produce: (write: WriteText) => Promise<T>) => Promise<T>;
 
+/** Is called just before the complete file `successor` takes the name `path`, which may be in use. */
+export type BeforeReplacing = (path: string, successor: string) => Promise<void>;
+
 /** Whether `path` is the pipe or file that standard output goes to. Then nothing else may be printed there. */
 export async function isStandardOutput(path: string): Promise<boolean> {
   if (descriptorOf(path, 1) === 1) return true;
@@ -29,14 +32,18 @@ export async function isStandardOutput(path: string): Promise<boolean> {
  * Resolves when everything that `produce` has written is delivered, and durable if it is in a file.
  * @throws QuorateError CONFIG
  */
-export async function writeOutput<T>(path: string, produce: (write: WriteText) => Promise<T>): Promise<T> {
+export async function writeOutput<T>(
+  path: string,
+  produce: (write: WriteText) => Promise<T>,
+  beforeReplacing?: BeforeReplacing,
+): Promise<T> {
   try {
     const fd = descriptorOf(path, 1);
     if (fd !== undefined) return await toDescriptor(fd, produce);
     const present = await stat(path).catch(() => undefined);
-    if (present === undefined) return await toNewFile(path, produce);
+    if (present === undefined) return await toNewFile(path, produce, beforeReplacing);
     // Renaming onto a symbolic link would leave the file behind it as it was.
-    if (present.isFile()) return await toNewFile(unlessInStore(await realpath(path)), produce);
+    if (present.isFile()) return await toNewFile(unlessInStore(await realpath(path)), produce, beforeReplacing);
     if (!present.isFIFO() && !present.isCharacterDevice())
       throw new QuorateError("CONFIG", `${path} is neither a regular file nor a pipe: name another`);
     const device = await open(path, "w");
@@ -87,7 +94,11 @@ async function toDescriptor<T>(fd: number, produce: (write: WriteText) => Promis
   );
 }
 
-async function toNewFile<T>(path: string, produce: (write: WriteText) => Promise<T>): Promise<T> {
+async function toNewFile<T>(
+  path: string,
+  produce: (write: WriteText) => Promise<T>,
+  beforeReplacing: BeforeReplacing | undefined,
+): Promise<T> {
   // Two processes with the same destination must not write into one file.
   const unfinished = `${path}.${process.pid}.unfinished`;
   const file = await open(unfinished, "w", 0o600);
@@ -96,6 +107,7 @@ async function toNewFile<T>(path: string, produce: (write: WriteText) => Promise
     const result = await produce((text) => file.appendFile(text));
     await file.sync();
     await file.close();
+    await beforeReplacing?.(path, unfinished);
     await rename(unfinished, path);
     await syncDirectory(dirname(path));
     return result;
@@ -110,7 +122,7 @@ async function toNewFile<T>(path: string, produce: (write: WriteText) => Promise
  * Makes a rename durable. Windows and some network file systems cannot sync a directory, nor can a user who may not
  * read it.
  */
-async function syncDirectory(path: string): Promise<void> {
+export async function syncDirectory(path: string): Promise<void> {
   try {
     const directory = await open(path, "r");
     try {

@@ -1,20 +1,21 @@
 /** `client.watchConnection`: notifies listeners of the current state of the NATS connection, and then of each change. */
-import type { Clock, Log } from "#machines/protocol/ports";
+import type { Clock } from "#machines/protocol/ports";
 import { checkListener } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";
+import type { FailureLog } from "../rpc/warnings.ts";
 import type { ConnectionEvent } from "../types/public-types.ts";
 
 type ConnectionListener = (event: ConnectionEvent) => void;
 
 export class ConnectionWatch {
   readonly #clock: Clock;
-  readonly #log: Log | undefined;
+  readonly #log: FailureLog | undefined;
   readonly #listeners = new Set<{ readonly notify: ConnectionListener; lastNotified: boolean | undefined }>();
   isConnected = true;
   losses = 0;
   #isClosed = false;
 
-  constructor(clock: Clock, log: Log | undefined) {
+  constructor(clock: Clock, log: FailureLog | undefined) {
     this.#clock = clock;
     this.#log = log;
   }
@@ -50,7 +51,7 @@ export class ConnectionWatch {
       try {
         listener.notify({ connected });
       } catch (error) {
-        this.#log?.write("error", "a listener of the connection has thrown", { error: String(error) });
+        this.#log?.write("error", "a listener of the connection has thrown", { error: String(error) }, listener.notify);
       }
     }
   }

@@ -7,12 +7,13 @@
  */
 import type { QuorateError } from "#common/errors";
 import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
-import type { Clock, Log } from "#machines/protocol/ports";
+import type { Clock } from "#machines/protocol/ports";
 import type { LeaderEvent } from "../types/public-types.ts";
 import { checkListener } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";
 import type { Deadline, Deadlines } from "../rpc/timeouts/deadlines.ts";
 import { type SurveyReplies, servingPeer, statusesOf, surveyMs, type Discovery } from "../rpc/discovery/discovery.ts";
+import type { FailureLog } from "../rpc/warnings.ts";
 import { unknownEnsemble } from "./cluster-view.ts";
 
 /** The pause between surveys. It starts at the minimum after a change, and grows by half each time up to the maximum. */
@@ -42,7 +43,7 @@ export interface LeaderWatchPorts {
   readonly clock: Clock;
   readonly deadlines: Deadlines;
   readonly discovery: Discovery;
-  readonly log: Log | undefined;
+  readonly log: FailureLog | undefined;
   /** Returns the error with which the client refuses calls, such as SPLIT_CLUSTER, or null. */
   refusal(): QuorateError | null;
 }
@@ -171,7 +172,12 @@ export class LeaderWatch {
         listener.notify(state);
       } catch (error) {
         // An exception from one listener must not stop the other listeners or the polling.
-        this.#ports.log?.write("error", "a leader watcher threw", { ensemble: watched.ensemble, error: String(error) });
+        this.#ports.log?.write(
+          "error",
+          "a leader watcher threw",
+          { ensemble: watched.ensemble, error: String(error) },
+          listener.notify,
+        );
       }
     }
   }

@@ -13,6 +13,7 @@ import type { Occupancy } from "../features/lists/client/occupancy.ts";
 import type { LockAccess } from "../features/locks/client/calls.ts";
 import type { SnapshotSink } from "../features/watches/client/snapshot.ts";
 import type { ClientWatchPorts } from "../features/watches/client/watch.ts";
+import type { Warn } from "../rpc/warnings.ts";
 import type {
   AdminClient,
   CallOptions,
@@ -26,6 +27,10 @@ import type { ClusterPlan } from "./placement/plan.ts";
 /** Ensembles and keyspaces both implement this interface. */
 export interface StoreInternals {
   readonly kind: "ensemble" | "keyspace";
+  /** The client's channel for warnings. */
+  readonly warn: Warn;
+  /** Whether the store has a counter whose name begins with `prefix`. */
+  hasCounter(prefix: string, options: CallOptions): Promise<boolean>;
   /** Returns the ensemble that holds a key or a lock: the store itself, or one of its shards. */
   ensembleOf(key: string, options: CallOptions | undefined): Promise<EnsembleName>;
   /** Runs `work` with all ensembles of the store, and again if a keyspace has been replaced by one with other shards. */
@@ -54,6 +59,8 @@ export interface EnsembleInternals extends StoreInternals {
 }
 
 export interface AdminInternals {
+  /** Like `AdminClient.setAccess`, without a warning, for a caller that shows the remaining rules. */
+  readonly setAccess: AdminClient["setAccess"];
   /** Makes a pinned ensemble want the members that it has. */
   accept(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   setPaused(isPaused: boolean, options?: CallOptions): Promise<void>;
@@ -110,6 +117,11 @@ const internalsKey = Symbol.for("quorate.internals");
 /** Attaches the internal calls to a public object. A wrapper that spreads the object keeps them. */
 export function withInternals<T extends Owner>(owner: T, internals: InternalsOf<T>): T {
   return Object.assign(owner, { [internalsKey]: internals });
+}
+
+/** Returns undefined for a store that no client has made, such as a program's stand-in. */
+export function warnOf(store: Pick<EnsembleClient, "name">): Warn | undefined {
+  return (Reflect.get(store, internalsKey) as Partial<StoreInternals> | undefined)?.warn;
 }
 
 export function internalsOf<T extends Owner>(owner: T): InternalsOf<T> {

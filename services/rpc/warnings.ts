@@ -1,8 +1,14 @@
 /** Warnings about calls that work, but probably not as their caller intends. Rejecting such calls would break working programs. */
-import type { Log } from "#machines/protocol/ports";
+import type { Log, LogLevel } from "#machines/protocol/ports";
 
 /** Reports each distinct message once. */
 export type Warn = (message: string) => void;
+
+/** Receives the failures of listeners and mirrors, which no call can throw. */
+export interface FailureLog {
+  /** @param cause is the listener or the error code. Without a logger, each cause is reported only once. */
+  write(level: LogLevel, message: string, fields: Readonly<Record<string, unknown>>, cause: unknown): void;
+}
 
 export function warnOnce(log: Log | undefined): Warn {
   const reported = new Set<string>();

@@ -82,7 +82,10 @@ export interface RestoreOptions extends BackupCallOptions {
   readonly as?: Readonly<Record<EnsembleName, EnsembleName>> | undefined;
   /** Continues an interrupted restore of the same file. Default: false. */
   readonly continue?: boolean | undefined;
-  /** Restores the file's access rules too, for the users who have no rule yet. Default: false. */
+  /**
+   * Restores the file's access rules too, for the users who have no rule yet. Default: false, with a warning if the
+   * backup's cluster had rules and this one has none.
+   */
   readonly access?: boolean | undefined;
   /** False leaves out the file's entries of the ring. Default: true. */
   readonly ring?: boolean | undefined;

@@ -1,5 +1,6 @@
-/** Finds out whether an ensemble holds anything, so that a restore writes only into an empty one. */
+/** Finds out whether an ensemble holds anything, which a restore must know, or a counter, which an export lacks. */
 import type { EnsembleName } from "#machines/protocol/identifiers";
+import { afterAllKeys } from "#machines/protocol/operations/key-order";
 import { maxListed } from "#machines/protocol/operations/list";
 import { countersStart, fromJsonBytes, type LockHolders, lockKey } from "#machines/protocol/operations/lock";
 import type { CallOptions } from "../../../types/public-types.ts";
@@ -49,4 +50,19 @@ export async function readOccupancy(
   for await (const key of keysIn(lockRange, { limit: maxListed, locks: true }))
     if ((await holdersOf(key)).isHeld) return { key, epoch };
   return { key: undefined, epoch };
+}
+
+export async function hasCounter(
+  requests: RequestSender,
+  ensemble: EnsembleName,
+  prefix: string,
+  call: CallOptions,
+): Promise<boolean> {
+  const start = lockKey("counter", prefix);
+  const range = { prefix: "", start, end: start + afterAllKeys };
+  for (let after = ""; ;) {
+    const page = await readPage(requests, ensemble, range, { after, reverse: false, values: false, limit: 1 }, call);
+    if (page.entries.length > 0 || page.next === "") return page.entries.length > 0;
+    after = page.next;
+  }
 }

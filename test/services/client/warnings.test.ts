@@ -1,0 +1,152 @@
+// @module-tag slow
+/** "Warnings" in docs/reference/API.md: each cause warns once, and a deliberate use is silent. */
+import { Readable } from "node:stream";
+import fc from "fast-check";
+import Keyv from "keyv";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { KeyvQuorate } from "#api/keyv";
+import { syncMirror } from "#api/quorate";
+import { useCommandLine } from "#test/cli/in-process";
+import { backupText } from "#test/services/backup/jobs";
+import { patience } from "#test/support/test-cluster";
+
+const { cluster, quorate, save } = useCommandLine("e", "restored");
+const warnings: string[] = [];
+const once = (words: string) => [expect.stringContaining(words)];
+
+async function newClient() {
+  const client = await cluster().connect();
+  onTestFinished(() => client.close());
+  return client;
+}
+
+beforeEach(() => {
+  warnings.length = 0;
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(String(text)));
+  onTestFinished(() => spy.mockRestore());
+});
+
+it.each([
+  ["atomic", (store, options) => store.atomic().put("paid", true).commit(options)],
+  ["transaction", (store, options) => store.transaction((tx) => tx.put("paid", true), options)],
+])("%s warns of guard: undefined", async (_, write) => {
+  const store = (await newClient()).ensemble("e");
+  await write(store, {});
+  await store.lock("payout", (guard) => write(store, { guard }));
+  expect(warnings).toEqual([]);
+  await Promise.all([1, 2].map(() => write(store, { guard: undefined })));
+  expect(warnings).toEqual(once("guard: undefined"));
+});
+
+it("a rewrite warns exactly if it makes an expiring entry permanent, and does not say so", async () => {
+  const rewrites = {
+    modify: (store, options) => store.modify("k", (n) => n + 1, options),
+    transaction: (store, options) =>
+      store.transaction(async (tx) => tx.put("k", (await tx.get("k")).value + 1, options)),
+  };
+  const draws = [
+    fc.constantFrom("modify", "transaction"),
+    fc.constantFrom("none", "ttl", "session"),
+    fc.constantFrom("none", "same", "undefined"),
+  ] as const;
+  const law = fc.asyncProperty(...draws, async (rewrite, before, after) => {
+    warnings.length = 0;
+    const store = (await newClient()).ensemble("e");
+    const lifetime = { none: {}, ttl: { ttlMs: 3_600_000 }, session: { session: await store.session() } }[before];
+    await store.put("k", 1, lifetime);
+    await rewrites[rewrite](store, { none: undefined, same: lifetime, undefined: { ttlMs: undefined } }[after]);
+    expect(warnings).toHaveLength(before !== "none" && after === "none" ? 1 : 0);
+  });
+  await fc.assert(law, { numRuns: 60 });
+});
+
+it("a transaction that reads or deletes an expiring entry is silent", async () => {
+  const store = (await newClient()).ensemble("e");
+  await store.put("k", 1, { ttlMs: 3_600_000 });
+  await store.transaction(async (tx) => tx.put("copy", (await tx.get("k"))?.value));
+  await store.transaction(async (tx) => (tx.put("k", (await tx.get("k"))?.value), tx.delete("k")));
+  expect(warnings).toEqual([]);
+});
+
+it("each listener that throws is reported once, with its error", async () => {
+  const client = await newClient();
+  const store = client.ensemble("e");
+  const mirror = await store.mirror({ prefix: "flags/" });
+  mirror.onChange((_, key) => expect.fail(`first at ${key}`));
+  mirror.onChange(() => expect.fail("second"));
+  client.watchLeader("e", () => expect.fail("third"));
+  client.watchConnection(() => expect.fail("fourth"));
+  for (const key of ["flags/a", "flags/b"]) await store.put(key, true);
+  await syncMirror(mirror);
+  await vi.waitUntil(() => warnings.length >= 4, patience);
+  await mirror.close();
+  expect(warnings.map((text) => /first|second|third|fourth/.exec(text)?.[0] ?? "").sort()).toEqual([
+    "first",
+    "fourth",
+    "second",
+    "third",
+  ]);
+});
+
+describe("Keyv", () => {
+  it.each(["set", "get", "delete", "clear"])("warns if %s finds no ensemble", async (call) => {
+    const cache = new Keyv({ store: new KeyvQuorate((await newClient()).ensemble("cahce")), namespace: "codes" });
+    await Promise.all([1, 2].map(() => cache[call]("alice", 1)));
+    expect(warnings).toEqual(once("cahce fail with NO_SUCH_ENSEMBLE"));
+  });
+
+  it("warns of a clear that reaches another namespace", async () => {
+    const store = (await newClient()).ensemble("e");
+    const [outer, inner] = ["app", "app:users"].map(
+      (namespace) => new Keyv({ store: new KeyvQuorate(store), namespace }),
+    );
+    await inner.clear();
+    expect(warnings).toEqual([]);
+    await outer.clear();
+    expect(warnings).toEqual(once("also clears"));
+  });
+});
+
+describe("access rules", () => {
+  it("the first rule ends a mirror, and clearing the last one opens the cluster", async () => {
+    const client = await newClient();
+    const { signal } = await client.ensemble("e").mirror({ prefix: "flags/" });
+    for (const user of ["one", "other"]) await client.admin.setAccess(user, { read: ["*"], write: [] });
+    await vi.waitUntil(() => signal.aborted, patience);
+    await client.admin.setAccess("one", null);
+    expect(warnings.splice(0)).toEqual(once("a mirror has ended"));
+    await client.admin.setAccess("other", null);
+    expect(warnings.splice(0)).toEqual(once("no access rule"));
+    expect(await quorate("cluster access other --clear --json")).toEqual({ code: 0, out: "{}\n", err: "" });
+    expect(warnings).toEqual([]);
+    await vi.waitUntil(
+      () =>
+        client
+          .ensemble("e")
+          .put("k", 1)
+          .catch(() => false),
+      patience,
+    );
+  });
+
+  const rules = { access: { alice: { read: ["*"], write: [] } } };
+  const backupOf = (header: object, lacks?: string[]) =>
+    backupText([{ ensemble: "restored", members: ["n1"], epoch: 1.8e9 }], header, lacks).text;
+
+  it.each([
+    ["has rules", true, backupOf(rules), {}],
+    ["lacks its cluster's rules", true, backupOf({}, ["the dump lacks the cluster's access rules"]), {}],
+    ["has rules that are not wanted", false, backupOf(rules), { access: false }],
+    ["had no rules", false, backupOf({ access: {} }), {}],
+    ["may have had rules", false, backupOf({}, ["the backup lacks the cluster's access rules, if it has any"]), {}],
+  ])("the restore of a backup that %s warns: %s", async (_, warns, text, options) => {
+    await (await newClient()).restore(Readable.from([text]), options);
+    expect(warnings).toEqual(warns ? once("everybody may read") : []);
+  });
+
+  it("the command warns a person of that, and not a script", async () => {
+    const file = save("rules.backup", backupOf(rules));
+    expect(await quorate("restore", file)).toMatchObject({ code: 0, err: once("everybody may read")[0] });
+    expect(await quorate("restore --json", file)).toMatchObject({ code: 0, err: "" });
+  });
+});
