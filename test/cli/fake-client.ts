@@ -2,7 +2,7 @@
 import { onlySingleKeys } from "#test/support/single-keys";
 import { QuorateError } from "#common/errors";
 import { ownVersions } from "#machines/protocol/cluster/features";
-import { type ClientInternals, withInternals } from "#services/cluster/client-internals";
+import { type AdminInternals, type ClientInternals, withInternals } from "#services/cluster/client-internals";
 import type { ClientOptions, ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/types/public-types";
 
 export interface FakeCluster {
@@ -93,6 +93,7 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
       watchLeader: () => () => undefined,
       close: async () => void (cluster.closed += 1),
     };
+    withInternals(client.admin, { setAccess: client.admin.setAccess } as AdminInternals);
     return withInternals(client, { isKeyspace: async () => false } as unknown as ClientInternals);
   };
 }
