@@ -74,3 +74,15 @@ it("a page without values does not read many large values in one turn (S3)", asy
   expect(await ended(cluster, store.list({}, { values: false }).toArray())).toHaveLength(20);
   expect(pages).toBe(3);
 });
+
+it.each([9, 100, 500])("a list of keys of %d characters reads each record about once", async (length) => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "a");
+  const keys = Array.from({ length: 1500 }, (_, n) => String(n).padStart(length, "0"));
+  await ended(cluster, Promise.all(keys.map((key) => store.put(key, "x".repeat(128)))));
+  const scan = vi.spyOn(Store.prototype, "scan");
+  const listed = await ended(cluster, store.list({}).toArray());
+  const scans: ScanResult[] = await Promise.all(scan.mock.results.map(({ value }) => value));
+  expect(listed.map(({ key }) => key)).toEqual(keys);
+  expect(scans.flatMap((one) => one.keys).length / keys.length).toBeCloseTo(1, 1);
+});
