@@ -100,8 +100,7 @@ describe("an empty ensemble takes a restore, with every promise", () => {
     await expectRestored(orders);
   });
 
-  // This is a fault: at its next renewal, a session takes the jump of the epoch for a recovery, and ends.
-  it.fails("and an idle session lives on", async () => {
+  it("and an idle session lives on", async () => {
     const { site, orders, file } = await loneNode();
     await using session = await orders.session();
     await site.quorate("restore", file);

@@ -1,6 +1,7 @@
 /** A recovery can lose grants and releases, so it ends the sessions that were open before it. */
 import "#services/features/locks/client/locks";
 import { expect, test } from "vitest";
+import { internalsOf } from "#services/cluster/client-internals";
 import { beginStory, type SerialClient, type Story } from "./story.ts";
 
 /** Runs `work` while n3 is down, and then recovers the ensemble on n3. */
@@ -31,4 +32,17 @@ test("the holder of a lock whose grant is lost gets LOCK_LOST", async () => {
   const lock = await withoutN3(s, alice, () => alice.ensemble.acquire("job"));
   await s.until("the holder knows", () => lock.signal.aborted);
   expect(lock.signal.reason).toMatchObject({ code: "LOCK_LOST", message: expect.stringContaining("recovered") });
+});
+
+test("an idle session outlives the raised epoch of a restore, but not a recovery after it", async () => {
+  const s = beginStory("recover: an idle session");
+  const alice = s.client();
+  const session = await s.settle(alice.ensemble.session({ ttlMs: 60_000 }));
+  await s.settle(internalsOf(alice.client.api.admin).raiseEpoch("demo", 2 ** 28));
+  await s.settle((await s.settle(alice.ensemble.acquire("job", { session }))).release());
+  await s.settle(session.renew());
+  expect([s.epochOf(await s.leader()) > 2 ** 28, session.signal.aborted]).toEqual([true, false]);
+  await withoutN3(s, alice, async () => undefined);
+  await s.settle(session.renew());
+  expect(session.signal.reason).toMatchObject({ code: "LOCK_LOST", message: expect.stringContaining("recovered") });
 });

@@ -6,7 +6,7 @@ import { outcomeOf, scriptedLeader } from "./scripted-leader.ts";
 
 const validMs = countedLeaseMs(3000, defaultSettings.clockDrift);
 
-async function opened() {
+async function opened(grantEpoch?: number) {
   const leader = scriptedLeader();
   const session = new OpenSession("demo", 3000, leader.ports);
   const heard: string[] = [];
@@ -19,6 +19,7 @@ async function opened() {
     session.add(name, {
       name,
       granted: (token) => heard.push(`granted ${token.join(".")}`),
+      grantEpoch: () => grantEpoch,
       leaderChanged: () => heard.push("ask again"),
       revoked: ({ code }, graceMs) => heard.push(`${name} ${code} ${graceMs}`),
       sessionEnded: () => heard.push("ended"),
@@ -115,6 +116,18 @@ it.each([
     ["ended"],
     expect.stringContaining(why),
   ]);
+});
+
+it.each([
+  ["waits", undefined, 2, false],
+  ["was granted after the restore", 2 ** 28, 2, false],
+  ["was granted before the restore", 5, 2, true],
+  ["waits, and a recovery came before the restore", undefined, 5 + 2 ** 20, true],
+])("a restore raises the epoch, and the session's claim %s", async (_, grantEpoch, membersEpoch, isOver) => {
+  const { leader, session, renew } = await opened(grantEpoch);
+  leader.epoch = 2 ** 28;
+  await renew({ membersEpoch });
+  expect(session.isOver).toBe(isOver);
 });
 
 it("after a refusal, signals at once, and ends at the leader after the grace period", async () => {
