@@ -11,7 +11,7 @@ export interface PeerDamagePorts {
   readonly clock: Clock;
   readonly objects: PeerObjects;
   readonly log: Log;
-  readonly metrics: Pick<Metrics, "damages">;
+  readonly metrics: Pick<Metrics, "damages" | "repairs">;
   /** Returns the leader's data plane while this peer serves clients, and otherwise null. */
   leader(): KvLeader | null;
   /** Whether the ensemble has another member, which may hold a sound copy. */
@@ -50,8 +50,9 @@ export class PeerDamage {
   }
 
   /** Records the keys of the damaged objects that a full verification has found. */
-  verified(keys: readonly string[]): void {
-    const { log, metrics, label: peer } = this.#ports;
+  verified(found: readonly string[]): void {
+    const { log, metrics, objects, label: peer } = this.#ports;
+    const keys = found.filter((key) => objects.rebuildTombstone(key) === null);
     const fields = {
       peer,
       damagedObjects: keys.length,
@@ -83,8 +84,8 @@ export class PeerDamage {
 
   /** Records the keys that a scrub or a compaction has found. A leader fetches their objects from the other members, and a follower from its leader. */
   foundByStore(found: readonly string[]): void {
-    const { log, metrics, label: peer } = this.#ports;
-    const keys = found.filter((key) => !this.keys.has(key));
+    const { log, metrics, objects, label: peer } = this.#ports;
+    const keys = found.filter((key) => !this.keys.has(key) && objects.rebuildTombstone(key) === null);
     if (keys.length === 0) return;
     metrics.damages += keys.length;
     log.write("warn", "damage found", { peer, damagedObjects: keys.length, keys: keys.slice(0, maxLoggedKeys) });
@@ -99,6 +100,12 @@ export class PeerDamage {
     this.keys.add(key);
     this.schedule();
     this.#ports.changed();
+  }
+
+  /** Reports a damaged tombstone that needed no other member's copy. A known one stays in `keys` until its next check. */
+  rebuilt(key: string): void {
+    if (!this.keys.has(key)) this.#count(`object ${JSON.stringify(key)}: a tombstone, which the tree has restored`);
+    this.#ports.metrics.repairs += 1;
   }
 
   /** Starts the background work on damaged keys, unless it runs. */

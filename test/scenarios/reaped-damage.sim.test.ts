@@ -42,18 +42,22 @@ test.each(cases)("a damaged $object, reaped in $epoch epoch by $nodes members", 
   ]);
 });
 
-/** Decision 0015 describes this gap. The error names the remedy, which is to write or delete the key. */
-test.fails("a missed order to reap, and unnoticed damage of that tombstone, cost the next leader no key", async () => {
-  const s = beginStory("missed reap");
+const missedReaps = [3, 5].flatMap((nodes) => [1, 2, 3, 4].map((seed) => ({ nodes, seed })));
+
+test.each(missedReaps)("a damaged tombstone that the others have reaped is rebuilt: %j", async ({ nodes, seed }) => {
+  const s = beginStory(`missed reap ${seed}`, { nodes });
   const alice = s.client();
   const leader = await s.leader();
-  const [missing, other] = s.cluster.nodeNames.filter((name) => name !== leader);
+  const [missing, other, ...rest] = s.cluster.nodeNames.filter((name) => name !== leader);
   await alice.put("gone", "old");
   new Script(s.cluster).lose({ to: [missing], holding: ({ type }) => type === "reap" });
   await s.settle(alice.ensemble.delete("gone"));
   await s.until("the others have reaped it", () => heldAt(s, other, "gone") === "absent");
   await s.wait(300);
-  s.cluster.host(missing).disk.rot(ensembleName, "gone");
-  s.cluster.crash(leader);
+  expect(s.cluster.host(missing).disk.rot(ensembleName, "gone")).toBe(true);
+  // The next leader has to read the damaged member, or is that member.
+  for (const name of [leader, ...rest.slice(1)]) s.cluster.crash(name);
   expect(await s.client(20_000).get("gone")).toBeUndefined();
+  await s.until("the disk is repaired", () => heldAt(s, missing, "gone") !== "damaged");
+  expect(s.log.map(({ message }) => message)).toContain("damage found");
 });
