@@ -9,7 +9,7 @@ const messageBytes = 200;
 export const recoveryMs = 15_000;
 export const leastShareOfCalls = 0.99;
 /** After a leader's death, a failover takes at most the time of this many elections. */
-const maxElections = 3;
+export const maxElections = 3;
 /** A client that only reads looks for another leader after this silence. */
 export const readSilenceMs = 1000;
 
@@ -53,6 +53,13 @@ export function failoverMs(world, elections = maxElections, noticeMs = noticesMs
   const electionMs = 100 + 200 + 250 + 6 * (roundTripMs + distantMs) + 4 * fsyncMs;
   // The first candidate waits two writes for its turn. The winner's commit and sync wait for the disks five times each way.
   return Math.ceil(noticeMs + elections * electionMs + 12 * fsyncMs + putMs(world));
+}
+
+/** A new leader completes the last commit before it serves. That takes a round for the record, its keys and its removal. */
+export function lastCommitMs({ features, lastingFault, faults, isQuiet, roundTripMs, distantMs, fsyncMs }) {
+  // The bystander of a fault makes commits too.
+  const hasBystander = lastingFault !== undefined || (faults.length > 0 && !isQuiet);
+  return hasBystander || features.includes("transactions") ? 3 * (roundTripMs + distantMs + 2 * fsyncMs) : 0;
 }
 
 /** Returns the elections that all failovers together may need. One in three may repeat its election, and a small sample a few more. */

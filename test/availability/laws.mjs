@@ -3,7 +3,9 @@ import { burst, get, put, ringGet, ringPut, steady } from "../releases/same-work
 import {
   backlogMs,
   failoverMs,
+  lastCommitMs,
   leastShareOfCalls,
+  maxElections,
   noticesMs,
   pageGapMs,
   putMs,
@@ -77,7 +79,7 @@ function outageMs(given, kind, { led }, ensemble, elections) {
   // A disk hangs from its next write on, and only the puts of `demo` let a node compare it with others.
   const diskNoticeMs = probeGapMs + noticesMs[led.includes("demo") ? "lateWrite" : "hungWrite"](world);
   const noticeMs = kind.includes("disk") ? diskNoticeMs : noticesMs.silence(world);
-  return failoverMs(world, Math.max(1, elections), noticeMs);
+  return failoverMs(world, Math.min(maxElections, Math.max(1, elections)), noticeMs) + lastCommitMs(world);
 }
 
 /** Lets `ms` of one node's fault pass, and judges each call of the bystander that is due within that time. */
@@ -134,7 +136,8 @@ async function* servesWithoutOneNode(run, world, kind) {
 
 /** The leader loses power, so NATS does not report that it is gone. */
 async function* failsOver(run, world) {
-  const longestMs = failoverMs(world) + backlogMs(world);
+  const afterwardsMs = lastCommitMs(world) + backlogMs(world);
+  const longestMs = failoverMs(world) + afterwardsMs;
   const options = { timeoutMs: Math.max(world.timeoutMs, 2 * longestMs) };
   const { openCount: count, openKind: kind } = world;
   const { leader } = await run.roles();
@@ -150,7 +153,7 @@ async function* failsOver(run, world) {
   const succeedsBy = (ms) => (call) => call.endedMs <= ms && call.code === undefined;
   await run.wait(longestMs, () => probes.some(succeedsBy(longestMs)) && open.every(endsBy(longestMs)));
   const elections = countElections();
-  const boundMs = Math.min(longestMs, failoverMs(world, elections) + backlogMs(world));
+  const boundMs = Math.min(longestMs, failoverMs(world, elections) + afterwardsMs);
   const within = `within ${boundMs} ms, with ${elections} elections`;
   run.onElections(elections, true);
   if (!probes.some(succeedsBy(boundMs))) yield `no put succeeds ${within}`;

@@ -1,4 +1,4 @@
-/** A new leader refuses all requests until it has completed the last commit. Repeated reads must not fill its link meanwhile. */
+/** A new leader serves nothing until it has completed the last commit. The reads that it cannot hold must not fill its link meanwhile. */
 import { expect, test } from "vitest";
 import { burst } from "../releases/same-work/streams.mjs";
 import { plain } from "./hard-worlds.mjs";
