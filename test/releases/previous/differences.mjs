@@ -11,6 +11,12 @@
  */
 export const differences = [
   {
+    file: "test/cli/restore-targets.e2e.test.ts",
+    test: "an empty ensemble takes a restore, with every promise > and an idle session lives on",
+    kind: "wrong result",
+    reason: "The test is marked as failing, because a restore ended an idle session.",
+  },
+  {
     file: "test/cli/program.test.ts",
     test: "cluster status > prints a table for people",
     kind: "wording",
