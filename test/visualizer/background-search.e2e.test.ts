@@ -104,3 +104,25 @@ it("runs a file only once if its side effects are allowed", async () => {
   expect(pathOf(await ask({ type: "transition", ids: ["cart|pay|0"] }))).toEqual(["cart", "paid"]);
   expect(readFileSync(join(root, "loads"), "utf8")).toBe("x");
 });
+
+it("keeps the steps on children without an id, which the search's process numbers anew", async () => {
+  const { started, when, ask, release } = await open(`import { fromPromise } from "xstate";
+    export const pool = createMachine({
+      context: ({ spawn }) => ({ count: 0, sum: 0, jobs: [1, 2, 3].map(() => spawn(fromPromise(async () => 1))) }),
+      on: {
+        add: [{ guard: isFull }, { actions: assign({ count: ({ context }) => context.count + 1 }) }],
+        "xstate.done.actor.*": { actions: assign({ sum: ({ context, event }) => context.sum + (event.output?.n ?? 0) * (1 + context.jobs.findIndex(({ id }) => id === event.actorId)) }) },
+      },
+    });`);
+  const jobs = ({ inputs }: WorkbenchView): string[] =>
+    inputs
+      .filter(({ kind }) => kind === "resolve")
+      .map(({ label }) => label)
+      .sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  const first = await ask({ type: "input", label: jobs(started)[1], json: '{ "n": 10 }' });
+  expect(first.context["sum"]).toBe(20);
+  expect((await ask({ type: "input", label: jobs(first)[0], json: "" })).hasWaitingStep).toBe(true);
+  await release();
+  const done = await when("the click has been handled", ({ steps, notice }) => steps.length === 3 || notice !== "");
+  expect([done.notice, done.steps.length]).toEqual(["", 3]);
+});

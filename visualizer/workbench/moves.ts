@@ -17,6 +17,7 @@ import {
 } from "#coverage/world";
 import { type ChartDefinition, chartWithParams } from "../chart/definition.ts";
 import { candidatesByLeaf, isGuarded } from "../application/step-outcome.ts";
+import { anonymousIn, renumbered } from "./anonymous-children.ts";
 
 /** A move is plain data, so that it can be repeated after the file has changed. */
 export interface Move {
@@ -26,6 +27,8 @@ export interface Move {
   readonly guards: Decisions;
   /** Present if the model has no such input. */
   readonly custom?: CustomInput;
+  /** The anonymous children that ran before the move, if it concerns one of them. */
+  readonly anonymous?: readonly string[];
 }
 
 export interface CustomInput {
@@ -54,6 +57,19 @@ export function outcomeOf({ kind, json }: CustomInput): Outcome {
   const value: unknown = json === "" ? undefined : JSON.parse(json);
   if (kind === "done") return { done: value };
   return { error: value === undefined || typeof value === "string" ? new Error(value ?? "failed") : value };
+}
+
+function anonymousOf(world: World): string[] {
+  return anonymousIn(liveChildren(world).map(({ id }) => id));
+}
+
+/** Returns a move of an earlier run with the ids that its child has in this one. */
+export function inThisRun(world: World, move: Move): Move {
+  const { label, custom, anonymous } = move;
+  if (anonymous === undefined) return move;
+  const now = anonymousOf(world);
+  const target = custom && { custom: { ...custom, target: renumbered(custom.target, anonymous, now) } };
+  return { ...move, label: renumbered(label, anonymous, now), ...target };
 }
 
 export class Moves {
@@ -139,7 +155,11 @@ export class Moves {
   /** Returns undefined if this state has no such input. If the machine throws, the step has an `error`. */
   apply(world: World, move: Move): AppliedMove | undefined {
     const step = this.#step(world, move);
-    return step === undefined ? undefined : this.#applied(move, step);
+    if (step === undefined) return undefined;
+    return this.#applied(
+      anonymousIn([move.label]).length > 0 ? { ...move, anonymous: anonymousOf(world) } : move,
+      step,
+    );
   }
 
   /**

@@ -5,7 +5,7 @@ import { startsOf } from "#coverage/plan/explore";
 import type { World } from "#coverage/world";
 import { QuorateError } from "#common/errors";
 import type { GuardAnswer } from "./page-protocol.ts";
-import { type AppliedMove, type CustomInput, type Move, Moves, type OfferedMove } from "./moves.ts";
+import { type AppliedMove, type CustomInput, inThisRun, type Move, Moves, type OfferedMove } from "./moves.ts";
 
 /** What survives a reload of the file. */
 export interface SavedSimulation {
@@ -194,8 +194,9 @@ export class Simulation {
    * Repeats the saved moves. If they lead elsewhere in the edited chart, another path to the same states is searched.
    */
   #restore({ moves, states }: SavedSimulation): void {
-    for (const move of moves.slice(1)) {
+    for (const earlier of moves.slice(1)) {
       const world = this.#started();
+      const move = inThisRun(world, earlier);
       const renamed = (): AppliedMove | undefined => {
         const found = this.moves.find(world, move.label);
         return found && this.moves.apply(world, { ...found.move, guards: move.guards });

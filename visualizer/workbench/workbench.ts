@@ -8,6 +8,7 @@ import type { Json } from "#machines/protocol/trace";
 import type { CommandPort } from "../server/commands.ts";
 import type { Definitions, MachineChart } from "../history/stream.ts";
 import type { ChildLink, SimulationView, SourcePlaces, WorkbenchRequest } from "./page-protocol.ts";
+import { anonymousIn, renumbered } from "./anonymous-children.ts";
 import { MachineProcess } from "./machine-process.ts";
 import { hasSteps, type MachineReply, type Provisional, type WorkbenchOptions } from "./messages.ts";
 import type { SavedSimulation } from "./simulation.ts";
@@ -139,11 +140,12 @@ export class Workbench {
       [this.#current, this.#searching] = [kept, undefined];
       ended.end();
       const [waiting, steps] = [this.#waiting, Math.max(1, this.#view.steps.length)];
+      const earlier = this.#view;
       this.#waiting = undefined;
       await this.#start(kept, error && { ...provisional, searchError: error.message });
       // The click does not apply to another path, such as that of a fault.
       if (waiting !== undefined && kept === this.#current && this.#view.steps.length === steps)
-        await this.#resume(waiting);
+        await this.#resume(this.#translated(waiting, earlier));
     });
   }
 
@@ -188,7 +190,15 @@ export class Workbench {
 
   async #handle(request: WorkbenchRequest): Promise<Json> {
     if (request.type === "machine") return (await this.#load(request.name))?.message ?? "";
-    return this.#inTurn(() => this.#simulate(request));
+    const [asked, view] = [this.#current, this.#view];
+    return this.#inTurn(() => this.#simulate(asked === this.#current ? request : this.#translated(request, view)));
+  }
+
+  /** Translates a click on the view of an earlier process, whose anonymous children had other ids. */
+  #translated(request: SimulationRequest, earlier: SimulationView): SimulationRequest {
+    if (request.type !== "input") return request;
+    const idsIn = ({ inputs }: SimulationView): string[] => anonymousIn(inputs.map(({ label }) => label));
+    return { ...request, label: renumbered(request.label, idsIn(earlier), idsIn(this.#view)) };
   }
 
   async #simulate(request: SimulationRequest): Promise<Json> {
