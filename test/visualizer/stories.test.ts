@@ -1,10 +1,9 @@
-/** What the panes make of entries: arrows, causes, stories, filters, differences. Source 3, 4, 5, 7. */
+/** What the panes make of entries: arrows, causes, stories, filters. Source 3, 4, 5, 7. */
 import { beforeEach, describe, expect, it } from "vitest";
 import { peerMachine } from "#machines/peer/machine";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { reasonFor } from "#visualizer/cluster/transition-reasons";
 import { Causes } from "#visualizer/cluster/causes";
-import { differences } from "#visualizer/history/difference";
 import { parseFilter } from "#visualizer/history/filter";
 import { causalOrder, sequenceOf, countSkipped } from "#visualizer/cluster/sequence";
 import { viewsOf, viewsText } from "#visualizer/history/active-state";
@@ -237,6 +236,20 @@ describe("the story of a leader change", () => {
     expect(explainElection(election!, script.entries, find).lines[0]?.text).toContain("went to probe");
   });
 
+  it.each(["leaderGone", "xstate.after.followerTimeout.peer.following"])(
+    "begins with the silence of a leader that stood still, noticed by %s, whatever it reports when it wakes",
+    (event) => {
+      script.move("n1", "prelead", "leading");
+      script.move("n3", "following", "probe", { event });
+      script.move("n2", "following", "prefollow", { event: "prepare" });
+      script.move("n1", "leading", "probe", { event: "leaseLost" });
+      const election = script.move("n2", "prelead", "leading");
+      const [first, second] = explainElection(election, script.entries, find).lines;
+      expect(first?.text).toContain("n1, which led, fell silent: n3 heard nothing");
+      expect(second?.text).toContain("n1, which led, went to probe");
+    },
+  );
+
   it("has plain words for every transition between the peer's top-level states", () => {
     const top = (path: string): string => path.split(".")[0]!;
     const moves = chartDefinition(peerMachine).transitions.filter(({ source, targets }) =>
@@ -350,13 +363,4 @@ it("members come from the newest fact, both views while they are joint", () => {
   expect(viewsText(viewsOf([of(1, 1, ["n1", "n2"])]))).toBe("n1, n2");
   expect(viewsOf([{ nodes: 3 }])).toEqual([]);
   expect(viewsOf([])).toEqual([]);
-});
-
-it("differences of contexts name paths", () => {
-  expect(differences({ a: 1, b: { c: 2, d: [1] }, e: 0 }, { a: 1, b: { c: 3, d: [1, 2] }, f: true })).toEqual([
-    { path: "b.c", before: 2, after: 3 },
-    { path: "b.d", before: [1], after: [1, 2] },
-    { path: "e", before: 0, after: undefined },
-    { path: "f", before: undefined, after: true },
-  ]);
 });

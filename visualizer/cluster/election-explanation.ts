@@ -75,7 +75,7 @@ export function explainElection(
           way[0] ?? election,
         );
   const lines: ExplanationLine[] = [
-    ...ends.map((entry): ExplanationLine => ({ entry, part: "end", text: describeEnd(entry, find) })),
+    ...ends.map((entry): ExplanationLine => ({ entry, part: "end", text: describeEnd(entry, old, find) })),
     ...[...way, election].map((entry, at): ExplanationLine => ({
       entry,
       part: entry === election ? "lead" : "way",
@@ -112,8 +112,8 @@ function previouslyFollowed(start: LogEntry | undefined, causes: Causes): string
 }
 
 /**
- * Returns the entries that explain why the previous leadership ended: a command from the page, the peer leaving `leading`,
- * or its node going silent. If a node restarts quickly, the restart is the only trace of its crash.
+ * Returns the entries that explain why the previous leadership ended: a command from the page, a follower that misses the
+ * leader, the peer leaving `leading`, or its node going silent. If a node restarts quickly, the restart is the only trace of its crash.
  */
 function leadershipEnd(
   old: string,
@@ -144,7 +144,34 @@ function leadershipEnd(
   });
   // A node that has reported its own abdication has outlived any earlier silence.
   const own = signs.find(({ what }) => what === "record") ?? signs[0];
-  return [...(command === undefined ? [] : [command]), ...(own === undefined ? [] : [own])];
+  const missed = own?.what === "node" ? undefined : firstToMiss(old, since, election, start);
+  // A leader that stood still learns of its end afterwards, and what it then reports is only a consequence.
+  const isCause =
+    own?.what !== "record" || (own.record.data["reason"] === undefined && (missed?.record.at ?? 0) <= own.record.at);
+  return [command, isCause ? missed : undefined, own].filter((entry) => entry !== undefined);
+}
+
+/** Returns the first move by which a follower gave up a silent leader, around the candidate's first move. */
+function firstToMiss(
+  old: string,
+  since: readonly StreamEntry[],
+  election: LogEntry,
+  start: LogEntry,
+): LogEntry | undefined {
+  const moves = since.filter((entry): entry is LogEntry => {
+    if (entry.what !== "record" || entry.serial > election.serial) return false;
+    const { machine, actor, node, before, event, at } = entry.record;
+    return (
+      machine === "peer" &&
+      groupOf(actor) === groupOf(election.record.actor) &&
+      node !== old &&
+      at > start.record.at - maxDeliveryMs &&
+      placeOf(before) === "following" &&
+      isMove(entry.record) &&
+      /^leaderGone$|^xstate\.after\.followerTimeout\./.test(event)
+    );
+  });
+  return moves.sort((a, b) => a.record.at - b.record.at)[0];
 }
 
 /** Returns the new leader's top-level state changes since it last left `following` or `setup`. */
@@ -165,7 +192,7 @@ function candidateMoves(election: LogEntry, before: readonly StreamEntry[], sinc
   return moves.slice(Math.max(0, start));
 }
 
-function describeEnd(entry: StreamEntry, find: FindTransition): string {
+function describeEnd(entry: StreamEntry, old: string, find: FindTransition): string {
   switch (entry.what) {
     case "note":
       return `${entry.text}, by the controls of this page.`;
@@ -177,6 +204,8 @@ function describeEnd(entry: StreamEntry, find: FindTransition): string {
       return "Records are missing here.";
     case "record": {
       const { record } = entry;
+      if (record.node !== old)
+        return `${old}, which led, fell silent: ${record.node} heard nothing from it. It stood still, ended or was cut off.`;
       const reason = record.data["reason"];
       const why = typeof reason === "string" && reason !== "" ? reason : eventText(entry, find);
       const to = record.kind === "stopped" ? "stopped" : `went to ${placeOf(record.after)}`;

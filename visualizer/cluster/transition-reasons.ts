@@ -23,7 +23,7 @@ const reasons: Readonly<Record<string, string>> = {
   exchangeFailed: "it could not compare with a trusted quorum",
   handover: "the leader handed over",
   higherEpochSeen: newerEpoch,
-  leaderGone: "the bus said that nobody is there to answer for the leader",
+  leaderGone: "it had found that nobody is there to answer for the leader",
   leaseLost: "its lease had run out, and no quorum confirmed it",
   newEpoch: "the candidate that it had voted for had won",
   "newEpoch [else]": "another candidate had won than the one that it had voted for",

@@ -74,7 +74,7 @@ function StoryOf({ story, isOpen }: { readonly story: ElectionExplanation; reado
       <summary>{`${timeText(story.election.record.at)} ${story.title}, elected in ${durationText(story.durationMs)}`}</summary>
       <ol>
         {story.lines.map((line) => (
-          <li key={line.entry.serial} class={line.part}>
+          <li key={`${line.part} ${line.entry.serial}`} class={line.part}>
             <button
               type="button"
               data-story-line={line.part}
