@@ -15,6 +15,8 @@ export interface DrawOptions {
   readonly format?: "svg" | "mermaid" | undefined;
   /** Draws only the top-level states, and arrows without their events. For SVG only. Default: false. */
   readonly overview?: boolean | undefined;
+  /** Writes the `description` of each transition below its event. An overview has none. Default: false. */
+  readonly descriptions?: boolean | undefined;
 }
 
 /** Larger machines are refused, because the time for the layout grows faster than the number of transitions. */
@@ -38,18 +40,24 @@ export async function drawWithLinks(
   options: DrawOptions,
   links: ReadonlyMap<string, string>,
 ): Promise<string> {
-  const { format = "svg", overview = false } = options;
+  const { format = "svg", overview = false, descriptions = false } = options;
   const invalid = (message: string): QuorateError => new QuorateError("INVALID_ARGUMENT", message);
   checkMajorVersion(machine);
   if (!isStateMachine(machine)) throw invalid("drawMachine takes an XState 5 machine, as createMachine returns it");
   if (format !== "svg" && format !== "mermaid") throw invalid('format must be "svg" or "mermaid"');
   if (overview && format !== "svg") throw invalid("an overview can only be drawn as SVG");
+  if (overview && descriptions) throw invalid("an overview has no events, and so no descriptions");
   const definition = chartDefinition(machine);
   if (definition.transitions.length > maxTransitions)
     throw invalid(`the machine has ${definition.transitions.length} transitions: at most ${maxTransitions} are drawn`);
-  if (format === "mermaid") return withChartHash(chartMermaid(definition, links), definition);
+  if (format === "mermaid")
+    return withChartHash(chartMermaid(definition, links, descriptions), definition, descriptions);
   const { layoutChart } = await import("#visualizer/chart/layout");
-  const drawing = await layoutChart(definition, overview ? overviewOf(definition, false) : wholeView, "first-sound");
+  // Tags would change the text of a picture whose chart has not changed.
+  const view = overview
+    ? overviewOf(definition, false)
+    : { ...wholeView, hidesTags: true, hasDescriptions: descriptions };
+  const drawing = await layoutChart(definition, view, "first-sound");
   // A picture may be printed in CI. Mermaid's own escapes already cover the commands of runners.
-  return withChartHash(withoutCommands(chartSvg(drawing, { links }), "xml"), definition);
+  return withChartHash(withoutCommands(chartSvg(drawing, { links }), "xml"), definition, descriptions);
 }

@@ -127,6 +127,7 @@ class Film {
     window.holder = new MutationObserver(() => {
       for (const one of document.querySelector(".traffic").getAnimations({ subtree: true })) {
         one.pause();
+        one.playbackRate = 0;
         dots.push(one);
       }
     });
@@ -139,7 +140,7 @@ class Film {
         one.currentTime = ${ms} % (one.effect.target.matches(".heartbeat, .echo") ? 1700 : Infinity)`);
       await this.#addFrame(100);
     }
-    await page.evaluate("holder.disconnect(); for (const one of dots) one.finish()");
+    await page.evaluate("holder.disconnect(); for (const one of dots) one.cancel()");
   }
 
   /** Adds each scene of a replay. The scene with the text `still` also becomes a picture of its own. */

@@ -123,12 +123,17 @@ describe("a drawing", () => {
     expect(edgeOf(await drawingOf(peer, overviewOf(peer, true)))).toBe("probe->election");
   });
 
-  it("with event names only continues a tall chart in a second column", async () => {
+  it("with event names only continues a tall chart in a second column, but only if it then fits", async () => {
     const states = Array.from({ length: 13 }, (_, n) => [`s${n}`, { on: { [`NEXT_${n}`]: `s${(n + 1) % 13}` } }]);
     const ring = chartDefinition(createMachine({ initial: "s0", states: Object.fromEntries(states) }));
-    const drawing = await layoutChart(ring, { ...wholeView, hasLabels: false, hasEventNames: true });
+    const within = (width: number, height: number) =>
+      layoutChart(ring, { ...wholeView, hasLabels: false, hasEventNames: true, room: { width, height } });
+    const drawing = await within(1000, 740);
     expectSound(drawing);
     expect(drawing.height).toBeLessThan(740);
+    const straight = await within(2000, 2000);
+    expect(straight.height).toBeGreaterThan(740);
+    expect(await within(300, 300)).toEqual(straight);
   });
 
   it("folds a long chain into rows at once, and ends long names in an ellipsis", () => {

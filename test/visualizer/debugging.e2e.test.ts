@@ -238,6 +238,75 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     expect(await page.evaluate(lines)).toBe(1);
   });
 
+  it("says what each step has changed, and walks through the log by keys", async () => {
+    const todos = Array.from({ length: 60 }, (_, id) => ({ id, done: false }));
+    const toggle = assign({
+      todos: ({ context, event }) => context.todos.with(event.id, { id: event.id, done: true }),
+    });
+    const machine = createMachine({ context: { todos }, on: { toggle: { actions: toggle } } });
+    for (const [name, context] of [
+      ["cut", undefined],
+      ["hidden", () => ({})],
+      ["whole", undefined],
+    ]) {
+      const actor = createActor(name === "whole" ? createMachine({ context: { n: 1 } }) : machine).start();
+      const { url, stop } = await inspectActor(actor, { port: 0, name, context });
+      onTestFinished(stop);
+      for (const id of name === "cut" ? [2, 57] : [2]) actor.send({ type: "toggle", id });
+      await page.goto(url);
+    }
+    await page.locator("[data-log] button", { hasText: "whole" }).click();
+    await see(".changes", "nothing");
+    await page.keyboard.press("ArrowDown");
+    await see(".changes", /No change is visible.*option “context”/);
+    await page.keyboard.press("ArrowDown");
+    await see(".changes", /No change is visible.*cut.*: todos\./);
+    await page.keyboard.press("End");
+    await see('[data-change="todos[2].done"]', "false → true");
+    await see("[data-log]:last-child :focus");
+  });
+
+  it("finds an actor among many, and remembers the width of the side column", async () => {
+    const track = createMachine({ id: "track", on: { mute: {} } });
+    const context = ({ spawn }) => ({
+      tracks: Array.from({ length: 20 }, (_, n) => spawn(track, n === 7 ? { id: "bass" } : {})),
+    });
+    const { url, stop } = await inspectActor(createActor(createMachine({ id: "mixer", context })).start(), { port: 0 });
+    onTestFinished(stop);
+    await page.setViewportSize({ width: 1280, height: 720 });
+    await page.goto(url);
+    await see('[data-actor^="mixer/x:"]', /track#\d+/);
+    await page.getByLabel("Find an actor").fill("BASS");
+    await expect.poll(() => page.locator("[data-actor] strong").allInnerTexts()).toEqual(["mixer/bass"]);
+
+    const width = async () => Math.round((await page.locator(".actors").boundingBox())!.width);
+    const usual = await width();
+    const handle = page.getByRole("separator");
+    await handle.press("ArrowLeft");
+    const { x } = (await handle.boundingBox())!;
+    await page.mouse.move(x + 4, 300);
+    await page.mouse.down();
+    await page.mouse.move(x - 96, 300);
+    await page.mouse.up();
+    await page.reload();
+    await expect.poll(width).toBe(usual + 24 + 100);
+    await handle.press("Enter");
+    expect(await width()).toBe(usual);
+  });
+
+  it("names the active states within a collapsed one while it is live", async () => {
+    const region = (first: string) => ({ initial: first, states: { [first]: { on: { next: "last" } }, last: {} } });
+    const states = { open: { type: "parallel", states: { a: region("one"), b: region("two") } } };
+    const actor = createActor(createMachine({ initial: "open", states })).start();
+    const { url, stop } = await inspectActor(actor, { port: 0 });
+    onTestFinished(stop);
+    await page.goto(url);
+    await page.getByRole("button", { name: "Overview" }).click();
+    await see(".inner-state", "a.one, b.two");
+    actor.send({ type: "next" });
+    await see(".inner-state", "a.last, b.last");
+  });
+
   it("lists a promise below its parent, and keeps the log in sight beside a chosen step", async () => {
     const load = fromPromise(async () => ({ name: "Ada" }));
     const on = Object.fromEntries(Array.from({ length: 10 }, (_, n) => [`field${n}.changed`, { actions: "note" }]));

@@ -56,6 +56,28 @@ describe("quorate draw", () => {
     expect((await draw(plain)).out).toBe(await drawMachine(twin));
   });
 
+  it.each(["svg", "mermaid"])(
+    "as %s shows and checks the descriptions of transitions only if asked",
+    async (format) => {
+      const described = (text: string) =>
+        write(
+          `${format}-${text.length}.mjs`,
+          `export default createMachine({ id: "told", initial: "a", states: {
+        a: { on: { go: { target: "b", description: ${JSON.stringify(text)} }, stay: { description: "Waits." } } }, b: {} } });`,
+        );
+      const [file, edited] = [described("Pays <b>."), described("Pays later.")];
+      const flags = ["--format", format, "--out", join(root, `described-${format}`)];
+      const check = async (...args: string[]) => (await draw(...args, ...flags, "--check")).code;
+      expect((await draw(file, "--format", format)).out).not.toContain("Pays");
+      expect((await draw(file, "--format", format, "--descriptions")).out).toMatch(/^(?=.*Waits).*Pays &?#60;b/s);
+      await draw(file, ...flags);
+      expect([await check(edited), await check(file, "--descriptions")]).toEqual([0, 1]);
+      await draw(file, ...flags, "--descriptions");
+      expect([await check(file, "--descriptions"), await check(edited, "--descriptions")]).toEqual([0, 1]);
+      expect((await draw(file, "--descriptions", "--overview")).code).toBe(2);
+    },
+  );
+
   it("writes every machine under a file name of its own, and --check fails once one has changed", async () => {
     const out = join(root, "pictures");
     const several = write("several.mjs", `export const a = ${chart("../Up")}, all = { a, b: ${chart("../up")} };`);

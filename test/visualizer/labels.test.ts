@@ -184,3 +184,11 @@ describe("Mermaid text", () => {
     expect(chartMermaid(chartDefinition(machine))).not.toMatch(/direction\s+(tb|bt|lr|rl)/i);
   });
 });
+
+it("a state shows its tags in the details, and not in the overview", () => {
+  const states = { a: { tags: ["busy", "dirty"] }, last: { type: "history", history: "deep" } } as const;
+  const definition = chartDefinition(createMachine({ initial: "a", states }));
+  const textsIn = (view: ChartView) =>
+    partsOf(definition, view).children.flatMap(({ shape }) => shape!.lines.map(({ spans }) => spans[0].text));
+  expect([textsIn(wholeView), textsIn({ ...wholeView, hasLabels: false })]).toEqual([["#busy #dirty"], []]);
+});

@@ -376,3 +376,58 @@ it("the id of a task is hidden where the context is, because it may be made of t
   expect(new Set(names)).toEqual(new Set(["task", "mail"]));
   expect(JSON.stringify(records)).not.toContain("s3cret");
 });
+
+describe("a child that XState does not list", () => {
+  const kid = createMachine({ id: "kid", initial: "idle", states: { idle: {} } });
+  const never = fromCallback(() => undefined);
+
+  it("is shown if a namesake has displaced it", async () => {
+    const { follow, records, shown } = observer();
+    follow(createMachine({ id: "app", entry: [never, kid].map((src) => spawnChild(src, { id: "load" })) }));
+    await shown();
+    const own = records.filter(({ actor, kind }) => actor === "app/load" && kind === "snapshot");
+    expect(own.map(({ after }) => String(after)).toSorted()).toEqual(["active", "idle"]);
+  });
+
+  it("keeps running when `spawnChild` starts the next one without an id", async () => {
+    const { follow, shown } = observer();
+    const { actor } = follow(createMachine({ id: "app", on: { add: { actions: spawnChild(kid) } } }));
+    for (let count = 0; count < 3; count += 1) actor.send({ type: "add" });
+    expect(Object.keys(await shown())).toHaveLength(1 + 3);
+  });
+});
+
+describe("under React's StrictMode", () => {
+  const machine = createMachine({ id: "app", invoke: { id: "kid", src: createMachine({}) } });
+
+  /** Stops an actor as @xstate/react does, which leaves it ready for another start. */
+  function suspend(actor): void {
+    const all = [actor, ...Object.values(actor.getSnapshot().children)].map((one) => [one, one.getSnapshot()]);
+    actor.stop();
+    for (const [one, snapshot] of all) Object.assign(one, { _processingStatus: 0, _snapshot: snapshot });
+  }
+
+  it.each([
+    ["has no stop that is undone at once", 0, []],
+    ["ends with the restart if the stop was sent", 1000, ["xstate.init", "xstate.init"]],
+  ])("the log %s", async (_, pauseMs, events) => {
+    const { actors, follow, records, shown } = observer();
+    const { actor, stop } = follow(machine);
+    suspend(actor);
+    stop();
+    vi.advanceTimersByTime(pauseMs);
+    actors.follow(actor.start(), {});
+    expect(Object.keys(await shown())).toEqual(["app", "app/kid"]);
+    const lines = records.filter(({ kind }) => kind !== "snapshot");
+    expect(lines.slice(-2).map(({ event }) => event)).toEqual(events);
+  });
+
+  it("an inspection that has lasted reports the restart", async () => {
+    const { follow, records, shown } = observer();
+    const { actor } = follow(machine);
+    suspend(actor);
+    actor.start();
+    await shown();
+    expect(records.findLast((one) => one.actor === "app")).toMatchObject({ event: "xstate.init", data: {} });
+  });
+});

@@ -50,6 +50,21 @@ function isUnknown(value: Json | undefined): boolean {
   return typeof value === "string" ? /^(…|\{…\}|\[\d+ items\])$/.test(value) : Number.isNaN(partsOf(value)?.missing);
 }
 
+/** The texts that only name a value, as opaque-values.ts and Stately's client write them. An actor's id identifies it. */
+const onlyNamed =
+  /^\((getter|proxy|circular|cannot be read|\d+ bytes|(DOM|React) .*|[A-Z][\w .]*)\)$|^function [\w$ ]*$|^\[(Object|Array|Circular)\]$/;
+
+/** Whether a value could change without a trace in its plain data. It does not look into fields and items. */
+export function isIncomplete(value: Json): boolean {
+  if (typeof value === "string") return isUnknown(value) || onlyNamed.test(value) || isCutText(value);
+  const { fields = new Map<string, Json>(), missing = 0 } = partsOf(value) ?? {};
+  return missing !== 0 || fields.has(cutMark) || [...fields.keys()].some(isCutText);
+}
+
+function isCutText(text: string): boolean {
+  return startAndLength(text)[0] !== text;
+}
+
 /** Returns a field of a value. A field that the value may have lost to a cut is unknown, and not absent. */
 export function fieldOf(parts: Parts | undefined, name: string): Json | undefined {
   if (parts === undefined || parts.fields.has(name)) return parts?.fields.get(name);

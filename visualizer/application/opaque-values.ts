@@ -94,13 +94,21 @@ function componentName(type: unknown, wrappers = 2): string {
 
 /**
  * Names a DOM node or a window, on which frameworks keep their whole trees. Other objects of the platform, such as a
- * `File`, are named if they have no fields to show.
+ * `File`, and instances of classes are named if they have no fields to show, because they may have private ones.
  */
 function platformText(value: object): string | undefined {
   const tag = readString(value, Symbol.toStringTag);
   if (own(value, "nodeType") === getterMark && own(value, "nodeName") === getterMark)
     return `(DOM ${elementText(value) ?? (/^[^(]/.test(tag) ? tag : "node")})`;
-  return /^[^(]/.test(tag) && (tag === "Window" || Object.keys(value).length === 0) ? `(${tag})` : undefined;
+  const name = /^[^(]/.test(tag) ? tag : className(value);
+  return name !== undefined && (tag === "Window" || Object.keys(value).length === 0) ? `(${name})` : undefined;
+}
+
+/** Returns undefined for a plain object, also for one of another realm. */
+function className(value: object): string | undefined {
+  const maker = own(value, "constructor");
+  const name = typeof maker === "function" ? readString(maker, "name") : "Object";
+  return name === "Object" ? undefined : /^[A-Z]\w*$/.test(name) ? name : "Instance";
 }
 
 /** The getters are taken from the platform's own prototype, so that none of a custom element runs. */

@@ -1,5 +1,12 @@
 /** What is written in a state's box and on an arrow, and how large that makes them. */
-import { behaviourOf, type ChartState, type ChartTransition, signedName, transitionText } from "./definition.ts";
+import {
+  behaviourOf,
+  type ChartState,
+  type ChartTransition,
+  ownTagsOf,
+  signedName,
+  transitionText,
+} from "./definition.ts";
 import type { Box, ChartView, Chip, Edge, Span, TextLine } from "./drawing.ts";
 import { breakList, breakWords, monoLineHeight, shorten, spansLength, titleLength, visibleText } from "./text.ts";
 import type { WordedTransition } from "./wording.ts";
@@ -89,7 +96,7 @@ function chipOf(id: string, texts: readonly TextLine[]): Chip {
 
 /** Equal texts share a line. */
 export function measureLabel(transitions: readonly ChartTransition[], view: ChartView): Edge["label"] {
-  const lines = stacked([...grouped(reduced(transitions, view), transitionText).values()].flatMap(eventLines), 7, 14);
+  const lines = stacked([...grouped(reduced(transitions, view), shownText).values()].flatMap(eventLines), 7, 14);
   if (lines.length === 0) return noLabel;
   return { x: 0, y: 0, width: widthOf(lines) + 14, height: lines.length * monoLineHeight + 4, lines };
 }
@@ -99,17 +106,22 @@ export const noLabel: Edge["label"] = { x: 0, y: 0, width: 0, height: 0, lines: 
 /** Returns the transitions with the parts that a view shows. The dense charts of a cluster have no room for actions. */
 function reduced(
   given: readonly WordedTransition[],
-  { hasLabels, hasEventNames, hasTokens }: ChartView,
+  { hasLabels, hasEventNames, hasTokens, hasDescriptions }: ChartView,
 ): readonly ChartTransition[] {
   const transitions = given.map((one) => ({
     ...one,
     label: one.shownLabel ?? one.label,
     guard: one.shownGuard ?? one.guard,
+    description: hasDescriptions === true ? one.description : "",
   }));
   if (hasLabels) return hasTokens ? transitions.map((one) => ({ ...one, actions: [] })) : transitions;
   if (hasEventNames !== true) return [];
   // Without its guard, a transition would seem to block its event always.
   return transitions.map((one) => ({ ...one, guard: one.ignored ? one.guard : "", actions: [] }));
+}
+
+function shownText(transition: ChartTransition): string {
+  return [transitionText(transition), transition.description].filter(Boolean).join("\n");
 }
 
 export function describe(transition: ChartTransition): string {
@@ -135,9 +147,14 @@ function titleOf(state: ChartState, own: readonly ChartTransition[]): string {
 }
 
 /** In the dense charts of a cluster, a description replaces the actions. */
-function noteLines(state: ChartState, { hasTokens }: ChartView): TextLine[] {
+function noteLines(state: ChartState, { hasTokens, hidesTags }: ChartView): TextLine[] {
   const behaviour = hasTokens && state.description !== "" ? [] : behaviourOf(state);
-  return [...mutedLines(state.description, maxNoteLines), ...behaviour.flatMap((text) => mutedLines(text))];
+  const tags = hidesTags === true ? [] : ownTagsOf(state).map((tag) => `#${tag}`);
+  return [
+    ...mutedLines(state.description, maxNoteLines),
+    ...mutedLines(tags.join(" "), maxNoteLines),
+    ...behaviour.flatMap((text) => mutedLines(text)),
+  ];
 }
 
 function mutedLines(text: string, most = maxLines): TextLine[] {
@@ -150,10 +167,9 @@ function mutedLines(text: string, most = maxLines): TextLine[] {
  */
 function ownLines(own: readonly ChartTransition[], view: ChartView): TextLine[] {
   const shown = reduced(own, view);
-  const isListed = (one: ChartTransition): boolean =>
-    !one.ignored && (view.hasTokens || transitionText(one) === one.label);
+  const isListed = (one: ChartTransition): boolean => !one.ignored && (view.hasTokens || shownText(one) === one.label);
   const others = shown.filter((one) => !isListed(one)).sort((a, b) => Number(a.ignored) - Number(b.ignored));
-  const marked = [...grouped(others, transitionText).values()].flatMap((same) =>
+  const marked = [...grouped(others, shownText).values()].flatMap((same) =>
     eventLines(same).map((line, index) => {
       const mark: Span = { text: index > 0 ? "  " : same[0].ignored ? "× " : "↻ ", tone: "muted" };
       return { ...line, spans: [mark, ...line.spans] };
@@ -181,7 +197,7 @@ function listLines(own: readonly ChartTransition[], maxColumns: number): TextLin
 
 /** `event [guard] / actions`, each part on lines of its own when they are long together. */
 function eventLines(same: readonly [ChartTransition, ...ChartTransition[]]): TextLine[] {
-  const [{ label, guard, actions, ignored }] = same;
+  const [{ label, guard, actions, ignored, description }] = same;
   const ids = same.map(({ id }) => id);
   const part = (text: string, tone: Span["tone"]): Span[] =>
     breakWords(visibleText(text), columns, maxLines).map((line) => ({ text: ` ${line}`, tone }));
@@ -191,7 +207,11 @@ function eventLines(same: readonly [ChartTransition, ...ChartTransition[]]): Tex
     ...part(ignored ? "(ignored)" : actions.length === 0 ? "" : `/ ${actions.join(", ")}`, "muted"),
   ];
   const isShort = spans.reduce((sum, { text }) => sum + text.length, 0) <= maxJoinedLength;
-  return isShort ? [textLine(spans, ids)] : spans.map((span) => textLine([span], ids));
+  const lines = isShort ? [textLine(spans, ids)] : spans.map((span) => textLine([span], ids));
+  return [
+    ...lines,
+    ...mutedLines(description && `“${description}”`, maxNoteLines).map((line) => ({ ...line, transitions: ids })),
+  ];
 }
 
 function formatName(name: string): string {

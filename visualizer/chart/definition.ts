@@ -131,6 +131,11 @@ export function signedName({ type, tags }: ChartState, name: string): string {
   return type === "history" ? `(H${tags.includes(deepTag) ? "*" : ""}) ${name}` : name;
 }
 
+/** Returns the tags that the machine's author has given a state. */
+export function ownTagsOf({ type, tags }: ChartState): readonly string[] {
+  return type === "history" ? tags.filter((tag) => tag !== deepTag) : tags;
+}
+
 /** Returns what a state does, in UML's notation: one text each for its entry actions, exit actions and actors. */
 export function behaviourOf({ entry, exit, invokes }: ChartState): string[] {
   return Object.entries({ entry, exit, invoke: invokes })

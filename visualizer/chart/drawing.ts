@@ -43,6 +43,12 @@ export interface ChartView {
   readonly listAspect?: number;
   /** The width of the frame on the page over its height. A file has none, so that its picture is always the same. */
   readonly aspect?: number;
+  /** The size up to which a drawing fits its frame with readable text. Only one that fits is folded into columns. */
+  readonly room?: { readonly width: number; readonly height: number };
+  /** Whether a view with labels leaves out the tags of states. */
+  readonly hidesTags?: boolean;
+  /** Whether the labels of transitions have their descriptions. */
+  readonly hasDescriptions?: boolean;
   /** Whether top-level states have room for the tokens of several actors. */
   readonly hasTokens: boolean;
 }
@@ -50,6 +56,11 @@ export interface ChartView {
 /** Rounds the aspect of a frame to one of a few, so that similar frames share a layout. */
 export function nearestAspect(aspect: number): number {
   return [0.7, 1, 1.5, 2.2].reduce((best, one) => (Math.abs(one - aspect) < Math.abs(best - aspect) ? one : best));
+}
+
+/** Rounds a size down, so that similar frames share a layout. */
+export function roomOf(width: number, height: number): Size {
+  return { width: Math.floor(width / 20) * 20, height: Math.floor(height / 20) * 20 };
 }
 
 /** A state. Its lines are placed relative to it. */

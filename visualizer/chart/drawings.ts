@@ -12,16 +12,16 @@ import { membersViewOf } from "./levels.ts";
 import { overviewOf, wholeView } from "./parts.ts";
 
 /** To be raised with every change of measures or options: drawings that were kept are made anew then. */
-const layoutVersion = 13;
+const layoutVersion = 14;
 
 const hashes = new WeakMap<ChartDefinition, string>();
 
 export function drawingKey(
   definition: ChartDefinition,
-  { collapsed, hasLabels, hasTokens, hasEventNames = false, aspect }: ChartView,
+  { collapsed, hasLabels, hasTokens, hasEventNames = false, aspect, room }: ChartView,
 ): string {
   if (!hashes.has(definition)) hashes.set(definition, definitionHash(definition));
-  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}${aspect === undefined ? "" : `@${aspect}`}`;
+  return `${layoutVersion} ${hashes.get(definition)} ${hasLabels} ${hasEventNames} ${hasTokens} ${collapsed.join()}${aspect === undefined ? "" : `@${aspect}`}${room === undefined ? "" : `@${room.width}x${room.height}`}`;
 }
 
 function drawingsFile(): string {

@@ -9,7 +9,7 @@ import {
   transitionText,
 } from "./definition.ts";
 import { isWithin, minSharing } from "./parts.ts";
-import { visibleText } from "./text.ts";
+import { breakWords, visibleText } from "./text.ts";
 import { worded } from "./wording.ts";
 
 /** Mermaid's lexer takes these words as keywords, in any case. It names its own nodes `root`, `root_start` and `root_end`. It reads "direction" at the end of a line together with the next line, if that begins with TB, BT, LR or RL. */
@@ -18,6 +18,8 @@ const keywords =
 
 /** Begins the identifier of a node at which a shared arrow starts. No identifier of a state has a dollar sign. */
 export const sharedPrefix = "$shared_";
+
+const descriptionColumns = 40;
 
 /** One end of an arrow: a state, or the node "any state" inside it. The root's path is empty. */
 interface End {
@@ -32,12 +34,16 @@ interface Arrow {
 }
 
 /** @param links the address of the child machine that a state starts, by its path. */
-export function chartMermaid(definition: ChartDefinition, links: ReadonlyMap<string, string> = new Map()): string {
+export function chartMermaid(
+  definition: ChartDefinition,
+  links: ReadonlyMap<string, string> = new Map(),
+  hasDescriptions = false,
+): string {
   const byPath = new Map(definition.states.map((state) => [state.path, state]));
   const idOf = identifiers();
   // Mermaid has no tooltips, so its guards stay whole.
   const arrows = worded(definition, Infinity).flatMap((one) =>
-    arrowsOf({ ...one, guard: one.shownGuard ?? "" }, definition),
+    arrowsOf({ ...one, guard: one.shownGuard ?? "", description: hasDescriptions ? one.description : "" }, definition),
   );
   // Mermaid 10 and 11 draw only the last of several loops on one state, so arrows with the same ends share a label.
   const joined = Array.from(grouped(arrows, ({ from, to }) => JSON.stringify([from, to])).values(), (same): Arrow => ({
@@ -100,8 +106,9 @@ export function chartMermaid(definition: ChartDefinition, links: ReadonlyMap<str
 
 /** Mermaid has no node for the root, and cannot route an arrow from a state to one inside it. Such arrows start at "any state". */
 function arrowsOf(transition: ChartTransition, { children }: ChartDefinition): Arrow[] {
-  const { source, targets } = transition;
-  const text = escape(transitionText(transition));
+  const { source, targets, description } = transition;
+  const notes = description === "" ? [] : breakWords(`“${description}”`, descriptionColumns, Infinity);
+  const text = [transitionText(transition), ...notes].map(escape).join("<br>");
   const isRoot = (path: string): boolean => path === "" && children.length > 0;
   return (targets.length === 0 ? [source] : targets).map((target) => ({
     from: { path: source, isAnyInside: isRoot(source) || (target !== source && isWithin(target, source)) },

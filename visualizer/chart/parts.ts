@@ -91,7 +91,8 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     const texts = same.map(({ transition: one }) =>
       transitionText({ ...one, label: outcomeOf(one.eventType) ?? one.label }),
     );
-    return JSON.stringify([parts.get(from)?.parent?.id, to, texts]);
+    const descriptions = view.hasDescriptions === true && same.map(({ transition }) => transition.description);
+    return JSON.stringify([parts.get(from)?.parent?.id, to, texts, descriptions]);
   };
   const alike = grouped(arrows, likeness);
   for (const arrow of arrows) {

@@ -33,6 +33,7 @@ import { Transcript } from "./replay/transcript.tsx";
 import { TryPane } from "./replay/try-pane.tsx";
 import { CopiedNotice, CopyLink } from "./widgets/copy-link.tsx";
 import { Menu } from "./widgets/menu.tsx";
+import { SideHandle } from "./widgets/side-handle.tsx";
 
 /** The chart renders first. Once the connection has opened or failed, the other panes follow, a few in each frame. */
 const stage = signal(0);
@@ -84,6 +85,7 @@ export function App() {
       ) : (
         <main class={`panes view-${route.value.view}${hasButtons() ? " has-buttons" : ""}`}>
           {viewOf(route.value.view)}
+          {route.value.view !== "actors" && <SideHandle />}
         </main>
       )}
       <Later at={lastStage} space="timeline">
@@ -140,6 +142,7 @@ function Application() {
       <Later at={2}>
         <LogPane />
       </Later>
+      <SideHandle />
     </main>
   );
 }
@@ -160,6 +163,7 @@ function TestsApp() {
         <div class="side">
           <TestsPane />
         </div>
+        <SideHandle />
       </main>
     </>
   );

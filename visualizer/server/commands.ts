@@ -6,7 +6,7 @@ import type { Json } from "#machines/protocol/trace";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import type { CommandFrame, NoteDetails, PageFrame } from "../history/stream.ts";
-import { type ChartView, nearestAspect } from "../chart/drawing.ts";
+import { type ChartView, nearestAspect, roomOf } from "../chart/drawing.ts";
 
 export type CommandArgs = Readonly<Record<string, Json>>;
 
@@ -120,7 +120,8 @@ export function readPageFrame(text: string): PageFrame | null {
 
 /** Returns null if a page has sent something else. */
 export function readChartView(view: unknown): ChartView | null {
-  const { collapsed, hasLabels, hasTokens, hasEventNames, aspect } = (view ?? {}) as Record<string, unknown>;
+  const { collapsed, hasLabels, hasTokens, hasEventNames, aspect, room } = (view ?? {}) as Record<string, unknown>;
+  const { width, height } = (room ?? {}) as Record<string, unknown>;
   if (!Array.isArray(collapsed) || !collapsed.every(Number.isSafeInteger)) return null;
   return {
     collapsed: collapsed as number[],
@@ -128,6 +129,7 @@ export function readChartView(view: unknown): ChartView | null {
     hasTokens: hasTokens === true,
     ...(hasEventNames === true && { hasEventNames }),
     ...(typeof aspect === "number" && { aspect: nearestAspect(aspect) }),
+    ...(typeof width === "number" && typeof height === "number" && { room: roomOf(width, height) }),
   };
 }
 

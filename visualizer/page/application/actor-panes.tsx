@@ -3,6 +3,7 @@ import { computed, signal } from "@preact/signals";
 import { outcomeOf } from "../../chart/wording.ts";
 import type { LogEntry } from "../../history/stream.ts";
 import { nameOf } from "../../history/active-state.ts";
+import { shortName } from "../../application/actor-names.ts";
 import { failureOf } from "../../application/departures.ts";
 import { annotationOf } from "../../application/step-outcome.ts";
 import { isTask } from "../../application/task-chart.ts";
@@ -11,67 +12,112 @@ import { departed, isLive, look, world } from "../state/model.ts";
 import { go, route } from "../state/route.ts";
 import { actors, chosenActor } from "../state/selection.ts";
 import { clockText, eventText } from "../widgets/text.ts";
+import { keepInSight } from "../widgets/widgets.tsx";
+import { actorNames } from "./names.ts";
 import { TaskRow } from "./task-row.tsx";
 
 const maxFailures = 3;
 
 const chosen = computed(() => chosenActor.value?.actor ?? "");
 
-/** The rows list each actor's children below it. */
-const rows = steady(() =>
-  [...world.value.actors.values(), ...departed.value.actors]
-    .map((one) => ({
-      actor: one.actor,
-      at: one.at,
-      status: annotationOf(one.lastStep?.record, "@status") ?? (world.value.actors.has(one.actor) ? undefined : "gone"),
-      path: nameOf(one.actor).split("/"),
-      values: isTask(one) ? one.context : undefined,
-    }))
-    .sort((a, b) => (a.path.join("\0") < b.path.join("\0") ? -1 : 1)),
+/** A list with more rows than this has a search. */
+const maxWithoutSearch = 6;
+const byNumbers = new Intl.Collator("en", { numeric: true });
+const search = signal("");
+
+function byPath(one: readonly string[], other: readonly string[]): number {
+  const at = one.findIndex((name, index) => name !== other[index]);
+  if (at === -1 || at >= other.length) return one.length - other.length;
+  return byNumbers.compare(one[at]!, other[at]!) || (one[at]! < other[at]! ? -1 : 1);
+}
+
+/** Only a change of the actors sorts them again. A task comes before a machine of its name, whose children follow it. */
+const ids = steady(() => [...world.value.actors.keys(), ...departed.value.actors.map(({ actor }) => actor)].sort());
+const sorted = computed(() =>
+  [...new Set(ids.value)]
+    .map((actor) => ({ actor, path: actorNames.value.partsOf(nameOf(actor)) }))
+    .sort((a, b) => byPath(a.path, b.path)),
 );
 
-/** The actors of one machine often differ only at the ends of their names. */
-function shortName(name: string): string {
-  const letters = Array.from(name);
-  return letters.length <= 26 ? name : `${letters.slice(0, 16).join("")}…${letters.slice(-9).join("")}`;
+/** The rows list each actor's children below it. */
+const rows = steady(() =>
+  sorted.value.flatMap(({ actor, path }) => {
+    const running = world.value.actors.get(actor);
+    const one = running ?? departed.value.actors.find((gone) => gone.actor === actor);
+    if (one === undefined) return [];
+    const status = annotationOf(one.lastStep?.record, "@status") ?? (running === undefined ? "gone" : undefined);
+    return { actor, at: one.at, status, path, values: isTask(one) ? one.context : undefined };
+  }),
+);
+
+type Row = (typeof rows.value)[number];
+
+function isFound({ actor, at, status, path }: Row, words: readonly string[]): boolean {
+  const failed = status === "error" || at[0] === "error" ? "failed" : "";
+  const text = [path.join("/"), actor, ...at, status, failed].join(" ").toLowerCase();
+  return words.every((word) => text.includes(word));
 }
 
 export function ActorList() {
+  const all = rows.value;
+  const words = search.value.toLowerCase().match(/\S+/g) ?? [];
+  const found = all.filter((row) => isFound(row, words));
   return (
-    <section class="pane actors" aria-label="Actors">
-      <h2>
-        Actors <span class="count">{rows.value.length}</span>
-      </h2>
-      <ul>
-        {rows.value.map(({ actor, at, status, path, values }) => (
-          <li key={actor} class={path.length > 1 ? "child" : ""} style={{ marginLeft: `${12 * (path.length - 1)}px` }}>
-            {values !== undefined ? (
-              <TaskRow
-                path={nameOf(actor)}
-                name={shortName(path.at(-1) ?? "")}
-                status={at[0] === "active" ? (status ?? "active") : (at[0] ?? "")}
-                values={values}
-              />
-            ) : (
-              <button
-                type="button"
-                class="item"
-                data-actor={nameOf(actor)}
-                title={[nameOf(actor), ...at].join("\n")}
-                aria-pressed={actor === chosen.value}
-                onClick={() => go({ node: nameOf(actor) })}
-              >
-                <strong class="cut">{shortName(path.at(-1) ?? "")}</strong>{" "}
-                <span class="hint cut">{at.map((state) => state.split(".").at(-1)).join(", ")}</span>
-                {status !== undefined && (
-                  <span class={`status ${status}`}>{status === "error" ? "failed" : status}</span>
-                )}
-              </button>
-            )}
-          </li>
-        ))}
+    <section class={words.length > 0 ? "pane actors searched" : "pane actors"} aria-label="Actors">
+      <div class="buttons">
+        <h2 class="grow">
+          Actors <span class="count">{words.length > 0 ? `${found.length} of ${all.length}` : all.length}</span>
+        </h2>
+        {(all.length > maxWithoutSearch || search.value !== "") && (
+          <input
+            type="search"
+            aria-label="Find an actor"
+            placeholder="Find by name or state"
+            value={search.value}
+            onInput={(event) => (search.value = event.currentTarget.value)}
+          />
+        )}
+      </div>
+      <ul key={search.value}>
+        {found.map((row) => {
+          // The ancestors of a row that was found can be missing, so it has their names and no indent.
+          const depth = words.length > 0 ? 0 : row.path.length - 1;
+          return (
+            <li
+              key={row.actor}
+              class={depth > 0 ? "child" : ""}
+              style={{ marginLeft: `${12 * depth}px` }}
+              ref={row.actor === chosen.value ? keepInSight : null}
+            >
+              <ActorRow {...row} name={row.path.slice(depth).join("/")} />
+            </li>
+          );
+        })}
       </ul>
+      {found.length === 0 && <p class="empty">No actor has this name or state.</p>}
     </section>
+  );
+}
+
+function ActorRow({ actor, at, status, values, name }: Row & { readonly name: string }) {
+  const path = nameOf(actor);
+  if (values !== undefined) {
+    const taskStatus = at[0] === "active" ? (status ?? "active") : (at[0] ?? "");
+    return <TaskRow path={path} name={shortName(name)} status={taskStatus} values={values} />;
+  }
+  return (
+    <button
+      type="button"
+      class="item"
+      data-actor={path}
+      title={[path, ...at].join("\n")}
+      aria-pressed={actor === chosen.value}
+      onClick={() => go({ node: path })}
+    >
+      <strong class="cut">{shortName(name)}</strong>{" "}
+      <span class="hint cut">{at.map((state) => state.split(".").at(-1)).join(", ")}</span>
+      {status !== undefined && <span class={`status ${status}`}>{status === "error" ? "failed" : status}</span>}
+    </button>
   );
 }
 
@@ -92,7 +138,7 @@ export function Failures() {
   return failed.slice(0, maxFailures).map((entry) => (
     <div key={entry.serial} class="notice failure buttons" role="alert">
       <p class="grow" data-failure={nameOf(entry.record.actor)}>
-        <strong>{nameOf(entry.record.actor)} failed</strong>
+        <strong>{actorNames.value.fullName(nameOf(entry.record.actor))} failed</strong>
         {occasionOf(entry)}: {annotationOf(entry.record, "@error")}
       </p>
       <button type="button" onClick={() => show(entry)}>{`Go to ${clockText(entry.time)}`}</button>
@@ -114,7 +160,7 @@ export function NoActors() {
   if (wanted !== null && actors.value.length > 0)
     return (
       <section class="pane welcome" aria-label="No actors" data-absent={wanted}>
-        <h2 class="verdict">{`${wanted} does not run${isLive.value ? "" : " at this moment"}`}</h2>
+        <h2 class="verdict">{`${actorNames.value.fullName(wanted)} does not run${isLive.value ? "" : " at this moment"}`}</h2>
         <p>
           It has ended, has not started, or its application is not connected. Choose an actor, or a step of the log.
         </p>

@@ -14,6 +14,7 @@ import { command } from "../state/connection.ts";
 import { hello, isLive, moves, tailEntries, world } from "../state/model.ts";
 import { chart, chosenActor } from "../state/selection.ts";
 import { steady } from "../widgets/memo.ts";
+import { actorNames } from "./names.ts";
 
 /** The events for which an active state has a transition. Guards are the application's code, and are not evaluated. */
 const accepted = steady(() => {
@@ -115,7 +116,7 @@ export function SendPane() {
   };
   return (
     <section class="pane send" aria-label="Send an event">
-      <h2 class="cut">Send an event to {nameOf(actor)}</h2>
+      <h2 class="cut">Send an event to {actorNames.value.fullName(nameOf(actor))}</h2>
       <div class="buttons events">
         {accepted.value.map(({ type, ids, title }, place) => (
           <button

@@ -1,10 +1,12 @@
 /** The chart with its tools: the choice of view, zoom and search. */
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { overviewOf, wholeView } from "../../chart/parts.ts";
+import { copiedKeys, countText } from "../../episodes/episode.ts";
 import type { MachineChart } from "../../history/stream.ts";
 import { follow, followed, isFollowing, isUntouched, zoomBy } from "./camera.ts";
 import { CellTable } from "./cell-table.tsx";
 import { Chart, hoveredState } from "./chart.tsx";
+import { ChartSwitch } from "./chart-switch.tsx";
 import { ChartTable } from "./chart-table.tsx";
 import { hasChartPane, isTableShown, toolProblem } from "./chart-tools.tsx";
 import { chooseView, chosenView, type Drawn, drawn, revealState, view } from "./chart-view.ts";
@@ -12,9 +14,20 @@ import { fit, refit } from "./fit.ts";
 import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
 import { charts } from "../state/model.ts";
 import { go, route } from "../state/route.ts";
-import { chart, clientMachines, group, groups, hasTokens, isDurable, lastMove, purposeOf } from "../state/selection.ts";
+import {
+  chart,
+  clientMachines,
+  group,
+  groups,
+  hasTokens,
+  isDurable,
+  lastMove,
+  lastRuns,
+  purposeOf,
+  shown,
+} from "../state/selection.ts";
 import { PointedSource } from "../workbench/source-links.tsx";
-import { eventText, guardText, wayText } from "../widgets/text.ts";
+import { clockText, eventText, guardText, wayText } from "../widgets/text.ts";
 import { tests } from "../application/tests.ts";
 import { Viewport, zoomStep } from "./viewport.tsx";
 import { Badge, Choice } from "../widgets/widgets.tsx";
@@ -37,9 +50,9 @@ const layoutText = {
 const childPrompt = "Open a child …";
 const listText = "Too large for arrows: see “Overview”.";
 
-function statusText({ view: shown, layout }: Drawn): string {
-  if (shown.listAspect !== undefined) return listText;
-  return layoutText[layout] || (shown.hasEventNames === true ? "“Details” has guards and actions." : "");
+function statusText({ view: drawnView, layout }: Drawn): string {
+  if (drawnView.listAspect !== undefined) return listText;
+  return layoutText[layout] || (drawnView.hasEventNames === true ? "“Details” has guards and actions." : "");
 }
 
 /** The first screen of a cluster has the picture of the nodes beside the chart, and the transcript in its side column. */
@@ -81,7 +94,7 @@ export function ChartPane() {
         data-replay={episode.kind}
         onKeyDown={takeReplayKey}
       >
-        <PlayerBar episode={episode} />
+        <PlayerBar episode={episode}>{isFirstScreen() && episode.kind !== "put" && <ChartSwitch />}</PlayerBar>
         {viewport}
         <Narration episode={episode} />
       </section>
@@ -91,6 +104,7 @@ export function ChartPane() {
     <section class="pane chart-pane" aria-label="Statechart" data-layout={picture?.layout}>
       <div class="toolbar">
         <Subject chart={current} />
+        {isFirstScreen() && <ChartSwitch />}
         <Tools chart={current} />
       </div>
       {viewport}
@@ -262,9 +276,28 @@ function Zoom() {
   );
 }
 
+/** Says that the markers on the chart of the exchange are of the past. The text is empty while one runs. */
+function exchangeText(): string {
+  if (!hasTokens.value || chart.value?.name !== "exchange" || shown.value.length > lastRuns.value.length) return "";
+  const [last] = lastRuns.value;
+  if (last === undefined)
+    return `No exchange of ${group.value} runs, and the page has seen none. One follows each election and each lost disk.`;
+  const { node, lastStep } = last;
+  const keys = copiedKeys(lastStep);
+  const fetched = keys === 0 ? "no further key" : countText(keys, "key");
+  return `None runs now. The last run, of ${node} at ${clockText(lastStep.time)}, fetched ${fetched}.`;
+}
+
 function LastTransition() {
   const entry = lastMove.value;
   const purpose = hasTokens.value && purposeOf(hoveredState.value ?? "");
+  const exchange = hoveredState.value === null && exchangeText();
+  if (exchange)
+    return (
+      <p class="grow hint purpose" data-last-run={lastRuns.value[0]?.node ?? ""}>
+        {exchange}
+      </p>
+    );
   if (purpose && (hoveredState.value !== null || entry === null)) return <p class="grow hint purpose">{purpose}</p>;
   if (entry?.record.kind !== "step")
     return (

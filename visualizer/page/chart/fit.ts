@@ -4,6 +4,7 @@
  */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import type { ChartDefinition } from "../../chart/definition.ts";
+import { roomOf } from "../../chart/drawing.ts";
 import { levelsOf, mayFit } from "../../chart/levels.ts";
 import { overviewOf } from "../../chart/parts.ts";
 import { fitScale, follow, isUntouched, readable, showWhole } from "./camera.ts";
@@ -18,8 +19,8 @@ const minOverviewScale = 0.65;
 /** Below this scale a state has no room for any text, so only "Fit" shows such a list whole. */
 const minListScale = 0.33;
 /**
- * A small chart opens with its event names even if it then needs panning, down to this ratio of the frame to its size.
- * "Fit" still shows all of it.
+ * A small chart opens with its event names even if it then needs panning, down to this ratio of the frame's side to its own,
+ * if both were squares. "Fit" still shows all of it.
  */
 const minNamedScale = 0.45;
 const maxSmallStates = 30;
@@ -59,7 +60,7 @@ function tryFrom(first: number, isRequested: boolean): void {
   const next = levels[level] ?? { ...overviewOf(definition, hasTokens.peek()), listAspect: width / height };
   batch(() => {
     trial.value = { level: level === -1 ? levels.length : level, isRequested };
-    chooseView(next);
+    chooseView(next.hasEventNames === true ? { ...next, room: roomOf(width / readable, height / readable) } : next);
     ownChoices.add(chosenView.peek()!);
     showWhole(true);
   });
@@ -85,12 +86,15 @@ effect(() => {
   });
 });
 
-// The frame also changes when a toolbar wraps, which a refit can cause. So only the window is observed.
 let resizeTimer: ReturnType<typeof setTimeout> | undefined;
-addEventListener("resize", () => {
+
+export function refitSoon(): void {
   clearTimeout(resizeTimer);
   resizeTimer = setTimeout(refit, resizeRestMs);
-});
+}
+
+// The frame also changes when a toolbar wraps, which a refit can cause. So only the window is observed.
+addEventListener("resize", refitSoon);
 
 // A view that a person chooses ends the search, and opens at a readable size.
 effect(() => {
@@ -115,7 +119,10 @@ effect(() => {
     return;
   untracked(() => {
     const { level, isRequested } = tried;
-    if (fitScale.peek() < minScaleOf(definition, level, isRequested)) return tryFrom(level + 1, isRequested);
+    const minScale = minScaleOf(definition, level, isRequested);
+    const { width, height } = frame.peek();
+    const byArea = Math.sqrt((width * height) / (picture.drawing.width * picture.drawing.height));
+    if ((minScale === minNamedScale ? byArea : fitScale.peek()) < minScale) return tryFrom(level + 1, isRequested);
     trial.value = null;
     if (wanted.hasEventNames === true) return showWhole(false);
     return showWhole(fitScale.peek() < readable && (isRequested || fitScale.peek() >= minListScale));

@@ -7,7 +7,7 @@ import { annotationOf, childErrorOf, isIgnored } from "../../application/step-ou
 import { isTask } from "../../application/task-chart.ts";
 import type { StreamEntry, LogEntry } from "../../history/stream.ts";
 import { charts, cursor, hello, isLive, look, missed, moves, news, slowStretch } from "../state/model.ts";
-import { chart, chosenActor, group, isProgram } from "../state/selection.ts";
+import { chart, chartGroup, chosenActor, isProgram } from "../state/selection.ts";
 import { memo } from "../widgets/memo.ts";
 import { go, route } from "../state/route.ts";
 import { entryText, eventText, guardText, timeText, wayText } from "../widgets/text.ts";
@@ -15,6 +15,7 @@ import { Author, Checkbox } from "../widgets/widgets.tsx";
 import { Windowed } from "../widgets/windowed.tsx";
 import { countText } from "../../episodes/episode.ts";
 import { play } from "../replay/replay.ts";
+import { actorNames } from "../application/names.ts";
 
 const rowHeight = 28;
 const maxSkewMs = 2000;
@@ -22,7 +23,10 @@ const maxReplayed = 100;
 
 const isEveryStepShown = signal(false);
 
-const filter = computed(() => parseFilter(route.value.filter));
+export const filter = computed(() => {
+  const names = actorNames.value;
+  return parseFilter(route.value.filter, isProgram.value ? (path) => names.aliasesOf(path) : undefined);
+});
 
 /** Beside a chart, the log shows only that chart's entries. In its own view it shows all of them. */
 const matching = computed<readonly StreamEntry[]>(() => {
@@ -34,7 +38,7 @@ const matching = computed<readonly StreamEntry[]>(() => {
     const { record } = entry;
     if (isProgram.value) return record.kind !== "snapshot" && !isTask(record);
     if (record.kind === "snapshot" || (!isEveryStepShown.value && !isMove(record))) return false;
-    return isWhole || (record.machine === name && groupOfRecord(record) === group.value);
+    return isWhole || (record.machine === name && groupOfRecord(record) === chartGroup.value);
   };
   reads(news.value);
   // Heartbeats and messages add no line to a list of moves.
@@ -94,6 +98,7 @@ export function LogPane() {
             ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "The steps of this chart appear here."}`
             : "No line matches. Shorten the filter."
         }
+        onKeyDown={takeKey}
         reveal={at === null ? -1 : newestFirst.findIndex(({ serial }) => serial === at)}
         row={(entry, _, top) => (
           <Row key={`${entry.serial}${entry.what}`} entry={entry} top={top} isChosen={entry.serial === at} />
@@ -101,6 +106,44 @@ export function LogPane() {
       />
     </section>
   );
+}
+
+function choose(entry: StreamEntry): void {
+  if (entry.what === "record") {
+    const { actor, machine } = entry.record;
+    if (isProgram.value) go({ node: nameOf(actor) }, true);
+    else if (route.value.view === "log" && charts.value.some(({ name }) => name === machine))
+      go({ machine, ...(groupOf(actor) !== "" && { group: groupOf(actor) }) }, true);
+  }
+  look(entry);
+}
+
+/** How many lines each key moves down. */
+const keySteps = new Map(
+  Object.entries({ ArrowDown: 1, ArrowUp: -1, PageDown: 10, PageUp: -10, End: Infinity, Home: -Infinity }),
+);
+
+/** The list holds the focus until the line that a key has chosen is rendered. */
+let keeper: HTMLElement | null = null;
+
+function takeKey(event: KeyboardEvent): void {
+  const step = keySteps.get(event.key);
+  if (step === undefined || event.altKey || event.ctrlKey || event.metaKey) return;
+  const rows = lines.peek().toReversed();
+  const focused = (event.target as HTMLElement).closest<HTMLElement>("[data-log]")?.dataset["log"];
+  const from = rows.findIndex(({ serial }) => serial === (focused === undefined ? cursor.peek() : Number(focused)));
+  const next = rows[Math.max(0, Math.min(rows.length - 1, from + step))];
+  event.preventDefault();
+  if (next === undefined || next.serial === cursor.peek()) return;
+  keeper = event.currentTarget as HTMLElement;
+  keeper.focus({ preventScroll: true });
+  choose(next);
+}
+
+function takeFocus(button: HTMLElement | null): void {
+  if (button === null || document.activeElement !== keeper) return;
+  keeper = null;
+  button.focus({ preventScroll: true });
 }
 
 /** Replays the listed steps of the chart beside the log: from the selected line on, or else the newest ones. */
@@ -117,7 +160,7 @@ function ReplayButton() {
   const steps = from === -1 ? own.slice(-maxReplayed) : own.slice(from, from + maxReplayed);
   const end = steps.at(-1);
   if (end === undefined) return null;
-  const title = `${countText(steps.length, "step")} of ${isProgram.value ? nameOf(end.record.actor) : end.record.machine}`;
+  const title = `${countText(steps.length, "step")} of ${isProgram.value ? actorNames.value.fullName(nameOf(end.record.actor)) : end.record.machine}`;
   const sentence = `${title}, up to ${timeText(end.record.at)}.`;
   return (
     <button type="button" class="link" onClick={() => play({ kind: "log", end, steps, title, sentence })}>
@@ -133,7 +176,9 @@ export function FilterBox() {
       type="search"
       class="filter"
       aria-label={`Filter: words like ${fields.map((name) => `${name}:`).join(" ")}`}
-      placeholder={isProgram.value ? "Filter: event:submit to:done" : "Filter: event:commit to:probe node:n1"}
+      placeholder={
+        isProgram.value ? "Filter: actor:cart event:submit to:done" : "Filter: event:commit to:probe node:n1"
+      }
       title={`Words that all must hold: ${fields.map((name) => `${name}:…`).join(" ")}, or any text; -word excludes.`}
       value={route.value.filter}
       onInput={(event) => go({ filter: event.currentTarget.value }, true)}
@@ -151,11 +196,12 @@ function Row({
   readonly isChosen: boolean;
 }) {
   const style = { top: `${top}px` };
+  const ref = isChosen ? takeFocus : null;
   const chosen = isChosen ? " chosen" : entry.serial > (cursor.value ?? Infinity) ? " later" : "";
   if (entry.what !== "record") {
     return (
       <li class={`row note ${entry.what}${chosen}`} data-note={entry.what} style={style}>
-        <button type="button" class="row-button" onClick={() => look(entry)}>
+        <button type="button" class="row-button" ref={ref} onClick={() => choose(entry)}>
           <time>{timeText(entry.time)}</time>
           <span class="whole">{entryText(entry)}</span>
         </button>
@@ -163,19 +209,13 @@ function Row({
     );
   }
   const { record } = entry;
-  const choose = (): void => {
-    if (isProgram.value) go({ node: nameOf(record.actor) }, true);
-    else if (route.value.view === "log" && charts.value.some(({ name }) => name === record.machine))
-      go({ machine: record.machine, ...(groupOf(record.actor) !== "" && { group: groupOf(record.actor) }) }, true);
-    look(entry);
-  };
   return (
     <li
       class={`row${isMove(record) || isProgram.value ? "" : " quiet"}${outcomeClass(record)}${chosen}`}
       data-log={entry.serial}
       style={style}
     >
-      <button type="button" class="row-button" aria-pressed={isChosen} onClick={choose}>
+      <button type="button" class="row-button" aria-pressed={isChosen} ref={ref} onClick={() => choose(entry)}>
         <Step entry={entry} />
       </button>
     </li>

@@ -3,8 +3,8 @@ import { computed, signal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { isMove } from "../../history/active-state.ts";
 import { actorSequenceOf, outsideLane } from "../../application/actor-sequence.ts";
-import { parseFilter } from "../../history/filter.ts";
 import { isOfGroup, isPolling, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../../cluster/sequence.ts";
+import { actorNames } from "../application/names.ts";
 import { fitLanes, type Lanes, sharedLane } from "../../cluster/lanes.ts";
 import type { StreamEntry } from "../../history/stream.ts";
 import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "../state/model.ts";
@@ -12,7 +12,7 @@ import { actors, ensembles, group, isProgram } from "../state/selection.ts";
 import { steady } from "../widgets/memo.ts";
 import { Paced } from "../state/pace.ts";
 import { colourOf } from "../widgets/palette.ts";
-import { FilterBox } from "./log-pane.tsx";
+import { filter, FilterBox } from "./log-pane.tsx";
 import { reads } from "../state/reads.ts";
 import { route, go } from "../state/route.ts";
 import { eventText, timeText, wayText } from "../widgets/text.ts";
@@ -58,7 +58,7 @@ const members = steady(() =>
 );
 
 const sequence = computed(() => {
-  const holds = parseFilter(route.value.filter);
+  const holds = filter.value;
   if (isProgram.value) {
     const steps = slowStretch.value.filter(holds).slice(-maxEntries);
     return { ...actorSequenceOf(steps, { event: eventText, outcome: wayText }), skipped: 0 };
@@ -157,7 +157,10 @@ export function SequencePane() {
                 key={lane}
                 style={{ left: `${leftMargin.value + index * lanes.width}px`, width: `${lanes.width}px` }}
               >
-                <span class={`badge ${laneClass(lane)}`} title={lane}>
+                <span
+                  class={`badge ${isProgram.value ? "actor " : ""}${laneClass(lane)}`}
+                  title={actorNames.value.fullName(lane)}
+                >
                   {laneName(lane)}
                 </span>
               </span>
@@ -189,14 +192,14 @@ export function SequencePane() {
 }
 
 function laneName(lane: string): string {
-  if (isProgram.value) return lane.split("/").at(-1) ?? lane;
+  if (isProgram.value) return actorNames.value.badgeOf(lane);
   if (lane === sharedLane) return "clients";
   return lane.length > 16 ? `${lane.slice(0, 6)}…${lane.slice(-4)}` : lane;
 }
 
 /** Clients have no colour of their own. */
 function laneClass(lane: string): string {
-  if (isProgram.value && lane !== outsideLane) return `c${colourOf(laneName(lane))}`;
+  if (isProgram.value && lane !== outsideLane) return `c${colourOf(lane)}`;
   return nodes.value.has(lane) ? `c${colourOf(lane)}` : "client";
 }
 

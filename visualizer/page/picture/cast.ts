@@ -7,12 +7,12 @@ import { circumstancesAt } from "../../episodes/circumstances.ts";
 import { countText, type Episode, textsIn } from "../../episodes/episode.ts";
 import type { Scene, StepMessage } from "../../episodes/scene.ts";
 import { type Tally, tallyOf, viewsIn } from "../../episodes/tally.ts";
-import { placeOf } from "../../history/active-state.ts";
+import { groupOf, placeOf } from "../../history/active-state.ts";
 import { position, replayed, scene, scenes } from "../replay/replay.ts";
 import { keyCounts } from "../state/key-counts.ts";
 import { members, nodeNames } from "../state/members.ts";
 import { faults, hello, isCutOff, marks, nodeCondition, phase } from "../state/model.ts";
-import { chosenEnsemble, leaders, places } from "../state/selection.ts";
+import { actors as allActors, chosenEnsemble, leaders } from "../state/selection.ts";
 import { steady } from "../widgets/memo.ts";
 
 export interface CastNode {
@@ -63,8 +63,9 @@ function liveCast(): Cast {
   const own = members.value.get(chosenEnsemble.value) ?? [];
   const leader = leaders.value.get(chosenEnsemble.value)?.node;
   const running = own.filter((node) => isRunning(nodeCondition(node)));
+  const peers = allActors.value.filter((one) => one.machine === "peer" && groupOf(one.actor) === chosenEnsemble.value);
   const describe = (name: string): CastNode => {
-    const place = placeOf(places.value.find(({ node }) => node === name)?.at ?? []);
+    const place = placeOf(peers.find(({ node }) => node === name)?.at ?? []);
     const absence = own.includes(name) ? "" : "no replica";
     // A leader that is cut off may not yet know of its successor.
     const state = place === "leading" && name !== leader ? "deposed" : place || absence;

@@ -1,6 +1,6 @@
 /** Moves a dot along the links for the messages that the nodes report while the page is live. */
 import { signal, untracked, useSignal, useSignalEffect } from "@preact/signals";
-import { useMemo, useRef } from "preact/hooks";
+import { useEffect, useMemo, useRef } from "preact/hooks";
 import type { Point } from "../../chart/drawing.ts";
 import { callStages, type Hop, Traffic } from "../../cluster/traffic.ts";
 import { members, nodeNames } from "../state/members.ts";
@@ -17,11 +17,28 @@ const travelMs = 800;
 /** The messages of one call are reported at once. Each stage leaves this much later, so that their order shows. */
 const stageMs = 600;
 
+/**
+ * Heartbeats never end, and a running animation makes the browser draw every frame. So theirs are paused, and a timer
+ * advances them by this much.
+ */
+const beatStepMs = 200;
+
+function advanceBeats(layer: Element | null): void {
+  for (const dot of layer?.querySelectorAll(".heartbeat, .echo") ?? [])
+    for (const animation of dot.getAnimations()) {
+      const next = Number(animation.currentTime) + beatStepMs * animation.playbackRate;
+      if (next < Number(animation.effect?.getComputedTiming().endTime)) animation.currentTime = next;
+      else animation.finish();
+    }
+}
+
 /** The operation and the key of the newest traced call. */
 export const lastCall = signal("");
 
 function delayOf({ kind }: Hop): number {
-  return kind === "heartbeat" ? 0 : kind === "echo" ? travelMs : stageMs * callStages.indexOf(kind);
+  if (kind !== "heartbeat" && kind !== "echo") return stageMs * callStages.indexOf(kind);
+  // Half a step ahead, a dot never rests beneath a disc.
+  return (kind === "echo" ? travelMs : 0) - beatStepMs / 2;
 }
 
 /** Each link carries one dot of a kind at a time, so no load makes the picture busier than that. */
@@ -29,6 +46,11 @@ export function LiveTraffic({ hub, seats }: Readonly<{ hub: Point; seats: Readon
   const dots = useSignal<ReadonlyMap<string, Dot>>(new Map());
   const seen = useRef(0);
   const traffic = useMemo(() => new Traffic(), []);
+  const layer = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    const timer = setInterval(() => advanceBeats(layer.current), beatStepMs);
+    return () => clearInterval(timer);
+  }, []);
   const takeNews = (): void => {
     const entries = tailEntries();
     const ensemble = chosenEnsemble.value;
@@ -57,7 +79,7 @@ export function LiveTraffic({ hub, seats }: Readonly<{ hub: Point; seats: Readon
   });
   const place = ({ x, y }: Point): string => `translate(${x}px, ${y}px)`;
   return (
-    <div class="traffic" aria-hidden="true">
+    <div class="traffic" ref={layer} aria-hidden="true">
       {[...dots.value].map(([link, dot]) => {
         const from = seats.get(dot.from);
         const to = seats.get(dot.to);

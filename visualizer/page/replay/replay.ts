@@ -3,7 +3,7 @@ import { batch, computed, effect, signal } from "@preact/signals";
 import type { Episode } from "../../episodes/episode.ts";
 import { scenesOf } from "../../episodes/scenes.ts";
 import { timingOf } from "../../episodes/timing.ts";
-import { route } from "../state/route.ts";
+import { go, route } from "../state/route.ts";
 
 export const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
@@ -15,8 +15,15 @@ const isOpen = signal(false);
 const isRunning = signal(false);
 /** Whether the user has paused or stepped. The replay then stays at its end. */
 let isSteered = false;
+/** Whether the user has switched from the transcript's chart to another one. */
+const hasSwitched = signal(false);
+let isSwitching = false;
 
 export const replayed = computed(() => (isOpen.value ? transcribed.value : null));
+/** The machine that the transcript selects. A put has no chart. */
+export const transcribedMachine = computed(() =>
+  hasSwitched.value || transcribed.value?.kind === "put" ? undefined : transcribed.value?.end.record.machine,
+);
 export const scenes = computed(() => (transcribed.value === null ? [] : scenesOf(transcribed.value)));
 export const scene = computed(() => (isOpen.value ? scenes.value[position.value] : undefined));
 export const isAtEnd = computed(() => position.value >= scenes.value.length - 1);
@@ -35,6 +42,7 @@ export function play(episode: Episode, startsPaused = false): void {
   batch(() => {
     transcribed.value = episode;
     position.value = 0;
+    hasSwitched.value = false;
     isOpen.value = true;
     isRunning.value = !startsPaused;
   });
@@ -55,6 +63,7 @@ export const isHeld = signal(false);
 export function goToScene(index: number): void {
   isSteered = true;
   batch(() => {
+    hasSwitched.value = false;
     isOpen.value = true;
     isRunning.value = false;
     position.value = Math.max(0, Math.min(scenes.value.length - 1, index));
@@ -66,6 +75,17 @@ export function closeReplay(): void {
   const losesFocus = document.activeElement?.closest(".player-bar, .narration, .packet") !== null;
   isOpen.value = false;
   if (losesFocus && opener instanceof HTMLElement) opener.focus({ preventScroll: true });
+}
+
+/** Shows the live chart of a machine. Unlike any other change of the address, this keeps the transcript. */
+export function leaveReplayFor(machine: string): void {
+  isSwitching = true;
+  batch(() => {
+    closeReplay();
+    hasSwitched.value = true;
+    go({ machine });
+  });
+  isSwitching = false;
 }
 
 export function closeTranscript(): void {
@@ -102,4 +122,4 @@ effect(() => {
 });
 
 // Any other view, actor or moment ends the replay.
-route.subscribe(forget);
+route.subscribe(() => isSwitching || forget());

@@ -3,8 +3,8 @@ import type { Scene } from "../../episodes/scene.ts";
 import { subjectOf } from "../picture/cast.ts";
 import { hasTokens } from "../state/selection.ts";
 import { memo } from "../widgets/memo.ts";
-import { durationText, wayText } from "../widgets/text.ts";
-import { Badge, Breakable } from "../widgets/widgets.tsx";
+import { clockText, durationText, wayText } from "../widgets/text.ts";
+import { Badge, Breakable, keepInSight } from "../widgets/widgets.tsx";
 import { reasonsOf } from "./reasons.ts";
 import {
   closeTranscript,
@@ -16,14 +16,6 @@ import {
   takeReplayKey,
   transcribed,
 } from "./replay.ts";
-
-/** Scrolls only the list, because the page must stay where its reader has put it. */
-function keepInSight(item: HTMLElement | null): void {
-  const list = item?.parentElement;
-  if (!item || !list) return;
-  const { offsetTop: top, offsetHeight: height } = item;
-  list.scrollTop = Math.min(top, Math.max(list.scrollTop, top + height - list.clientHeight));
-}
 
 /** A click in the list of episodes, which is further down, can open a transcript above the visible part of its column. */
 function showTop(section: HTMLElement | null): void {
@@ -61,6 +53,7 @@ export function Transcript() {
         <span class="grow cut" title={episode.sentence}>
           {current === undefined ? episode.title : "Transcript"}
         </span>
+        <time class="count">{`at ${clockText(episode.end.time)}`}</time>
         <button type="button" class="link" aria-label="Close the transcript" onClick={closeTranscript}>
           Close
         </button>

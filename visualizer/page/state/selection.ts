@@ -7,7 +7,7 @@ import { placementCommand, type PlacementView } from "../../cluster/placement-vi
 import type { ActorNow, LogEntry, MachineChart } from "../../history/stream.ts";
 import { command } from "./connection.ts";
 import { steady } from "../widgets/memo.ts";
-import { charts, departed, hello, nodes, world, phase } from "./model.ts";
+import { charts, cursor, departed, hello, moves, nodes, world, phase } from "./model.ts";
 import { go, route } from "./route.ts";
 import { notShards, storeNameOf } from "./shards.ts";
 import { isTask } from "../../application/task-chart.ts";
@@ -15,8 +15,9 @@ import { played, tests } from "../application/tests.ts";
 import { isWorkbench, simulated } from "../workbench/workbench.ts";
 import { durableActor, durableChart } from "../durable/durable-state.ts";
 import { listed, members, surveyedEnsembles } from "./members.ts";
+import { lastExchanges } from "../../episodes/last-runs.ts";
 import { reads } from "./reads.ts";
-import { replayed, scene } from "../replay/replay.ts";
+import { replayed, scene, scenes, transcribedMachine } from "../replay/replay.ts";
 
 export const cluster = computed(() => hello.value.cluster);
 
@@ -43,6 +44,9 @@ export const chosenActor = computed(() => {
 /** These charts run in clients, so the page has only the leader's view of them. */
 export const clientMachines = ["lock", "candidate", "session"];
 
+/** The machines between which the first screen switches. */
+export const mainMachines = ["peer", "exchange", "manager"];
+
 export const chart = computed<MachineChart | null>(() => {
   const named = (wanted: string | null | undefined) => charts.value.find(({ name }) => name === wanted);
   if (replayed.value !== null && !isDurable.value) return named(replayed.value.end.record.machine) ?? null;
@@ -50,8 +54,9 @@ export const chart = computed<MachineChart | null>(() => {
   if (isProgram.value) return named(chosenActor.value?.machine) ?? null;
   if (isDurable.value) return durableChart.value;
   const { view, machine } = route.value;
+  const first = transcribedMachine.value ?? mainMachines.find((name) => name === machine) ?? "peer";
   const wanted =
-    view === "cluster" ? "peer" : view === "locks" && !clientMachines.includes(machine ?? "") ? "lock" : machine;
+    view === "cluster" ? first : view === "locks" && !clientMachines.includes(machine ?? "") ? "lock" : machine;
   return named(wanted) ?? charts.value[0] ?? null;
 });
 
@@ -127,6 +132,11 @@ function chosenAmong(names: readonly string[]): string {
 
 export const group = computed(() => chosenAmong(groups.value));
 
+/** The owner of the chart's actors. The first screen chooses an ensemble even for a chart that belongs to nodes. */
+export const chartGroup = computed(() =>
+  route.value.view === "cluster" && !["peer", "exchange"].includes(chart.value?.name ?? "") ? "" : group.value,
+);
+
 /** Unlike `group`, this is an ensemble whichever machine is chosen. */
 export const chosenEnsemble = computed(() => chosenAmong(ensembles.value));
 
@@ -184,6 +194,24 @@ function clientActors(machine: string): ActorNow[] {
   return [...placed(holders, "held"), ...placed(queue, "claiming.waiting")];
 }
 
+const running = computed(() =>
+  actors.value.filter(({ machine, actor }) => machine === chart.value?.name && groupOf(actor) === chartGroup.value),
+);
+
+const exchanges = computed(() => {
+  if (!hasTokens.value || chart.value?.name !== "exchange" || replayed.value !== null) return [];
+  const until = cursor.value ?? Infinity;
+  return lastExchanges(
+    moves.value.filter(({ serial }) => serial <= until),
+    group.value,
+  );
+});
+
+/** On the chart of the exchange, the last run of each node that runs none now. The newest comes first. */
+export const lastRuns = computed(() =>
+  exchanges.value.filter(({ node }) => !running.value.some((one) => one.node === node)),
+);
+
 /** The actors on the shown chart. */
 export const shown = computed<readonly ActorNow[]>(() => {
   if (scene.value !== undefined) return scene.value.actors;
@@ -192,9 +220,8 @@ export const shown = computed<readonly ActorNow[]>(() => {
   if (isDurable.value) return durableActor.value === null ? [] : [durableActor.value];
   const name = chart.value?.name ?? "";
   if (isOfClients.value) return clientActors(name);
-  return actors.value
-    .filter(({ machine, actor }) => machine === name && groupOf(actor) === group.value)
-    .sort((a, b) => (a.actor < b.actor ? -1 : 1));
+  if (route.value.view === "cluster" && !mainMachines.includes(name)) return scenes.value.at(-1)?.actors ?? [];
+  return [...running.value, ...lastRuns.value].sort((a, b) => (a.actor < b.actor ? -1 : 1));
 });
 
 /** The state of each shown actor. Heartbeats do not change this value. */

@@ -7,5 +7,6 @@ export function colourOf(node: string): number {
   const names = [...nodes.value.keys()].sort();
   if (node === "") return count - 1;
   // A session or an actor is not in the list of nodes, so its colour is derived from its name.
-  return (names.includes(node) ? names.indexOf(node) : Math.abs(Number.parseInt(node.slice(0, 8), 36)) || 0) % count;
+  const hash = node.split("").reduce((sum, letter) => 3 * (sum % count) + letter.charCodeAt(0), 0);
+  return (names.includes(node) ? names.indexOf(node) : hash) % count;
 }

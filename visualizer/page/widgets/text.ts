@@ -1,13 +1,12 @@
 /** Formats times, values and records as text. */
-import type { Json } from "#machines/protocol/trace";
-import { boxesOf, isMove, placeOf } from "../../history/active-state.ts";
-import { plainText } from "../../application/plain-text.ts";
+import { boxesOf, isMove, nameOf, placeOf } from "../../history/active-state.ts";
 import type { StreamEntry, LogEntry } from "../../history/stream.ts";
 import { annotationOf, childErrorOf, isIgnored, refusingGuards } from "../../application/step-outcome.ts";
 import { gapText } from "../../history/world.ts";
 import { charts } from "../state/model.ts";
 import { chart, findTransition, isDurable, isProgram } from "../state/selection.ts";
 import { eventName } from "../../chart/wording.ts";
+import { actorNames } from "../application/names.ts";
 
 /** Stands for an error or a value that the inspector has not sent. */
 export const hiddenText = "(hidden without --show-values: add that flag to quorate inspect or quorate up)";
@@ -43,10 +42,6 @@ export function cell(value: unknown): string {
   if (value === true) return "yes";
   if (value === false) return "no";
   return typeof value === "object" ? JSON.stringify(value) : String(value as string | number);
-}
-
-export function jsonText(value: Json | undefined): string {
-  return value === undefined ? "–" : plainText(value);
 }
 
 /** Describes the change of state in a record. */
@@ -113,7 +108,7 @@ export function guardText({ record }: LogEntry): string {
 export function entryText(entry: StreamEntry): string {
   switch (entry.what) {
     case "record":
-      return `${entry.record.node} ${wayText(entry)} ${eventText(entry)}`;
+      return `${isProgram.value ? actorNames.value.badgeOf(nameOf(entry.record.actor)) : entry.record.node} ${wayText(entry)} ${eventText(entry)}`;
     case "node":
       return `${entry.node.node} is ${entry.node.state}`;
     case "gap":

@@ -4,6 +4,7 @@ import type { Json } from "#machines/protocol/trace";
 import { cutMark, fieldOf, isChanged, type Parts, partsOf } from "../../application/cuts.ts";
 import { plainText } from "../../application/plain-text.ts";
 import { countText } from "../../episodes/episode.ts";
+import { type Pair, pairsOf } from "../../history/difference.ts";
 
 /** A side is undefined where it lacks the field. */
 interface Sides {
@@ -21,12 +22,10 @@ export function ValueTree({ value, before = value, label = "Fields" }: Sides & {
 
 function Fields({ value, before }: Sides) {
   const now = partsOf(value);
-  const earlier = partsOf(isChanged(before, value) ? before : value);
-  const removed = [...(earlier?.fields.keys() ?? [])].filter((name) => fieldOf(now, name) === undefined);
   return (
     <ul>
-      {[...(now?.fields.keys() ?? []), ...removed].map((name) => (
-        <Field key={name} name={name} value={fieldOf(now, name)} before={fieldOf(earlier, name)} />
+      {rowsOf(now, partsOf(isChanged(before, value) ? before : value)).map(({ name, ...sides }) => (
+        <Field key={`${name} ${sides.after === undefined}`} name={name} value={sides.after} before={sides.before} />
       ))}
       {now !== undefined && now.missing !== 0 && (
         <li data-cut-off>
@@ -35,6 +34,19 @@ function Fields({ value, before }: Sides) {
       )}
     </ul>
   );
+}
+
+/** Lists the fields or items that a value has, and those that it has lost. */
+function rowsOf(now: Parts | undefined, earlier: Parts | undefined): Pair[] {
+  if (now?.isList === true && earlier?.isList === true) {
+    const pairs = pairsOf(earlier, now);
+    const paired = pairs.filter(({ after }) => after !== undefined).length;
+    // The remaining items have come out of the part that was cut.
+    return [...pairs, ...[...now.fields].slice(paired).map(([name, after]) => ({ name, before: after, after }))];
+  }
+  const removed = [...(earlier?.fields.keys() ?? [])].filter((name) => fieldOf(now, name) === undefined);
+  const names = [...(now?.fields.keys() ?? []), ...removed];
+  return names.map((name) => ({ name, before: fieldOf(earlier, name), after: fieldOf(now, name) }));
 }
 
 function missingText({ isList, missing }: Parts): string {

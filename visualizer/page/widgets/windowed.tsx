@@ -13,10 +13,20 @@ interface WindowedProps<T> {
   readonly follow?: boolean;
   /** Scrolls to this row when it changes; -1 for none. */
   readonly reveal?: number;
+  readonly onKeyDown?: (event: KeyboardEvent) => void;
   row(row: T, index: number, top: number): ComponentChildren;
 }
 
-export function Windowed<T>({ rows, rowHeight, label, empty, follow = false, reveal = -1, row }: WindowedProps<T>) {
+export function Windowed<T>({
+  rows,
+  rowHeight,
+  label,
+  empty,
+  follow = false,
+  reveal = -1,
+  onKeyDown,
+  row,
+}: WindowedProps<T>) {
   const view = useRef<HTMLDivElement>(null);
   const top = useRef(0);
   const [, redraw] = useState({});
@@ -48,6 +58,7 @@ export function Windowed<T>({ rows, rowHeight, label, empty, follow = false, rev
       tabIndex={0}
       role="region"
       aria-label={label}
+      onKeyDown={onKeyDown}
       onScroll={({ currentTarget: { scrollTop } }) => {
         if (Math.abs(scrollTop - top.current) < rowHeight) return;
         top.current = scrollTop;

@@ -6,6 +6,7 @@ import type { GuardAnswer, InputOption, WorkbenchView } from "../../workbench/pa
 import { ContextPane } from "../application/context-pane.tsx";
 import { ChartPane } from "../chart/chart-pane.tsx";
 import { feedback, request } from "./workbench-requests.ts";
+import { SideHandle } from "../widgets/side-handle.tsx";
 import { Breakable } from "../widgets/widgets.tsx";
 
 interface Props {
@@ -45,6 +46,7 @@ export function WorkbenchPanes({ view }: Props) {
           <ContextPane />
         </div>
         <PathPane view={view} />
+        <SideHandle />
       </main>
     </>
   );
