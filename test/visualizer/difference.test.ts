@@ -74,7 +74,7 @@ it("a change beyond any bound is listed, or lies within a path that is named as 
     (inner) => ({ inner }),
     (inner) => [inner],
     (inner) => [...todos(55), inner],
-    (inner) => ({ ...Array.from({ length: 210 }, () => 0), inner }),
+    (inner) => ({ ...Object.fromEntries(todos(210).map(({ id }) => [id, 0])), inner }),
   ];
   class Counter {
     #count: number;
