@@ -1,5 +1,5 @@
 /** Takes the requests from NATS, decides where a reply may go, and publishes it. */
-import { headers, type Msg, type MsgHdrs, type PublishOptions } from "@nats-io/transport-node";
+import { headers, type Msg, type MsgHdrs, type NatsConnection, type PublishOptions } from "@nats-io/transport-node";
 import { invariant, QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import { localBytes } from "#machines/protocol/msgpack";
@@ -25,11 +25,17 @@ const inboxHeader = "Quorate-Inbox";
 const waitedHeader = "Quorate-Waited-Ms";
 const noBytes = new Uint8Array();
 
-interface Incoming {
+/** Where a reply goes. */
+interface Caller {
+  readonly inbox: string;
+  /** The connection on which the request has arrived. Behind a cut, no other one reaches the caller. */
+  readonly arrival: NatsConnection;
+}
+
+interface Incoming extends Caller {
   readonly user: string;
   readonly call: string;
   readonly data: Uint8Array;
-  readonly inbox: string;
   readonly waitedMs: number;
 }
 
@@ -77,7 +83,13 @@ export class Service {
         this.#isConnected = status === "connected";
         this.#ports.log.write("warn", `the gateway's connection is ${status}`, { server });
       },
-      moved: () => undefined,
+      moved: (from, server, why) => {
+        if (why === "cut off")
+          this.#ports.log.write("warn", "the gateway also listens at a NATS server that reaches more nodes", {
+            from,
+            server,
+          });
+      },
       error: ({ message }) => {
         // Discovery is optional, and a shared connection also reports the errors of the application.
         if (!link.isShared && !message.includes("$SRV"))
@@ -90,7 +102,9 @@ export class Service {
     this.#subscriptions.push(
       link.subscriptions.add(this.#subjects.ofReceipt(this.#id, "*"), (message) => this.#receipts.receive(message)),
       ...discoverySubjects(serviceName, this.#id).map((subject) =>
-        link.subscriptions.add(subject, (message) => this.#onDiscovery(message), { onRefusal: () => false }),
+        link.subscriptions.add(subject, (message, arrival) => this.#onDiscovery(message, arrival), {
+          onRefusal: () => false,
+        }),
       ),
     );
     const isConfirmed = await succeedsWithin(this.#ports.clock, confirmMs, link.connection.flush());
@@ -145,7 +159,7 @@ export class Service {
     const options = { queue: queueGroup, onRefusal };
     this.#requests = this.#link.subscriptions.add(
       this.#subjects.requests,
-      (message) => this.#onRequest(message),
+      (message, arrival) => this.#onRequest(message, arrival),
       options,
     );
   }
@@ -159,7 +173,7 @@ export class Service {
     requests.close();
   }
 
-  #onRequest(message: Msg): void {
+  #onRequest(message: Msg, arrival: NatsConnection): void {
     const { subject, reply = "", data } = message;
     const request = this.#subjects.parse(subject);
     if (request === null) return this.#warn("a request was dropped, because its user is not a name", {}, "");
@@ -172,41 +186,42 @@ export class Service {
       const why = "a request was dropped, because its reply subject is not in its user's inbox: set the inbox prefix";
       return this.#warn(why, { user, inboxPrefix: this.#subjects.inboxPrefix(user) }, user);
     }
-    if (passed !== undefined) this.#publish(reply, noBytes);
+    if (passed !== undefined) this.#publish({ inbox: reply, arrival }, noBytes);
     const waitedMs = Math.min(Math.max(0, Number(passed?.get(waitedHeader)) || 0), maxWaitMs);
-    return void this.#serve({ user, call, data, inbox, waitedMs });
+    return void this.#serve({ user, call, data, inbox, arrival, waitedMs });
   }
 
   async #serve(incoming: Incoming): Promise<void> {
-    const { user, call, data, inbox, waitedMs } = incoming;
+    const { user, call, data, arrival, waitedMs } = incoming;
     const { clock } = this.#ports;
     const startMs = clock.now();
-    this.#maxPayload = this.#link.connection.info?.max_payload ?? this.#maxPayload;
+    this.#maxPayload = this.#link.returnPath(arrival).info?.max_payload ?? this.#maxPayload;
     const result = await this.#dispatcher.answer(user, call, data, this.#maxPayload, waitedMs);
     const durationMs = clock.now() - startMs;
     if (this.#stopping !== undefined && call === "acquire" && result.error?.status === statuses.UNAVAILABLE)
       return void this.#passing.push(this.#passOn({ ...incoming, waitedMs: waitedMs + durationMs }, result));
     // A released program does not look for warnings in a reply.
     for (const warning of result.warnings ?? []) this.#warn(warning, { user, call }, user);
-    const sent = this.#unsent.send(call, result, (reply) => this.#reply(inbox, reply));
+    const flush = (): Promise<void> => this.#link.returnPath(arrival).flush();
+    const sent = this.#unsent.send(call, result, (reply) => this.#reply(incoming, reply), flush);
     return this.#discovery.record(call, sent, durationMs);
   }
 
   /** Lets another gateway go on with a wait for a lock. If none confirms that, the caller gets the refusal. */
-  async #passOn({ user, call, data, inbox, waitedMs }: Incoming, refusal: Reply): Promise<void> {
+  async #passOn({ user, call, data, inbox, arrival, waitedMs }: Incoming, refusal: Reply): Promise<void> {
     const passed = headersOf({ [inboxHeader]: inbox, [waitedHeader]: String(Math.floor(waitedMs)) });
     const delivery = await this.#receipts.track((reply) =>
-      this.#publish(this.#subjects.ofCall(user, call), data, { reply, headers: passed }),
+      this.#publish({ inbox: this.#subjects.ofCall(user, call), arrival }, data, { reply, headers: passed }),
     );
-    if (delivery !== "taken") this.#reply(inbox, refusal);
+    if (delivery !== "taken") this.#reply({ inbox, arrival }, refusal);
   }
 
-  #onDiscovery({ subject, reply = "" }: Msg): void {
+  #onDiscovery({ subject, reply = "" }: Msg, arrival: NatsConnection): void {
     const result = this.#subjects.isAnyInbox(reply) ? this.#discovery.answer(verbIn(subject)) : undefined;
-    if (result !== undefined) this.#reply(reply, result);
+    if (result !== undefined) this.#reply({ inbox: reply, arrival }, result);
   }
 
-  #reply(inbox: string, { body, error, undelivered }: Reply): void {
+  #reply(caller: Caller, { body, error, undelivered }: Reply): void {
     invariant(error === undefined || undelivered === undefined, "an error grants nothing");
     const bytes = Buffer.from(body);
     if (bytes.length > pageBytes && this.#ports.maxReplyBytes === undefined)
@@ -217,15 +232,15 @@ export class Service {
       );
     if (undelivered !== undefined)
       return void this.#receipts
-        .track((reply) => this.#publish(inbox, bytes, { reply }))
+        .track((reply) => this.#publish(caller, bytes, { reply }))
         .then((delivery) => delivery === "undelivered" && undelivered());
     const fields = error && { "Nats-Service-Error": error.text, "Nats-Service-Error-Code": String(error.status) };
-    return this.#publish(inbox, bytes, fields && { headers: headersOf(fields) });
+    return this.#publish(caller, bytes, fields && { headers: headersOf(fields) });
   }
 
-  #publish(subject: string, bytes: Uint8Array, options?: PublishOptions): void {
+  #publish({ inbox, arrival }: Caller, bytes: Uint8Array, options?: PublishOptions): void {
     try {
-      this.#link.connection.publish(subject, localBytes(bytes), options);
+      this.#link.returnPath(arrival).publish(inbox, localBytes(bytes), options);
     } catch (thrown) {
       this.#warn("a reply could not be sent", { error: messageOf(thrown) }, "");
     }

@@ -17,7 +17,7 @@ export class UnsentReplies {
   }
 
   /** Publishes the reply, or a refusal in its place. @returns what it has published. */
-  send(call: string, reply: Reply, publish: (reply: Reply) => void): Reply {
+  send(call: string, reply: Reply, publish: (reply: Reply) => void, flush = this.#flush): Reply {
     const bytes = reply.body.length >= minCountedLength && reads.has(call) ? Buffer.byteLength(reply.body) : 0;
     if (this.#bytes + bytes > maxUnsentBytes)
       return this.send(
@@ -28,7 +28,7 @@ export class UnsentReplies {
     publish(reply);
     this.#bytes += bytes;
     const sent = (): void => void (this.#bytes -= bytes);
-    if (bytes > 0) this.#flush().then(sent, sent);
+    if (bytes > 0) flush().then(sent, sent);
     return reply;
   }
 }

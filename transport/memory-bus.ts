@@ -7,7 +7,15 @@
 import { InvariantError } from "#common/errors";
 import { anyUser } from "#machines/protocol/identifiers";
 import type { Message } from "#machines/protocol/messages";
-import type { Batch, Bus, BusEvents, Channel, Inbox, Subscription } from "#machines/protocol/ports";
+import {
+  type Batch,
+  type Bus,
+  type BusEvents,
+  type Channel,
+  type Inbox,
+  maxSentFrameBytes,
+  type Subscription,
+} from "#machines/protocol/ports";
 import { encodeFrame, FrameReader, splitMessages } from "./codec.ts";
 import { maxMessageBytes } from "./parts.ts";
 import { addressOf, checkName, isAnswerable, isReported, Subjects } from "./subjects.ts";
@@ -195,7 +203,7 @@ class MemoryBus implements Bus {
   #byCodec(first: number, channel: Channel, messages: readonly Message[]): Frame["open"][] {
     const user = this.#userOn(channel);
     const connection = isAnswerable(channel) ? { connection: this.#connection } : undefined;
-    return splitMessages(messages, this.maxFrameBytes).map((tuples, index) => {
+    return splitMessages(messages, Math.min(maxSentFrameBytes, this.maxFrameBytes)).map((tuples, index) => {
       const names = { cluster: this.#cluster, sender: this.#sender, boot: this.#boot };
       const header = { ...names, frame: first + index, ...connection };
       const bytes = encodeFrame(header, tuples);

@@ -16,7 +16,7 @@
  */
 import { QuorateError } from "#common/errors";
 import { anyUser, isName, nodesUser } from "#machines/protocol/identifiers";
-import type { Channel } from "#machines/protocol/ports";
+import type { Channel, Random } from "#machines/protocol/ports";
 
 /** @throws QuorateError INVALID_ARGUMENT when `value` cannot be part of a subject. */
 export function checkName(what: string, value: unknown): string {
@@ -39,6 +39,16 @@ export function isAnswerable(channel: Channel): boolean {
 /** Where a process gets its answers: the `id` of its reply channel. */
 export function addressOf(user: string, connection: string): string {
   return `${user}.${connection}`;
+}
+
+/** Returns a `<connection>`, which holds 96 random bits. */
+export function drawConnection(random: Random): string {
+  const half = (): string =>
+    random
+      .below(2 ** 48)
+      .toString(36)
+      .padStart(10, "0");
+  return `r${half()}${half()}`;
 }
 
 const channelKinds: readonly Channel["kind"][] = [

@@ -77,11 +77,11 @@ export function shed(command: Command): QuorateError {
 }
 
 /** The error of an operation that has reached its deadline. `why` explains why no leader is known, or that the operation was still queued. */
-export function expired(operation: ClientOperation, why: string): QuorateError {
+export function expired(operation: ClientOperation, why: string, routesAdvice = ""): QuorateError {
   const { command } = operation;
   if (operation.open.length > 0) {
     const [attempt] = operation.open;
-    const silent = `${attempt?.leader.node ?? "the leader"} did not answer in time`;
+    const silent = `${attempt?.leader.node ?? "the leader"} did not answer in time${routesAdvice}`;
     if (operation.isWrite) return unknown(command, silent);
     return requestError(
       "TIMEOUT",

@@ -18,14 +18,21 @@ export interface SubscribeOptions {
   readonly onRefusal?: () => boolean;
 }
 
+/** `arrival` is the connection that has delivered the message. */
+type OnMessage = (message: Msg, arrival: NatsConnection) => void;
+
 interface Entry extends SubscribeOptions {
   readonly subject: string;
-  readonly onMessage: (message: Msg) => void;
+  readonly onMessage: OnMessage;
   readonly active: Map<NatsConnection, Subscription>;
   readonly retries: Set<TimerHandle>;
+  /** The connections whose server has denied the subscription, and has not accepted it since. */
+  readonly deniedOn: Set<NatsConnection>;
 }
 
 export class Subscriptions {
+  /** Called when a subscription is no longer denied. */
+  onPermitted = (): void => undefined;
   readonly #clock: Clock;
   readonly #entries = new Set<Entry>();
   readonly #connections = new Set<NatsConnection>();
@@ -34,8 +41,8 @@ export class Subscriptions {
     this.#clock = clock;
   }
 
-  add(subject: string, onMessage: (message: Msg) => void, options: SubscribeOptions = {}): SubjectSubscription {
-    const entry: Entry = { ...options, subject, onMessage, active: new Map(), retries: new Set() };
+  add(subject: string, onMessage: OnMessage, options: SubscribeOptions = {}): SubjectSubscription {
+    const entry: Entry = { ...options, subject, onMessage, active: new Map(), retries: new Set(), deniedOn: new Set() };
     this.#entries.add(entry);
     for (const connection of this.#connections) this.#subscribe(entry, connection);
     return { close: () => this.#close(entry), drain: () => this.#drain(entry) };
@@ -43,6 +50,11 @@ export class Subscriptions {
 
   has(subject: string): boolean {
     return [...this.#entries].some((entry) => entry.subject === subject);
+  }
+
+  /** The subjects of the subscriptions that a server denies. */
+  get denied(): string[] {
+    return [...this.#entries].flatMap(({ subject, deniedOn }) => (deniedOn.size > 0 ? subject : []));
   }
 
   attach(connection: NatsConnection): void {
@@ -53,7 +65,10 @@ export class Subscriptions {
   /** Forgets a connection that has closed. */
   detach(connection: NatsConnection): void {
     this.#connections.delete(connection);
-    for (const { active } of this.#entries) active.delete(connection);
+    for (const entry of this.#entries) {
+      entry.active.delete(connection);
+      this.#permit(entry, connection);
+    }
   }
 
   /** Ends all subscriptions. No message is delivered once `wait` has resolved, even if it has not waited for the drain. */
@@ -81,13 +96,25 @@ export class Subscriptions {
   #subscribe(entry: Entry, connection: NatsConnection): void {
     if (connection.isClosed() || connection.isDraining()) return;
     const callback = (error: Error | null, message: Msg): void =>
-      error === null ? this.#deliver(entry, message) : this.#retry(entry, connection);
+      error === null ? this.#deliver(entry, message, connection) : this.#retry(entry, connection);
     const { subject, queue } = entry;
-    entry.active.set(connection, connection.subscribe(subject, { callback, ...(queue !== undefined && { queue }) }));
+    const subscription = connection.subscribe(subject, { callback, ...(queue !== undefined && { queue }) });
+    entry.active.set(connection, subscription);
+    // A server confirms no subscription, but its denial arrives before the answer to a later ping.
+    if (entry.deniedOn.has(connection))
+      connection.flush().then(
+        () => subscription.isClosed() || this.#permit(entry, connection),
+        () => undefined,
+      );
+  }
+
+  #permit({ deniedOn }: Entry, connection: NatsConnection): void {
+    if (deniedOn.delete(connection)) this.onPermitted();
   }
 
   #retry(entry: Entry, connection: NatsConnection): void {
     if (!this.#entries.has(entry) || entry.onRefusal?.() === false) return;
+    entry.deniedOn.add(connection);
     const timer = this.#clock.setTimer(() => {
       entry.retries.delete(timer);
       this.#subscribe(entry, connection);
@@ -96,9 +123,9 @@ export class Subscriptions {
   }
 
   /** An error thrown into the NATS client would silently end its reading, so it is rethrown in a later turn. */
-  #deliver({ onMessage }: Entry, message: Msg): void {
+  #deliver({ onMessage }: Entry, message: Msg, arrival: NatsConnection): void {
     try {
-      onMessage(message);
+      onMessage(message, arrival);
     } catch (thrown) {
       this.#clock.defer(() => {
         throw thrown;
