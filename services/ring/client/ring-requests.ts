@@ -13,12 +13,13 @@ import {
   type RingRequest,
   type RingResponse,
 } from "#machines/protocol/ring/ring-messages";
-import type { Batch, Bus, Channel, Clock } from "#machines/protocol/ports";
+import { type Batch, type Bus, type Channel, type Clock, maxSentFrameBytes } from "#machines/protocol/ports";
 import { QuorateError } from "#common/errors";
 import { type Charge, type Lane, nextReadBytes, SendQueue, smallBytes } from "../../rpc/sending/send-queue.ts";
 import { ServiceTime } from "../../runtime/service-time.ts";
 import type { Deadline, Deadlines } from "../../rpc/timeouts/deadlines.ts";
 import * as callErrors from "../../rpc/call-errors.ts";
+import { routesAdvice } from "../../rpc/discovery/routes-advice.ts";
 import { PendingCalls } from "../../rpc/pending-calls.ts";
 import { Coordinators } from "./coordinators.ts";
 import { HandlerWaits } from "./handler-waits.ts";
@@ -226,7 +227,8 @@ export class RingRequests {
     if (channel.kind !== "client") return;
     for (const [id, { sent }] of this.#pending.entries()) {
       if (sent === undefined || sent.node !== channel.node) continue;
-      if (frame < sent.frame || frame >= sent.frame + sent.frames) continue;
+      // A request in parts is reported once for each part, and must be sent again only once.
+      if (frame !== sent.frame + sent.frames - 1) continue;
       this.#nodes.delete(channel.node);
       this.#enqueue(id);
     }
@@ -271,6 +273,11 @@ export class RingRequests {
       call.hasUnansweredAttempt = true;
       this.#enqueue(id);
     });
+  }
+
+  /** The end of the message of a call that has reached too few nodes. */
+  get routesAdvice(): string {
+    return routesAdvice(this.#ports.bus);
   }
 
   /** Fails the calls that were not sent yet, after the NATS server has denied a permission. */
@@ -384,7 +391,7 @@ export class RingRequests {
       return;
     }
     const nextNode = (): NodeName => this.#coordinators.choose(nodes);
-    const { maxFrameBytes } = this.#ports.bus;
+    const maxFrameBytes = Math.min(maxSentFrameBytes, this.#ports.bus.maxFrameBytes);
     let batch: RingRequest[] = [];
     let bytes = 0;
     let loadBytes = 0;
