@@ -32,6 +32,7 @@ export function faultBus(bus: Bus, faults: () => NodeFaults, clock: Clock, rando
   return {
     address: bus.address,
     maxMessageBytes: bus.maxMessageBytes,
+    denied: () => bus.denied?.() ?? [],
     get maxFrameBytes() {
       return bus.maxFrameBytes;
     },

@@ -46,10 +46,16 @@ export async function enterCluster(
 
 /**
  * Resolves when the node's list of problems (status.ts) is empty.
+ * @param counts selects the problems to wait for.
  * @throws QuorateError CANCELLED when the signal fires.
  */
-export async function untilReady(node: QuorateNode, signal: AbortSignal, clock: Clock): Promise<void> {
-  for (let waitMs = 1; node.status().problems.length > 0; waitMs = Math.min(maxPollMs, waitMs + 1)) {
+export async function untilReady(
+  node: QuorateNode,
+  signal: AbortSignal,
+  clock: Clock,
+  counts = (_problem: string): boolean => true,
+): Promise<void> {
+  for (let waitMs = 1; node.status().problems.some(counts); waitMs = Math.min(maxPollMs, waitMs + 1)) {
     await new Promise<void>((resolve) => clock.setTimer(resolve, waitMs));
     if (signal.aborted) throw new QuorateError("CANCELLED", "the wait was cancelled");
   }

@@ -33,7 +33,7 @@ export class MissingPermissions {
     const error = new QuorateError(
       "FORBIDDEN",
       `the NATS server does not let this client ${operation} ${operation === "publish" ? "to" : "to the subject"} ${subject}: ` +
-        "give its user that permission, or name the user that it has",
+        "give its user that permission, or name the user that it has with --user, QUORATE_USER or the option user",
     );
     if (kind !== "discover" && kind !== "reply" && kind !== "client") return kind === "admin" ? error : null;
     this.#error = error;
