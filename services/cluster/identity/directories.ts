@@ -78,7 +78,10 @@ export class Directories implements NameHistory {
     for (const directory of [...(directories ?? []), { node: sender, instance, generation: 1 }]) this.#merge(directory);
     this.save();
     if (this.#holders.get(node) !== before && this.#isDisplaced) {
-      log.write("warn", `${node} has run on another data directory, as ${sender} reports. Is the right one mounted?`);
+      const mayHaveReturned = (this.#holders.get(node)?.generation ?? 0) > 1;
+      const risk = " One that returns after longer than ringTombstoneMs can bring deleted keys of the ring back";
+      const question = `${node} has run on another data directory, as ${sender} reports. Is the right one mounted?`;
+      log.write("warn", mayHaveReturned ? question + risk : question);
       displaced();
     }
     const isReplaced = this.#holders.get(sender)?.instance !== instance && record.lastStartOf(instance) === undefined;

@@ -107,18 +107,15 @@ export class Succession {
     if (this.#mayRelease()) this.close();
     // A member that is offline ends the chart's round of probes early.
     if (!this.#isHolding || isOffline) return false;
-    if (message.type === "probe") {
-      const body = { kind: "nack", reason: this.#isOutdated ? "untrusted" : "state" } as const;
+    if (message.type === "probe")
       this.#node.outbox.send({
         type: "reply",
         ensemble,
         from: self,
         to: message.from,
         req: message.req,
-        epoch: 0,
-        body,
+        ...this.#refusal,
       });
-    }
     return true;
   }
 
@@ -129,6 +126,11 @@ export class Succession {
 
   get #isOutdated(): boolean {
     return this.#options.names.isOutdated(this.#options.ensemble, this.#options.hasRecord);
+  }
+
+  get #refusal(): Answer {
+    if (!this.#isOutdated) return { epoch: 0, body: { kind: "nack", reason: "state" } };
+    return { epoch: this.#options.record.promised.epoch, body: { kind: "nack", reason: "untrusted" } };
   }
 
   get #others(): readonly PeerId[] {
@@ -185,9 +187,11 @@ export class Succession {
    */
   #claim(): Inheritance | null {
     const { self, names } = this.#options;
-    if (inheritanceOf(self, this.#fact, this.#answers) === null) return null;
+    const decide = (answers: readonly [PeerId, Answer][]): Inheritance | null =>
+      inheritanceOf(self, this.#fact, new Map([...answers, [self, this.#refusal]]));
+    if (decide([...this.#answers]) === null) return null;
     names.claim();
-    return inheritanceOf(self, this.#fact, new Map([...this.#answers].filter(([peer]) => names.keepsClaim(peer))));
+    return decide([...this.#answers].filter(([peer]) => names.keepsClaim(peer)));
   }
 
   /** Stores what the other directory may have promised, including a lease (R11), and starts again from that record. */
@@ -199,13 +203,12 @@ export class Succession {
       for (const { key } of storage.entries(ensemble, null, erasedKeysPerStep)) outbox.removeObject(ensemble, key);
       return outbox.whenDurable(() => this.#isHolding && clock.defer(() => this.#tick()));
     }
-    if (mayLackWrites)
-      log.write(
-        "warn",
-        `most members of ${ensembleNameOf(ensemble)} have run on other data directories. It goes on with the data that is left, so acknowledged writes may be lost`,
-      );
+    if (trusted) {
+      const cause = `${ensembleNameOf(ensemble)} has no majority of members with current data, so it goes on with the data that is left`;
+      log.write("warn", mayLackWrites && epoch > 0 ? `${cause}. Acknowledged writes may be lost` : cause);
+    }
     outbox.saveRecord(peerLabel(ensemble, self), {
-      promised: { ...noPromise, epoch: Math.max(epoch, record.promised.epoch) },
+      promised: { ...noPromise, epoch },
       fact: includesPeer(this.#fact, self) ? this.#fact : record.fact,
       trusted,
       restartWaitMs: Math.max(record.restartWaitMs, restartWaitMs(settings())),
