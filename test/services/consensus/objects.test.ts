@@ -24,9 +24,19 @@ it.each([1, 2])("does not write the seq %i over the seq 2", (seq) => {
 
 it.each(["value", null])("reads the placeholder of %s as damage", (text) => {
   const { objects } = leaderParts();
-  const placeholder = placeholderOf(objectOf("k", 6, 1, text));
+  // A later leader has rewritten the object, so its ballot does not tell its version.
+  const placeholder = placeholderOf({ ...objectOf("k", 6, 1, text), ballot: { epoch: 7, seq: 1 } });
   objects.replace(placeholder);
   expect([objects.read("k").kind, placeholder.value === null]).toEqual(["damaged", text === null]);
+});
+
+it("rebuilds a tombstone whose key and ballot give its hash, and stores it again", async () => {
+  const { objects, storage, clock } = leaderParts();
+  const tombstone = objectOf("k", 6, 1, null);
+  objects.replace(placeholderOf(tombstone));
+  expect(objects.read("k")).toEqual({ kind: "found", object: tombstone });
+  await clock.settle();
+  expect(storage.read("demo", "k")).toMatchObject({ object: { version: tombstone.version } });
 });
 
 it("follows each change of the reap floor, which counts only in its epoch", () => {
