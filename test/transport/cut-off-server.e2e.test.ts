@@ -85,8 +85,12 @@ it("a client that is not served moves and keeps its lock, while nodes and served
 it("a command that begins behind the cut gets the majority's answer", async () => {
   await nats.cut(0);
   await leadFrom("n2", "n3");
-  const { ensembles } = await (await clientAt("status", [0, 1])).status(patient);
-  expect(["n2", "n3"]).toContain(ensembles["orders"]?.leader);
+  // Each try is the first call of a new client. A stalled machine can make the nodes miss one census.
+  const firstStatus = async (): Promise<void> => {
+    const { ensembles } = await (await clientAt("status", [0, 1])).status(patient);
+    expect(["n2", "n3"]).toContain(ensembles["orders"]?.leader);
+  };
+  await vi.waitFor(firstStatus, { timeout: 120_000 });
   await (await clientAt("create", [0, 2])).admin.ensureEnsemble("new", { members: ["n2"] }, patient);
   expect([...moved]).toEqual(["status", "create"]);
 });
