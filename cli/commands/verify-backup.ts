@@ -3,7 +3,7 @@ import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import { MalformedText } from "#common/input/lines";
 import { isError } from "#common/realms";
-import { NoBackup, omissions } from "#services/backup/file-format";
+import { EmptyFile, NoBackup, omissions } from "#services/backup/file-format";
 import { type BackupSummary, summarize } from "#services/backup/summary";
 import { showText } from "#services/rpc/values/value-text";
 import { shownOn } from "../terminal/backup-report.ts";
@@ -19,7 +19,8 @@ export async function verifyBackup(file: string, options: { readonly json?: true
     const summary = await progress.during(() => summarize(file, shownOn(terminal, progress)));
     terminal.out(options.json === true ? `${toJson({ file, sound: true, ...summary })}\n` : show(file, summary));
   } catch (cause) {
-    if (cause instanceof NoBackup) throw new UsageError(`${file} is not the data directory of a node, and no backup`);
+    if (cause instanceof NoBackup || cause instanceof EmptyFile)
+      throw new UsageError(`${file} is not the data directory of a node, and no backup`);
     if (cause instanceof MalformedText)
       throw new UsageError(`${file} is not the data directory of a node, and no plain backup: ${cause.message}`);
     if (isError(cause) && "syscall" in cause)

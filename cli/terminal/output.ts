@@ -95,3 +95,22 @@ export function table(cells: readonly (readonly string[])[]): string {
     )
     .join("");
 }
+
+/** Gathers the warnings of a command that succeeds: for `warnAfterwards`, and for the field `warnings` of its report. */
+export class Advice {
+  readonly #terminal: Terminal;
+  readonly #warnings: string[] = [];
+
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal;
+  }
+
+  readonly add = (warning: string): void => {
+    this.#warnings.push(warning);
+    this.#terminal.warnAfterwards?.(warning);
+  };
+
+  report(): { readonly warnings?: readonly string[] } {
+    return this.#warnings.length === 0 ? {} : { warnings: this.#warnings };
+  }
+}

@@ -168,6 +168,13 @@ export class NoBackup extends QuorateError {
   }
 }
 
+/** The file has no line. A restore takes it for a backup that was cut off, as when a pipe's writer has failed. */
+export class EmptyFile extends QuorateError {
+  constructor(name: string) {
+    super("CORRUPT", damaged(name).message);
+  }
+}
+
 /** A backup that can be read only once. */
 export interface StreamedBackup {
   /** Names the source in messages. */
@@ -323,7 +330,8 @@ async function* checkedLines(
   }
   const expected = endOf(hash.digest("hex"), Array.isArray(end?.lacks) ? end.lacks.map(String) : []);
   const isIntact = end?.sha256 === expected.sha256 && end.lacksSha256 === expected.lacksSha256;
-  if (head === undefined || !isIntact) throw damaged(name);
+  if (head === undefined) throw new EmptyFile(name);
+  if (!isIntact) throw damaged(name);
   verified(expected, head);
 }
 

@@ -6,10 +6,11 @@ import { existsSync } from "node:fs";
 import { link, rename, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { BackupReport } from "../types/public-types.ts";
-import { NoBackup } from "./file-format.ts";
+import { EmptyFile, NoBackup } from "./file-format.ts";
 import type { Gaps } from "./gaps.ts";
 import type { ProgressSink } from "./job.ts";
 import { type Output, syncDirectory, writeOutput } from "./output-file.ts";
+import { lacksRules } from "./restore-access.ts";
 import { type BackupSummary, summarize } from "./summary.ts";
 
 export type Contents = Pick<BackupSummary, "entries" | "ringEntries" | "lacks">;
@@ -70,9 +71,11 @@ export class Replacement {
     try {
       return worseBecause(newer, await summarize(path, { progress: this.#progress }));
     } catch (error) {
-      if (error instanceof NoBackup || size === 0) return undefined;
+      if (error instanceof NoBackup || error instanceof EmptyFile) return undefined;
       // A file that is damaged, unreadable or of a later release may still have the only copy of some data.
-      const isWorse = newer.lacks.length > 0 || 2 * (await stat(successor)).size < size;
+      // Each run without --access lacks the rules, so that gap would keep every file that is compressed in place.
+      const hasGaps = newer.lacks.some((gap) => !gap.includes(lacksRules));
+      const isWorse = hasGaps || 2 * (await stat(successor)).size < size;
       return isWorse ? "may be worse than one that cannot be checked" : undefined;
     }
   }

@@ -26,6 +26,10 @@ it.each(["demo", "spread"])("an export of %s warns of the counters with its pref
     errs[rest] = (await quorate(`kv export ${name}${rest} --out`, path("all.jsonl"))).err;
   const warning = expect.stringContaining("lacks the counters");
   expect(errs).toEqual({ "": warning, " invoices/": warning, " orders/": "", " --json": "" });
+  const report = async (prefix: string) =>
+    JSON.parse((await quorate(`kv export ${name} ${prefix} --json --out`, path("all.jsonl"))).out);
+  expect(await report("invoices/")).toEqual({ exported: 1, warnings: [warning] });
+  expect(await report("orders/")).toEqual({ exported: 0 });
 });
 
 it.each(['{"header":{"cluster_id":1}}', '{"header":{"cluster_id":1,"kvs":[{"key":"YQ=="}]}}', '{"kvs":[]}', "{}"])(
@@ -33,6 +37,8 @@ it.each(['{"header":{"cluster_id":1}}', '{"header":{"cluster_id":1,"kvs":[{"key"
   async (text) => {
     const args = ["kv import demo --format etcd", save("etcd.json", text)] as const;
     expect(await quorate(...args)).toMatchObject({ code: 0, err: expect.stringContaining('no entry in "kvs"') });
-    expect(await quorate(...args, "--json")).toMatchObject({ code: 0, err: "" });
+    const { out, ...rest } = await quorate(...args, "--json");
+    expect(rest).toEqual({ code: 0, err: "" });
+    expect(JSON.parse(out).warnings).toEqual([expect.stringContaining('no entry in "kvs"')]);
   },
 );

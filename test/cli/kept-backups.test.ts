@@ -68,6 +68,15 @@ it.each([
   expect(Object.values(beside(file))).toEqual(isKept ? [text] : []);
 });
 
+it.each([
+  ["the backup lacks the cluster's access rules, which only --access saves", false],
+  ["the backup lacks all data of invoices, which was unavailable", true],
+])("a file that was compressed in place is kept if %s: %s", async (gap, isKept) => {
+  const file = newFile();
+  writeFileSync(file, gzipSync(whole));
+  expect((await write(file, { count: 50, lacks: [gap] })) !== undefined).toBe(isKept);
+});
+
 it("keeps the file behind a link, also on a file system without hard links", async () => {
   const [file, link] = [newFile(), newFile()];
   writeFileSync(file, whole);
@@ -134,6 +143,8 @@ describe("quorate verify FILE", () => {
     ["changed", whole.replace("k49", "k94"), 1],
     ["with a key of another type", whole.replace('"k49"', "49"), 1],
     ["of text", "a note\n", 2],
+    ["without content", "", 2],
+    ["with only a BOM", "\ufeff", 2],
     ["compressed", gzipSync(whole), 2],
   ])("refuses a file %s", async (_, content, code) => {
     expect(await quorate("verify", save("bad.backup", content))).toMatchObject({ code, out: "" });

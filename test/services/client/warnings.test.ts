@@ -60,6 +60,13 @@ it("a rewrite warns exactly if it makes an expiring entry permanent, and does no
   await fc.assert(law, { numRuns: 60 });
 });
 
+it("modify reads through the store's get, which a program may have wrapped", async () => {
+  const store = (await newClient()).ensemble("e");
+  const get = vi.spyOn(store, "get");
+  await store.modify("wrapped", () => 1);
+  expect(get).toHaveBeenCalledOnce();
+});
+
 it("a transaction that reads or deletes an expiring entry is silent", async () => {
   const store = (await newClient()).ensemble("e");
   await store.put("k", 1, { ttlMs: 3_600_000 });
@@ -105,6 +112,23 @@ describe("Keyv", () => {
     await outer.clear();
     expect(warnings).toEqual(once("also clears"));
   });
+
+  it("does not remember a namespace for each of many users", async () => {
+    const store = (await newClient()).ensemble("e");
+    for (let n = 0; n < 2000; n += 1) new KeyvQuorate(store).namespace = `user${n}:cart`;
+    await new Keyv({ store: new KeyvQuorate(store), namespace: "user1999" }).clear();
+    expect(warnings).toEqual([]);
+  });
+
+  it("works on a stand-in whose calls return no promise", async () => {
+    const values = new Map();
+    const standIn = {
+      put: values.set.bind(values),
+      getMany: (keys) => keys.map((key) => ({ value: values.get(key) })),
+    };
+    const cache = new Keyv({ store: new KeyvQuorate(standIn as never) });
+    expect([await cache.set("alice", 1), await cache.get("alice")]).toEqual([true, 1]);
+  });
 });
 
 describe("access rules", () => {
@@ -117,6 +141,7 @@ describe("access rules", () => {
     expect(warnings.splice(0)).toEqual(once("a mirror has ended"));
     await client.admin.setAccess("other", null);
     expect(warnings.splice(0)).toEqual(once("no access rule"));
+    await (await newClient()).admin.setAccess("other", null);
     expect(await quorate("cluster access other --clear --json")).toEqual({ code: 0, out: "{}\n", err: "" });
     expect(warnings).toEqual([]);
     await vi.waitUntil(
@@ -144,9 +169,12 @@ describe("access rules", () => {
     expect(warnings).toEqual(warns ? once("everybody may read") : []);
   });
 
-  it("the command warns a person of that, and not a script", async () => {
+  it("the command warns of that in words or in its report, unless it has --no-access", async () => {
     const file = save("rules.backup", backupOf(rules));
     expect(await quorate("restore", file)).toMatchObject({ code: 0, err: once("everybody may read")[0] });
-    expect(await quorate("restore --json", file)).toMatchObject({ code: 0, err: "" });
+    const { out, ...rest } = await quorate("restore --json", file);
+    expect(rest).toEqual({ code: 0, err: "" });
+    expect(JSON.parse(out).warnings).toEqual(once("everybody may read"));
+    expect(await quorate("restore --no-access", file)).toMatchObject({ code: 0, err: "" });
   });
 });
