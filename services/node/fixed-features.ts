@@ -8,7 +8,13 @@ import { missedWritesFeature } from "#machines/protocol/consensus/lag";
 /** The versions of each member, or undefined for one that has not announced itself since this node started. */
 export type MemberVersions = readonly (Versions | undefined)[];
 
-const announcedFeatures: readonly string[] = [expiryClockFeature, missedWritesFeature, writeChainsFeature];
+const announcedFeatures: readonly string[] = [
+  "copied-epochs",
+  "exact-copies",
+  expiryClockFeature,
+  missedWritesFeature,
+  writeChainsFeature,
+];
 
 /** Reap floors need no announcement, because each member reports its floor before a tombstone is reaped. */
 export function fixedMembersUse(feature: string, members: () => MemberVersions): boolean {

@@ -7,7 +7,11 @@ import { beginStory } from "./story.ts";
 
 const losses: Record<string, (disk: SimulatedDisk) => void> = {
   "its newest writes": (disk) => disk.loseNewest(2),
-  "a part of its objects": (disk) => disk.loseObjects(0.3),
+  "a part of its objects": (disk) => {
+    // The drawn loss alone may spare the log, from which the start would restore everything.
+    loseKey(disk, "demo", "k0");
+    disk.loseObjects(0.3);
+  },
   "a row of its index and the log file with that object": (disk) => loseKey(disk, "demo", "k9"),
 };
 

@@ -128,7 +128,8 @@ describe("a list", () => {
   });
 
   it("says that a key is gone only when a quorum of this epoch has its tombstone", async () => {
-    const cluster = await serving();
+    // With copied epochs, the followers' copies would settle the tombstone before the list.
+    const cluster = await serving(["copied-epochs", "exact-copies"]);
     const a = clientOf(cluster, "a").store;
     await ended(cluster, a.put("k", 1));
     await ended(cluster, a.delete("k"));

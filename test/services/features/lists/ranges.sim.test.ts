@@ -15,8 +15,8 @@ import { seededRandom, type TestCluster } from "../../node/cluster.ts";
 const keys = Array.from({ length: 4000 }, (_, n) => `s/${String(n).padStart(4, "0")}`);
 const page = { start: "", end: "", after: "", reverse: false, values: false, limit: 1 };
 
-async function filled(): Promise<{ cluster: TestCluster; store: EnsembleClient }> {
-  const cluster = await serving();
+async function filled(lacking?: string[]): Promise<{ cluster: TestCluster; store: EnsembleClient }> {
+  const cluster = await serving(lacking);
   const { store } = clientOf(cluster, "a");
   for (let at = 0; at < keys.length; at += 500)
     await ended(cluster, Promise.all(keys.slice(at, at + 500).map((key) => store.put(key, 1))));
@@ -101,14 +101,19 @@ it("a cached page does not show a write that no quorum has (S1)", async () => {
   await expect(ended(cluster, store.list({}, { timeoutMs: 200 }).toArray())).rejects.toThrow(QuorateError);
 });
 
-it("a new leader writes old objects again before it lists them (R17)", async () => {
-  const { cluster, store } = await filled();
+it.each([
+  ["writes old objects again before it lists them", ["copied-epochs", "exact-copies"]],
+  ["lists old objects without a write, if its fixed members have announced copied epochs", []],
+])("a new leader %s (R17)", async (_, lacking) => {
+  const { cluster, store } = await filled(lacking);
   await cluster.clock.advance(1000);
   cluster.kill((await cluster.serving()).name);
   await cluster.serving();
   const before = cluster.counts.get("put") ?? 0;
   expect(await ended(cluster, store.list({}, { limit: 1000 }).toArray())).toHaveLength(1000);
-  expect((cluster.counts.get("put") ?? 0) - before).toBeGreaterThanOrEqual(1000);
+  const puts = (cluster.counts.get("put") ?? 0) - before;
+  if (lacking.length > 0) expect(puts).toBeGreaterThanOrEqual(1000);
+  else expect(puts).toBe(0);
 });
 
 it("a lost object is fetched for a list, and is an error if nobody has it (S4)", async () => {
