@@ -137,7 +137,7 @@ class Film {
     await page.locator('[data-seat] :text-is("2 keys")').nth(2).waitFor();
     for (let ms = 0; ms < 2700; ms += 100) {
       await page.evaluate(`for (const one of dots)
-        one.currentTime = ${ms} % (one.effect.target.matches(".heartbeat, .echo") ? 1700 : Infinity)`);
+        one.currentTime = ${ms} - (one.effect.target.matches(".heartbeat, .echo") ? ${ms} % 350 : 0)`);
       await this.#addFrame(100);
     }
     await page.evaluate("holder.disconnect(); for (const one of dots) one.cancel()");

@@ -21,7 +21,8 @@ const stageMs = 600;
  * Heartbeats never end, and a running animation makes the browser draw every frame. So theirs are paused, and a timer
  * advances them by this much.
  */
-const beatStepMs = 200;
+const beatStepMs = 350;
+const beatTravelMs = 4 * beatStepMs;
 
 function advanceBeats(layer: Element | null): void {
   for (const dot of layer?.querySelectorAll(".heartbeat, .echo") ?? [])
@@ -35,10 +36,11 @@ function advanceBeats(layer: Element | null): void {
 /** The operation and the key of the newest traced call. */
 export const lastCall = signal("");
 
-function delayOf({ kind }: Hop): number {
-  if (kind !== "heartbeat" && kind !== "echo") return stageMs * callStages.indexOf(kind);
+function timingOf({ kind }: Hop): { readonly delayMs: number; readonly durationMs: number } {
+  if (kind !== "heartbeat" && kind !== "echo")
+    return { delayMs: stageMs * callStages.indexOf(kind), durationMs: travelMs };
   // Half a step ahead, a dot never rests beneath a disc.
-  return (kind === "echo" ? travelMs : 0) - beatStepMs / 2;
+  return { delayMs: (kind === "echo" ? beatTravelMs : 0) - beatStepMs / 2, durationMs: beatTravelMs };
 }
 
 /** Each link carries one dot of a kind at a time, so no load makes the picture busier than that. */
@@ -68,7 +70,10 @@ export function LiveTraffic({ hub, seats }: Readonly<{ hub: Point; seats: Readon
       const link = `${hop.kind} ${hop.from} ${hop.to}`;
       // The entries that were there at the start are history.
       if (seen.current === 0 || started.has(link) || now < (dots.value.get(link)?.freeAtMs ?? 0)) continue;
-      started.set(link, { ...hop, freeAtMs: now + delayOf(hop) + travelMs });
+      const { delayMs, durationMs } = timingOf(hop);
+      // The next heartbeat waits for the echo, so that the two keep their order.
+      const busyMs = hop.kind === "heartbeat" ? 2 * durationMs : durationMs;
+      started.set(link, { ...hop, freeAtMs: now + delayMs + busyMs });
     }
     seen.current = entries.at(-1)?.serial ?? 0;
     if (started.size > 0) dots.value = new Map([...dots.value, ...started]);
@@ -84,12 +89,13 @@ export function LiveTraffic({ hub, seats }: Readonly<{ hub: Point; seats: Readon
         const from = seats.get(dot.from);
         const to = seats.get(dot.to);
         if (from === undefined || to === undefined) return null;
+        const { delayMs, durationMs } = timingOf(dot);
         const style = {
           "--from": place(from),
           "--hub": place(hub),
           "--to": place(to),
-          animationDuration: `${travelMs}ms`,
-          animationDelay: `${delayOf(dot)}ms`,
+          animationDuration: `${durationMs}ms`,
+          animationDelay: `${delayMs}ms`,
         };
         return (
           <span key={`${link} ${dot.freeAtMs}`} class={dot.kind} data-traffic={link} style={style}>
