@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -159,7 +159,19 @@ class Film {
     await page.emulateMedia({ reducedMotion: "reduce" });
   }
 
+  /** All frames get one palette, which halves the size of the film. It is taken from a sheet of every eighth frame. */
   async save(name: string): Promise<void> {
+    const frames = readdirSync(this.#folder)
+      .filter((file) => /^frame\d+\.png$/.test(file))
+      .map((file) => join(this.#folder, file));
+    const samples = frames.filter((_, at) => at % 8 === 0).map((file) => readFileSync(file, "base64"));
+    const sheet = await this.#page.context().browser()!.newPage();
+    await sheet.setContent(samples.map((data) => `<img src="data:image/png;base64,${data}">`).join(""));
+    const palette = join(this.#folder, "palette.png");
+    await sheet.screenshot({ path: palette, fullPage: true });
+    await sheet.close();
+    await shrink(palette);
+    await promisify(execFile)("pngquant", ["--nofs", "--map", palette, "--force", "--ext", ".png", ...frames]);
     await promisify(execFile)("apngasm", [join(target, `page-${name}.png`), join(this.#folder, "frame001.png"), "-z0"]);
   }
 
