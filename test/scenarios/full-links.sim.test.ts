@@ -1,5 +1,6 @@
 /** A full link slows calls down and deposes no leader, but it does not hide a failure either: decision 0041. */
 import { expect, test, vi } from "vitest";
+import { hungAfterMs } from "#services/runtime/disk-watch";
 import { SimulatedBus } from "#simulation/network";
 import { isOf, Script } from "#test/planted/script";
 import { beginDistant, loop, narrow, openLoop } from "./distant.ts";
@@ -93,6 +94,8 @@ test.each(["pause", "hung disk"])("a leader with a full link is still replaced a
   const { s, leader, ensemble } = await beginDistant("failure", 2);
   narrow(s, 20);
   const failsAtMs = s.nowMs + 4000;
+  // Puts do not wait for the leader's disk, so its write must first count as hung (R31).
+  const withinMs = fault === "pause" ? 5000 : hungAfterMs + 2000;
   s.cluster.at(failsAtMs, () =>
     fault === "pause" ? s.cluster.pause(leader, "pause") : s.cluster.host(leader).disk.hang(),
   );
@@ -100,7 +103,7 @@ test.each(["pause", "hung disk"])("a leader with a full link is still replaced a
   await loop(
     s,
     8,
-    () => !isReplaced() && s.nowMs < failsAtMs + 5000,
+    () => !isReplaced() && s.nowMs < failsAtMs + withinMs,
     (n) => ensemble.put(`k${n}`, "x".repeat(100_000), { timeoutMs: 1500 }),
   );
   expect(isReplaced()).toBe(true);
