@@ -3,6 +3,8 @@ import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";
+import { Cluster } from "#simulation/cluster";
+import { Waits } from "#simulation/workloads/waits";
 import { beginDistant, loop } from "./distant.ts";
 
 beforeAll(async () => void (await Promise.all([loadLocks(), loadTransactions()])));
@@ -74,4 +76,28 @@ test.each([
   await s.wait(300);
   await s.settle(api.admin.stepDown("demo", { to: isChosen ? follower : undefined, timeoutMs: 20_000 }), 3000);
   expect(await s.leader(leader)).toEqual(isChosen ? follower : expect.any(String));
+});
+
+test.each([
+  ["the ensemble that is written", "busy"],
+  ["an idle ensemble of that node", "idle"],
+])("a change of members passes a leader whose disk stalls, for %s", async (_, changed) => {
+  const cluster = new Cluster({ seed: 1, nodes: 4, ensembles: {}, members: ["n1", "n2", "n3", "n4"] });
+  const waits = new Waits(cluster, "service");
+  for (const name of cluster.nodeNames) cluster.start(name);
+  const client = cluster.client("admin");
+  for (const name of ["busy", "idle"]) {
+    await waits.ask(client, "the creation", (admin) => admin.ensureEnsemble(name, { members: ["n1", "n2", "n3"] }));
+    await waits.pass(3000);
+    // The client sends its commands to n1, which relays them to the leader.
+    await waits.ask(client, "the handover", (admin) => admin.stepDown(name, { to: "n2" }));
+  }
+  await waits.pass(3000);
+  cluster.host("n2").disk.hang();
+  await waits.ask(client, "a put", () => client.api.ensemble("busy").put("k", 1));
+  await waits.pass(3000);
+  expect(cluster.leader(changed)).toBe("n2");
+  const beganMs = cluster.nowMs;
+  await waits.ask(client, "the change", (admin) => admin.updateMembers(changed, [{ add: "n4" }]));
+  expect(cluster.nowMs - beganMs).toBeLessThan(3000);
 });
