@@ -136,6 +136,21 @@ describe("a drawing", () => {
     expect(await within(300, 300)).toEqual(straight);
   });
 
+  it("keeps a chain straight that would not fit in rows either", async () => {
+    const states = Array.from({ length: 20 }, (_, n) => [`s${n}`, { on: { NEXT: `s${Math.min(19, n + 1)}` } }]);
+    const chain = chartDefinition(createMachine({ initial: "s0", states: Object.fromEntries(states) }));
+    for (const [side, isStraight] of [
+      [2000, false],
+      [300, true],
+    ] as const) {
+      const view = { ...wholeView, hasLabels: false, hasEventNames: true, room: { width: side, height: side } };
+      const { drawing } = gridLayout(chain, view);
+      expectSound(drawing);
+      expect(new Set(drawing.boxes.map(({ x }) => x)).size === 1).toBe(isStraight);
+      expect(await layoutChart(chain, view)).toEqual(drawing);
+    }
+  });
+
   it("folds a long chain into rows at once, and ends long names in an ellipsis", () => {
     const name = (n: number): string => `page${Math.max(0, Math.min(n, 99))}${"x".repeat(100)}`;
     const states = Array.from(

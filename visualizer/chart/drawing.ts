@@ -63,6 +63,11 @@ export function roomOf(width: number, height: number): Size {
   return { width: Math.floor(width / 20) * 20, height: Math.floor(height / 20) * 20 };
 }
 
+/** A view that names no room has room for everything. */
+export function fitsRoom({ width, height }: Size, { room }: ChartView): boolean {
+  return room === undefined || (width <= room.width && height <= room.height);
+}
+
 /** A state. Its lines are placed relative to it. */
 export interface Box extends Rectangle {
   readonly path: string;

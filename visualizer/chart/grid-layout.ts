@@ -4,7 +4,7 @@
  */
 import { noLabel, titleRow } from "./boxes.ts";
 import type { ChartDefinition } from "./definition.ts";
-import type { ChartView, Drawing, Edge, Point, Rectangle } from "./drawing.ts";
+import { type ChartView, type Drawing, type Edge, fitsRoom, type Point, type Rectangle } from "./drawing.ts";
 import { assemble, type PartContent, headOf, inset, type ChartPart, partsOf, scaleOf } from "./parts.ts";
 
 /** Half the distance between the arrows of two directions. */
@@ -18,7 +18,9 @@ export function gridLayout(definition: ChartDefinition, view: ChartView): { draw
   if (view.listAspect !== undefined)
     return { drawing: { machine: definition.id, ...inList(root, view.listAspect) }, isFinal: true };
   const isFinal = (part: ChartPart): boolean => suitsGrid(part) && part.children.every(isFinal);
-  return { drawing: { machine: definition.id, ...allInGrids(root) }, isFinal: isFinal(root) };
+  const folded = allInGrids(root);
+  const content = fitsRoom(folded, view) ? folded : allInGrids(root, true);
+  return { drawing: { machine: definition.id, ...content }, isFinal: isFinal(root) };
 }
 
 /** Packs a part's children like words in a paragraph, and draws no arrows. */
@@ -45,8 +47,12 @@ function inList({ children }: ChartPart, aspect: number): PartContent {
   return assemble({ width: width - listGap + inset, height: y + rowHeight }, cells);
 }
 
-export function allInGrids(part: ChartPart): PartContent {
-  return inGrid(part, part.children.map(allInGrids));
+export function allInGrids(part: ChartPart, isStraight = false): PartContent {
+  return inGrid(
+    part,
+    part.children.map((child) => allInGrids(child, isStraight)),
+    isStraight,
+  );
 }
 
 /** Whether arrows join neighbours only. */
@@ -55,8 +61,11 @@ export function suitsGrid({ children, edges }: ChartPart): boolean {
   return edges.every(({ source, target }) => Math.abs((places.get(source) ?? NaN) - (places.get(target) ?? NaN)) === 1);
 }
 
-/** @param blocks of the part's children. */
-export function inGrid(part: ChartPart, blocks: readonly PartContent[]): PartContent {
+/**
+ * @param blocks of the part's children.
+ * @param isStraight whether a chain keeps to one row or one column.
+ */
+export function inGrid(part: ChartPart, blocks: readonly PartContent[], isStraight = false): PartContent {
   if (blocks.length === 0) return assemble(headOf(part), []);
   let best = arrange(part, blocks, 1);
   for (let columns = 2; columns <= blocks.length; columns += 1) {
@@ -65,6 +74,9 @@ export function inGrid(part: ChartPart, blocks: readonly PartContent[]): PartCon
     // A chain reads best in long rows, as long as they fit.
     if (scaleOf(next) >= Math.min(scaleOf(best), part.edges.length > 0 ? 1.1 : Infinity)) best = next;
   }
+  const isChain = part.edges.length > 0 && suitsGrid(part);
+  if (isStraight && isChain && best.cells.some(({ at }) => at.y !== best.cells[0]!.at.y))
+    best = arrange(part, blocks, 1);
   const block = assemble(best, best.cells);
   const spots = new Map<string, Rectangle>([
     ...block.boxes.map((box) => [box.path, box] as const),
