@@ -32,3 +32,10 @@ export function readStandalone(text: string): KeptTest[] {
       };
     });
 }
+
+/** Returns the name that releases up to 0.8.0 gave the constant of a value. */
+export function numberedName(key: string, taken: ReadonlySet<string>): string {
+  let name = key;
+  for (let at = 2; taken.has(name); at += 1) name = `${key}${at}`;
+  return name;
+}

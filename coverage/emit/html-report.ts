@@ -1,7 +1,7 @@
 /** Formats a coverage report as an HTML page. */
 import type { MutationReport } from "../mutate/mutate.ts";
 import { escape } from "./markup.ts";
-import { listed, listedStubbed, stubbedShare, percent, type Report, scoreText, sizeOf } from "./report.ts";
+import { listed, listedStubbed, caveatsOf, percent, type Report, scoreText, sizeOf } from "./report.ts";
 import { withNames } from "./transition-names.ts";
 import { invariantLines } from "../invariants/describe.ts";
 
@@ -19,7 +19,7 @@ export function toHtml(found: Report, picture = ""): string {
   const rows = found.criteria.map(
     ({ criterion, covered, total, unreachable, ratio }) =>
       `<tr><td>${criterion}</td><td class="n">${percent(ratio)}</td><td><span class="bar"><i style="width:${(ratio * 100).toFixed(1)}%"></i></span></td>` +
-      `<td class="n">${covered} of ${total}${stubbedShare(found, criterion)}</td><td class="n">${unreachable}</td></tr>`,
+      `<td class="n">${covered} of ${total}${caveatsOf(found, criterion)}</td><td class="n">${unreachable}</td></tr>`,
   );
   const named = withNames(found.names);
   const list = (title: string, lines: readonly (readonly [string, string])[]): string =>

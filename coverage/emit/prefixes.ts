@@ -20,7 +20,7 @@ interface Node {
 /** A shorter sequence is easier to read where it is used. */
 const minSharedLength = 70;
 
-function pascalCase(text: string): string {
+export function pascalCase(text: string): string {
   const words = text.match(/[A-Za-z\d]+/g) ?? [];
   const even = words.map((word) => (word === word.toUpperCase() ? word.toLowerCase() : word));
   return even.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join("");

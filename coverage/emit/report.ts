@@ -32,6 +32,11 @@ export interface Report {
   readonly names?: Readonly<Record<string, string>>;
   readonly explored: { readonly states: number; readonly steps: number; readonly complete: boolean };
   readonly criteria: readonly CriterionCoverage[];
+  /**
+   * The number of transitions that the search has not reached, if any. The totals of all criteria but `states`,
+   * `transitions` and `guards` then lack what lies behind them.
+   */
+  readonly unreached?: number;
   /** The uncovered items, each with its reason. */
   readonly uncovered: readonly Pick<CoverageItem, "id" | "criterion" | "unreachable" | "reason">[];
   readonly cuts: readonly string[];
@@ -109,6 +114,7 @@ export function report(
       complete: coverage.complete,
     },
     criteria: coverage.criteria,
+    ...(coverage.unreached !== undefined && { unreached: coverage.unreached }),
     uncovered: coverage.items
       .filter(({ covered }) => !covered)
       .map(({ id, criterion, unreachable, reason }) => ({ id, criterion, unreachable, reason })),
@@ -155,10 +161,13 @@ export function listed({ uncovered }: Report, isUnreachable: boolean): (readonly
 export const listedStubbed = ({ stubbed = [] }: Report): string[] =>
   stubbed.filter((id) => /^(state|transition) /.test(id));
 
-/** Returns the words that follow a criterion's count if stubs have contributed to it. */
-export function stubbedShare({ stubbed = [] }: Report, criterion: string): string {
+/** Returns the words that follow a criterion's count if its total is incomplete, or if stubs have contributed to it. */
+export function caveatsOf({ stubbed = [], unreached = 0, criteria }: Report, criterion: string): string {
   const count = stubbed.filter((id) => criterionOf(id) === criterion).length;
-  return count === 0 ? "" : `, ${count} only through stubs`;
+  const isPartial = unreached > 0 || criteria.some((one) => one.criterion === "transitions" && one.ratio < 1);
+  // The chart declares all items of these criteria. The search finds those of the others.
+  const isDeclared = /^(states|transitions|guards)$/.test(criterion);
+  return (isPartial && !isDeclared ? ", of those reached" : "") + (count === 0 ? "" : `, ${count} only through stubs`);
 }
 
 /** Formats the mutation score both with and without the equivalent mutants. */

@@ -1,7 +1,7 @@
 /** Formats a coverage report for a terminal. */
 import { withoutCommands } from "#common/ci-commands";
 import type { MutationReport } from "../mutate/mutate.ts";
-import { counted, listed, listedStubbed, stubbedShare, percent, type Report, scoreText, sizeOf } from "./report.ts";
+import { counted, listed, listedStubbed, caveatsOf, percent, type Report, scoreText, sizeOf } from "./report.ts";
 import { withNames } from "./transition-names.ts";
 import { headline } from "../check/describe.ts";
 import { invariantLines } from "../invariants/describe.ts";
@@ -14,7 +14,7 @@ export function toText(found: Report): string {
     `${found.machine}: ${sizeOf(found)}`,
     ...found.criteria.map(
       ({ criterion, covered, total, unreachable, ratio }) =>
-        `  ${criterion.padEnd(12)} ${percent(ratio).padStart(6)}  ${covered} of ${total}${stubbedShare(found, criterion)}${unreachable === 0 ? "" : `, ${unreachable} unreachable`}`,
+        `  ${criterion.padEnd(12)} ${percent(ratio).padStart(6)}  ${covered} of ${total}${caveatsOf(found, criterion)}${unreachable === 0 ? "" : `, ${unreachable} unreachable`}`,
     ),
     ...sections(
       "unreachable",

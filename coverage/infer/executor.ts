@@ -26,6 +26,8 @@ export interface Reached {
   readonly depth: number;
   /** The message if the action threw, else null. A failed state is only used to repair the action's payload. */
   readonly error: string | null;
+  /** The ids of the transitions that the action took. */
+  readonly taken: readonly string[];
   /** Whether the state brought a numeric comparison closer to its other result. */
   isCloser?: boolean;
 }
@@ -216,6 +218,7 @@ export class Executor {
       action,
       depth: (parent?.depth ?? 0) + 1,
       error: step.error,
+      taken: step.taken,
     };
     const { comparisons } = this.tracer;
     for (const { operator, operands } of comparisons) {
@@ -261,32 +264,42 @@ export class Executor {
    */
   discoverFields(route: readonly Reached[]): number {
     let world: World | null = null;
-    for (const { action, error } of route) {
-      const uses = this.usage.usesOf(action.move.key);
-      const { template, samples } = action.one;
-      const untyped = new Set<string>();
-      /** Takes the step with a proxy in each missing field, and in the untyped field `only` or else in all of them. */
-      const run = (only?: string): Step | null | undefined => {
-        const note = (path: string, value: unknown): object | undefined => {
-          const isSet = [...samples.keys()].some((set) => `${path}.`.startsWith(`${set}.`));
-          if (isSet || /^(type|actorId)$|\.(stack|cause)$/.test(path)) return undefined;
-          useAt(uses, path);
-          if (samples.has(join(path, classField))) return undefined;
-          if (template.isUntyped(path)) untyped.add(path);
-          const isReplaced = value === undefined || (untyped.has(path) && (only ?? path) === path);
-          return isReplaced ? recordingProxy(uses, path) : undefined;
-        };
-        this.steps += 1;
-        const isList = (path: string): boolean => uses.has(join(path, "*"));
-        return this.untraced(() => probe(() => this.#step(world, action, (payload) => spy(payload, note, isList))));
-      };
-      let step = run();
-      // A proxy fails a check such as `typeof id === "string"`, so a step that throws is repeated with one proxy at a time.
-      for (const path of untyped) if (error !== null && step?.error !== null) step = run(path);
-      if (step?.error !== null) break;
-      world = step.world;
+    for (const reached of route) {
+      const isOnRoute = (step: Step | null | undefined): step is Step =>
+        step?.error === null && isEqual(step.taken, reached.taken);
+      const own = reached.parent?.world ?? null;
+      let step = this.#probe(world, reached);
+      if (!isOnRoute(step) && world !== own) step = this.#probe(own, reached);
+      // The proxies in a probe's context show what later steps read, but a proxy can also change a guard's result.
+      world = isOnRoute(step) ? step.world : reached.world;
     }
     return route.findIndex(({ action }) => action.one.template !== this.usage.templateOf(action.move.key));
+  }
+
+  /** Takes a step of a route from `world`, with a payload that records its reads. */
+  #probe(world: World | null, { action, error }: Reached): Step | null | undefined {
+    const uses = this.usage.usesOf(action.move.key);
+    const { template, samples } = action.one;
+    const untyped = new Set<string>();
+    /** Takes the step with a proxy in each missing field, and in the untyped field `only` or else in all of them. */
+    const run = (only?: string): Step | null | undefined => {
+      const note = (path: string, value: unknown): object | undefined => {
+        const isSet = [...samples.keys()].some((set) => `${path}.`.startsWith(`${set}.`));
+        if (isSet || /^(type|actorId)$|\.(stack|cause)$/.test(path)) return undefined;
+        useAt(uses, path);
+        if (samples.has(join(path, classField))) return undefined;
+        if (template.isUntyped(path)) untyped.add(path);
+        const isReplaced = value === undefined || (untyped.has(path) && (only ?? path) === path);
+        return isReplaced ? recordingProxy(uses, path) : undefined;
+      };
+      this.steps += 1;
+      const isList = (path: string): boolean => uses.has(join(path, "*"));
+      return this.untraced(() => probe(() => this.#step(world, action, (payload) => spy(payload, note, isList))));
+    };
+    let step = run();
+    // A proxy fails a check such as `typeof id === "string"`, so a step that throws is repeated with one proxy at a time.
+    for (const path of untyped) if (error !== null && step?.error !== null) step = run(path);
+    return step;
   }
 
   #step(world: World | null, { move, one, stubs }: Action, watch: (payload: unknown) => unknown): Step | null {

@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import type * as XStateGraph from "xstate/graph";
 import { leafPaths, withAncestors } from "../chart.ts";
+import { beat } from "../heartbeat.ts";
 import { attempt } from "../infer/recording-proxy.ts";
 import { Walk, type Plan, type PlanTest } from "../plan/plan.ts";
 import { RepeatableRandom } from "../random.ts";
@@ -151,7 +152,11 @@ function graphOptions(
 ): GraphOptions {
   return {
     input: start.input,
-    serializeState: serializeState as never,
+    // xstate/graph takes its own steps, so the watchdog would take a long search for a hang of the user's code.
+    serializeState: ((snapshot: AnyMachineSnapshot) => {
+      beat();
+      return serializeState(snapshot);
+    }) as never,
     serializeEvent: ((event: AnyEvent) => keyOf(event, { opaque: "name" })) as never,
     events: ((snapshot: AnyMachineSnapshot) => eventsAt(graph, snapshot)) as never,
     limit: maxGraphSteps,

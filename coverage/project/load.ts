@@ -15,7 +15,7 @@ import { messageOf } from "../world.ts";
 import { QuorateError } from "#common/errors";
 import { locateError } from "./error-location.ts";
 import { loadedInTime } from "./load-deadline.ts";
-import { importModule, importWatched } from "./loader/modules.ts";
+import { importModule, importWatched, isInvalidChart } from "./loader/modules.ts";
 import { checkXStateOf } from "./xstate-version.ts";
 import { watchBlocked, whileLoading } from "../side-effects/block.ts";
 import { BlockedCalls } from "./blocked-calls.ts";
@@ -188,7 +188,9 @@ async function loadFile(
     wanted,
   ).catch((error: unknown) => {
     // The machine may have been in a replaced import.
-    throw error instanceof UsageError ? new UsageError(error.message + replacedIn(replaced)) : error;
+    throw error instanceof UsageError
+      ? new UsageError(error.message + replacedIn(replaced) + (replaced.size > 0 ? `; ${loadAdvice}` : ""))
+      : error;
   });
   noteNames(target, () => {
     const models = found.map(({ model }) => model);
@@ -218,7 +220,7 @@ function checkModelsLoaded(found: Exports, wanted: string, file: string, replace
     if ((wanted === "" || name === wanted) && isLostModel(value))
       throw new QuorateError(
         "CONFIG",
-        `the machine of the model ${name} in ${file} did not load${replacedIn(replaced)}`,
+        `the machine of the model ${name} in ${file} did not load${replacedIn(replaced)}; ${loadAdvice}`,
       );
   }
 }
@@ -493,6 +495,16 @@ function replacedIn(replaced: Attempt["replaced"]): string {
   return list && `. Stand-ins had replaced ${list}`;
 }
 
+const loadAdvice =
+  "if the machine's file has code that cannot run here, as for a browser, move that code into an action, or into " +
+  "a module of its own: an import that throws is replaced by a stand-in";
+
+/** Whether an error of a load needs a correction, wherever the code runs. */
+function isMistake(error: unknown): boolean {
+  const { name, code, loc } = (error ?? {}) as Partial<NodeJS.ErrnoException> & { readonly loc?: unknown };
+  return name === "SyntaxError" || code === "MODULE_NOT_FOUND" || loc !== undefined || isInvalidChart(error);
+}
+
 /** Node.js runs plain JavaScript if it can. Everything else goes through the loader. */
 async function importFile(path: string, file: string, options: LoadOptions, attempt: Attempt): Promise<Exports> {
   const { files = new Set<string>(), conditions, willRun, isAgain, cwd } = options;
@@ -520,6 +532,7 @@ async function importFile(path: string, file: string, options: LoadOptions, atte
       [
         `${file} threw while it was loaded: ${message}${place && ` (at ${place})`}${replacedIn(attempt.replaced)}`,
         ...unsetVariables(path, [...files]),
+        ...(isMistake(error) ? [] : [loadAdvice]),
       ].join("; "),
     );
   }

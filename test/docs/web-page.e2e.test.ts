@@ -65,7 +65,7 @@ async function firstFailure(plan: Plan, bug: keyof typeof bugs | ""): Promise<st
   try {
     // Only the right page checks that each button stands still and is not covered: that takes frames.
     const sut = withoutTimeLimits(await context.newPage(), bug !== "");
-    for (const path of plan.tests) await runPath(plan, path, sut);
+    for (const path of plan.tests) await runPath(plan, path, sut, { strict: true });
     return "";
   } catch (error) {
     return (error as Error).message.replace(/: locator.*/, "");
@@ -101,6 +101,13 @@ describe.skipIf(findChromium() === undefined)("docs/guides/COVERAGE.md: a real w
     const plan = planTests(checkoutModel, { maxSteps: 10 });
     for (const { ratio } of plan.coverage.criteria) expect(ratio).toBe(1);
     expect(await firstFailure(plan, "")).toBe("");
+  });
+
+  it("has the plans whose lengths the guide gives", () => {
+    const stepsOf = (options: object): number => planTests(checkoutModel, { ...options, maxSteps: 10 }).steps;
+    const guide = readFileSync(join(import.meta.dirname, "../../docs/guides/COVERAGE.md"), "utf8");
+    const [, ...figures] = /has (\d+) steps\. Without it, the plan has (\d+)/.exec(guide) ?? [];
+    expect(figures.map(Number)).toEqual([stepsOf({ cover: ["states", "transitions"] }), stepsOf({})]);
   });
 
   it("finds a fault, and says which steps lead there", async () => {

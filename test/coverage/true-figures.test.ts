@@ -1,0 +1,48 @@
+/** docs/reference/GENERATED_TESTS.md, "What is covered": the search goes as far as it can, and the report says how far. */
+import { expect, it } from "vitest";
+import { defineModel, findModel, planTests, report, toHtml, toText } from "#coverage/coverage";
+import { compared, edited, listedFileOf, machineOf, planOf } from "./chart-source.ts";
+
+it.each([2, 4])("the answers to %i requests in a row are each matched by sender and id", (count) => {
+  const isAnswer = 'context.asked !== null && event.from === "server" && event.id === context.asked.id';
+  const states = Array.from(
+    { length: count },
+    (_, at) => `
+    idle${at}: { on: { ask${at}: {
+      target: "busy${at}", actions: assign({ asked: ({ event }) => (event.from === "user" ? event : null) }),
+    } } },
+    busy${at}: { on: { answer${at}: [
+      { guard: ({ context, event }) => ${isAnswer} && event.ok, target: "idle${at + 1}" },
+      { guard: ({ context, event }) => ${isAnswer} && !event.ok, target: "idle${at}" },
+    ] } },`,
+  );
+  const config = `{ context: { asked: null }, initial: "idle0", states: { ${states.join("")} idle${count}: {} } }`;
+  const { model, routes } = findModel(machineOf(config));
+  const { criteria } = planTests(model, { routes }).coverage;
+  expect(criteria.find(({ criterion }) => criterion === "transitions")).toMatchObject({ covered: 3 * count });
+});
+
+it.each(["||", "??"])("an input that now replaces a constant through %s needs a test", async (operator) => {
+  const source = `setup({ types: { input: {} as { title: string; size?: "small" | "large" } } })`;
+  const config = `{ context: ({ input }) => ({ title: input.title, size: "small" }), initial: "a", states: { a: {} } }`;
+  const text = listedFileOf(planOf(machineOf(config), source));
+  const changed = machineOf(edited(config, ['"small"', `input.size ${operator} "small"`]));
+  expect((await compared(text, planOf(changed, source))).differences).toMatchObject([{ kind: "new" }]);
+});
+
+const safe = `{ initial: "shut", states: {
+  shut: { on: { open: { guard: ({ event }) => event.code === 7, target: "open" } } },
+  open: { on: { close: "shut" } },
+} }`;
+
+it.each([
+  [{ events: { open: { wrong: { code: 1 } } } }, true],
+  [{ events: { open: { right: { code: 7 } } } }, false],
+  [{ events: { open: { wrong: { code: 1 } } }, unreachable: { "transition *": "nobody knows the code" } }, false],
+])("for the model %j, it is %s that the figures are of those reached", (options, isPartial) => {
+  const found = report(
+    planTests(defineModel(machineOf(safe), options as object), { cover: ["effects", "conditions"] }),
+  );
+  for (const text of [toText(found), toHtml(found)])
+    expect(text.match(/of those reached/g) ?? []).toHaveLength(isPartial ? 2 : 0);
+});
