@@ -62,6 +62,7 @@ export const stages = {
   tests: {
     check: () => npm(["run", "check"]),
     "api-reference": checkApiReference,
+    "generated-tests": () => npm(["run", "coverage:generate", "--", "--check"]),
     quick: vitestStep((report) => npm(["test", "--", ...report])),
     slow: vitestStep((report) => node([...vitest, "--project=slow*", ...report])),
   },

@@ -1,5 +1,4 @@
-/** The models of the catalogue's machines, one each, and what test/generated holds of them. */
-import { join } from "node:path";
+/** The models of the catalogue's machines, one each. */
 import type { AnyStateMachine } from "xstate";
 import type { Model } from "#coverage/coverage";
 import { candidateModel } from "./models/candidate.ts";
@@ -35,8 +34,3 @@ export const models: Readonly<Record<string, Model>> = Object.fromEntries(
     workerModel,
   ].map((model) => [model.name, model as unknown as Model<AnyStateMachine>]),
 );
-
-/** What a machine's chart does, as written down: see written.ts. */
-export function writtenPath(name: string): string {
-  return join(import.meta.dirname, `../generated/${name}.txt`);
-}

@@ -12,7 +12,7 @@ import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { openStorage } from "#services/node/open-stores";
 import { connectNatsBus } from "#transport/nats-bus";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
-import { peerHostModel } from "./models/peer-host.ts";
+import { peerHostModel } from "./real-peer-model.ts";
 import { realPeer } from "./real-peer.ts";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 

@@ -22,7 +22,7 @@ import type { NodeServices } from "#services/consensus/peer-host-options";
 import { Tracer } from "#services/runtime/tracer";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { damagedKey, hostInput, hostSettings } from "./models/peer-host.ts";
+import { damagedKey, hostInput, hostSettings } from "./real-peer-model.ts";
 import { BareStorage } from "#test/services/runtime/bare-storage";
 
 let damages = 0;

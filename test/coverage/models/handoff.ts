@@ -1,5 +1,5 @@
 /** What the host of a handoff reports to its chart. */
-import { defineModel } from "#coverage/coverage";
+import { defineModel } from "quorate/coverage";
 import { handoffMachine } from "#machines/handoff/machine";
 
 export const handoffModel = defineModel(handoffMachine, {

@@ -1,5 +1,5 @@
 /** The lease with what can be told to it. */
-import { defineModel } from "#coverage/coverage";
+import { defineModel } from "quorate/coverage";
 import { leaseMachine } from "#machines/lease/machine";
 
 export const leaseModel = defineModel(leaseMachine, {

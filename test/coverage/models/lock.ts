@@ -1,5 +1,5 @@
 /** What a leader answers to a claim for a lock, and what its owner and its session do. */
-import { defineModel } from "#coverage/coverage";
+import { defineModel } from "quorate/coverage";
 import { lockMachine } from "#machines/lock/machine";
 
 export const lockModel = defineModel(lockMachine, {

@@ -2,7 +2,7 @@
  * The manager of node n1: with an empty directory, one of a member, one that was removed, one that has accepted to make a cluster with
  * n2.
  */
-import { defineModel } from "#coverage/coverage";
+import { defineModel } from "quorate/coverage";
 import { managerMachine } from "#machines/manager/machine";
 import type { ManagerContext, ManagerRecord } from "#machines/manager/types";
 import {
@@ -24,9 +24,15 @@ const other = { name: "n2", instance: "22222222" };
 const before = { name: "n0", instance: "00000000" };
 const call = { timeoutMs: 2500 };
 
+/** The cluster has no features, so that a release that adds one changes no test. */
+const clusterWith = (id: string, first: readonly (typeof other)[]): ClusterState => ({
+  ...newCluster(id, first),
+  features: [],
+});
+
 /** The cluster of n2, with n1 in it or not. */
 function clusterOf2(id: string, own: string | null, leaving = false): ClusterState {
-  const made = newCluster(id, [other]);
+  const made = clusterWith(id, [other]);
   const nodes = own === null ? [] : [{ name: self, incarnation: 1, instance: own, leaving }];
   return {
     ...made,
@@ -36,7 +42,7 @@ function clusterOf2(id: string, own: string | null, leaving = false): ClusterSta
 
 /** What two make together: not a cluster before both have accepted it. */
 function proposed(id: string, ...first: readonly (typeof other)[]): ClusterState {
-  return { ...newCluster(id, first), enabled: false };
+  return { ...clusterWith(id, first), enabled: false };
 }
 
 const own = { name: self, instance };
@@ -82,6 +88,18 @@ const said = (state: (context: ManagerContext) => ClusterState | null, parts: ob
   });
 };
 
+/** Limits a case to the first answer of a first start, so that its test shows what this answer alone does. */
+function ifFirstAnswer<P>(payload: (at: At) => P, members: readonly string[] = [self, other.name]) {
+  return (at: At): P | undefined => {
+    const { context } = at;
+    const isFirst = context.record === null && context.change === null && context.answers.length === 0;
+    return isFirst && context.members.join() === members.join() ? payload(at) : undefined;
+  };
+}
+
+/** The same where n0 is the one that proposes. */
+const ifSecond = <P>(payload: (at: At) => P) => ifFirstAnswer(payload, [before.name, self]);
+
 export const managerModel = defineModel(managerMachine, {
   name: "manager",
   // A call can time out before it is time to gossip.
@@ -93,6 +111,7 @@ export const managerModel = defineModel(managerMachine, {
       second: { record: null, members: [before.name, self] },
       alone: { record: null, members: [self] },
       accepted: record("accepted", proposed("cluster5", own, other)),
+      acceptedWithOtherOptions: { ...record("accepted", proposed("cluster5", own, other)), members: [self, "n3"] },
       member: record("member", clusterOf2("cluster2", instance)),
       removed: record("removed", clusterOf2("cluster2", instance)),
     },
@@ -105,6 +124,19 @@ export const managerModel = defineModel(managerMachine, {
       takenIn: said((context) => clusterOf2(idOf(context), instance)),
       accepted: said(() => proposed("cluster5", own, other)),
       proposal: said(() => proposed("cluster6", before, own), before),
+      proposalForOtherDirectory: ifSecond(
+        said(() => proposed("cluster6", before, { ...own, instance: "99999999" }), before),
+      ),
+      proposalWithOtherMembers: ifSecond(
+        said(() => proposed("cluster6", before, own), { ...before, members: ["n0", "n3"] }),
+      ),
+      noneOfProposer: ifSecond(said(() => null, before)),
+      noneWithOtherMembers: ifFirstAnswer(said(() => null, { members: [other.name, "n3"] })),
+      noneWithoutMembers: ifFirstAnswer(said(() => null, { members: [] })),
+      clusterOfStranger: (at) =>
+        at.context.change?.known === null ? said(() => clusterOf2("cluster4", null), { name: "n3" })(at) : undefined,
+      clusterOfItself: (at) =>
+        at.context.change?.target === "" ? said(() => clusterOf2("cluster3", instance), { name: self })(at) : undefined,
       none: said(() => null),
       ofItself: said(() => null, { name: self }),
       ofStranger: said(() => null, { name: "n3", members: [] }),
@@ -114,7 +146,8 @@ export const managerModel = defineModel(managerMachine, {
       withoutMe: answered("ok", () => clusterOf2("cluster2", null)),
       inDoubt: answered("UNKNOWN_OUTCOME", () => null),
       refused: answered("UNAVAILABLE", () => null),
-      earlier: answered("ok", () => null, 1),
+      inDoubtWithMe: answered("UNKNOWN_OUTCOME", () => clusterOf2("cluster2", instance)),
+      earlier: answered("ok", () => clusterOf2("cluster2", instance), 1),
     },
     gossiped: {
       named: gossipWith(() => ({})),
@@ -139,4 +172,8 @@ export const managerModel = defineModel(managerMachine, {
     first: known === null || known.phase === "accepted" ? members : [],
     answers: answers.map(({ name, state }) => [name, state?.id, state?.enabled]),
   }),
+  unreachable: {
+    "condition action on entry of joining.asking [context.change?.target is given] = false":
+      "only `join` leads there, and `beginJoin` sets the target",
+  },
 });

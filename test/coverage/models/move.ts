@@ -1,5 +1,5 @@
 /** What the leader of the root ensemble reports to the chart of a move. */
-import { defineModel } from "#coverage/coverage";
+import { defineModel } from "quorate/coverage";
 import { moveMachine } from "#machines/move/machine";
 
 export const moveModel = defineModel(moveMachine, {

@@ -2,7 +2,7 @@
  * Peer `a` of the ensemble {a, b, c}: what its host, its fellow peers and time can do to it, while the third member is
  * replaced (c by d, d by c), or `a` itself is to be a member no more.
  */
-import { defineModel, type ModelOptions } from "#coverage/coverage";
+import { defineModel, type ModelOptions } from "quorate/coverage";
 import { peerMachine } from "#machines/peer/machine";
 import type { PeerContext, PeerEventOf, PeerInput } from "#machines/peer/types";
 import {
@@ -49,6 +49,8 @@ const epochOf = ({ promised, fact }: PeerContext): number => Math.max(promised.e
 
 const thirdOf = ({ fact }: PeerContext): PeerId => (newestView(fact).includes("d") ? "d" : "c");
 const isAlone = ({ fact }: PeerContext): boolean => fact.views.flat().join() === "a";
+/** Without leases, only the acceptance of a commit differs. Such a peer gets no votes and no changes, which keeps the search small. */
+const hasNoLease = ({ settings: own }: PeerContext): boolean => own.leaseMs === 0;
 const replacement = (fact: Fact): View => ["a", "b", newestView(fact).includes("d") ? "c" : "d"];
 
 /** A fact of `leader` over the peer's own views. */
@@ -81,8 +83,10 @@ function commit(make: (context: PeerContext) => { readonly by: string; readonly 
 function next(step: (fact: Fact) => Fact | undefined) {
   return commit((context) => {
     const leader = context.fact.leader === "" ? "b" : context.fact.leader;
-    if (leader === context.self) return undefined;
-    const fact = step(factFrom(context, leader, Math.max(1, context.fact.epoch), context.fact.seq));
+    if (leader === context.self || hasNoLease(context)) return undefined;
+    // A deposed leader is one epoch behind, because `abstract` does not tell larger gaps apart.
+    const epoch = Math.max(1, context.fact.epoch, context.promised.epoch - 1);
+    const fact = step(factFrom(context, leader, epoch, context.fact.seq));
     return fact === undefined ? undefined : { by: leader, fact };
   });
 }
@@ -91,7 +95,8 @@ function next(step: (fact: Fact) => Fact | undefined) {
 function answer(peer: "b" | "third" | "stranger", body: (context: PeerContext) => ReplyBody | undefined, above = 0) {
   return ({ context, nowMs }: At) => {
     const { round, promised } = context;
-    const made = round === null ? undefined : body(context);
+    const isSilent = hasNoLease(context) && context.expectedReplyKind !== "probed";
+    const made = round === null || isSilent ? undefined : body(context);
     if (round === null || made === undefined) return undefined;
     const voted = round.valid | round.nacks;
     if (peer === "third" && (voted & bitOf(round.electorate.members, "b")) === 0) return undefined;
@@ -108,6 +113,11 @@ function ifAwaits(kind: ReplyBody["kind"], body: (context: PeerContext) => Reply
 /** Only of a peer that is in no view by its own fact. */
 function ifOutside(body: (context: PeerContext) => ReplyBody | undefined) {
   return (context: PeerContext) => (isMember(context.self, context.fact.views) ? undefined : body(context));
+}
+
+/** Only of a peer that has promised nothing yet, which keeps the search small. */
+function ifNew(body: (context: PeerContext) => ReplyBody | undefined) {
+  return (context: PeerContext) => (context.promised.epoch === 0 ? body(context) : undefined);
 }
 
 /** `copied`: it has copied the leader since it took that fact. */
@@ -133,12 +143,16 @@ function vote(context: PeerContext): ReplyBody {
 }
 
 /** Knows a fact of `b`, newer than the peer's own. */
-function probeReplyWith(make: (fact: Fact) => Fact, leader: string): (context: PeerContext) => ReplyBody {
+function probeReplyWith(
+  make: (fact: Fact) => Fact,
+  leader: string,
+  leaderAgeMs = 10,
+): (context: PeerContext) => ReplyBody {
   return (context) => ({
     kind: "probed",
     fact: newestFact(context.fact, [make(factFrom(context, "b", epochOf(context), context.fact.seq + 1))]),
     leader,
-    leaderAgeMs: 10,
+    leaderAgeMs,
     trusted: true,
   });
 }
@@ -162,6 +176,9 @@ const addedAgain = (fact: Fact): Fact => ({
   joined: [{ peer: "a", vsn: { epoch: fact.epoch, seq: fact.seq } }],
 });
 
+/** ... and those of one that has gained a member. */
+const grown = (fact: Fact): Fact => ({ ...fact, views: [[...members, "e"]] });
+
 /** A follower that has taken the present fact, and has copied the leader since; its answer comes after its round has ended. */
 const lateGrant =
   (peer: "b" | "third") =>
@@ -180,7 +197,11 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
     outsider: record(initialFact(["b", "c"]), true),
     alone: record(initialFact(["a"]), true),
   },
-  settingsChanged: { shorterLease: { settings: chartSettings({ leaseMs: 250 }) } },
+  settingsChanged: {
+    shorterLease: { settings: chartSettings({ leaseMs: 250 }) },
+    noLease: ({ context }) =>
+      context.promised.epoch === 0 && !isAlone(context) ? { settings: { ...settings, leaseMs: 0 } } : undefined,
+  },
   leasePromiseEnded: {
     current: ({ context }) => (context.leasePromise === null ? undefined : { id: context.leasePromise.id }),
     earlier: ({ context }) => ({ id: (context.leasePromise?.id ?? context.nextReq) - 1 }),
@@ -245,6 +266,7 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
     }),
     stale: ({ context, nowMs }) => ({ ...from("b", nowMs), epoch: context.promised.epoch - 1 }),
     foreign: ({ context, nowMs }) => ({ ...from("c", nowMs), epoch: context.promised.epoch + 1 }),
+    ofRival: ({ context, nowMs }) => ({ ...from("c", nowMs), epoch: context.promised.epoch }),
   },
   commit: {
     newEpoch: commit((context) => ({ by: "b", fact: factFrom(context, "b", epochOf(context) + 1, 1) })),
@@ -254,6 +276,11 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
     addedAgain: next((fact) => (isMember("a", fact.views) ? addedAgain({ ...fact, seq: fact.seq + 1 }) : undefined)),
     withoutMe: next((fact) => (stageOf(fact) === "stable" ? elsewhere({ ...fact, seq: fact.seq + 1 }) : undefined)),
     stale: commit((context) => ({ by: "b", fact: factFrom(context, "b", context.promised.epoch - 1, 9) })),
+    ofSecondLeader: commit((context) => {
+      const { epoch, seq, leader } = context.fact;
+      const isCurrent = leader === "b" && epoch === context.promised.epoch;
+      return isCurrent ? { by: "c", fact: factFrom(context, "c", epoch, seq + 1) } : undefined;
+    }),
     forged: commit((context) => ({ by: "b", fact: factFrom(context, "c", epochOf(context) + 1, 1) })),
   },
   exchange: {
@@ -274,6 +301,7 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
   handover: {
     toMe: ({ context }) => ({ from: context.leader || "b", epoch: context.promised.epoch, successor: "a" }),
     toOther: ({ context }) => ({ from: context.leader || "b", epoch: context.promised.epoch, successor: "c" }),
+    stale: ({ context }) => ({ from: context.leader || "b", epoch: context.promised.epoch - 1, successor: "a" }),
     foreign: ({ context }) => ({ from: "z", epoch: context.promised.epoch, successor: "a" }),
   },
   reply: {
@@ -294,8 +322,27 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
         probeReplyWith((fact) => fact, "b"),
       ),
     ),
+    oldClaim: answer(
+      "b",
+      ifNew(
+        ifAwaits(
+          "probed",
+          probeReplyWith((fact) => fact, "b", settings.followerTimeoutMs),
+        ),
+      ),
+    ),
+    claimOfMe: answer(
+      "b",
+      ifNew(
+        ifAwaits(
+          "probed",
+          probeReplyWith((fact) => fact, "a"),
+        ),
+      ),
+    ),
     elsewhere: answer("b", ifAwaits("probed", probeReplyWith(elsewhere, ""))),
     addedAgain: answer("b", ifAwaits("probed", probeReplyWith(addedAgain, ""))),
+    grown: answer("b", ifNew(ifAwaits("probed", probeReplyWith(grown, "")))),
     takingBack: answer(
       "b",
       ifAwaits(
@@ -321,6 +368,7 @@ const events: ModelOptions<typeof peerMachine>["events"] = {
     refusal: answer("b", () => ({ kind: "nack", reason: "state" })),
     refusalOfThird: answer("third", () => ({ kind: "nack", reason: "state" })),
     higherRefusal: answer("b", () => ({ kind: "nack", reason: "epoch" }), 1),
+    wrongKind: answer("b", () => ({ kind: "exchanging" })),
     stranger: answer("stranger", vote),
     lateOfB: lateGrant("b"),
     lateOfThird: lateGrant("third"),
@@ -359,7 +407,9 @@ function abstract(
     leasePromise: leasePromise === null ? null : leasePromise.to === "b",
     views: named([...fact.views, ...fact.pending.views.slice(0, 1)]),
     stage: stageOf(fact),
-    known: [isMember(self, known.views), isMember(self, known.pending.views)],
+    known: [isMember(self, known.views), isMember(self, known.pending.views), isMember("e", known.views)],
+    hasLed: leader === self,
+    hasNoLease: hasNoLease(context),
     round:
       round === null ? null : { valid: round.valid, nacks: round.nacks, members: named([round.electorate.members]) },
     ...(isIn(value, "leading") ? leads(context) : {}),
@@ -413,5 +463,12 @@ export const peerModel = defineModel(peerMachine, {
   unreachable: {
     "transition leading.commit.committing|quorumMet|1": replaced,
     "guard leading.commit.committing|quorumMet|0 = false": replaced,
+    "condition action collectReply [context.round === null] = true": "the guard `isAwaitedReply` needs an open round",
+    "condition action collectReply [isNack(event.body)] = true":
+      "no round expects a nack, so the check of the reply's kind refuses it too",
+    "condition action giveUpRound [context.round !== null] = false":
+      "the end of a round leaves the state whose timer would give it up",
+    'condition action on entry of following.tree.exchanging [purpose === "sync"] = true': "a follower only copies",
+    'condition action on entry of leading.tree.syncing [purpose === "sync"] = false': "a leader only syncs",
   },
 });

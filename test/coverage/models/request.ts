@@ -1,5 +1,5 @@
 /** A request for two of three vnodes, on a ring of four nodes. */
-import { defineModel } from "#coverage/coverage";
+import { defineModel } from "quorate/coverage";
 import type { VnodeBody } from "#machines/protocol/ring/ring-messages";
 import { emptyRing } from "#machines/protocol/ring/ring";
 import { openPlacements, remainingOf } from "#machines/request/counting";

@@ -1,5 +1,5 @@
 /** What a leader and the client say to a session. */
-import { defineModel } from "#coverage/coverage";
+import { defineModel } from "quorate/coverage";
 import { sessionMachine } from "#machines/session/machine";
 
 export const sessionModel = defineModel(sessionMachine, {

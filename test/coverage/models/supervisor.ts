@@ -1,5 +1,5 @@
 /** A supervisor of three children, and what they may do. */
-import { defineModel, usualCriteria } from "#coverage/coverage";
+import { defineModel, usualCriteria } from "quorate/coverage";
 import { supervisorMachine } from "#machines/supervisor/machine";
 
 export const supervisorModel = defineModel(supervisorMachine, {

@@ -1,5 +1,5 @@
 /** What happens to a call of `transaction`. */
-import { defineModel } from "#coverage/coverage";
+import { defineModel } from "quorate/coverage";
 import { transactionMachine } from "#machines/transaction/machine";
 
 export const transactionModel = defineModel(transactionMachine, { name: "transaction" });

@@ -8,7 +8,7 @@ import { peerMachine } from "#machines/peer/machine";
 import type { ExchangeParams, PeerContext, PeerInput } from "#machines/peer/types";
 import { isMember } from "#machines/protocol/consensus/fact";
 import { defaultSettings, type Settings } from "#machines/protocol/settings";
-import { peerModel } from "./peer.ts";
+import { peerModel } from "./models/peer.ts";
 
 /**
  * Exchanges wait for the test; no deadline falls on the same millisecond as another. A host ticks at whole multiples of `tickMs`, the chart
