@@ -140,7 +140,8 @@ describe("drawMachine", () => {
   it("has drawn the pictures in docs/: npm run docs:pictures", async () => {
     const stored = (name: string) => readFileSync(join(repository, `docs/pictures/${name}.svg`), "utf8");
     for (const machine of Object.values(catalogue)) expect(stored(machine.id)).toBe(await drawMachine(machine));
-    expect(stored("peer-overview")).toBe(await drawMachine(peerMachine, { overview: true }));
+    for (const machine of [peerMachine, catalogue.exchange, catalogue.manager])
+      expect(stored(`${machine.id}-overview`)).toBe(await drawMachine(machine, { overview: true }));
   });
 
   it("shows control characters as escapes, and keeps distinct states distinct in Mermaid", async () => {
