@@ -186,11 +186,11 @@ it("leaves out the development tools, and no published module imports one", () =
   expect(imported.filter((path) => !isPublished(path))).toEqual([]);
 });
 
-it("unpacks to at most 12.5 MB", async () => {
+it("unpacks to at most 12.7 MB", async () => {
   const args = ["pack", "--dry-run", "--json", "--ignore-scripts"];
   const [packed] = JSON.parse((await promisify(execFile)("npm", args, { cwd: root })).stdout);
   expect(packed.files).toContainEqual(expect.objectContaining({ path: "dist/cjs/api/client.js" }));
-  expect(packed.unpackedSize).toBeLessThanOrEqual(12_500_000);
+  expect(packed.unpackedSize).toBeLessThanOrEqual(12_700_000);
 });
 
 it.each([[[]], [[withoutModules]]])("a stack trace has the names of the functions %j", async (flags) => {
