@@ -73,6 +73,7 @@ for (const one of (await simulate({ seed: 5, minutes: 0.05, nodes: 3, record: tr
 
 /** These are made only for the examples that name them, because each takes a process. */
 const recorded: Record<string, string> = {
+  "verify monday.backup": "QUORATE_CLUSTER=demo quorate backup accounts --out monday.backup",
   "failure/seed-17.ndjson":
     "mkdir -p failure && quorate coverage src/door.js --report recording > failure/seed-17.ndjson",
   "--counts all.json": `node --input-type=module -e '${recordRun}' > run1.jsonl && cp run1.jsonl run2.jsonl && quorate coverage --recording run1.jsonl --counts all.json`,
