@@ -18,6 +18,7 @@ import { collectGarbage } from "#api/wiring/garbage-collector";
 import type { TraceRecord } from "#machines/protocol/trace";
 import { readApplicationFrame } from "#visualizer/application/application-frames";
 import { joiningGuards, splitGuards } from "#visualizer/application/guard-frames";
+import { payloadOf } from "#visualizer/application/step-outcome";
 import { taskChart } from "#visualizer/application/task-chart";
 import { InspectedState } from "#visualizer/history/world";
 import { Charts } from "#visualizer/server/charts";
@@ -377,6 +378,17 @@ it("the id of a task is hidden where the context is, because it may be made of t
   expect(JSON.stringify(records)).not.toContain("s3cret");
 });
 
+it.each([{}, { context: () => ({}) }])(
+  "an event keeps the keywords of JSON-LD, with the options %o",
+  async (options) => {
+    const { follow, shown, records } = observer();
+    const payload = { "@context": "https://schema.org", "@type": "Person", "@id": "ada" };
+    follow(createMachine({}), options).actor.send({ type: "publish", ...payload });
+    await shown();
+    expect(payloadOf(records.find(({ event }) => event === "publish").data)).toEqual(payload);
+  },
+);
+
 describe("a child that XState does not list", () => {
   const kid = createMachine({ id: "kid", initial: "idle", states: { idle: {} } });
   const never = fromCallback(() => undefined);
@@ -394,6 +406,16 @@ describe("a child that XState does not list", () => {
     const { actor } = follow(createMachine({ id: "app", on: { add: { actions: spawnChild(kid) } } }));
     for (let count = 0; count < 3; count += 1) actor.send({ type: "add" });
     expect(Object.keys(await shown())).toHaveLength(1 + 3);
+  });
+
+  it("adds no work to its parent's steps once there are more than the page can list", () => {
+    const children = [];
+    const child = fromCallback(({ self }) => void children.push(self));
+    const { actor } = observer().follow(createMachine({ on: { add: { actions: spawnChild(child) } } }));
+    for (let count = 0; count < 1200; count += 1) actor.send({ type: "add" });
+    const read = vi.spyOn(children[1100], "getSnapshot");
+    actor.send({ type: "add" });
+    expect(read).not.toHaveBeenCalled();
   });
 });
 

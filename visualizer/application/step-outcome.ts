@@ -13,11 +13,11 @@ export interface StepAnnotations {
   readonly "@status"?: string;
   /** The message of the error, with the status `error`. */
   readonly "@error"?: string;
-  /** Present if the option `context` has selected what the record has of the context. */
-  readonly "@context"?: string;
+  /** Present if the option `context` has selected what the record has of the context. JSON-LD uses `@context`. */
+  readonly "@selected"?: string;
 }
 
-const reserved: ReadonlySet<string> = new Set(["type", "@from", "@status", "@error", "@context"]);
+const reserved: ReadonlySet<string> = new Set(["type", "@from", "@status", "@error", "@selected"]);
 
 /** Returns the fields of an event without its type and without annotations. */
 export function payloadOf(data: TraceRecord["data"]): TraceRecord["data"] {
