@@ -5,7 +5,7 @@ import { QuorateError } from "#common/errors";
 import { checkMajorVersion, type MachineLike } from "#common/xstate-versions";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { chartMermaid } from "#visualizer/chart/mermaid";
-import { overviewOf, wholeView } from "#visualizer/chart/parts";
+import { fileView, overviewOf } from "#visualizer/chart/parts";
 import { chartSvg } from "#visualizer/chart/svg";
 import { isStateMachine } from "./is-machine.ts";
 import { withChartHash } from "./stored-picture.ts";
@@ -53,10 +53,7 @@ export async function drawWithLinks(
   if (format === "mermaid")
     return withChartHash(chartMermaid(definition, links, descriptions), definition, descriptions);
   const { layoutChart } = await import("#visualizer/chart/layout");
-  // Tags would change the text of a picture whose chart has not changed.
-  const view = overview
-    ? overviewOf(definition, false)
-    : { ...wholeView, hidesTags: true, hasDescriptions: descriptions };
+  const view = overview ? overviewOf(definition, false) : { ...fileView, hasDescriptions: descriptions };
   const drawing = await layoutChart(definition, view, "first-sound");
   // A picture may be printed in CI. Mermaid's own escapes already cover the commands of runners.
   return withChartHash(withoutCommands(chartSvg(drawing, { links }), "xml"), definition, descriptions);

@@ -7,6 +7,7 @@ import { childLinks } from "#cli/charts/child-links";
 import { isChartList } from "#visualizer/application/application-frames";
 import { chartDefinition } from "#visualizer/chart/definition";
 import type { ChartView } from "#visualizer/chart/drawing";
+import { layoutChart } from "#visualizer/chart/layout";
 import { chartMermaid } from "#visualizer/chart/mermaid";
 import { type ChartPart, partsOf, wholeView } from "#visualizer/chart/parts";
 import { eventName } from "#visualizer/chart/wording";
@@ -183,6 +184,12 @@ describe("Mermaid text", () => {
     });
     expect(chartMermaid(chartDefinition(machine))).not.toMatch(/direction\s+(tb|bt|lr|rl)/i);
   });
+});
+
+it("the picture of a coverage report does not depend on tags", async () => {
+  const drawn = (tags: string[]) =>
+    layoutChart(chartDefinition(createMachine({ initial: "a", states: { a: { tags } } })));
+  expect((await drawn(["busy"])).boxes[0].lines).toEqual((await drawn([])).boxes[0].lines);
 });
 
 it("a state shows its tags in the details, and not in the overview", () => {

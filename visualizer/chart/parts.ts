@@ -36,6 +36,8 @@ export const inset = 22;
 export const minSharing = 4;
 
 export const wholeView: ChartView = { collapsed: [], hasLabels: true, hasTokens: false };
+/** Files have no tags, which would change the text of a stored picture whose chart has not changed. */
+export const fileView: ChartView = { ...wholeView, hidesTags: true };
 
 /** Top-level states only, and no events. */
 export function overviewOf({ states }: ChartDefinition, hasTokens: boolean): ChartView {
