@@ -259,11 +259,27 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     await see(".changes", "nothing");
     await page.keyboard.press("ArrowDown");
     await see(".changes", /No change is visible.*option “context”/);
+    // An arrow key also moves onto the line that is already chosen.
+    await page.keyboard.press("Shift+Tab");
+    await page.keyboard.press("ArrowDown");
+    await see("[data-log].chosen :focus");
     await page.keyboard.press("ArrowDown");
     await see(".changes", /No change is visible.*cut.*: todos\./);
     await page.keyboard.press("End");
     await see('[data-change="todos[2].done"]', "false → true");
     await see("[data-log]:last-child :focus");
+  });
+
+  it("does not call a new order of a Map's keys nothing", async () => {
+    const touch = assign({ cache: ({ context }) => new Map([...context.cache].toReversed()) });
+    const cache = new Map(Object.entries({ a: 1, b: 2 }));
+    const actor = createActor(createMachine({ context: { cache }, on: { touch: { actions: touch } } })).start();
+    const { url, stop } = await inspectActor(actor, { port: 0 });
+    onTestFinished(stop);
+    actor.send({ type: "touch" });
+    await page.goto(url);
+    await page.locator("[data-log] button", { hasText: "touch" }).click();
+    await see(".changes", /Only the order of keys has changed/);
   });
 
   it("finds an actor among many, and remembers the width of the side column", async () => {

@@ -92,6 +92,8 @@ it("a change beyond any bound is listed, or lies within a path that is named as 
     (n) => Uint8Array.of(n),
     (n) => () => n,
     (n) => new Counter(n),
+    (n) => Object.assign(new TypeError("refused"), { status: n }),
+    (n) => new Map([[{ id: n }, true]]),
     (n) => new URL(`http://localhost/${n}`),
     (n) => Object.defineProperty({}, "n", { get: () => n, enumerable: true }),
   ];

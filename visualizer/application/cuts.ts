@@ -52,13 +52,16 @@ function isUnknown(value: Json | undefined): boolean {
 
 /** The texts that only name a value, as opaque-values.ts and Stately's client write them. An actor's id identifies it. */
 const onlyNamed =
-  /^\((getter|proxy|circular|cannot be read|\d+ bytes|(DOM|React) .*|[A-Z][\w .]*)\)$|^function [\w$ ]*$|^\[(Object|Array|Circular)\]$/;
+  /^\((getter|proxy|circular|cannot be read|\d+ bytes|(DOM|React) .*|[A-Z][\w .]*)\)$|^function [\w$ ]*$|^\[(Object|Array|Circular)\]$|^\w*Error: /;
+
+/** A key that is cut, or a map's key that is an object, could be replaced without a trace. */
+const isVagueKey = (name: string): boolean => isCutText(name) || /^\(key \d+\)$/.test(name);
 
 /** Whether a value could change without a trace in its plain data. It does not look into fields and items. */
 export function isIncomplete(value: Json): boolean {
   if (typeof value === "string") return isUnknown(value) || onlyNamed.test(value) || isCutText(value);
   const { fields = new Map<string, Json>(), missing = 0 } = partsOf(value) ?? {};
-  return missing !== 0 || fields.has(cutMark) || [...fields.keys()].some(isCutText);
+  return missing !== 0 || fields.has(cutMark) || [...fields.keys()].some(isVagueKey);
 }
 
 function isCutText(text: string): boolean {

@@ -48,7 +48,9 @@ export function ContextChanges({ entry, previous }: Props) {
           {`Show all ${changes.length} changes`}
         </button>
       )}
-      {changes.length === 0 && previous !== null && <p>{doubts.length === 0 ? "nothing" : "No change is visible."}</p>}
+      {changes.length === 0 && previous !== null && (
+        <p>{doubts.length === 0 ? unchangedText(entry, previous) : "No change is visible."}</p>
+      )}
       {doubts.map((doubt) => (
         <p class="hint" data-doubt>
           {doubt}
@@ -56,6 +58,12 @@ export function ContextChanges({ entry, previous }: Props) {
       ))}
     </div>
   );
+}
+
+/** No row shows the order of keys, which matters in a `Map`. */
+function unchangedText({ record }: LogEntry, previous: LogEntry): string {
+  const isSame = plainText(record.context) === plainText(previous.record.context);
+  return isSame ? "nothing" : "Only the order of keys has changed.";
 }
 
 /** Says in sentences why the list of changes may not be exact. */
@@ -69,7 +77,7 @@ function doubtsOf({ serial, record }: LogEntry, previous: LogEntry): string[] {
   return [
     unseen.length > 0 &&
       `A change may lie in what is cut or only named: ${unseen.slice(0, maxPaths).join(", ")}${more}.`,
-    annotationOf(record, "@context") !== undefined && "A change may lie in what the option “context” has hidden.",
+    annotationOf(record, "@selected") !== undefined && "A change may lie in what the option “context” has hidden.",
     !isProgram.peek() && "A change may lie in a field that the node has left out of its trace.",
     hasGap && "Steps are missing before this one, so this compares it with an earlier context.",
   ].filter((doubt) => doubt !== false);

@@ -134,8 +134,13 @@ function takeKey(event: KeyboardEvent): void {
   const from = rows.findIndex(({ serial }) => serial === (focused === undefined ? cursor.peek() : Number(focused)));
   const next = rows[Math.max(0, Math.min(rows.length - 1, from + step))];
   event.preventDefault();
-  if (next === undefined || next.serial === cursor.peek()) return;
-  keeper = event.currentTarget as HTMLElement;
+  if (next === undefined) return;
+  const list = event.currentTarget as HTMLElement;
+  if (next.serial === cursor.peek()) {
+    list.querySelector<HTMLElement>(".chosen button")?.focus();
+    return;
+  }
+  keeper = list;
   keeper.focus({ preventScroll: true });
   choose(next);
 }
