@@ -256,7 +256,7 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
       await page.goto(url);
     }
     await page.locator("[data-log] button", { hasText: "whole" }).click();
-    await see(".changes", "nothing");
+    await see(".changes", "nothing that is visible");
     await page.keyboard.press("ArrowDown");
     await see(".changes", /No change is visible.*option “context”/);
     // An arrow key also moves onto the line that is already chosen.

@@ -1,4 +1,4 @@
-/** Lists what a step has changed in the context. It says "nothing" only if both contexts are known in full. */
+/** Lists what a step has changed in the context, and says where a change may be hidden. */
 import { useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
 import type { Json } from "#machines/protocol/trace";
@@ -63,7 +63,7 @@ export function ContextChanges({ entry, previous }: Props) {
 /** No row shows the order of keys, which matters in a `Map`. */
 function unchangedText({ record }: LogEntry, previous: LogEntry): string {
   const isSame = plainText(record.context) === plainText(previous.record.context);
-  return isSame ? "nothing" : "Only the order of keys has changed.";
+  return isSame ? "nothing that is visible" : "Only the order of keys has changed.";
 }
 
 /** Says in sentences why the list of changes may not be exact. */
