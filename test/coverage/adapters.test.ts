@@ -78,3 +78,28 @@ it("paths have distinct names, and only a repeated name gets a suffix", () => {
     }),
   );
 });
+
+/** An adapter whose checks exist only while its page is open. */
+function pageAdapter(open: () => Sut["states"]): Sut {
+  let page: { readonly checks: Sut["states"] } | null = null;
+  return {
+    start: () => void (page = { checks: open() }),
+    send() {},
+    stop: () => void (page = null),
+    get states() {
+      return page!.checks;
+    },
+  };
+}
+
+it("the checks of an adapter are read only while its system runs", async () => {
+  const plan = planOf(survey);
+  const working = pageAdapter(() => ({ form() {} }));
+  expect((await runPlan(plan, working, { strict: true })).passed).toBe(true);
+  const { tests } = await runPlan(
+    plan,
+    pageAdapter(() => expect.unreachable("no browser")),
+  );
+  expect(tests[0]?.failure?.message).toContain("no browser");
+  expect(warnings).toEqual([]);
+});
