@@ -6,7 +6,7 @@ import { productFolders } from "./.oxlint/layers.js";
 
 const sourceFolders = [...productFolders, "bench"];
 
-/** Time, randomness and the like come in through ports (machines/protocol/ports.ts). */
+/** Time, randomness and the like come in through ports (protocol/ports.ts). */
 const bannedGlobals = [
   "Date",
   "performance",
@@ -17,7 +17,7 @@ const bannedGlobals = [
   "crypto",
   "fetch",
   "WebSocket",
-].map((name) => ({ name, message: "comes in through a port: machines/protocol/ports.ts" }));
+].map((name) => ({ name, message: "comes in through a port: protocol/ports.ts" }));
 
 const bannedProperties = [
   { object: "Math", property: "random", message: "randomness comes in through the port Random" },
@@ -68,7 +68,7 @@ const portFiles = [
 
 /** Files that may apply `instanceof` to built-in classes. Each entry has its reason. */
 const oneRealmFiles = [
-  "{common/realms,machines/protocol/msgpack}.ts", // fall back to a check that holds across realms
+  "{common/realms,protocol/msgpack}.ts", // fall back to a check that holds across realms
   "services/rpc/values/value-walk.ts", // does the same
   "services/rpc/values/value-pack.ts", // checks what it has just decoded
   "services/rpc/values/value-text.ts", // prints values that it has just decoded
@@ -155,15 +155,15 @@ export default {
       rules: { "no-restricted-globals": "off", "no-restricted-properties": "off", "no-restricted-imports": "off" },
     },
     {
-      // machines/ is pure: what it does not import it must not reach as a global either.
-      files: everywhere(["machines/**", "common/*.ts"]),
+      // protocol/ and machines/ are pure: what they do not import they must not reach as a global either.
+      files: everywhere(["protocol/**", "machines/**", "common/*.ts"]),
       rules: {
         "no-restricted-globals": [
           "error",
           ...bannedGlobals,
           ...["process", "Buffer", "console", "globalThis", "global", "require"].map((name) => ({
             name,
-            message: "machines/ and the top of common/ are pure",
+            message: "protocol/, machines/ and the top of common/ are pure",
           })),
         ],
       },

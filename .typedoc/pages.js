@@ -36,7 +36,7 @@ class CompactTheme extends MarkdownTheme {
 /** A type of the simulator is derived from the messages between nodes, which are no interface for programs. */
 function isWireFormat(declaration) {
   const path = declaration.project.getSymbolIdFromReflection(declaration)?.packagePath ?? "";
-  return declaration.parent.name === "quorate/simulation" && path.startsWith("machines/");
+  return declaration.parent.name === "quorate/simulation" && /^(protocol|machines)\//.test(path);
 }
 
 /** The declarations that appear while TypeDoc resolves are those that the plugin for missing exports adds. */

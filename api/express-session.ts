@@ -3,7 +3,7 @@ import "./wiring/text-globals.ts";
 import { setImmediate } from "node:timers";
 import { type SessionData, Store } from "express-session";
 import type { QuorateError } from "#common/errors";
-import { maxTtlMs } from "#machines/protocol/operations/expiry";
+import { maxTtlMs } from "#protocol/operations/expiry";
 import type { EnsembleClient, Entry, Keyspace } from "#services/types/public-types";
 
 export type StoreCallback<T = void> = (error: unknown, result?: T) => void;

@@ -5,7 +5,7 @@
 import "./wiring/text-globals.ts";
 import { definedFields, type Optional } from "#common/options";
 import { QuorateError } from "#common/errors";
-import { makeSettings, type Settings } from "#machines/protocol/settings";
+import { makeSettings, type Settings } from "#protocol/settings";
 import { givenNames } from "#services/rpc/shared-options";
 import { allFaultKinds, type FaultKind } from "#simulation/faults";
 import { type StoreKind, storeKinds } from "#simulation/plan";
@@ -16,11 +16,11 @@ import { type WorkloadName, workloadNames } from "#simulation/workloads/names";
 import { optionsOf, type Seed } from "./simulation-seed.ts";
 
 export { QuorateError } from "#common/errors";
-export type { TraceRecord } from "#machines/protocol/trace";
+export type { TraceRecord } from "#protocol/trace";
 export { faultKinds, type FaultKind } from "#simulation/nemesis";
 export type { Schedule, SimulationResult } from "#simulation/run";
 export type { Seed as SimulationSeed } from "./simulation-seed.ts";
-export type { Json as TraceJson } from "#machines/protocol/trace";
+export type { Json as TraceJson } from "#protocol/trace";
 export type { OpKind, OperationOutcome, RecordedOperation } from "#simulation/checkers/history";
 export type { Violation as SimulationViolation } from "#simulation/checkers/verdict";
 export type { ConnectionLimits } from "#simulation/connection";

@@ -2,7 +2,7 @@
  * The replies with which `nats micro` finds a gateway and reads its statistics, as ADR-32 of NATS specifies them.
  * docs/internals/decisions/0038-gateway.md says why no library makes them.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { header } from "#services/runtime/prometheus";
 import type { ApiSubjects } from "#transport/api-subjects";
 import type { Reply } from "./replies.ts";

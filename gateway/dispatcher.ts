@@ -2,8 +2,8 @@
 import { Records } from "#actors/storage/records";
 import { invariant, QuorateError, requestError } from "#common/errors";
 import { messageOf } from "#common/realms";
-import { anyUser, nodesUser } from "#machines/protocol/identifiers";
-import type { Clock, Log, Random } from "#machines/protocol/ports";
+import { anyUser, nodesUser } from "#protocol/identifiers";
+import type { Clock, Log, Random } from "#protocol/ports";
 import { internalsOf } from "#services/cluster/client-internals";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 import type { QuorateClient } from "#services/types/public-types";

@@ -13,7 +13,7 @@ import {
   minSessionMs,
   toJsonBytes,
   type Token,
-} from "#machines/protocol/operations/lock";
+} from "#protocol/operations/lock";
 import type { DetachedClaim, DetachedGrant } from "#services/features/locks/client/detached-locks";
 import { formatArgument, invalid } from "#services/rpc/arguments";
 

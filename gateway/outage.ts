@@ -3,8 +3,8 @@
  * It ends when a new client finds exactly one cluster.
  */
 import type { QuorateError } from "#common/errors";
-import { anyUser } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import { anyUser } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import { internalsOf } from "#services/cluster/client-internals";
 import { LongCall } from "#services/rpc/timeouts/long-call";
 import type { QuorateClient } from "#services/types/public-types";

@@ -3,7 +3,7 @@
  * leader can take all slots.
  */
 import { invariant } from "#common/errors";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { maxPages } from "./limits.ts";
 import { busy } from "./replies.ts";
 

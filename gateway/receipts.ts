@@ -3,7 +3,7 @@
  * if nobody subscribes to the message, and another gateway with an empty message if it takes over a request.
  */
 import type { Msg } from "@nats-io/transport-node";
-import type { Clock, Random } from "#machines/protocol/ports";
+import type { Clock, Random } from "#protocol/ports";
 import { drawId } from "#services/runtime/draw-id";
 
 export type Delivery = "taken" | "undelivered" | "unknown";

@@ -2,8 +2,8 @@
  * The calls of the gateway, in JSON Schema. This table validates the requests, and `npm run docs:gateway` makes the
  * reference page and the AsyncAPI file of it. It is a released interface: add, but do not rename or remove.
  */
-import { maxTtlMs } from "#machines/protocol/operations/expiry";
-import { maxSessionMs, minSessionMs } from "#machines/protocol/operations/lock";
+import { maxTtlMs } from "#protocol/operations/expiry";
+import { maxSessionMs, minSessionMs } from "#protocol/operations/lock";
 import { maxListLimit, maxWaitMs, minReplyBytes } from "./limits.ts";
 
 /** The version of the interface, which service discovery and the AsyncAPI file report. */

@@ -2,7 +2,7 @@
 import { headers, type Msg, type MsgHdrs, type NatsConnection, type PublishOptions } from "@nats-io/transport-node";
 import { invariant, QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
-import { localBytes } from "#machines/protocol/msgpack";
+import { localBytes } from "#protocol/msgpack";
 import { drawId } from "#services/runtime/draw-id";
 import { counter, gauge } from "#services/runtime/prometheus";
 import { ApiSubjects, discoverySubjects, verbIn } from "#transport/api-subjects";

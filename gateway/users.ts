@@ -1,7 +1,7 @@
 /** Keeps a client for each user, so that the nodes apply that user's rights and quotas, and limits its calls. */
 import type { Records } from "#actors/storage/records";
 import { invariant } from "#common/errors";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { QuorateClient } from "#services/types/public-types";
 import { callBytes, maxTotalBytes, maxUserBytes, maxUsers } from "./limits.ts";
 import { busy } from "./replies.ts";

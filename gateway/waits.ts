@@ -4,7 +4,7 @@
  */
 import { invariant } from "#common/errors";
 import { onAbort } from "#common/waits";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 import { maxWaitingBytes, maxWaitingCalls } from "./limits.ts";
 
 /** A wait lasts at least this long, so that live callers do not displace each other in a busy loop. */

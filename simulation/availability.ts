@@ -1,6 +1,6 @@
 /** Connects the availability checker to a running cluster, and describes an ensemble that does not serve. */
-import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import { ensembleNameOf } from "#protocol/cluster/ensemble-id";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import { ServiceChecker, type ServiceWitness } from "./checkers/service.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Nemesis } from "./nemesis.ts";

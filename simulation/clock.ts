@@ -7,7 +7,7 @@
  * defines the order of promise jobs, so a run is deterministic for any length of a drain. The length only decides how
  * much virtual time an unusually long chain of awaits appears to take.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { SeededRandom } from "./random.ts";
 
 /**

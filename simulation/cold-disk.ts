@@ -2,7 +2,7 @@
  * Models a disk without a page cache. Virtual time cannot pass within a turn, so each read advances only the store's own
  * clock. The renewal of the store's read budget takes virtual time instead, so that other events overtake waiting reads.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { Files } from "#services/storage/disk/files";
 import { overdrawnMs } from "#services/storage/log/read-budget";
 

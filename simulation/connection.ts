@@ -1,5 +1,5 @@
 /** A process's connection to NATS. Each direction is a queue with a bandwidth, whose frames keep their order, as over TCP. */
-import type { Batch } from "#machines/protocol/ports";
+import type { Batch } from "#protocol/ports";
 import type { VirtualTime } from "./clock.ts";
 
 export interface ConnectionLimits {

@@ -3,12 +3,12 @@
  * So in every view, including joint and pending ones, a quorum of the members must always be intact. Losses are tracked
  * by ensemble and peer.
  */
-import { compareBallots } from "#machines/protocol/consensus/ballot";
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
-import { compareFacts, type PeerRecord, type View } from "#machines/protocol/consensus/fact";
-import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
-import { includesPeer } from "#machines/protocol/consensus/views";
+import { compareBallots } from "#protocol/consensus/ballot";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import { ensembleNameOf } from "#protocol/cluster/ensemble-id";
+import { compareFacts, type PeerRecord, type View } from "#protocol/consensus/fact";
+import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#protocol/identifiers";
+import { includesPeer } from "#protocol/consensus/views";
 import { isTrustedBy } from "#machines/peer/guards";
 import type { Cluster } from "./cluster.ts";
 

@@ -3,7 +3,7 @@
  * Targets are roles, such as the leader. Durations are drawn near the protocol's timeouts, so one scenario has many
  * variants, most of them harmless.
  */
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import {
   leaderRole,
   type Fault,

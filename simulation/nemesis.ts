@@ -1,8 +1,8 @@
 /**
  * The nemesis injects the planned faults. It resolves roles to nodes, counts overlapping faults, and undoes each one.
  */
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import type { Settings } from "#machines/protocol/settings";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
+import type { Settings } from "#protocol/settings";
 import { ensembleName, spareEnsemble, type Cluster } from "./cluster.ts";
 import { calmDisk, type DirectoryCopy, type DiskConditions } from "./disk.ts";
 import {

@@ -3,9 +3,9 @@
  * directed links, and tells a sender that nobody subscribes: because the receiver is gone, or wrongly although it lives
  * (the frame is then really not delivered, as when a server has just dropped a slow subscriber).
  */
-import { anyUser, type NodeName } from "#machines/protocol/identifiers";
-import type { Message } from "#machines/protocol/messages";
-import type { Batch, Bus, BusEvents, BusStatus, Channel, Inbox, Subscription } from "#machines/protocol/ports";
+import { anyUser, type NodeName } from "#protocol/identifiers";
+import type { Message } from "#protocol/messages";
+import type { Batch, Bus, BusEvents, BusStatus, Channel, Inbox, Subscription } from "#protocol/ports";
 import type { ProcessClock, VirtualTime } from "./clock.ts";
 import { Connection, type ConnectionLimits, unlimited } from "./connection.ts";
 import { FrameRules } from "./frame-rules.ts";

@@ -2,7 +2,7 @@
  * Decides whether a node can detect a data directory as an old copy. docs/internals/decisions/0016-identity.md lists
  * the copies that it cannot detect.
  */
-import type { Start } from "#machines/protocol/messages";
+import type { Start } from "#protocol/messages";
 import { hasSeen } from "#services/cluster/identity/node-record";
 
 interface NodeRecordJson {

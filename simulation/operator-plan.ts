@@ -1,5 +1,5 @@
 /** Plans an operator's commands in advance, like faults. A command does not depend on the outcome of earlier ones. */
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#protocol/identifiers";
 import { operatorKinds, type Fault, type FaultKind } from "./faults.ts";
 import { streamOf } from "./random.ts";
 

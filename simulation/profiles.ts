@@ -2,8 +2,8 @@
  * The focus of a seed, which `--theme` selects. Faults, settings and clients that fit together find more bugs than a
  * uniform mixture.
  */
-import type { Settings } from "#machines/protocol/settings";
-import { restartWaitMs, makeSettings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
+import { restartWaitMs, makeSettings } from "#protocol/settings";
 import { faultKinds, type FaultKind, type ScenarioMaker } from "./faults.ts";
 import type { SeededRandom } from "./random.ts";
 import * as scenarios from "./fault-scenarios.ts";

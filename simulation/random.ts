@@ -2,7 +2,7 @@
  * Random numbers from one seed. Each component (network, disk, clock, workload, nemesis, each boot of a node) draws
  * from its own stream, so that removing one fault does not change what the others draw.
  */
-import type { Random } from "#machines/protocol/ports";
+import type { Random } from "#protocol/ports";
 
 /** Mixes a text into 32 bits: multiply-and-xor over its code units, then avalanche. */
 function mixText(text: string, from: number): number {

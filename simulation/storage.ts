@@ -2,9 +2,9 @@
  * The real store on a simulated disk, for one start of a node. It shows the disk's observer which objects have become
  * durable.
  */
-import { sameBallot } from "#machines/protocol/consensus/ballot";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { OpenReport, ReadResult, StorageWatcher, WriteBatch } from "#machines/protocol/ports";
+import { sameBallot } from "#protocol/consensus/ballot";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { OpenReport, ReadResult, StorageWatcher, WriteBatch } from "#protocol/ports";
 import { isPlaceholder } from "#services/consensus/placeholder";
 import type { AttachedDisk } from "#services/storage/disk/memory-disk";
 import { DiskSpace, type VolumeSize } from "#services/storage/space/disk-space";

@@ -1,5 +1,5 @@
 /** Reads the stored index from the records of a simulated disk, so that a fault can find the bytes of a key. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { Database } from "#services/storage/database/database";
 import { hasFlag, keyAt, placeIn, removedFlag, tailIn } from "#services/storage/index/row";
 import type { RecordPlace } from "#services/storage/objects/object-codec";

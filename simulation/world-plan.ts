@@ -2,7 +2,7 @@
  * Draws the world around a planned run: distance and bandwidth, the faults of `worldKinds`, a monitor, access rules and drills.
  * The draws have their own stream, so the rest of the seed's plan does not depend on them.
  */
-import { makeSettings } from "#machines/protocol/settings";
+import { makeSettings } from "#protocol/settings";
 import { type Fault, type FaultKind, worldKinds } from "./faults.ts";
 import type { RunPlanOptions, Schedule, Setup } from "./plan.ts";
 import { streamOf } from "./random.ts";

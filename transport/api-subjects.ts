@@ -6,7 +6,7 @@
  *   quorate.<cluster>.receipt.<gateway>.*   tell a gateway whether a message of its own has arrived
  *   $SRV.<verb>[.<service>[.<id>]]          discovery of NATS services
  */
-import { anyUser, isName } from "#machines/protocol/identifiers";
+import { anyUser, isName } from "#protocol/identifiers";
 import { checkName } from "./subjects.ts";
 
 /**

@@ -3,8 +3,8 @@
  * both ends keep its bytes and patch those. The counters are written with 32 bits, which every release reads.
  */
 import { Buffer } from "node:buffer";
-import type { Beat, BeatReply, Message } from "#machines/protocol/messages";
-import type { Batch } from "#machines/protocol/ports";
+import type { Beat, BeatReply, Message } from "#protocol/messages";
+import type { Batch } from "#protocol/ports";
 import { encodeFrame, type FrameHeader } from "./codec.ts";
 import { toTuple } from "./schema.ts";
 import { addressOf } from "./subjects.ts";

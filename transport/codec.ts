@@ -13,11 +13,11 @@
  * must not keep the network buffer of its whole batch alive.
  */
 import { QuorateError } from "#common/errors";
-import { isName } from "#machines/protocol/identifiers";
-import type { Message } from "#machines/protocol/messages";
-import type { BomString } from "#machines/protocol/msgpack";
-import type { Batch, Clock } from "#machines/protocol/ports";
-import { ownVersions } from "#machines/protocol/cluster/features";
+import { isName } from "#protocol/identifiers";
+import type { Message } from "#protocol/messages";
+import type { BomString } from "#protocol/msgpack";
+import type { Batch, Clock } from "#protocol/ports";
+import { ownVersions } from "#protocol/cluster/features";
 import { isBytes } from "#common/realms";
 import { Malformed, takeExtraFields, unknownNumber } from "./fields.ts";
 import { packFrame, unpackFrame } from "./frame-pack.ts";

@@ -2,21 +2,15 @@
  * Fields of messages: each knows how it travels and how it is checked on arrival. Nothing is taken from the bus that a field
  * has not looked at.
  */
-import type { Ballot } from "#machines/protocol/consensus/ballot";
-import { isEnsembleId } from "#machines/protocol/cluster/ensemble-id";
-import type { Fact, Joined, Views } from "#machines/protocol/consensus/fact";
-import { isName, isPeerId } from "#machines/protocol/identifiers";
-import { hashBytes, maxKeyBytes, type LeafEntry, type StoredObject } from "#machines/protocol/consensus/object";
-import { maxMembers } from "#machines/protocol/consensus/quorum";
+import type { Ballot } from "#protocol/consensus/ballot";
+import { isEnsembleId } from "#protocol/cluster/ensemble-id";
+import type { Fact, Joined, Views } from "#protocol/consensus/fact";
+import { isName, isPeerId } from "#protocol/identifiers";
+import { hashBytes, maxKeyBytes, type LeafEntry, type StoredObject } from "#protocol/consensus/object";
+import { maxMembers } from "#protocol/consensus/quorum";
 import { isBytes } from "#common/realms";
-import { isEscapedKey, maxStoredKeyBytes } from "#machines/protocol/operations/stored-key";
-import {
-  isInnerPage,
-  segmentCount,
-  treeHeight,
-  type InnerPage,
-  type SegmentPage,
-} from "#machines/protocol/consensus/tree";
+import { isEscapedKey, maxStoredKeyBytes } from "#protocol/operations/stored-key";
+import { isInnerPage, segmentCount, treeHeight, type InnerPage, type SegmentPage } from "#protocol/consensus/tree";
 
 /** Thrown by fields, caught by the codec: never leaves transport. */
 export class Malformed extends Error {}

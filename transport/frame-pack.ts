@@ -1,5 +1,5 @@
 /** The MessagePack of frames: nested arrays of null, booleans, numbers, strings and bytes. */
-import { type BomString, createPackr, localBytes, negativeZero, withSpareBoms } from "#machines/protocol/msgpack";
+import { type BomString, createPackr, localBytes, negativeZero, withSpareBoms } from "#protocol/msgpack";
 
 const packr = createPackr({ int64AsType: "number" });
 

@@ -2,7 +2,7 @@
  * Scans a frame before it is decoded, because forty bytes of nested array headers cost an unguarded
  * decoder gigabytes. This walk builds no values and ends after as many steps as the frame has bytes.
  */
-import { type BomString, losesBom } from "#machines/protocol/msgpack";
+import { type BomString, losesBom } from "#protocol/msgpack";
 
 /** Frames nest at most: frame, messages, message, list, entry, view list, view. */
 const maxDepth = 8;

@@ -5,8 +5,8 @@
  * no memory; `codec: false` hands the messages over as they are. `intercept` decides what becomes of each frame.
  */
 import { InvariantError } from "#common/errors";
-import { anyUser } from "#machines/protocol/identifiers";
-import type { Message } from "#machines/protocol/messages";
+import { anyUser } from "#protocol/identifiers";
+import type { Message } from "#protocol/messages";
 import {
   type Batch,
   type Bus,
@@ -15,7 +15,7 @@ import {
   type Inbox,
   maxSentFrameBytes,
   type Subscription,
-} from "#machines/protocol/ports";
+} from "#protocol/ports";
 import { encodeFrame, FrameReader, splitMessages } from "./codec.ts";
 import { maxMessageBytes } from "./parts.ts";
 import { addressOf, checkName, isAnswerable, isReported, Subjects } from "./subjects.ts";

@@ -11,11 +11,11 @@ import {
   type VnodeCommand,
   vnodeErrors,
   type VnodeReply,
-} from "#machines/protocol/ring/ring-messages";
-import { maxPartitions } from "#machines/protocol/ring/ring";
-import type { Stamp } from "#machines/protocol/ring/ring-stamp";
-import { isAtomText, type RingTerm } from "#machines/protocol/ring/ring-key";
-import type { RingStatus, RingTransfer } from "#machines/protocol/ring/ring-status";
+} from "#protocol/ring/ring-messages";
+import { maxPartitions } from "#protocol/ring/ring";
+import type { Stamp } from "#protocol/ring/ring-stamp";
+import { isAtomText, type RingTerm } from "#protocol/ring/ring-key";
+import type { RingStatus, RingTransfer } from "#protocol/ring/ring-status";
 import {
   type KeyVersion,
   maxTransferItems,
@@ -28,8 +28,8 @@ import {
   type RingScan,
   ringSegments,
   type RingVerdict,
-} from "#machines/protocol/ring/ring-transfer";
-import { hashBytes } from "#machines/protocol/consensus/object";
+} from "#protocol/ring/ring-transfer";
+import { hashBytes } from "#protocol/consensus/object";
 import { isBytes } from "#common/realms";
 import * as f from "./fields.ts";
 

@@ -15,8 +15,8 @@
  * Who needs which permission for them: permissions.ts. `<connection>` is a random number. A process tells it only to those that it asks, so nobody else can answer.
  */
 import { QuorateError } from "#common/errors";
-import { anyUser, isName, nodesUser } from "#machines/protocol/identifiers";
-import type { Channel, Random } from "#machines/protocol/ports";
+import { anyUser, isName, nodesUser } from "#protocol/identifiers";
+import type { Channel, Random } from "#protocol/ports";
 
 /** @throws QuorateError INVALID_ARGUMENT when `value` cannot be part of a subject. */
 export function checkName(what: string, value: unknown): string {

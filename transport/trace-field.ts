@@ -2,7 +2,7 @@
  * A trace record travels as JSON text: its `data` and `context` are open. What comes out has exactly the fields of a record
  * and plain, shallow JSON in them, so that neither drawing nor recording it can be led astray.
  */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { type Field, Malformed } from "./fields.ts";
 
 /** Longest JSON text of one record, in UTF-16 units. */

@@ -1,5 +1,5 @@
 /** Makes delays from points in time. The symbols are the same in all copies of the package. */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { formatArgument } from "#services/rpc/arguments";
 
 /** Under this key, the actor system of a step has the time from which its delays count. */

@@ -1,7 +1,7 @@
 /** The deadline and the signal of one call, which may take several requests. */
 import { QuorateError } from "#common/errors";
 import { race } from "#common/waits";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { CallOptions } from "#services/types/public-types";
 
 /** Without `timeoutMs`, each request has the client's timeout, and the call as a whole has this one. */

@@ -1,6 +1,6 @@
 /** Changes keys that several processes write, and that no actor's record guards. */
 import { pause } from "#common/waits";
-import type { Clock, Random } from "#machines/protocol/ports";
+import type { Clock, Random } from "#protocol/ports";
 import { type Call } from "./call.ts";
 import { hasCode } from "../errors.ts";
 

@@ -3,7 +3,7 @@
  * or else those that are due soon. So sleeping actors cost it nothing (A10).
  */
 import { pause } from "#common/waits";
-import type { TimerHandle } from "#machines/protocol/ports";
+import type { TimerHandle } from "#protocol/ports";
 import { workerTimeoutMs } from "../storage/call.ts";
 import { claimedBy, claimOf, inboxSeq, type LaneName, latestTime, readWake } from "../storage/keys.ts";
 import type { Records, Shard } from "../storage/records.ts";

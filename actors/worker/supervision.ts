@@ -1,6 +1,6 @@
 /** What a worker provides to its running effects: slots, deadlines, and the isolation of an effect that may kill it. */
 import { pause } from "#common/waits";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 /** Bounds the number of running effects. A slot that becomes free goes to the lane that has waited longest. */
 export class Slots {

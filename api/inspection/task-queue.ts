@@ -1,5 +1,5 @@
 /** Holds the latest unsent record of each task. Tasks have their own queue, so that they displace no step of a machine. */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 
 export class TaskQueue {
   readonly #unsent = new Map<string, TraceRecord>();

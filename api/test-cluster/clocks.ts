@@ -1,5 +1,5 @@
 /** The clocks that a test cluster gives to its network, its clients and its nodes. */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 import { realClock } from "./real-clock.ts";
 
 /**

@@ -1,10 +1,10 @@
 /** Implements `TestCluster` (types.ts): the nodes, the clients and the partitions of one network in memory. */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import type { Bus } from "#machines/protocol/ports";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
+import type { Bus } from "#protocol/ports";
 import type { ClientOptions, ConnectedClient, QuorateClient, QuorateNode } from "#services/types/public-types";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import { untilReady } from "#services/node/join-cluster";
 import { checkName, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";

@@ -1,5 +1,5 @@
 /** Finds an ensemble's leader from the status of all running nodes, which a test cluster can read across partitions. */
-import { type EnsembleName, type NodeName, nodeOf, type PeerId } from "#machines/protocol/identifiers";
+import { type EnsembleName, type NodeName, nodeOf, type PeerId } from "#protocol/identifiers";
 import type { NodeStatus } from "#services/types/public-types";
 
 /**

@@ -1,10 +1,10 @@
 /** One boot of a node of a test cluster. It stands for a process: it can be killed at any instant, and only its disks outlive it. */
 import { debuglog } from "node:util";
 import { QuorateError } from "#common/errors";
-import { type NodeName, nodesUser } from "#machines/protocol/identifiers";
-import type { Bus, Clock, Log } from "#machines/protocol/ports";
+import { type NodeName, nodesUser } from "#protocol/identifiers";
+import type { Bus, Clock, Log } from "#protocol/ports";
 import type { QuorateNode } from "#services/types/public-types";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
 import type { AttachedDisk, MemoryDisk } from "#services/storage/disk/memory-disk";

@@ -1,8 +1,8 @@
 /** Validates the options of `startTestCluster`, and fills in their defaults. */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import { maxMembers } from "#machines/protocol/consensus/quorum";
-import { makeSettings, type Settings } from "#machines/protocol/settings";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
+import { maxMembers } from "#protocol/consensus/quorum";
+import { makeSettings, type Settings } from "#protocol/settings";
 import { checkModifiers, checkName, checkShape, checkVnodeCommands, formatOption, refuse } from "../wiring/validate.ts";
 import type { TestClusterOptions } from "./types.ts";
 

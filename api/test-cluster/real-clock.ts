@@ -3,7 +3,7 @@ import { pbkdf2 } from "node:crypto";
 import { performance } from "node:perf_hooks";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { QuorateError } from "#common/errors";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { createClock } from "../wiring/system-ports.ts";
 
 /** The functions are copied when this module loads, because `node:test` and Sinon also replace the exports of `node:timers`. */

@@ -8,7 +8,7 @@ import type {
   QuorateNode,
   VnodeCommandHandler,
 } from "#services/types/public-types";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 
 export interface TestClusterOptions {
   /** The number of nodes, from 1 to 30. Default 3, named n1, n2, n3. */

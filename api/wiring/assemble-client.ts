@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import process from "node:process";
 import { QuorateError } from "#common/errors";
 import { redact } from "#common/secrets";
-import type { Bus, Clock, Log } from "#machines/protocol/ports";
+import type { Bus, Clock, Log } from "#protocol/ports";
 import { createClient } from "#services/client/client";
 import type { FailureLog } from "#services/rpc/warnings";
 import type { ClientOptions, Logger, ConnectedClient } from "#services/types/public-types";

@@ -1,6 +1,6 @@
 /** Connects clients and nodes to NATS. */
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Log } from "#machines/protocol/ports";
+import type { Log } from "#protocol/ports";
 import type { ConnectionOptions } from "#services/types/public-types";
 import { type BusOptions, connectNatsBus, shareNatsBus } from "#transport/nats-bus";
 import type { MakeBus } from "./assemble-client.ts";

@@ -1,6 +1,6 @@
 /** Connects the gauge of a data directory's file system to the real disk and clock. */
-import type { Log } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
+import type { Log } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
 import type { Housekeeping } from "#services/runtime/housekeeping";
 import type { Files } from "#services/storage/disk/files";
 import { Ballast } from "#services/storage/space/ballast";

@@ -2,7 +2,7 @@
  * Logs a warning with the likely cause when the event loop has stalled, because other nodes may elect new leaders
  * during a stall. The watch has no timer: a stall matters as far as it delays the node's own timers.
  */
-import type { Clock, Log } from "#machines/protocol/ports";
+import type { Clock, Log } from "#protocol/ports";
 import type { Chore } from "#services/runtime/housekeeping";
 
 /** The minimum interval between two warnings, because one long pause often follows another. */

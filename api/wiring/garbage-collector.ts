@@ -1,7 +1,7 @@
 /** Starts garbage collections. V8 knows neither the limit nor the size of the indexes, so garbage could count as a full memory for ever. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { MemorySpace } from "#services/storage/space/memory-space";
 
 /** A collection follows when the indexes have shrunk by this much, because an idle process has none by itself. */

@@ -3,7 +3,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { sizeBytesOf } from "#common/input/units";
 import { minReplyBytes } from "#gateway/limits";
 import { Service } from "#gateway/service";
-import type { Log } from "#machines/protocol/ports";
+import type { Log } from "#protocol/ports";
 import type { ClientOptions, QuorateClient } from "#services/types/public-types";
 import { Census } from "#transport/census/census";
 import type { Link } from "#transport/nats/link";

@@ -1,6 +1,6 @@
 /** The default log of a node. */
 import { pino } from "pino";
-import type { Log } from "#machines/protocol/ports";
+import type { Log } from "#protocol/ports";
 import type { NodeOptions } from "#services/types/public-types";
 
 /** The maximum size of the log lines that are buffered while stderr cannot be written. Further lines are dropped. */

@@ -1,7 +1,7 @@
 /** Finds out how much memory this process may use, and how much it uses. */
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 /** A container's limit can change while it runs. But a measurement reads several files, and a node's status is asked for often. */
 const maxAgeMs = 10_000;

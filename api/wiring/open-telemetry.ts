@@ -1,6 +1,6 @@
 /** Reports a client's requests as OpenTelemetry spans and metrics, if the application has `@opentelemetry/api` installed. */
 import type { Histogram, MeterProvider } from "@opentelemetry/api";
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#protocol/identifiers";
 import type { Observe, ObservedCall } from "#services/rpc/sending/observers";
 
 export type Api = typeof import("@opentelemetry/api");

@@ -1,5 +1,5 @@
 /** Reduces a running node to the calls of `QuorateNode`. */
-import type { Bus } from "#machines/protocol/ports";
+import type { Bus } from "#protocol/ports";
 import type { QuorateNode } from "#services/types/public-types";
 
 /** Returns the node's public interface. Its `stop` calls `onStop` first, and also closes the bus. */

@@ -1,8 +1,8 @@
-/** The production clock and random numbers. machines/protocol/ports.ts specifies both ports. */
+/** The production clock and random numbers. protocol/ports.ts specifies both ports. */
 import { randomBytes, randomInt } from "node:crypto";
 import { performance } from "node:perf_hooks";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import type { Clock, Random } from "#machines/protocol/ports";
+import type { Clock, Random } from "#protocol/ports";
 
 /** The longest delay that a timer of Node.js takes; a longer one would fire at once. */
 const maxTimerMs = 2 ** 31 - 1;

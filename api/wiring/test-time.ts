@@ -1,5 +1,5 @@
 /** Lets durable actors follow the time of a cluster of `quorate/testing`. Neither of the two imports the other. */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 /** What `advance` needs of a worker. */
 export interface TimedWorker {

@@ -1,7 +1,7 @@
 /** Validates the options of `startNode` and `connect` before anything is opened. */
-import { rootEnsemble, rootModifierName } from "#machines/protocol/cluster/cluster-state";
+import { rootEnsemble, rootModifierName } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
-import { isName } from "#machines/protocol/identifiers";
+import { isName } from "#protocol/identifiers";
 import { redact, seedIn } from "#common/secrets";
 import type { ClientOptions, EnsembleConfig, NodeOptions } from "#services/types/public-types";
 import { formatArgument } from "#services/rpc/arguments";

@@ -4,7 +4,7 @@ import { mkdtemp, readdir, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { WriteBatch } from "#machines/protocol/ports";
+import type { WriteBatch } from "#protocol/ports";
 import { openStorage } from "#services/node/open-stores";
 import { contentHash } from "#services/storage/objects/content-hash";
 import { randomKeys } from "../keys.ts";

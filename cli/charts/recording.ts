@@ -12,7 +12,7 @@ import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { catalogue } from "#machines/catalogue";
 import { emptyCells } from "#machines/cells";
 import { QuorateError } from "#common/errors";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { type Delta, type HelloFrame, type SnapshotFrame, streamVersion } from "#visualizer/history/stream";
 import { releasedCharts, skeletonOf } from "#visualizer/released-charts/releases";
 import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merge.ts";

@@ -1,7 +1,7 @@
 /** `quorate bench`: what a cluster of the user's own does under a fixed number of callers. */
 import { type Command, InvalidArgumentError } from "commander";
 import { QuorateError } from "#common/errors";
-import { maxKeyBytes } from "#machines/protocol/consensus/object";
+import { maxKeyBytes } from "#protocol/consensus/object";
 import { storeNamed } from "#services/client/stores";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { bytesOf, forEachOf, measure, type Measured, Pool } from "../bench/load.ts";

@@ -1,7 +1,7 @@
 /** `quorate cluster health`: the verdict on a cluster, with one finding in each line. */
 import type { Command } from "commander";
 import { QuorateError } from "#common/errors";
-import type { ClusterHealth } from "#machines/protocol/cluster/health";
+import type { ClusterHealth } from "#protocol/cluster/health";
 import { CommandEnded, exitCodes, type Terminal, toJson } from "../terminal/output.ts";
 import { type Connect, type TargetOptions, withClient, within, withTargetOptions } from "../input/target.ts";
 import { showText } from "#services/rpc/values/value-text";

@@ -1,6 +1,6 @@
 /** `quorate cluster create-keyspace` and `delete-keyspace`, and the part of `status` about keyspaces. */
-import { defaultShardReplicas, defaultShards, maxShards } from "#machines/protocol/cluster/keyspace";
-import { tooFewNodesFor } from "#machines/protocol/cluster/placement-operations";
+import { defaultShardReplicas, defaultShards, maxShards } from "#protocol/cluster/keyspace";
+import { tooFewNodesFor } from "#protocol/cluster/placement-operations";
 import { invalid } from "#services/rpc/arguments";
 import type { ClusterStatus } from "#services/types/public-types";
 import { wholeNumber } from "../input/parse.ts";

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Option } from "commander";
 import { QuorateError } from "#common/errors";
-import { shardsOf } from "#machines/protocol/cluster/keyspace";
-import { maxReplicas } from "#machines/protocol/cluster/placement";
+import { shardsOf } from "#protocol/cluster/keyspace";
+import { maxReplicas } from "#protocol/cluster/placement";
 import { nodeLoads } from "#services/client/placement-status";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterPlan } from "#services/cluster/placement/plan";

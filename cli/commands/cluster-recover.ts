@@ -2,9 +2,9 @@
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { formatList } from "#machines/protocol/cluster/root-operations";
-import { nodeOf } from "#machines/protocol/identifiers";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import { formatList } from "#protocol/cluster/root-operations";
+import { nodeOf } from "#protocol/identifiers";
 import { planAllRecoveries, planRecoveries, type Recovery, statusForRecovery } from "#services/client/recovery-plan";
 import { internalsOf } from "#services/cluster/client-internals";
 import { showText } from "#services/rpc/values/value-text";

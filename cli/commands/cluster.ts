@@ -1,8 +1,8 @@
 /** `quorate cluster`: who is there and who leads what, and how that is changed. */
-import type { ReplicaLag } from "#machines/protocol/consensus/lag";
+import type { ReplicaLag } from "#protocol/consensus/lag";
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
-import { keyspaceOf } from "#machines/protocol/cluster/keyspace";
+import { keyspaceOf } from "#protocol/cluster/keyspace";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/types/public-types";
 import { confirm, withYesFlag } from "../terminal/confirm.ts";

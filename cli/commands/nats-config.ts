@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
-import { nodesUser } from "#machines/protocol/identifiers";
+import { nodesUser } from "#protocol/identifiers";
 import { type Permissions, permissionsOf, type Role } from "#transport/permissions";
 import type { Terminal } from "../terminal/output.ts";
 import { name, nameList, oneOf, wholeNumber } from "../input/parse.ts";

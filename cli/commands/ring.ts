@@ -1,7 +1,7 @@
 /** `quorate ring`: quorum requests to the vnodes of a key. One line a vnode that answered. */
 import type { Command } from "commander";
-import { maxPartitions } from "#machines/protocol/ring/ring";
-import { atom, type RingTerm } from "#machines/protocol/ring/ring-key";
+import { maxPartitions } from "#protocol/ring/ring";
+import { atom, type RingTerm } from "#protocol/ring/ring-key";
 import type { Ring, RingCallOptions, VnodeAnswer, VnodeResult } from "#services/types/public-types";
 import { table, type Terminal } from "../terminal/output.ts";
 import { wholeNumber } from "../input/parse.ts";

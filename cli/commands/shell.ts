@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
 import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
-import { maxPartitions } from "#machines/protocol/ring/ring";
+import { maxPartitions } from "#protocol/ring/ring";
 import { redact } from "#common/secrets";
 import type { ConnectedClient } from "#services/types/public-types";
 import { type ErrorCode, QuorateError } from "#common/errors";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { type Command, Option } from "commander";
 import { UsageError } from "#common/coded-error";
-import { isName } from "#machines/protocol/identifiers";
+import { isName } from "#protocol/identifiers";
 import { confirm, withYesFlag } from "../terminal/confirm.ts";
 import type { Terminal } from "../terminal/output.ts";
 import { name, oneOf, settingOption, wholeNumber } from "../input/parse.ts";

@@ -1,7 +1,7 @@
 /** `quorate kv` takes an ensemble as its first argument. These hints are for those who try that with other commands. */
 import type { Command } from "commander";
 import { QuorateError } from "#common/errors";
-import { isName } from "#machines/protocol/identifiers";
+import { isName } from "#protocol/identifiers";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { QuorateClient } from "#services/types/public-types";
 import { formWithEnsemble } from "./ensemble-form.ts";

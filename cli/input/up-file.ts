@@ -5,7 +5,7 @@
 import { chmodSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QuorateError } from "#common/errors";
-import { isName } from "#machines/protocol/identifiers";
+import { isName } from "#protocol/identifiers";
 import { processIdentity } from "./process-identity.ts";
 
 export interface UpFile {

@@ -1,6 +1,6 @@
 /** Keeps commands for users' data away from the root ensemble, whose value no client can decode. */
 import { UsageError } from "#common/coded-error";
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
 
 /** @throws UsageError for the root ensemble. */
 export function checkUserEnsemble(ensemble: string): void {

@@ -8,7 +8,7 @@ import { kindsIn } from "#actors/calls/overview";
 import { Records } from "#actors/storage/records";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { storeNamed } from "#services/client/stores";
 import { invalid } from "#services/rpc/arguments";
 import { parseJsonValue, valueJson } from "#services/rpc/values/value-text";

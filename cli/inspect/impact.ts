@@ -2,9 +2,9 @@
  * Says what a cluster's findings mean for its users. A finding is about one node, but whether calls fail depends on the
  * majority of each ensemble: one full disk of three stops nothing, and two stop the writes.
  */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import type { Findings } from "#machines/protocol/cluster/health";
-import { nodeOf } from "#machines/protocol/identifiers";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import type { Findings } from "#protocol/cluster/health";
+import { nodeOf } from "#protocol/identifiers";
 import { majorityOf } from "#services/storage/space/full-nodes";
 import type { ClusterStatus, EnsembleStatus } from "#services/types/public-types";
 import type { Impact } from "#visualizer/cluster/health-view";

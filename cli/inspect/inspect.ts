@@ -5,7 +5,7 @@ import { readLines } from "#common/input/lines";
 import { runnerAt } from "#coverage/project/runners";
 import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#common/errors";
-import type { Bus } from "#machines/protocol/ports";
+import type { Bus } from "#protocol/ports";
 import type { QuorateClient } from "#services/types/public-types";
 import type { CommandPort } from "#visualizer/server/commands";
 import { pollerPrefix } from "#visualizer/cluster/sequence";

@@ -1,9 +1,9 @@
 /** What the inspector's page may ask for: keys through a client, a leader's step down, and faults of a local cluster. */
 import { createHash } from "node:crypto";
 import { QuorateError } from "#common/errors";
-import { type AdminCode, adminRequest } from "#machines/protocol/messages";
-import type { Bus, Clock } from "#machines/protocol/ports";
-import type { Json } from "#machines/protocol/trace";
+import { type AdminCode, adminRequest } from "#protocol/messages";
+import type { Bus, Clock } from "#protocol/ports";
+import type { Json } from "#protocol/trace";
 import type { QuorateClient } from "#services/types/public-types";
 import { type Store, storeNamed } from "#services/client/stores";
 import type { CommandArgs, CommandPort } from "#visualizer/server/commands";

@@ -1,6 +1,6 @@
 /** Answers the page's question for the nodes by zone, and for the running moves. */
-import { keyspaceOf, parseShard } from "#machines/protocol/cluster/keyspace";
-import type { Json } from "#machines/protocol/trace";
+import { keyspaceOf, parseShard } from "#protocol/cluster/keyspace";
+import type { Json } from "#protocol/trace";
 import { nodeLoads } from "#services/client/placement-status";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterStatus, QuorateClient } from "#services/types/public-types";

@@ -2,7 +2,7 @@
  * A bus that injects faults, for the nodes of `quorate up --controls`. The inspector's controls use it to cut links,
  * and to delay and drop messages between nodes. Clients and inspectors are not affected.
  */
-import type { Batch, Bus, Channel, Clock, Random } from "#machines/protocol/ports";
+import type { Batch, Bus, Channel, Clock, Random } from "#protocol/ports";
 import type { NodeOptions, QuorateNode } from "#services/types/public-types";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import type { MakeBus } from "#api/wiring/assemble-client";

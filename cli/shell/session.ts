@@ -3,7 +3,7 @@
  * line. It uses no terminal: it takes a line, and returns text.
  */
 import { type ErrorCode, QuorateError } from "#common/errors";
-import { isAtomText, type RingTerm } from "#machines/protocol/ring/ring-key";
+import { isAtomText, type RingTerm } from "#protocol/ring/ring-key";
 import type { ConnectedClient, RingCallOptions, RingClient, VnodeAnswer } from "#services/types/public-types";
 import { RingError } from "#services/ring/client/ring-error";
 import { suggestionFor } from "#common/nearest-name";

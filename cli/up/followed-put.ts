@@ -1,7 +1,7 @@
 /** The put that the page of `quorate up` replays. The nodes trace its messages, and its outcome becomes a note. */
 import { makeId, systemRandom } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
-import { followedKeyPrefix } from "#machines/protocol/trace";
+import { followedKeyPrefix } from "#protocol/trace";
 import { storeNamed } from "#services/client/stores";
 import type { QuorateClient } from "#services/types/public-types";
 import type { PutOutcome } from "#visualizer/history/stream";

@@ -1,7 +1,7 @@
 /** The nodes of `quorate up`: a process each over NATS, or all in this process without it. */
 import { join } from "node:path";
 import { QuorateError } from "#common/errors";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import { enterCluster, untilReady } from "#services/node/join-cluster";
 import type { NodeOptions, QuorateNode } from "#services/types/public-types";
 import type { NodePlan } from "./children.ts";

@@ -1,5 +1,5 @@
 /** Decides whether a cluster can lose the disk of one node. */
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import type { ClusterStatus } from "#services/types/public-types";
 
 /** @returns a clause that can follow "because", or undefined if the other nodes have all data and every majority. */

@@ -2,7 +2,7 @@
  * Follows the states of the actors that have one id in a trace. In releases up to 0.5.0, an actor that is replaced
  * while it stops gets no `stopped` record, and its last steps can come between the first steps of its successor.
  */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 
 type Leaves = readonly string[];
 

@@ -8,7 +8,7 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { inertScope, selectTransitions } from "#common/xstate-internals";
 import type { MachineLike } from "#common/xstate-versions";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { definitionsOf, leafPaths, nameTransition, nodesBelow } from "../chart.ts";
 import { ActorPlaces, isSame, type Lifecycle } from "./actor-places.ts";
 

@@ -5,7 +5,7 @@
 import type { AnyActorRef, AnyStateMachine, InspectionEvent, AnyMachineSnapshot } from "xstate";
 import { transitionsTaken } from "#common/xstate-internals";
 import type { InspectionEventLike, MachineLike } from "#common/xstate-versions";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { leafPaths, nameTransition, readChart, withAncestors, type Chart } from "../chart.ts";
 import { cellTable, type CellTable, type EmptyCell } from "./cells.ts";
 import { describeTransition } from "../emit/transition-names.ts";

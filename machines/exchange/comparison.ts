@@ -10,9 +10,9 @@
  *   for (let question = nextQuestion(state, 64); question !== null; question = nextQuestion(state, 64))
  *     ({ state, differences } = answered(state, pagesHere(question), pagesThere(question)))
  */
-import { sameBallot } from "../protocol/consensus/ballot.ts";
-import { hashBytes, type LeafEntry } from "../protocol/consensus/object.ts";
-import { type InnerPage, maskOf, type SegmentPage, treeHeight, treeWidth } from "../protocol/consensus/tree.ts";
+import { sameBallot } from "#protocol/consensus/ballot";
+import { hashBytes, type LeafEntry } from "#protocol/consensus/object";
+import { type InnerPage, maskOf, type SegmentPage, treeHeight, treeWidth } from "#protocol/consensus/tree";
 
 interface PageGroup {
   readonly level: number;

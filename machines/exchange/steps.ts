@@ -1,10 +1,10 @@
 /** How the exchange machine's memory changes: plain functions of context and event. */
-import { type Ballot, compareBallots, sameBallot } from "../protocol/consensus/ballot.ts";
-import { supersedes } from "../protocol/consensus/copied-epoch.ts";
+import { type Ballot, compareBallots, sameBallot } from "#protocol/consensus/ballot";
+import { supersedes } from "#protocol/consensus/copied-epoch";
 import { invariant } from "#common/errors";
-import type { NackReason, ReplyBody } from "#machines/protocol/messages";
-import type { QuorumReply } from "../protocol/consensus/quorum.ts";
-import { treeHeight } from "../protocol/consensus/tree.ts";
+import type { NackReason, ReplyBody } from "#protocol/messages";
+import type { QuorumReply } from "#protocol/consensus/quorum";
+import { treeHeight } from "#protocol/consensus/tree";
 import { answered, beginComparison, nextQuestion, type TreeAnswer, type Difference } from "./comparison.ts";
 import type { ExchangeEntry, ExchangeContext, ExchangeEvent, ExchangeInput, ExchangeReplyEvent } from "./types.ts";
 

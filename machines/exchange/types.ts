@@ -1,10 +1,10 @@
 /** What the exchange machine remembers, hears and asks for: plain data. */
-import type { Ballot } from "../protocol/consensus/ballot.ts";
-import type { Joined, Views } from "../protocol/consensus/fact.ts";
-import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
-import type { ReplyBody } from "#machines/protocol/messages";
-import type { StoredObject } from "../protocol/consensus/object.ts";
-import type { Round } from "../protocol/consensus/quorum.ts";
+import type { Ballot } from "#protocol/consensus/ballot";
+import type { Joined, Views } from "#protocol/consensus/fact";
+import type { EnsembleName, PeerId } from "#protocol/identifiers";
+import type { ReplyBody } from "#protocol/messages";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { Round } from "#protocol/consensus/quorum";
 import type { TreeAnswer, Comparison, Question } from "./comparison.ts";
 
 export interface ExchangeInput {

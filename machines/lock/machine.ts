@@ -3,7 +3,7 @@
  * client; the leader alone decides who holds the lock (services/features/locks/locks).
  */
 import { assign, setup } from "quorate-xstate";
-import type { Token } from "../protocol/operations/lock.ts";
+import type { Token } from "#protocol/operations/lock";
 
 export interface LockContext {
   /** Of the grant; null before. */

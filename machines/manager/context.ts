@@ -1,5 +1,5 @@
 /** Guards, changes and answers of the manager's chart: plain functions of context and event, tested without XState. */
-import { memberNamed, mergeStates, newCluster, type ClusterState } from "../protocol/cluster/cluster-state.ts";
+import { memberNamed, mergeStates, newCluster, type ClusterState } from "#protocol/cluster/cluster-state";
 import { invariant, type ErrorCode } from "#common/errors";
 import { clusterToJoin, proposal, withAnswer } from "./first-start.ts";
 import type { ClusterAnswer, CallAnswerParams, JoinParams, ManagerContext, ManagerEventOf } from "./types.ts";

@@ -11,7 +11,7 @@
  * order. Effects are named actions with plain data; without a host they do nothing.
  */
 import { assign, setup } from "quorate-xstate";
-import type { ClusterState } from "../protocol/cluster/cluster-state.ts";
+import type { ClusterState } from "#protocol/cluster/cluster-state";
 import type { ErrorCode } from "#common/errors";
 import { ignore } from "../ignore.ts";
 import {

@@ -5,7 +5,7 @@
  *
  * A row an event: a new event breaks the compilation, a new state breaks `everyStateIsHere` or the test.
  */
-import type { ViewStage } from "../protocol/consensus/views.ts";
+import type { ViewStage } from "#protocol/consensus/views";
 import type { EmptyCells, ListsEveryState } from "../empty-cells.ts";
 import type { PeerMachine } from "./machine.ts";
 import type { PeerEvent } from "./types.ts";

@@ -1,9 +1,9 @@
 /** How the peer machine's memory changes: plain functions of context and event, named by the chart's assign actions. */
-import { compareFacts, initialFact, isMember, newestFact, noPromise, type Fact } from "../protocol/consensus/fact.ts";
+import { compareFacts, initialFact, isMember, newestFact, noPromise, type Fact } from "#protocol/consensus/fact";
 import { invariant } from "#common/errors";
-import type { ReplyBody } from "#machines/protocol/messages";
-import type { Round } from "../protocol/consensus/quorum.ts";
-import { restartWaitMs } from "#machines/protocol/settings";
+import type { ReplyBody } from "#protocol/messages";
+import type { Round } from "#protocol/consensus/quorum";
+import { restartWaitMs } from "#protocol/settings";
 import { factsIn, isTrustedBy, knownFact, leaderIn } from "./guards.ts";
 import { initialLeadership } from "./members.ts";
 import type { PeerContext, PeerEventOf, PeerInput, PeerReply, PeerUpdate } from "./types.ts";

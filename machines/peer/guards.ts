@@ -1,8 +1,8 @@
 /** Guards of the peer machine: plain functions of context and event, tested without XState. */
-import { sameBallot } from "../protocol/consensus/ballot.ts";
-import { compareFacts, isMember, joinedAt, newestFact, type Fact } from "../protocol/consensus/fact.ts";
-import { countVotes, makeElectorate, bitOf } from "../protocol/consensus/quorum.ts";
-import { includesPeer, seqSince, showsCommittedViews, stageOf } from "../protocol/consensus/views.ts";
+import { sameBallot } from "#protocol/consensus/ballot";
+import { compareFacts, isMember, joinedAt, newestFact, type Fact } from "#protocol/consensus/fact";
+import { countVotes, makeElectorate, bitOf } from "#protocol/consensus/quorum";
+import { includesPeer, seqSince, showsCommittedViews, stageOf } from "#protocol/consensus/views";
 import { isMatchingVote } from "./votes.ts";
 import type { PeerContext, PeerEventOf, PeerReply } from "./types.ts";
 

@@ -1,11 +1,11 @@
 /** The peer machine's vocabulary: what it remembers, what it hears, what it asks its host to do. All plain data. */
-import type { NodeName, PeerId } from "#machines/protocol/identifiers";
-import type { Fact, Joined, PeerRecord, Promised, Views } from "../protocol/consensus/fact.ts";
-import type { MembersCode, NackReason, ReplyBody } from "#machines/protocol/messages";
-import type { QuorumReply, Round } from "../protocol/consensus/quorum.ts";
-import type { QuorumEnd } from "../protocol/consensus/quorum-messaging.ts";
-import type { Settings } from "#machines/protocol/settings";
-import type { ViewChange } from "../protocol/consensus/views.ts";
+import type { NodeName, PeerId } from "#protocol/identifiers";
+import type { Fact, Joined, PeerRecord, Promised, Views } from "#protocol/consensus/fact";
+import type { MembersCode, NackReason, ReplyBody } from "#protocol/messages";
+import type { QuorumReply, Round } from "#protocol/consensus/quorum";
+import type { QuorumEnd } from "#protocol/consensus/quorum-messaging";
+import type { Settings } from "#protocol/settings";
+import type { ViewChange } from "#protocol/consensus/views";
 
 export type PeerReply = QuorumReply<ReplyBody>;
 
@@ -68,7 +68,7 @@ export interface PlacementPlan {
 export interface PeerContext {
   readonly self: PeerId;
   readonly settings: Settings;
-  /** Durable: see machines/protocol/consensus/fact. */
+  /** Durable: see protocol/consensus/fact. */
   readonly promised: Promised;
   readonly fact: Fact;
   readonly trusted: boolean;

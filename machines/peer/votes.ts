@@ -1,6 +1,6 @@
 /** Which bodies are votes for which round: anything else is a nack (PROTOCOL P15). */
-import type { ReplyBody } from "#machines/protocol/messages";
-import { bitOf, type Round } from "../protocol/consensus/quorum.ts";
+import type { ReplyBody } from "#protocol/messages";
+import { bitOf, type Round } from "#protocol/consensus/quorum";
 import type { PeerEventOf } from "./types.ts";
 
 /** A reply from a member that has not voted in this round yet. */

@@ -3,9 +3,9 @@
  *
  * While data moves to new owners, a request has two preference lists, and needs its quorum in each. A vnode that is in both is asked once.
  */
-import type { NodeName } from "../protocol/identifiers.ts";
-import { hasEffects, hasHandlerRun, newestFirst, type RingReply, stampOf } from "../protocol/ring/ring-messages.ts";
-import { fallbackFor, ownersList, type Placement, preferenceList, type Ring } from "../protocol/ring/ring.ts";
+import type { NodeName } from "#protocol/identifiers";
+import { hasEffects, hasHandlerRun, newestFirst, type RingReply, stampOf } from "#protocol/ring/ring-messages";
+import { fallbackFor, ownersList, type Placement, preferenceList, type Ring } from "#protocol/ring/ring";
 import type { RequestContext, RequestEvent } from "./types.ts";
 
 type VnodeReplyEvent = Extract<RequestEvent, { type: "reply" }>;

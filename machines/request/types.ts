@@ -1,7 +1,7 @@
 /** What a quorum request knows, and what it is told. */
-import type { NodeName } from "../protocol/identifiers.ts";
-import type { RingCallKind, RingReply, VnodeBody } from "../protocol/ring/ring-messages.ts";
-import type { Placement, Ring } from "../protocol/ring/ring.ts";
+import type { NodeName } from "#protocol/identifiers";
+import type { RingCallKind, RingReply, VnodeBody } from "#protocol/ring/ring-messages";
+import type { Placement, Ring } from "#protocol/ring/ring";
 
 export interface RequestInput {
   /** Echoed by the vnodes: replies to another request are not ours. */

@@ -5,7 +5,7 @@
  * Children are started one at a time, so that each finds those before it running. A peer's supervisor has that one peer as its child.
  */
 import { assign, setup } from "quorate-xstate";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 
 export interface SupervisorInput {
   readonly children: readonly string[];

@@ -5,7 +5,7 @@ import { toCodedError } from "#common/coded-error";
 import { onAbort } from "#common/waits";
 import { QuorateError } from "#common/errors";
 import { isStream, openInput } from "#common/input/input-files";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { closed } from "../rpc/call-errors.ts";
 import type { FailureLog, Warn } from "../rpc/warnings.ts";
 import type {

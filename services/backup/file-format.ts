@@ -10,9 +10,9 @@ import { QuorateError } from "#common/errors";
 import { isStream, openInput } from "#common/input/input-files";
 import { MalformedText, readLines } from "#common/input/lines";
 import type { AccessRules } from "../types/public-types.ts";
-import { isAuxiliary, type SavedLock } from "#machines/protocol/operations/saved-locks";
-import type { RingTerm } from "#machines/protocol/ring/ring-key";
-import type { Stamp } from "#machines/protocol/ring/ring-stamp";
+import { isAuxiliary, type SavedLock } from "#protocol/operations/saved-locks";
+import type { RingTerm } from "#protocol/ring/ring-key";
+import type { Stamp } from "#protocol/ring/ring-stamp";
 import type { Job } from "./job.ts";
 import { type Output, writeOutput, type WriteText } from "./output-file.ts";
 

@@ -1,7 +1,7 @@
 /** What the steps of a backup, a restore or an import share: their time limit, their cancellation and their reports. */
 import { QuorateError } from "#common/errors";
 import { pause as pauseUnlessAborted, race } from "#common/waits";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { isRetryable } from "../rpc/call-errors.ts";
 import type { CallOptions } from "../types/public-types.ts";
 import type { Wording } from "./wording.ts";

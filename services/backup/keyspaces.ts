@@ -2,7 +2,7 @@
  * Keyspaces in backups. A file has each shard as an ensemble under the shard's name, and with its keyspace's. A
  * restore writes every line through the keyspace's router, so the target can have any number of shards.
  */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import {
   shardNames,
   keyspaceOf,
@@ -10,9 +10,9 @@ import {
   type KeyspaceShards,
   parseShard,
   shardsOf,
-} from "#machines/protocol/cluster/keyspace";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { isAuxiliary } from "#machines/protocol/operations/saved-locks";
+} from "#protocol/cluster/keyspace";
+import type { EnsembleName } from "#protocol/identifiers";
+import { isAuxiliary } from "#protocol/operations/saved-locks";
 import { invalid } from "../rpc/arguments.ts";
 import { shardIn } from "../rpc/tags.ts";
 import type { ClusterStatus } from "../types/public-types.ts";

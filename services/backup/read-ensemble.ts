@@ -3,14 +3,14 @@
  * spools, whose merge is the ensemble at one point in time (docs/internals/decisions/0021-backups.md).
  */
 import { QuorateError } from "#common/errors";
-import { keyspaceField } from "#machines/protocol/cluster/keyspace";
-import { expiryIn, valueIn } from "#machines/protocol/operations/expiry";
-import { nodeOf } from "#machines/protocol/identifiers";
-import { describeKey, isLockKey } from "#machines/protocol/operations/lock";
+import { keyspaceField } from "#protocol/cluster/keyspace";
+import { expiryIn, valueIn } from "#protocol/operations/expiry";
+import { nodeOf } from "#protocol/identifiers";
+import { describeKey, isLockKey } from "#protocol/operations/lock";
 import { internalsOf } from "../cluster/client-internals.ts";
 import type { QuorateClient } from "../types/public-types.ts";
-import { savedLockOf } from "#machines/protocol/operations/saved-locks";
-import { userKeyOf } from "#machines/protocol/operations/stored-key";
+import { savedLockOf } from "#protocol/operations/saved-locks";
+import { userKeyOf } from "#protocol/operations/stored-key";
 import { isInSnapshot, type SnapshotSink } from "../features/watches/client/snapshot.ts";
 import { decodeValue } from "../rpc/values/values.ts";
 import { type BackupLine, type DataLine, type EnsembleLine, entryLine } from "./file-format.ts";

@@ -5,8 +5,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { SavedCounter } from "#machines/protocol/operations/saved-locks";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { SavedCounter } from "#protocol/operations/saved-locks";
 import { internalsOf } from "../cluster/client-internals.ts";
 import type { CallOptions, EnsembleClient, Keyspace } from "../types/public-types.ts";
 import { decodeValue } from "../rpc/values/values.ts";

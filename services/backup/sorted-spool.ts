@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { invariant, QuorateError } from "#common/errors";
-import { compareKeys } from "#machines/protocol/operations/key-order";
+import { compareKeys } from "#protocol/operations/key-order";
 
 export interface SpooledEntry {
   readonly key: string;

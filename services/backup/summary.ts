@@ -1,5 +1,5 @@
 /** Says what a backup file of any release holds and lacks, without a cluster. */
-import { isAuxiliary } from "#machines/protocol/operations/saved-locks";
+import { isAuxiliary } from "#protocol/operations/saved-locks";
 import { allOmissions, type BackupLine, type Reading, scanBackup } from "./file-format.ts";
 import { isMark } from "./restore-mark.ts";
 

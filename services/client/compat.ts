@@ -1,6 +1,6 @@
 /** Makes up for what nodes of earlier releases do not report. */
-import type { Finding, Findings } from "#machines/protocol/cluster/health";
-import type { Located } from "#machines/protocol/messages";
+import type { Finding, Findings } from "#protocol/cluster/health";
+import type { Located } from "#protocol/messages";
 
 /**
  * Nodes of earlier releases send no list. Their states stand in for it, so that a rolling upgrade can wait for the

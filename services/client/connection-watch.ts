@@ -1,5 +1,5 @@
 /** `client.watchConnection`: notifies listeners of the current state of the NATS connection, and then of each change. */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { checkListener } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";
 import type { FailureLog } from "../rpc/warnings.ts";

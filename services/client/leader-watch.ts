@@ -6,8 +6,8 @@
  * end, and the ensemble may still be created.
  */
 import type { QuorateError } from "#common/errors";
-import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import { type EnsembleName, nodeOf } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import type { LeaderEvent } from "../types/public-types.ts";
 import { checkListener } from "../rpc/arguments.ts";
 import { closed } from "../rpc/call-errors.ts";

@@ -1,10 +1,10 @@
 /** The client's Prometheus metrics. docs/reference/API.md lists them. */
 import type { ErrorCode } from "#common/errors";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { ConnectionWatch } from "./connection-watch.ts";
 import type { ObservedCall, Observers, RequestObserver } from "../rpc/sending/observers.ts";
 import { counter, gauge, header, Histogram } from "../runtime/prometheus.ts";
-import { operations } from "#machines/protocol/operations/operations";
+import { operations } from "#protocol/operations/operations";
 
 /** Error codes that are normal outcomes, and are not counted as errors. */
 const expectedCodes: ReadonlySet<ErrorCode> = new Set(["PRECONDITION_FAILED", "LOCK_LOST"]);

@@ -1,10 +1,10 @@
 /** Adds to a cluster's status what its nodes report about placement. */
-import type { Finding } from "#machines/protocol/cluster/health";
-import { placementWarnings } from "#machines/protocol/cluster/obstacles";
-import type { Layout, PlanEnsemble, PlanNode } from "#machines/protocol/cluster/planner";
-import type { PlacementReport } from "#machines/protocol/cluster/placement";
-import { compareBallots } from "#machines/protocol/consensus/ballot";
-import { nodeOf, peerLabel } from "#machines/protocol/identifiers";
+import type { Finding } from "#protocol/cluster/health";
+import { placementWarnings } from "#protocol/cluster/obstacles";
+import type { Layout, PlanEnsemble, PlanNode } from "#protocol/cluster/planner";
+import type { PlacementReport } from "#protocol/cluster/placement";
+import { compareBallots } from "#protocol/consensus/ballot";
+import { nodeOf, peerLabel } from "#protocol/identifiers";
 import { applySurvey } from "../cluster/placement/survey.ts";
 import { nodesOf } from "../cluster/placement/surveyed-layout.ts";
 import type { SurveyReplies } from "../rpc/discovery/discovery.ts";

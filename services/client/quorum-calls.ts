@@ -1,5 +1,5 @@
 /** The calls that report on an ensemble's quorum. Source: riak_ensemble `ping_quorum`, `check_quorum`, `count_quorum`, `stable_views`. */
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import type { QuorateClient } from "../types/public-types.ts";
 import { checkName } from "../rpc/arguments.ts";
 import { hasStableViews } from "./cluster-view.ts";

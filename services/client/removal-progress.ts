@@ -1,6 +1,6 @@
 /** Tells from a survey of all ensembles whether the removal of a node is moving its peers, so that the default timeout can begin again. */
-import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
-import { isMember } from "#machines/protocol/consensus/fact";
+import { type EnsembleName, type NodeName, nodeOf } from "#protocol/identifiers";
+import { isMember } from "#protocol/consensus/fact";
 import { statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
 
 /** The ensembles of which `node` is a member, according to any of their peers. */

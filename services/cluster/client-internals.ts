@@ -4,10 +4,10 @@
  * `services/backup` uses them.
  */
 import { invariant } from "#common/errors";
-import type { ClusterHealth } from "#machines/protocol/cluster/health";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import type { EnsembleHistory } from "#machines/protocol/messages";
-import type { SavedCounter, SavedReceipt, SavedSemaphore } from "#machines/protocol/operations/saved-locks";
+import type { ClusterHealth } from "#protocol/cluster/health";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
+import type { EnsembleHistory } from "#protocol/messages";
+import type { SavedCounter, SavedReceipt, SavedSemaphore } from "#protocol/operations/saved-locks";
 import type { ClaimedLock } from "../features/lists/client/claimed-locks.ts";
 import type { Occupancy } from "../features/lists/client/occupancy.ts";
 import type { LockAccess } from "../features/locks/client/calls.ts";

@@ -2,9 +2,9 @@
  * Validates the arguments of calls that change a cluster, on a node or through a client. Every failure is
  * INVALID_ARGUMENT.
  */
-import { maxScopeLength, type Rights, scopeOf } from "#machines/protocol/cluster/access";
-import type { NodeName } from "#machines/protocol/identifiers";
-import { maxOptionsLength, rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { maxScopeLength, type Rights, scopeOf } from "#protocol/cluster/access";
+import type { NodeName } from "#protocol/identifiers";
+import { maxOptionsLength, rootEnsemble } from "#protocol/cluster/cluster-state";
 import {
   defaultShardReplicas,
   isShardCount,
@@ -12,10 +12,10 @@ import {
   maxShards,
   parseShard,
   reservedName,
-} from "#machines/protocol/cluster/keyspace";
-import { maxReplicas } from "#machines/protocol/cluster/placement";
-import { maxMembers } from "#machines/protocol/consensus/quorum";
-import { isFirstEpoch, maxFirstEpoch } from "#machines/protocol/consensus/recovery";
+} from "#protocol/cluster/keyspace";
+import { maxReplicas } from "#protocol/cluster/placement";
+import { maxMembers } from "#protocol/consensus/quorum";
+import { isFirstEpoch, maxFirstEpoch } from "#protocol/consensus/recovery";
 import type {
   MemberChange,
   NewEnsemble,

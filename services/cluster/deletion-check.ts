@@ -1,7 +1,7 @@
 /** Finds the members that may still serve a deleted ensemble. The writes that they acknowledge are lost (decision 0031). */
-import type { EnsembleInfo } from "#machines/protocol/cluster/cluster-state";
-import { nodeOf, type NodeName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { EnsembleInfo } from "#protocol/cluster/cluster-state";
+import { nodeOf, type NodeName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import type { Discovery } from "../rpc/discovery/discovery.ts";
 
 /** The time that members get to confirm a deletion. */

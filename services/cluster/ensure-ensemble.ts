@@ -2,13 +2,13 @@
  * Implements `ensureEnsemble` for nodes and clients: creates an ensemble unless it exists, and waits until its leader
  * serves.
  */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
-import { keyspaceOf, takenByShard } from "#machines/protocol/cluster/keyspace";
-import { type EnsembleName, nodeOf } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
-import { tooFewNodes } from "#machines/protocol/cluster/placement-operations";
-import { deletedName } from "#machines/protocol/cluster/root-operations";
+import { keyspaceOf, takenByShard } from "#protocol/cluster/keyspace";
+import { type EnsembleName, nodeOf } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
+import { tooFewNodes } from "#protocol/cluster/placement-operations";
+import { deletedName } from "#protocol/cluster/root-operations";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
 import { isRetryableWhileForming } from "../rpc/call-errors.ts";
 import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";

@@ -3,8 +3,8 @@
  * serve.
  */
 import { QuorateError } from "#common/errors";
-import { otherShardCount, shardNames, shardsOf } from "#machines/protocol/cluster/keyspace";
-import { formatList } from "#machines/protocol/cluster/root-operations";
+import { otherShardCount, shardNames, shardsOf } from "#protocol/cluster/keyspace";
+import { formatList } from "#protocol/cluster/root-operations";
 import { invalid } from "../rpc/arguments.ts";
 import { statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
 import { keyspacesByNode } from "../rpc/discovery/keyspaces.ts";

@@ -2,8 +2,8 @@
  * Logs the start, the progress and the end of a peer's copy of its ensemble's data. Each member compares its hash tree after every election, so an
  * exchange that fetches no object is not logged.
  */
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Clock, Log } from "#machines/protocol/ports";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { Clock, Log } from "#protocol/ports";
 
 const progressEveryMs = 2000;
 

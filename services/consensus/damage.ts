@@ -1,6 +1,6 @@
 /** Tracks the known corruption in one peer's data. Damaged objects are fetched from other members. */
 import type { PeerEvent } from "#machines/peer/types";
-import type { Clock, Log, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, Log, TimerHandle } from "#protocol/ports";
 import { internalGet } from "./leader/operation.ts";
 import type { KvLeader } from "./leader/leader.ts";
 import type { Metrics } from "../runtime/metrics.ts";

@@ -2,18 +2,18 @@
  * Runs one peer's exchanges, which compare its hash tree with other members' and fetch the differences. One exchange chart runs at a time, under the
  * job number that the peer's chart has given it.
  */
-import { type Ballot, compareBallots, sameBallot } from "#machines/protocol/consensus/ballot";
-import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
-import type { ReplyBody } from "#machines/protocol/messages";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
-import { isInternalKey } from "#machines/protocol/operations/stored-key";
-import type { Clock, ReadResult } from "#machines/protocol/ports";
+import { type Ballot, compareBallots, sameBallot } from "#protocol/consensus/ballot";
+import type { EnsembleName, PeerId } from "#protocol/identifiers";
+import type { ReplyBody } from "#protocol/messages";
+import type { StoredObject } from "#protocol/consensus/object";
+import { reapFloorKey } from "#protocol/consensus/reap-floor";
+import { isInternalKey } from "#protocol/operations/stored-key";
+import type { Clock, ReadResult } from "#protocol/ports";
 import type { TreeAnswer, Question } from "#machines/exchange/comparison";
 import { exchangeMachine } from "#machines/exchange/machine";
 import { hasPartnerLeft, isReplaced, missingReason } from "#machines/exchange/steps";
 import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
-import { type SegmentPage, treeHeight } from "#machines/protocol/consensus/tree";
+import { type SegmentPage, treeHeight } from "#protocol/consensus/tree";
 import type { ExchangeParams } from "#machines/peer/types";
 import type { Actor } from "xstate";
 import { hosted, makeChart } from "../runtime/actors.ts";

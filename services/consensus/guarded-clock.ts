@@ -1,5 +1,5 @@
 /** Confines exceptions in timers and deferred callbacks to the peer that has scheduled them. */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 /** Wraps a clock so that each of its callbacks runs through `guard`. */
 export function guardedClock(clock: Clock, guard: (run: () => void) => void): Clock {

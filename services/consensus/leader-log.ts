@@ -2,9 +2,9 @@
  * Logs the changes of an ensemble's leader and members, with the reason for each loss of a leader, and passes each change of leader to a callback.
  */
 import type { PeerEvent } from "#machines/peer/types";
-import { nodeOf, type PeerId } from "#machines/protocol/identifiers";
-import { type LeaderChange, maxCauseLength } from "#machines/protocol/consensus/leader-change";
-import type { Clock, Log } from "#machines/protocol/ports";
+import { nodeOf, type PeerId } from "#protocol/identifiers";
+import { type LeaderChange, maxCauseLength } from "#protocol/consensus/leader-change";
+import type { Clock, Log } from "#protocol/ports";
 import type { PeerHost } from "./peer-host.ts";
 
 /** @returns the function to call after each change of a peer's state. That function logs only what has changed since its previous call. */

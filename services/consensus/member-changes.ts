@@ -1,6 +1,6 @@
 /** Tracks the callers of pending membership changes. The peer's chart holds no callbacks, so it refers to each caller by a number. */
-import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
-import type { MembersCode } from "#machines/protocol/messages";
+import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#protocol/identifiers";
+import type { MembersCode } from "#protocol/messages";
 import type { ChangeAnswer } from "#machines/peer/types";
 
 export interface MembersOutcome {

@@ -2,7 +2,7 @@
  * A placeholder stands for an object of which no reachable member has an intact copy (PROTOCOL R26). It has the lost object's ballot and content hash,
  * so the hash trees of the members agree. Its content does not have that hash, so every release treats it as a damaged object.
  */
-import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
+import type { LeafEntry, StoredObject } from "#protocol/consensus/object";
 import { isTombstoneHash } from "../storage/objects/content-hash.ts";
 
 /** No write has this version, because a version consists of two numbers and a dot. */

@@ -3,9 +3,9 @@
  * `status().problems`, the `trusted` field of a status and the metrics all derive from it.
  */
 import type { PeerContext } from "#machines/peer/types";
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { isMember } from "#machines/protocol/consensus/fact";
-import { stageOf } from "#machines/protocol/consensus/views";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import { isMember } from "#protocol/consensus/fact";
+import { stageOf } from "#protocol/consensus/views";
 import type { Gate } from "./gate.ts";
 
 export type Readiness =

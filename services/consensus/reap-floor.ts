@@ -1,7 +1,7 @@
 /** A peer's reap floor (PROTOCOL R23). It is cached, because a follower checks it for each write of a new key. */
-import { type Ballot, compareBallots, zeroBallot } from "#machines/protocol/consensus/ballot";
-import type { LeafResult, ReadResult } from "#machines/protocol/ports";
-import { decodeReapFloor, reapFloorKey } from "#machines/protocol/consensus/reap-floor";
+import { type Ballot, compareBallots, zeroBallot } from "#protocol/consensus/ballot";
+import type { LeafResult, ReadResult } from "#protocol/ports";
+import { decodeReapFloor, reapFloorKey } from "#protocol/consensus/reap-floor";
 
 interface FloorSource {
   read(key: string): ReadResult;

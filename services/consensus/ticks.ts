@@ -4,8 +4,8 @@
  */
 import { electionDelayMs } from "#machines/peer/context";
 import type { PeerContext, PeerEvent } from "#machines/peer/types";
-import type { Clock } from "#machines/protocol/ports";
-import { drainTimeoutMs } from "#machines/protocol/settings";
+import type { Clock } from "#protocol/ports";
+import { drainTimeoutMs } from "#protocol/settings";
 import { pauseUntilTick } from "../runtime/grid.ts";
 import type { ElectionQueue } from "./election-queue.ts";
 import type { Timeouts } from "./timeouts.ts";

@@ -3,9 +3,9 @@
  * progress, so no rule of safety depends on this file. Leases are never extended. See docs/reference/SETTINGS.md, "Slow disks and networks".
  */
 import type { PeerContext, PeerEvent } from "#machines/peer/types";
-import { membersOf } from "#machines/protocol/consensus/fact";
-import type { Clock } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
+import { membersOf } from "#protocol/consensus/fact";
+import type { Clock } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
 
 /** The number of disk writes for which a round trip can wait: on each of the two nodes, the write in progress and then the round's own. */
 const writesPerRound = 4;

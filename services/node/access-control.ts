@@ -15,20 +15,20 @@ import {
   prefixesOf,
   ringKeyScope,
   ringScope,
-} from "#machines/protocol/cluster/access";
-import { type ClusterState, ensembleNamed } from "#machines/protocol/cluster/cluster-state";
-import { type EnsembleName, type NodeName, nodesUser } from "#machines/protocol/identifiers";
-import { readListRequest } from "#machines/protocol/operations/list";
-import { isLockKey, nameOfLock, readLockCommand } from "#machines/protocol/operations/lock";
-import type { ClientRequest } from "#machines/protocol/messages";
-import { decodeCommit } from "#machines/protocol/operations/commit";
-import { operations } from "#machines/protocol/operations/operations";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { RingTerm } from "#machines/protocol/ring/ring-key";
-import { callKindOf, hasEffects, type RingRequest } from "#machines/protocol/ring/ring-messages";
-import type { Settings } from "#machines/protocol/settings";
-import { userKeyOf } from "#machines/protocol/operations/stored-key";
-import { readWatchRequest } from "#machines/protocol/operations/watch";
+} from "#protocol/cluster/access";
+import { type ClusterState, ensembleNamed } from "#protocol/cluster/cluster-state";
+import { type EnsembleName, type NodeName, nodesUser } from "#protocol/identifiers";
+import { readListRequest } from "#protocol/operations/list";
+import { isLockKey, nameOfLock, readLockCommand } from "#protocol/operations/lock";
+import type { ClientRequest } from "#protocol/messages";
+import { decodeCommit } from "#protocol/operations/commit";
+import { operations } from "#protocol/operations/operations";
+import type { Clock, TimerHandle } from "#protocol/ports";
+import type { RingTerm } from "#protocol/ring/ring-key";
+import { callKindOf, hasEffects, type RingRequest } from "#protocol/ring/ring-messages";
+import type { Settings } from "#protocol/settings";
+import { userKeyOf } from "#protocol/operations/stored-key";
+import { readWatchRequest } from "#protocol/operations/watch";
 import type { Manager } from "../cluster/manager/manager.ts";
 
 export interface AccessPorts {

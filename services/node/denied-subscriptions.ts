@@ -1,6 +1,6 @@
 /** A node that the NATS server denies its subscriptions runs, but hears nobody, so it must not count as ready. */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Bus } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Bus } from "#protocol/ports";
 
 const denialText = "may not subscribe to";
 

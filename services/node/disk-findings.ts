@@ -1,6 +1,6 @@
 /** Reports a disk that is filling, full or hung, as a part of the node's findings (status.ts). */
-import type { Findings } from "#machines/protocol/cluster/health";
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { Findings } from "#protocol/cluster/health";
+import type { NodeName } from "#protocol/identifiers";
 import type { DiskSpace } from "../storage/space/disk-space.ts";
 
 export const inMebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;

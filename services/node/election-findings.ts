@@ -1,6 +1,6 @@
 /** Warns of ensembles that change their leader often. Each change interrupts the ensemble's calls. */
-import type { Findings } from "#machines/protocol/cluster/health";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Findings } from "#protocol/cluster/health";
+import type { EnsembleName } from "#protocol/identifiers";
 
 /** A rolling restart of five nodes stays below this number of elections. */
 export const frequentElections = 7;

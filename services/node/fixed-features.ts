@@ -2,8 +2,8 @@
  * The optional features of ensembles with fixed members. No cluster state lists their enabled features (decision 0022), so they go by the versions
  * that their members have announced.
  */
-import { expiryClockFeature, type Versions, writeChainsFeature } from "#machines/protocol/cluster/features";
-import { missedWritesFeature } from "#machines/protocol/consensus/lag";
+import { expiryClockFeature, type Versions, writeChainsFeature } from "#protocol/cluster/features";
+import { missedWritesFeature } from "#protocol/consensus/lag";
 
 /** The versions of each member, or undefined for one that has not announced itself since this node started. */
 export type MemberVersions = readonly (Versions | undefined)[];

@@ -1,7 +1,7 @@
 /** Tells inspectors what no chart shows: the node's vital signs, and the members that the cluster state lists. */
-import { type ClusterState, memberNamed } from "#machines/protocol/cluster/cluster-state";
-import { nodeOf } from "#machines/protocol/identifiers";
-import type { NodeVitals } from "#machines/protocol/trace";
+import { type ClusterState, memberNamed } from "#protocol/cluster/cluster-state";
+import { nodeOf } from "#protocol/identifiers";
+import type { NodeVitals } from "#protocol/trace";
 import type { DiskSpace } from "../storage/space/disk-space.ts";
 import type { Metrics } from "../runtime/metrics.ts";
 import type { Tracer } from "../runtime/tracer.ts";

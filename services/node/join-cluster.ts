@@ -1,7 +1,7 @@
 /** Brings a starting node into its cluster, and waits until it is ready. */
 import { QuorateError } from "#common/errors";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import type { QuorateNode } from "../types/public-types.ts";
 import { isRetryableWhileForming } from "../rpc/call-errors.ts";
 

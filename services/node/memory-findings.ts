@@ -1,7 +1,7 @@
 /** Warns of a memory or an index that fills, and of tombstones that stay, as a part of the node's findings (status.ts). */
-import type { Finding, Findings } from "#machines/protocol/cluster/health";
-import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
-import type { Storage } from "#machines/protocol/ports";
+import type { Finding, Findings } from "#protocol/cluster/health";
+import { type EnsembleName, type NodeName, nodeOf } from "#protocol/identifiers";
+import type { Storage } from "#protocol/ports";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import { fullIndexBytes } from "../consensus/space/index-room.ts";
 import { maxIndexBytes } from "../storage/index/rows.ts";

@@ -1,6 +1,6 @@
 /** Creates the stores of a node, on disk or in memory. The caller must call `open` on each. */
-import { defaultSettings, restartWaitMs } from "#machines/protocol/settings";
-import type { VnodeStore } from "#machines/protocol/ring/vnode-store";
+import { defaultSettings, restartWaitMs } from "#protocol/settings";
+import type { VnodeStore } from "#protocol/ring/vnode-store";
 import type { OwnBackend } from "../storage/database/user-backend.ts";
 import type { Database } from "../storage/database/database.ts";
 import { DirectoryLock } from "../storage/lock/directory-lock.ts";

@@ -8,15 +8,15 @@ import {
   peerOf,
   placedAt,
   rootEnsemble,
-} from "#machines/protocol/cluster/cluster-state";
-import { lastEpochOf } from "#machines/protocol/cluster/deleted-ensembles";
-import { ensembleIdOf } from "#machines/protocol/cluster/ensemble-id";
-import { formatList } from "#machines/protocol/cluster/root-operations";
-import { initialFact, noPromise } from "#machines/protocol/consensus/fact";
-import { withEmptiedAt } from "#machines/protocol/consensus/recovery";
-import { newestView } from "#machines/protocol/consensus/views";
-import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#machines/protocol/identifiers";
-import type { Storage } from "#machines/protocol/ports";
+} from "#protocol/cluster/cluster-state";
+import { lastEpochOf } from "#protocol/cluster/deleted-ensembles";
+import { ensembleIdOf } from "#protocol/cluster/ensemble-id";
+import { formatList } from "#protocol/cluster/root-operations";
+import { initialFact, noPromise } from "#protocol/consensus/fact";
+import { withEmptiedAt } from "#protocol/consensus/recovery";
+import { newestView } from "#protocol/consensus/views";
+import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#protocol/identifiers";
+import type { Storage } from "#protocol/ports";
 import type { Manager } from "../cluster/manager/manager.ts";
 import type { ObsoleteCopies } from "./obsolete-copies.ts";
 import type { PeerSet } from "./peer-set.ts";

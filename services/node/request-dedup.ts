@@ -9,9 +9,9 @@
  *
  * Each user has a separate table, so that a user with many clients does not evict those of others.
  */
-import { decodeCommit } from "#machines/protocol/operations/commit";
-import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
-import type { Clock } from "#machines/protocol/ports";
+import { decodeCommit } from "#protocol/operations/commit";
+import type { ClientRequest, ClientResponse } from "#protocol/messages";
+import type { Clock } from "#protocol/ports";
 import { maxUsers } from "../runtime/quota.ts";
 import { InFlight } from "../runtime/in-flight.ts";
 

@@ -1,6 +1,6 @@
 /** Warns of ensembles that have the mark of an unfinished restore, and therefore only a part of their data. */
-import type { Findings } from "#machines/protocol/cluster/health";
-import type { Storage } from "#machines/protocol/ports";
+import type { Findings } from "#protocol/cluster/health";
+import type { Storage } from "#protocol/ports";
 import { markedHashOf, unfinishedKey } from "../backup/restore-mark.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 

@@ -1,6 +1,6 @@
 /** Tells the log, the other nodes and Prometheus how full a node's disk and memory are. */
-import { memoryAbove } from "#machines/protocol/cluster/room";
-import type { Bus } from "#machines/protocol/ports";
+import { memoryAbove } from "#protocol/cluster/room";
+import type { Bus } from "#protocol/ports";
 import { gauge } from "../runtime/prometheus.ts";
 import { publishAll } from "../runtime/publish.ts";
 import { FullNodes } from "../storage/space/full-nodes.ts";

@@ -3,14 +3,14 @@
  * key that an earlier release has stored can still be read, changed and deleted.
  */
 import { invariant } from "#common/errors";
-import { type ClusterState, ensembleNamed } from "#machines/protocol/cluster/cluster-state";
-import { parseShard, shardNames } from "#machines/protocol/cluster/keyspace";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { ClientRequest } from "#machines/protocol/messages";
-import { decodeCommit } from "#machines/protocol/operations/commit";
-import { describeKey, isLockKey, kindOfLock, nameOfLock } from "#machines/protocol/operations/lock";
-import { userKeyOf } from "#machines/protocol/operations/stored-key";
-import type { Storage } from "#machines/protocol/ports";
+import { type ClusterState, ensembleNamed } from "#protocol/cluster/cluster-state";
+import { parseShard, shardNames } from "#protocol/cluster/keyspace";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { ClientRequest } from "#protocol/messages";
+import { decodeCommit } from "#protocol/operations/commit";
+import { describeKey, isLockKey, kindOfLock, nameOfLock } from "#protocol/operations/lock";
+import { userKeyOf } from "#protocol/operations/stored-key";
+import type { Storage } from "#protocol/ports";
 import { filledMark, olderUnfinishedKey } from "../backup/restore-mark.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import { shardIn } from "../rpc/tags.ts";

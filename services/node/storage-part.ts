@@ -2,9 +2,9 @@
  * Opens and closes the node's store and its outbox, as a child of the node's supervisor. After a failed write, the
  * supervisor restarts this part and all later ones.
  */
-import type { EnsembleId } from "#machines/protocol/cluster/ensemble-id";
+import type { EnsembleId } from "#protocol/cluster/ensemble-id";
 import { QuorateError } from "#common/errors";
-import type { OpenReport } from "#machines/protocol/ports";
+import type { OpenReport } from "#protocol/ports";
 import type { Identity } from "../cluster/identity/identity.ts";
 import { hungDiskMessage } from "./disk-findings.ts";
 import type { Metrics } from "../runtime/metrics.ts";

@@ -1,7 +1,7 @@
 /** Adapts users' modifiers, which work on decoded values, to the data plane, which knows only bytes. */
-import { defaultMaxValueBytes } from "#machines/protocol/consensus/object";
+import { defaultMaxValueBytes } from "#protocol/consensus/object";
 import { decodeValue, encodeValue } from "../rpc/values/values.ts";
-import { rootModifierName } from "#machines/protocol/cluster/cluster-state";
+import { rootModifierName } from "#protocol/cluster/cluster-state";
 import { rootModifier } from "../cluster/manager/root.ts";
 import type { ByteModifier } from "../consensus/leader/modifiers.ts";
 import type { Modifier } from "../types/public-types.ts";

@@ -1,8 +1,8 @@
 /** The size limit of values in each ensemble. */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { largestValueBytes } from "#machines/protocol/consensus/object";
-import type { Settings } from "#machines/protocol/settings";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import type { EnsembleName } from "#protocol/identifiers";
+import { largestValueBytes } from "#protocol/consensus/object";
+import type { Settings } from "#protocol/settings";
 
 /**
  * Returns the settings for an ensemble. The root ensemble ignores `maxValueBytes`, because the cluster state might not fit, and nodes could then

@@ -4,9 +4,9 @@
  *
  * Pings are sent only after a recent ring request, so a cluster that does not use the ring sends none.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock, TimerHandle } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
 
 export interface FailureDetectorOptions {
   readonly self: NodeName;

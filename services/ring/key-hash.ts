@@ -3,9 +3,9 @@
  * and has no security role.
  */
 import { hash } from "node:crypto";
-import { keyText, type RingKey } from "#machines/protocol/ring/ring-key";
+import { keyText, type RingKey } from "#protocol/ring/ring-key";
 
-export { bucketText, keyText } from "#machines/protocol/ring/ring-key";
+export { bucketText, keyText } from "#protocol/ring/ring-key";
 
 export function hashOf(key: RingKey): Uint8Array {
   return Buffer.from(hash("sha1", Buffer.from(keyText(key), "latin1"), "binary"), "latin1");

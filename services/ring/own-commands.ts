@@ -5,18 +5,18 @@
  * values would never converge. Whatever goes wrong in a handler fails only its own reply.
  */
 import { QuorateError } from "#common/errors";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
-import { partitionId } from "#machines/protocol/ring/ring";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
+import { partitionId } from "#protocol/ring/ring";
 import {
   type OwnVnodeCommand,
   refusal,
   stampOf,
   type VnodeBody,
   type VnodeCommand,
-} from "#machines/protocol/ring/ring-messages";
-import type { Stamp } from "#machines/protocol/ring/ring-stamp";
-import type { Settings } from "#machines/protocol/settings";
+} from "#protocol/ring/ring-messages";
+import type { Stamp } from "#protocol/ring/ring-stamp";
+import type { Settings } from "#protocol/settings";
 import { decodeValue, encodeValue } from "../rpc/values/values.ts";
 import { maxWaitingBytes } from "../runtime/outbox.ts";
 import type { VnodeCommandHandler } from "../types/public-types.ts";

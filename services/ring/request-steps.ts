@@ -7,9 +7,9 @@
  */
 import type { SnapshotFrom } from "xstate";
 import { inertScope } from "#common/xstate-internals";
-import type { Ring } from "#machines/protocol/ring/ring";
-import { stampOf, type VnodeBody } from "#machines/protocol/ring/ring-messages";
-import { compareStamps } from "#machines/protocol/ring/ring-stamp";
+import type { Ring } from "#protocol/ring/ring";
+import { stampOf, type VnodeBody } from "#protocol/ring/ring-messages";
+import { compareStamps } from "#protocol/ring/ring-stamp";
 import { type RequestMachine, requestMachine } from "#machines/request/machine";
 import type { RequestContext, RequestEvent, RequestInput, RequestRepair, RequestSend } from "#machines/request/types";
 

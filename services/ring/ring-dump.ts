@@ -1,7 +1,7 @@
 /** Reads the ring's entries from a stopped node's data directory, in both layouts. Does not change the directory. */
-import { decodeRingKey } from "#machines/protocol/ring/ring-key";
-import type { RingEntry } from "#machines/protocol/ring/ring-transfer";
-import { lossMark, type VnodePosition } from "#machines/protocol/ring/vnode-store";
+import { decodeRingKey } from "#protocol/ring/ring-key";
+import type { RingEntry } from "#protocol/ring/ring-transfer";
+import { lossMark, type VnodePosition } from "#protocol/ring/vnode-store";
 import type { Finding } from "../storage/check/findings.ts";
 import { openReadCopy, openTempDirectory } from "../storage/check/read-copy.ts";
 import { isStore } from "../storage/check/store-check.ts";

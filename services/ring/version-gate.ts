@@ -3,7 +3,7 @@
  * data to new owners, every write that it acknowledges goes to them too, and a node never takes a write for a
  * fallback's when it is the key's new owner (decision 0033).
  */
-import type { VnodeCommand } from "#machines/protocol/ring/ring-messages";
+import type { VnodeCommand } from "#protocol/ring/ring-messages";
 
 /**
  * The limit for the commands that wait, each counted as its value and a fixed overhead. Further ones are lost, like

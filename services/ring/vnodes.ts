@@ -5,11 +5,11 @@
  * A reply that depends on a pending write waits for its fsync, and reads of other keys do not. Of two writes of a key,
  * the one with the higher timestamp wins, so a delayed or repeated command changes nothing.
  */
-import { refusal, type VnodeBody, type VnodeCommand } from "#machines/protocol/ring/ring-messages";
-import type { Clock } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
-import { compareStamps, maxStampAheadMs } from "#machines/protocol/ring/ring-stamp";
-import type { VnodeRead, VnodeStore } from "#machines/protocol/ring/vnode-store";
+import { refusal, type VnodeBody, type VnodeCommand } from "#protocol/ring/ring-messages";
+import type { Clock } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
+import { compareStamps, maxStampAheadMs } from "#protocol/ring/ring-stamp";
+import type { VnodeRead, VnodeStore } from "#protocol/ring/vnode-store";
 import { type DiskSpace, diskBytesOf } from "../storage/space/disk-space.ts";
 import { keyText } from "./key-hash.ts";
 import { defaultReplicas } from "./replica/layout.ts";

@@ -1,6 +1,6 @@
 /** The errors of calls that end without a usable response, and the classification that all retry loops share. Each message says what the caller can do. */
 import { type ErrorCode, requestError, QuorateError } from "#common/errors";
-import { isHoldable, isLockKey } from "#machines/protocol/operations/lock";
+import { isHoldable, isLockKey } from "#protocol/operations/lock";
 import { type Command, formatCommand } from "./command.ts";
 import type { ClientOperation } from "./sending/operation.ts";
 

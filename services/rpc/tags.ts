@@ -1,5 +1,5 @@
 /** Maps a key to its shard. The mapping is a stored format: with another one, existing keys would not be found. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import { formatArgument, invalid } from "./arguments.ts";
 import { crcOfText } from "../runtime/crc.ts";
 

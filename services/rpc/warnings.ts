@@ -1,5 +1,5 @@
 /** Warnings about calls that work, but probably not as their caller intends. Rejecting such calls would break working programs. */
-import type { Log, LogLevel } from "#machines/protocol/ports";
+import type { Log, LogLevel } from "#protocol/ports";
 
 /** Reports each distinct message once. */
 export type Warn = (message: string) => void;

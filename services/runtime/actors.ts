@@ -7,7 +7,7 @@ import {
   type Actor,
   type InputFrom,
 } from "quorate-xstate";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 /** Adapts the `Clock` port to XState's clock interface. */
 export function chartClock(clock: Clock) {

@@ -2,7 +2,7 @@
  * Limits the bytes that the leaders of one node replicate at a time, behind which their heartbeats queue. Further writes
  * wait in order. The congestion window applies only over a full link, because slow disks delay a round too.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { betweenNodesMs, CongestionWindow, firstBytes, type Flight, maxWindowBytes } from "./congestion-window.ts";
 import { type Admission, Waiters } from "./waiters.ts";
 

@@ -5,7 +5,7 @@
  * Each reply sets the window by Little's law. If 100 kB have passed in 50 ms, 1 MB would pass in 500 ms. So the window
  * opens within a few round trips, and falls within one. A sender may always have one request on its way.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { staleAfterMs } from "./service-time.ts";
 
 export const maxWindowBytes = 4 * 2 ** 20;

@@ -1,4 +1,4 @@
-import type { Random } from "#machines/protocol/ports";
+import type { Random } from "#protocol/ports";
 
 const alphabet = "0123456789abcdefghijklmnopqrstuvwxyz";
 

@@ -1,6 +1,6 @@
 /** Recognizes the messages of the put that an inspector follows. Its replies and its response name no key. */
-import type { ClientRequest, PeerMessage } from "#machines/protocol/messages";
-import { followedKeyPrefix } from "#machines/protocol/trace";
+import type { ClientRequest, PeerMessage } from "#protocol/messages";
+import { followedKeyPrefix } from "#protocol/trace";
 
 /** A leader's round that replicates one write. */
 interface WriteRound {

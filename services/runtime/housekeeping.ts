@@ -2,7 +2,7 @@
  * Runs a node's periodic chores, such as its gauges of memory and disk, in rounds on one timer. On a quiet node, waking
  * up costs more than the chores do, so the rounds are then further apart.
  */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 import { pauseUntilTick } from "./grid.ts";
 
 /** A chore returns `calm` if it can wait for `calmRoundMs`. */

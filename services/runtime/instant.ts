@@ -2,7 +2,7 @@
  * A reading of the monotonic clock and the wall clock. The monotonic clock stands still while the host is suspended, so measuring elapsed time needs
  * the wall clock too.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 export interface Instant {
   readonly now: number;

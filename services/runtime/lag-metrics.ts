@@ -1,8 +1,8 @@
 /** Formats the lag of each follower of this node's leaders for Prometheus. */
-import { membersOf } from "#machines/protocol/consensus/fact";
-import type { ReplicaLag } from "#machines/protocol/consensus/lag";
-import { nodeOf } from "#machines/protocol/identifiers";
-import type { PeerStatus } from "#machines/protocol/messages";
+import { membersOf } from "#protocol/consensus/fact";
+import type { ReplicaLag } from "#protocol/consensus/lag";
+import { nodeOf } from "#protocol/identifiers";
+import type { PeerStatus } from "#protocol/messages";
 import { header } from "./prometheus.ts";
 
 const gauges: readonly (readonly [name: string, help: string, read: (lag: ReplicaLag) => number])[] = [

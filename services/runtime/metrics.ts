@@ -5,13 +5,13 @@
  * Slow disk writes are also logged.
  */
 import type { ErrorCode } from "#common/errors";
-import { hasEffects, type RingCallKind } from "#machines/protocol/ring/ring-messages";
-import type { NodeVitals } from "#machines/protocol/trace";
-import type { ResponseCode } from "#machines/protocol/messages";
-import type { Clock, Log } from "#machines/protocol/ports";
+import { hasEffects, type RingCallKind } from "#protocol/ring/ring-messages";
+import type { NodeVitals } from "#protocol/trace";
+import type { ResponseCode } from "#protocol/messages";
+import type { Clock, Log } from "#protocol/ports";
 import type { NodeStatus } from "../types/public-types.ts";
 import { counter, gauge, header, Histogram } from "./prometheus.ts";
-import { type ClientOp, operations } from "#machines/protocol/operations/operations";
+import { type ClientOp, operations } from "#protocol/operations/operations";
 import { formatLags } from "./lag-metrics.ts";
 import { RequestLoad } from "./request-load.ts";
 

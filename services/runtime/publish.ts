@@ -1,6 +1,6 @@
 /** Called after a list of messages was published as `frames` consecutive frames, starting at number `frame`. */
-import type { Message } from "#machines/protocol/messages";
-import type { Bus, Channel } from "#machines/protocol/ports";
+import type { Message } from "#protocol/messages";
+import type { Bus, Channel } from "#protocol/ports";
 
 export type OnSent<M> = (frame: number, frames: number, messages: readonly M[]) => void;
 

@@ -1,5 +1,5 @@
 /** Measures a node's request rate and mean latency between two reports to inspectors. */
-import type { NodeVitals } from "#machines/protocol/trace";
+import type { NodeVitals } from "#protocol/trace";
 
 /** Several inspectors share one interval. */
 const minIntervalMs = 900;

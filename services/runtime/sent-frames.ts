@@ -1,6 +1,6 @@
 /** Remembers the last frames sent to each node. When the bus reports a frame as undelivered, the frame's messages are looked up here. */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { PeerMessage } from "#machines/protocol/messages";
+import type { NodeName } from "#protocol/identifiers";
+import type { PeerMessage } from "#protocol/messages";
 
 interface FrameRecord<M> {
   readonly frame: number;

@@ -1,9 +1,9 @@
 /** Runs the supervisor chart, and starts and stops its children. Source: riak_ensemble "Process hierarchy". */
 import type { Actor } from "xstate";
 import { supervisorMachine } from "#machines/supervisor/machine";
-import type { Clock, Log } from "#machines/protocol/ports";
+import type { Clock, Log } from "#protocol/ports";
 import { messageOf } from "#common/realms";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import { hosted, makeChart } from "./actors.ts";
 import type { Tracer } from "./tracer.ts";
 

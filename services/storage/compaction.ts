@@ -2,8 +2,8 @@
  * Frees the garbage in the log. A compaction persists the live objects of sparse files again, so that the next
  * checkpoint removes these files. Only one of its methods runs at a time.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { WriteBatch } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { WriteBatch } from "#protocol/ports";
 import type { Contents } from "./contents.ts";
 import { walkLog } from "./log-walk.ts";
 import type { Log } from "./log/log.ts";

@@ -2,9 +2,9 @@
  * The indexes and objects of a store as of its newest turn. `persist` and the replay of the log change them in the same
  * way.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
-import type { Clock, ReadResult } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { LeafEntry, StoredObject } from "#protocol/consensus/object";
+import type { Clock, ReadResult } from "#protocol/ports";
 import type { Database } from "./database/database.ts";
 import { EnsembleIndex } from "./index/ensemble-index.ts";
 import { PagePool } from "./index/page-pool.ts";

@@ -1,6 +1,6 @@
 /** Reads the current objects in the order of the log, in small steps, for the scrub, `verify` and compactions. Writes may go on meanwhile. */
-import type { LeafEntry } from "#machines/protocol/consensus/object";
-import type { ReadResult } from "#machines/protocol/ports";
+import type { LeafEntry } from "#protocol/consensus/object";
+import type { ReadResult } from "#protocol/ports";
 import type { Contents } from "./contents.ts";
 import type { EnsembleIndex } from "./index/ensemble-index.ts";
 import { fileAt, offsetAt } from "./index/row.ts";

@@ -1,5 +1,5 @@
 /** Finds the log files that are missing or truncated, by comparing the places in the index with the files' lengths. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { Contents } from "./contents.ts";
 import type { EnsembleIndex } from "./index/ensemble-index.ts";
 import { placeIn } from "./index/row.ts";

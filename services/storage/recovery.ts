@@ -4,8 +4,8 @@
  * It loads the stored index, replays the log's tail, and compares the sum of each tree with the one in the checkpoint or
  * the newest frame. If a part of the stored index is beyond repair, it rebuilds the indexes concerned from the whole log.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import { Contents } from "./contents.ts";
 import type { OpenedDatabase } from "./disk/disk.ts";
 import { isSparse, pack, type Slack } from "./index/packing.ts";

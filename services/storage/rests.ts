@@ -1,5 +1,5 @@
 /** Limits long background work to a fifth of the time. At full speed, a scrub on each node of a small host starves their elections. */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 /** Waits in proportion to the time since its last call. Returns undefined if no wait is due. */
 export type Rest = () => Promise<void> | undefined;

@@ -1,5 +1,5 @@
 /** Repeats the scrub of an open store, because data that nobody reads can rot at any time. */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 /** The time from the end of a scrub to the next one, and from a failure to the next try. */
 export const scrubIntervalMs = 86_400_000;

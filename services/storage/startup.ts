@@ -1,7 +1,7 @@
 /** Opens a store: loads its metadata, recovers its contents, and durably revokes the trust of peers whose objects may be incomplete. */
 import { QuorateError } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { OpenReport } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { OpenReport } from "#protocol/ports";
 import { orUndo } from "../runtime/run-all.ts";
 import type { Contents } from "./contents.ts";
 import { clearRanges, type Database, hasRecords } from "./database/database.ts";

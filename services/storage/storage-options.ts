@@ -1,5 +1,5 @@
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import type { DiskSpace } from "./space/disk-space.ts";
 import type { MemorySpace } from "./space/memory-space.ts";
 

@@ -13,12 +13,12 @@
  * (`trustedFromTurn` in record-codec.ts).
  */
 import { invariant, QuorateError } from "#common/errors";
-import type { PeerRecord } from "#machines/protocol/consensus/fact";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { Ballot } from "#machines/protocol/consensus/ballot";
-import type { LeafEntry } from "#machines/protocol/consensus/object";
-import type { KeyDeadlines } from "#machines/protocol/consensus/key-deadlines";
-import type { KeySum } from "#machines/protocol/operations/key-sum";
+import type { PeerRecord } from "#protocol/consensus/fact";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { Ballot } from "#protocol/consensus/ballot";
+import type { LeafEntry } from "#protocol/consensus/object";
+import type { KeyDeadlines } from "#protocol/consensus/key-deadlines";
+import type { KeySum } from "#protocol/operations/key-sum";
 import type {
   KeyRange,
   KeyScan,
@@ -29,9 +29,9 @@ import type {
   Storage,
   StorageWatcher,
   WriteBatch,
-} from "#machines/protocol/ports";
-import type { EnsembleSize } from "#machines/protocol/consensus/size";
-import type { InnerPage, SegmentPage } from "#machines/protocol/consensus/tree";
+} from "#protocol/ports";
+import type { EnsembleSize } from "#protocol/consensus/size";
+import type { InnerPage, SegmentPage } from "#protocol/consensus/tree";
 import type { Disk } from "./disk/disk.ts";
 import type { EnsembleIndex } from "./index/ensemble-index.ts";
 import { scanKeys, sumKeys } from "./key-scans.ts";

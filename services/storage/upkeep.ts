@@ -1,6 +1,6 @@
 /** Orders the background work of an open store: it completes snapshots, compacts the log and the database, and frees deleted ensembles. */
 import { QuorateError } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import { Compaction, type CompactionPorts } from "./compaction.ts";
 import type { StoredIndex } from "./snapshot/stored-index.ts";
 import type { DiskSpace } from "./space/disk-space.ts";

@@ -1,6 +1,6 @@
 /** Encodes long JSON piece by piece, into the bytes that `encodeValue` gives for the parsed value. */
 import { QuorateError } from "#common/errors";
-import { largestValueBytes } from "#machines/protocol/consensus/object";
+import { largestValueBytes } from "#protocol/consensus/object";
 import { invalid } from "../rpc/arguments.ts";
 import { packValue } from "../rpc/values/value-pack.ts";
 import { parseJsonValue } from "../rpc/values/value-text.ts";

@@ -3,9 +3,9 @@
  * imports spill to disk.
  */
 import { tmpdir } from "node:os";
-import { maxTtlMs } from "#machines/protocol/operations/expiry";
-import { largestValueBytes } from "#machines/protocol/consensus/object";
-import { defaultSettings } from "#machines/protocol/settings";
+import { maxTtlMs } from "#protocol/operations/expiry";
+import { largestValueBytes } from "#protocol/consensus/object";
+import { defaultSettings } from "#protocol/settings";
 import { checkKey, formatArgument, invalid } from "../rpc/arguments.ts";
 import { asEncoded, decodeValue, encodeValue } from "../rpc/values/values.ts";
 import { SortedSpool } from "../backup/sorted-spool.ts";

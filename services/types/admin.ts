@@ -1,5 +1,5 @@
 /** The public types of the calls that change a cluster's ensembles, members and rights. */
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import type { CallOptions } from "./calls.ts";
 
 /** Adds the replica on one node to an ensemble, or removes it. */

@@ -1,5 +1,5 @@
 /** The public types of backups and restores. */
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import type { CallOptions } from "./calls.ts";
 
 /** A `Writable` of `node:stream`. Only a part of it is declared, so that these types do not need those of Node.js. */

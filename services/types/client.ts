@@ -1,8 +1,8 @@
 /** The public types of a client, its options and its events. */
 import type { QuorateError } from "#common/errors";
-import type { ClusterHealth } from "#machines/protocol/cluster/health";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import type { RingTerm } from "#machines/protocol/ring/ring-key";
+import type { ClusterHealth } from "#protocol/cluster/health";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
+import type { RingTerm } from "#protocol/ring/ring-key";
 import type { AdminClient } from "./admin.ts";
 import type {
   BackupOptions,

@@ -1,7 +1,7 @@
 /** The public types of the eventually consistent ring. */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { RingTerm } from "#machines/protocol/ring/ring-key";
-import type { Stamp } from "#machines/protocol/ring/ring-stamp";
+import type { NodeName } from "#protocol/identifiers";
+import type { RingTerm } from "#protocol/ring/ring-key";
+import type { Stamp } from "#protocol/ring/ring-stamp";
 import type { CallOptions } from "./calls.ts";
 
 /** The quorum sizes of ring requests. A vnode is the replica of one partition of the ring. */

@@ -9,22 +9,15 @@
  *
  * The ledger knows ensembles by id, except in `acknowledged` and `idOf`.
  */
-import { compareBallots, type Ballot } from "#machines/protocol/consensus/ballot";
-import { type EnsembleId, ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
-import {
-  compareFacts,
-  newestFact,
-  type Fact,
-  type PeerRecord,
-  type View,
-  type Views,
-} from "#machines/protocol/consensus/fact";
-import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#machines/protocol/identifiers";
-import type { Message } from "#machines/protocol/messages";
-import { commitRecordKey, decodeCommitRecord } from "#machines/protocol/operations/commit";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { ballotOf } from "#machines/protocol/operations/watch";
-import { stageOf } from "#machines/protocol/consensus/views";
+import { compareBallots, type Ballot } from "#protocol/consensus/ballot";
+import { type EnsembleId, ensembleNameOf } from "#protocol/cluster/ensemble-id";
+import { compareFacts, newestFact, type Fact, type PeerRecord, type View, type Views } from "#protocol/consensus/fact";
+import { nodeOf, type EnsembleName, type NodeName, type PeerId } from "#protocol/identifiers";
+import type { Message } from "#protocol/messages";
+import { commitRecordKey, decodeCommitRecord } from "#protocol/operations/commit";
+import type { StoredObject } from "#protocol/consensus/object";
+import { ballotOf } from "#protocol/operations/watch";
+import { stageOf } from "#protocol/consensus/views";
 import { isPlaceholder } from "#services/consensus/placeholder";
 import type { Violation } from "./verdict.ts";
 

@@ -1,5 +1,5 @@
 /** Checks that a node's queues are bounded: for its link, for its disk, and of clients' writes. All are measured from outside. */
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#protocol/identifiers";
 import type { Stage } from "../workloads/stage.ts";
 
 /** This is also the backlog at which a NATS server drops a connection by default. */

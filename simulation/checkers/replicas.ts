@@ -3,7 +3,7 @@
  * - Healthy is true: when health has been green for ten seconds, every member has stored each earlier write.
  * - Replicas converge once the faults end. Some keys are written once and never read, so that no call repairs them.
  */
-import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
+import { type NodeName, nodeOf } from "#protocol/identifiers";
 import type { SimulatedClient } from "../cluster.ts";
 import { codeOf, pause, type Stage } from "../workloads/stage.ts";
 import type { AcknowledgedWrite } from "./ledger.ts";

@@ -2,7 +2,7 @@
  * Checks availability: an ensemble must have a serving leader soon after a quorum of members with intact disks is up.
  * This holds regardless of the previous leader and of any membership change in progress.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { Violation } from "./verdict.ts";
 
 export interface ServiceWitness {

@@ -5,9 +5,9 @@
  * - The peer records and the manager's state of an acknowledged batch are durable.
  * - At drawn checkpoints and removals of files, a power cut would lose no acknowledged object.
  */
-import { sameBallot } from "#machines/protocol/consensus/ballot";
-import type { PeerRecord } from "#machines/protocol/consensus/fact";
-import type { WriteBatch } from "#machines/protocol/ports";
+import { sameBallot } from "#protocol/consensus/ballot";
+import type { PeerRecord } from "#protocol/consensus/fact";
+import type { WriteBatch } from "#protocol/ports";
 import type { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { readMark } from "#services/storage/log/high-water";
 import { Log, logFolder } from "#services/storage/log/log";

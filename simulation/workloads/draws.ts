@@ -1,6 +1,6 @@
 /** The draws that the plans of several workloads share. */
-import type { NodeName } from "#machines/protocol/identifiers";
-import { defaultSettings } from "#machines/protocol/settings";
+import type { NodeName } from "#protocol/identifiers";
+import { defaultSettings } from "#protocol/settings";
 import type { ConnectionLimits } from "../connection.ts";
 import { type Fault, type FaultKind, planFaults, warmUpMs } from "../faults.ts";
 import { calmNetwork, type LinkConditions } from "../network.ts";

@@ -1,5 +1,5 @@
 /** A client that creates and deletes entries of one ensemble, and the checker that finds each acknowledged write afterwards. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { EnsembleClient } from "#services/types/public-types";
 import { type Cluster, ensembleName, type SimulatedClient } from "../cluster.ts";
 import type { SeededRandom } from "../random.ts";

@@ -3,7 +3,7 @@
  * write expiring entries. A client is sometimes paused or disconnected. Locks and watches have their own checkers. A
  * page of a list is checked for linearizability, as one read of each of its keys.
  */
-import { defaultSettings } from "#machines/protocol/settings";
+import { defaultSettings } from "#protocol/settings";
 import type { Entry, Lock, Session } from "#services/types/public-types";
 import type { Cluster, SimulatedClient } from "../cluster.ts";
 import { LockChecker } from "../checkers/locks.ts";

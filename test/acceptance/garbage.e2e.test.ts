@@ -7,7 +7,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { pack } from "msgpackr";
 import { afterEach, expect, test } from "vitest";
-import type { Channel } from "#machines/protocol/ports";
+import type { Channel } from "#protocol/ports";
 import { Subjects } from "#transport/subjects";
 import { findNatsServer, isFull, ProcessCluster } from "#test/support/cluster";
 import { History } from "#test/support/histories";

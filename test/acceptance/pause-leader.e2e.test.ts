@@ -1,8 +1,8 @@
 /** SIGSTOP of the leader, then SIGCONT; PROTOCOL P4. */
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, expect, test } from "vitest";
-import type { ClientResponse } from "#machines/protocol/messages";
-import type { Bus } from "#machines/protocol/ports";
+import type { ClientResponse } from "#protocol/messages";
+import type { Bus } from "#protocol/ports";
 import { decodeValue } from "#services/rpc/values/values";
 import { connectNatsBus } from "#transport/nats-bus";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";

@@ -2,7 +2,7 @@
 /** A cluster of processes grows, loses a node, and restarts under writes: docs/operations/PLACEMENT.md. */
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, expect, test } from "vitest";
-import { leaderGap } from "#machines/protocol/cluster/leader-planner";
+import { leaderGap } from "#protocol/cluster/leader-planner";
 import { nodeLoads } from "#services/client/placement-status";
 import type { ClusterStatus, QuorateClient } from "#services/types/public-types";
 import { eventually, findNatsServer, ProcessCluster } from "#test/support/cluster";

@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import type { QuorateClient, RingClient } from "#services/types/public-types";
-import { atom, decodeRingKey } from "#machines/protocol/ring/ring-key";
+import { atom, decodeRingKey } from "#protocol/ring/ring-key";
 import { readRingEntries } from "#services/ring/ring-dump";
 import { eventually, findNatsServer, ProcessCluster } from "#test/support/cluster";
 import { sized } from "#test/support/short-run";

@@ -5,7 +5,7 @@
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { atom } from "#machines/protocol/ring/ring-key";
+import { atom } from "#protocol/ring/ring-key";
 import type { VnodeAnswer } from "#services/types/public-types";
 import { eventually, findNatsServer, ProcessCluster } from "#test/support/cluster";
 

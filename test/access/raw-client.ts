@@ -1,7 +1,7 @@
 /** A client that says in its frames what it likes. What it may publish and where is up to the NATS server. */
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
-import type { ClientRequest, ClientResponse, Located, Message } from "#machines/protocol/messages";
-import type { Bus } from "#machines/protocol/ports";
+import type { ClientRequest, ClientResponse, Located, Message } from "#protocol/messages";
+import type { Bus } from "#protocol/ports";
 import { connectNatsBus, type NatsBusOptions } from "#transport/nats-bus";
 
 export type Options = Pick<NatsBusOptions, "servers" | "cluster"> & Partial<NatsBusOptions>;

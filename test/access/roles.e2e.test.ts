@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { natsConfig } from "#cli/commands/nats-config";
 import { connect, type QuorateClient, type QuorateNode, startNode } from "#api/quorate";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 import { connectNatsBus } from "#transport/nats-bus";
 

@@ -6,7 +6,7 @@ import { faultBus, noFaults, type NodeFaults } from "#cli/node/fault-bus";
 import { inspectActor } from "#api/inspector";
 import { kvCommands, localCommands } from "#cli/inspect/inspector-commands";
 import { otherSide } from "#cli/up/node-processes";
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { VirtualClock } from "#test/support/virtual-clock";
 

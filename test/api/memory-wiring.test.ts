@@ -2,7 +2,7 @@
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { wireMemory } from "#api/wiring/memory-wiring";
 import { ownProcess } from "#api/wiring/own-process";
-import { makeSettings } from "#machines/protocol/settings";
+import { makeSettings } from "#protocol/settings";
 
 afterEach(() => void vi.restoreAllMocks());
 

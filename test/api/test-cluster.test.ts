@@ -4,7 +4,7 @@ import { describe, it, vi } from "vitest";
 import { connect } from "#api/client";
 import { connect as connectFromMain } from "#api/quorate";
 import { startTestCluster } from "#api/testing";
-import { ownVersions } from "#machines/protocol/cluster/features";
+import { ownVersions } from "#protocol/cluster/features";
 import { codeOf, patience, settings } from "#test/support/test-cluster";
 
 describe.concurrent("a test cluster", () => {

@@ -2,7 +2,7 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { lockKey } from "#machines/protocol/operations/lock";
+import { lockKey } from "#protocol/operations/lock";
 import type { QuorateClient } from "#services/types/public-types";
 import { openLevel } from "#services/storage/leveldb/open";
 import { putSurely } from "#test/support/cluster";

@@ -8,7 +8,7 @@ import { openBackup, writeBackup } from "#services/backup/file-format";
 import { removeWithProgress } from "#cli/terminal/removal-progress";
 import { Progress } from "#cli/terminal/progress-bar";
 import { SortedSpool } from "#services/backup/sorted-spool";
-import { compareKeys } from "#machines/protocol/operations/key-order";
+import { compareKeys } from "#protocol/operations/key-order";
 
 it("a spool gives the last write of each key in key order, and leaves no file", () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-spool-"));

@@ -1,7 +1,7 @@
 /** A client over a map, for what the command line does with answers and errors; the real one is tested in test/services. */
 import { onlySingleKeys } from "#test/support/single-keys";
 import { QuorateError } from "#common/errors";
-import { ownVersions } from "#machines/protocol/cluster/features";
+import { ownVersions } from "#protocol/cluster/features";
 import { type AdminInternals, type ClientInternals, withInternals } from "#services/cluster/client-internals";
 import type { ClientOptions, ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/types/public-types";
 

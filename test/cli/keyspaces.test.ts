@@ -8,7 +8,7 @@ import { createMachine } from "xstate";
 import { durable } from "#api/actors";
 import { SessionStore } from "#api/express-session";
 import { runCoordinator } from "#api/node-cron";
-import { shardNames } from "#machines/protocol/cluster/keyspace";
+import { shardNames } from "#protocol/cluster/keyspace";
 import { type BackupLine, writeBackup } from "#services/backup/file-format";
 import type { QuorateClient } from "#services/types/public-types";
 import { type Ask, askDirectly, dispatcherOf, Follower, orThrow } from "#test/gateway/support";

@@ -3,7 +3,7 @@
 import { createWriteStream } from "node:fs";
 import { beforeAll, expect, it } from "vitest";
 import { placementViewOf } from "#cli/inspect/placement-command";
-import { shardNames } from "#machines/protocol/cluster/keyspace";
+import { shardNames } from "#protocol/cluster/keyspace";
 import { type BackupLine, writeBackup } from "#services/backup/file-format";
 import { shardIn } from "#services/rpc/tags";
 import type { QuorateClient } from "#services/types/public-types";

@@ -1,6 +1,6 @@
 /** What `quorate node` logs at its start and its end. Source: docs/operations/OPERATIONS.md, "Run nodes as services". */
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { ownVersions } from "#machines/protocol/cluster/features";
+import { ownVersions } from "#protocol/cluster/features";
 import { thisBuild } from "#test/procedures/support/builds";
 import { endOf, type Job, printed, Shell } from "#test/procedures/support/shell";
 import { startTestNats, type TestNats } from "#test/support/nats-server";

@@ -1,9 +1,9 @@
-/** The production ports keep what machines/protocol/ports.ts promises. */
+/** The production ports keep what protocol/ports.ts promises. */
 import { EventEmitter, once } from "node:events";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { describe, expect, it } from "vitest";
 import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
-import { isName } from "#machines/protocol/identifiers";
+import { isName } from "#protocol/identifiers";
 
 describe("systemClock", () => {
   it("never goes back", () => {

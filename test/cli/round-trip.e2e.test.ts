@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { runCli } from "#cli/program";
 import { connect, startNode } from "#api/quorate";
 import { QuorateError } from "#common/errors";
-import { largestValueBytes } from "#machines/protocol/consensus/object";
+import { largestValueBytes } from "#protocol/consensus/object";
 import type { Entry, QuorateClient, QuorateNode } from "#services/types/public-types";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 import { anyKey, anyOption, anyValue, anyWriteOptions, refused } from "#test/support/any-value";

@@ -6,7 +6,7 @@ import { readConfiguration } from "#api/wiring/nats-target";
 import { completeOptions } from "#cli/node/config";
 import { duration, ensembleOption, nameList, settingOption, size, timeIn } from "#cli/input/parse";
 import type { EnsembleClient } from "#services/types/public-types";
-import { makeSettings } from "#machines/protocol/settings";
+import { makeSettings } from "#protocol/settings";
 import { patience, storeOf } from "#test/support/test-cluster";
 import { savedForms, useCommandLine } from "./in-process.ts";
 

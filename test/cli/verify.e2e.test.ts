@@ -10,7 +10,7 @@ import { runCli } from "#cli/program";
 import { openBackup } from "#services/backup/file-format";
 import { ProgressBar } from "#cli/terminal/progress-bar";
 import type { Finding, StoreReport } from "#services/storage/check/findings";
-import type { Storage } from "#machines/protocol/ports";
+import type { Storage } from "#protocol/ports";
 import { openStorage } from "#services/node/open-stores";
 import { makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
 import {

@@ -10,7 +10,7 @@ import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import { connect, startNode, type QuorateNode } from "#api/quorate";
 import { checkConformance, CoverageRecorder } from "#coverage/coverage";
 import { catalogue } from "#machines/catalogue";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { connectNatsBus } from "#transport/nats-bus";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 

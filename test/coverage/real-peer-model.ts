@@ -6,8 +6,8 @@ import type { AnyMachineSnapshot } from "xstate";
 import { defineModel } from "#coverage/coverage";
 import { peerMachine } from "#machines/peer/machine";
 import type { ExchangeParams, PeerContext, PeerInput } from "#machines/peer/types";
-import { isMember } from "#machines/protocol/consensus/fact";
-import { defaultSettings, type Settings } from "#machines/protocol/settings";
+import { isMember } from "#protocol/consensus/fact";
+import { defaultSettings, type Settings } from "#protocol/settings";
 import { peerModel } from "./models/peer.ts";
 
 /**

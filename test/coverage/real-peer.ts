@@ -2,13 +2,13 @@
  * A real peer behind the plan's adapter: the peer host, its outbox, a store on disk (or in memory) and a bus that encodes every
  * frame. Only time is virtual. After each step it shows its state, what its store holds, and every message it sent.
  */
-import { noPromise, initialFact, type PeerRecord } from "#machines/protocol/consensus/fact";
-import { nodeOf } from "#machines/protocol/identifiers";
-import type { Message, PeerMessage, Reply, TreeRequest } from "#machines/protocol/messages";
-import type { Bus, Storage } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
-import { treeHeight } from "#machines/protocol/consensus/tree";
-import type { ViewChange } from "#machines/protocol/consensus/views";
+import { noPromise, initialFact, type PeerRecord } from "#protocol/consensus/fact";
+import { nodeOf } from "#protocol/identifiers";
+import type { Message, PeerMessage, Reply, TreeRequest } from "#protocol/messages";
+import type { Bus, Storage } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
+import { treeHeight } from "#protocol/consensus/tree";
+import type { ViewChange } from "#protocol/consensus/views";
 import type { AskParams, AnswerParams } from "#machines/peer/types";
 import type { Sut, Wanted, PlanStep } from "#coverage/coverage";
 import { ByteBudget } from "#services/runtime/byte-budget";

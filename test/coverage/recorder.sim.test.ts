@@ -17,7 +17,7 @@ import { valueOf } from "#coverage/record/conformance";
 import { catalogue } from "#machines/catalogue";
 import { managerConfigurations, managerEmptyCells } from "#machines/manager/cells";
 import { peerConfigurations, peerEmptyCells } from "#machines/peer/cells";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { simulate } from "#simulation/run";
 import { door } from "./machines.ts";
 

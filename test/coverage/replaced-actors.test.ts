@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { createActor, createMachine } from "xstate";
 import { systemClock } from "#api/wiring/system-ports";
 import { checkConformance } from "#coverage/record/conformance";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { Tracer } from "#services/runtime/tracer";
 
 const job = createMachine({

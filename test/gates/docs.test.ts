@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { errorCatalogue } from "#common/errors";
-import { defaultSettings, makeSettings, settingRelations } from "#machines/protocol/settings";
+import { defaultSettings, makeSettings, settingRelations } from "#protocol/settings";
 
 const root = join(import.meta.dirname, "../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");

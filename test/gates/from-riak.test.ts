@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { defaultSettings } from "#machines/protocol/settings";
+import { defaultSettings } from "#protocol/settings";
 
 const root = join(import.meta.dirname, "../..");
 const page = readFileSync(join(root, "docs/internals/FROM_RIAK_ENSEMBLE.md"), "utf8");

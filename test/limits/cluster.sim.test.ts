@@ -7,9 +7,9 @@ import {
   newCluster,
   rootEnsemble,
   rootModifierName,
-} from "#machines/protocol/cluster/cluster-state";
+} from "#protocol/cluster/cluster-state";
 import type { UserRights } from "#services/types/public-types";
-import { defaultSettings, makeSettings } from "#machines/protocol/settings";
+import { defaultSettings, makeSettings } from "#protocol/settings";
 import { rootModifier } from "#services/cluster/manager/root";
 import { decodeState, encodeRequest, encodeState } from "#services/cluster/manager/state-codec";
 import { encodeModification } from "#services/consensus/leader/modifiers";

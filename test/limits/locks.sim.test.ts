@@ -1,6 +1,6 @@
 /** The rows "Locks and counters" of docs/reference/LIMITS.md. */
 import { assert } from "vitest";
-import { lockKey, lockPermits, toJsonBytes, writeRenewal } from "#machines/protocol/operations/lock";
+import { lockKey, lockPermits, toJsonBytes, writeRenewal } from "#protocol/operations/lock";
 import { encodeValue } from "#services/rpc/values/values";
 import { describeLong } from "#test/support/long";
 import { isFull } from "#test/support/short-run";

@@ -1,5 +1,5 @@
 /** One whole node in virtual time, with the ensemble `demo` and a ring. */
-import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
+import type { ClientRequest, ClientResponse } from "#protocol/messages";
 import type { EnsembleClient } from "#services/types/public-types";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";

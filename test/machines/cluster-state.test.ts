@@ -23,8 +23,8 @@ import {
   upsertByName,
   wantedPeers,
   type ClusterState,
-} from "#machines/protocol/cluster/cluster-state";
-import { applyRootCommand, type RootCommand, type RootOutcome } from "#machines/protocol/cluster/root-operations";
+} from "#protocol/cluster/cluster-state";
+import { applyRootCommand, type RootCommand, type RootOutcome } from "#protocol/cluster/root-operations";
 import { clusterState } from "#test/support/arbitraries";
 
 const instance = (letter: string): string => letter.repeat(8);

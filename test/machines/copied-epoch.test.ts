@@ -1,6 +1,6 @@
 /** A write that a complete copy of a later leader lacks never comes back. PROTOCOL R24. */
 import { expect, it } from "vitest";
-import { newestOf, supersedes } from "#machines/protocol/consensus/copied-epoch";
+import { newestOf, supersedes } from "#protocol/consensus/copied-epoch";
 
 const ballotIn = (epoch: number) => ({ epoch, seq: 1 });
 

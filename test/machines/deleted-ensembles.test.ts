@@ -10,10 +10,10 @@ import {
   mergeStates,
   newCluster,
   splitState,
-} from "#machines/protocol/cluster/cluster-state";
-import { firstEpochOf } from "#machines/protocol/cluster/deleted-ensembles";
-import { isRemovedMember } from "#machines/protocol/cluster/obsolete-copy";
-import { maxFirstEpoch } from "#machines/protocol/consensus/recovery";
+} from "#protocol/cluster/cluster-state";
+import { firstEpochOf } from "#protocol/cluster/deleted-ensembles";
+import { isRemovedMember } from "#protocol/cluster/obsolete-copy";
+import { maxFirstEpoch } from "#protocol/consensus/recovery";
 import { decodeState, encodeState } from "#services/cluster/manager/state-codec";
 import { makeRecord } from "#test/suites/storage-parts";
 import { afterCommands, churned } from "#test/support/churn";

@@ -2,10 +2,10 @@
 import { createActor } from "xstate";
 import { exchangeMachine } from "#machines/exchange/machine";
 import type { DeleteParams, ExchangeAsk, ExchangeInput } from "#machines/exchange/types";
-import type { Views } from "#machines/protocol/consensus/fact";
-import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
-import type { ReplyBody } from "#machines/protocol/messages";
-import { treeHeight, type SegmentPage } from "#machines/protocol/consensus/tree";
+import type { Views } from "#protocol/consensus/fact";
+import type { LeafEntry, StoredObject } from "#protocol/consensus/object";
+import type { ReplyBody } from "#protocol/messages";
+import { treeHeight, type SegmentPage } from "#protocol/consensus/tree";
 import { chartClock } from "#services/runtime/actors";
 import { VirtualClock } from "#test/support/virtual-clock";
 

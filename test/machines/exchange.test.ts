@@ -1,7 +1,7 @@
 /** The exchange chart. Source: riak_ensemble "Exchange state"; PROTOCOL R16, R20, R21, P21; docs/internals/decisions/0015. */
 import { describe, expect, it } from "vitest";
-import type { LeafEntry } from "#machines/protocol/consensus/object";
-import { treeHeight } from "#machines/protocol/consensus/tree";
+import type { LeafEntry } from "#protocol/consensus/object";
+import { treeHeight } from "#protocol/consensus/tree";
 import { inner, leaf, make, object } from "./exchange-harness.ts";
 
 describe("a new leader", () => {

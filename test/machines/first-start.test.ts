@@ -6,7 +6,7 @@ import { createActor, type Actor } from "xstate";
 import { expect, it } from "vitest";
 import { managerMachine } from "#machines/manager/machine";
 import type { ClusterAnswer, ManagerEvent, ManagerRecord } from "#machines/manager/types";
-import { defaultSettings } from "#machines/protocol/settings";
+import { defaultSettings } from "#protocol/settings";
 import { chartClock } from "#services/runtime/actors";
 import { streamOf, type SeededRandom } from "#simulation/random";
 import { VirtualClock } from "#test/support/virtual-clock";

@@ -13,11 +13,11 @@ import {
   newCluster,
   splitState,
   validateState,
-} from "#machines/protocol/cluster/cluster-state";
-import { countDeletions, rememberedDeletions } from "#machines/protocol/cluster/deleted-ensembles";
-import { ownVersions } from "#machines/protocol/cluster/features";
-import { parseShard, shardNames } from "#machines/protocol/cluster/keyspace";
-import { applyRootCommand, type RootCommand } from "#machines/protocol/cluster/root-operations";
+} from "#protocol/cluster/cluster-state";
+import { countDeletions, rememberedDeletions } from "#protocol/cluster/deleted-ensembles";
+import { ownVersions } from "#protocol/cluster/features";
+import { parseShard, shardNames } from "#protocol/cluster/keyspace";
+import { applyRootCommand, type RootCommand } from "#protocol/cluster/root-operations";
 import { decodeState, encodeState } from "#services/cluster/manager/state-codec";
 
 const nodes = ["n1", "n2", "n3", "n4"];

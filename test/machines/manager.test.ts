@@ -6,9 +6,9 @@ import { createActor } from "xstate";
 import { describe, expect, it } from "vitest";
 import { managerMachine } from "#machines/manager/machine";
 import type { ClusterAnswer, CallAnswerParams, ManagerEvent, ManagerRecord } from "#machines/manager/types";
-import { mergeStates, newCluster, type ClusterState } from "#machines/protocol/cluster/cluster-state";
-import { applyRootCommand, type RootCommand } from "#machines/protocol/cluster/root-operations";
-import { defaultSettings } from "#machines/protocol/settings";
+import { mergeStates, newCluster, type ClusterState } from "#protocol/cluster/cluster-state";
+import { applyRootCommand, type RootCommand } from "#protocol/cluster/root-operations";
+import { defaultSettings } from "#protocol/settings";
 import { chartClock } from "#services/runtime/actors";
 import { VirtualClock } from "#test/support/virtual-clock";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { clientOps, isWriteOp, operations } from "#machines/protocol/operations/operations";
+import { clientOps, isWriteOp, operations } from "#protocol/operations/operations";
 
 describe("the table of operations", () => {
   it("keeps the wire codes that released nodes and clients use", () => {

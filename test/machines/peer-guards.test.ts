@@ -15,8 +15,8 @@ import {
   noteGrant,
 } from "#machines/peer/members";
 import type { Leadership, PeerContext } from "#machines/peer/types";
-import { joinViews, proposeViews, settleViews } from "#machines/protocol/consensus/views";
-import { defaultSettings } from "#machines/protocol/settings";
+import { joinViews, proposeViews, settleViews } from "#protocol/consensus/views";
+import { defaultSettings } from "#protocol/settings";
 import { factOf } from "./peer-harness.ts";
 
 const stable = factOf(5, 2, "a");

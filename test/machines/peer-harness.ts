@@ -2,9 +2,9 @@
 import { createActor, type Actor } from "xstate";
 import { peerMachine } from "#machines/peer/machine";
 import type { AnswerParams, AskParams, PeerContext, PeerEvent } from "#machines/peer/types";
-import { initialFact, noPromise, type Fact, type PeerRecord } from "#machines/protocol/consensus/fact";
-import type { ReplyBody } from "#machines/protocol/messages";
-import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
+import { initialFact, noPromise, type Fact, type PeerRecord } from "#protocol/consensus/fact";
+import type { ReplyBody } from "#protocol/messages";
+import { defaultSettings, restartWaitMs, type Settings } from "#protocol/settings";
 import { chartClock } from "#services/runtime/actors";
 import { VirtualClock } from "#test/support/virtual-clock";
 

@@ -4,9 +4,9 @@
  */
 import { describe, expect, it } from "vitest";
 import { successorOf } from "#machines/peer/members";
-import { initialFact, type Fact } from "#machines/protocol/consensus/fact";
-import { drainTimeoutMs } from "#machines/protocol/settings";
-import * as views from "#machines/protocol/consensus/views";
+import { initialFact, type Fact } from "#protocol/consensus/fact";
+import { drainTimeoutMs } from "#protocol/settings";
+import * as views from "#protocol/consensus/views";
 import { answersOf, asksOf, factOf, members, namesOf, PeerHarness, type Effect } from "./peer-harness.ts";
 
 const add = (...peers: readonly string[]) => peers.map((peer) => ({ op: "add" as const, peer }));

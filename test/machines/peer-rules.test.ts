@@ -4,8 +4,8 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { initialFact, type PeerRecord } from "#machines/protocol/consensus/fact";
-import { restartWaitMs } from "#machines/protocol/settings";
+import { initialFact, type PeerRecord } from "#protocol/consensus/fact";
+import { restartWaitMs } from "#protocol/settings";
 import { answersOf, asksOf, everyState, factOf, members, namesOf, PeerHarness } from "./peer-harness.ts";
 
 const promising = everyState.filter(([state]) => state !== "repair");

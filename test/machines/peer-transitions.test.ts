@@ -1,6 +1,6 @@
 /** Each transition that the source names exists and goes where it says. Source: riak_ensemble "Peer states". */
 import { describe, expect, it } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
+import { initialFact } from "#protocol/consensus/fact";
 import { answersOf, asksOf, everyState, factOf, namesOf, PeerHarness } from "./peer-harness.ts";
 
 describe("the harness", () => {

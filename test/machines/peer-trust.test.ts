@@ -1,7 +1,7 @@
 /** When a peer trusts its data, and who may read it. Source: docs/internals/decisions/0015; PROTOCOL R12, R20, R21, P21. */
 import { describe, expect, it } from "vitest";
-import { initialFact, type Fact, type Joined } from "#machines/protocol/consensus/fact";
-import * as views from "#machines/protocol/consensus/views";
+import { initialFact, type Fact, type Joined } from "#protocol/consensus/fact";
+import * as views from "#protocol/consensus/views";
 import { answersOf, factOf, PeerHarness, type Effect } from "./peer-harness.ts";
 
 const copies = (effects: readonly Effect[]) => effects.filter(({ type }) => type === "startExchange");

@@ -1,5 +1,5 @@
 /** Layouts for the tests of the planner, and an independent model of what a move does to one. */
-import type { Layout, PlanEnsemble, PlannedMove, PlanNode } from "#machines/protocol/cluster/planner";
+import type { Layout, PlanEnsemble, PlannedMove, PlanNode } from "#protocol/cluster/planner";
 
 export function node(name: string, parts: Partial<PlanNode> = {}): PlanNode {
   return { name, zone: "", condition: "steady", isLeaving: false, ...parts };

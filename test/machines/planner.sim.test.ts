@@ -1,9 +1,9 @@
 /** The planner on random clusters of up to 50 nodes, 5 zones and 5,000 ensembles: docs/operations/PLACEMENT.md. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { leaderGap, planHandovers } from "#machines/protocol/cluster/leader-planner";
-import { maxMoves } from "#machines/protocol/cluster/placement";
-import { type Layout, type NodeCondition, planMoves, type PlanNode } from "#machines/protocol/cluster/planner";
+import { leaderGap, planHandovers } from "#protocol/cluster/leader-planner";
+import { maxMoves } from "#protocol/cluster/placement";
+import { type Layout, type NodeCondition, planMoves, type PlanNode } from "#protocol/cluster/planner";
 import { streamOf } from "#simulation/random";
 import { sized } from "#test/support/short-run";
 import { applyMoves, ensemble, isUp, layoutOf, loadsOf, node, withFree } from "./planner-model.ts";

@@ -1,14 +1,8 @@
 /** The rules of docs/operations/PLACEMENT.md, one example each. planner.sim.test.ts checks them on random clusters. */
 import { describe, expect, test } from "vitest";
-import { planHandovers } from "#machines/protocol/cluster/leader-planner";
-import { placementWarnings } from "#machines/protocol/cluster/obstacles";
-import {
-  chooseMembers,
-  isShort,
-  planMoves,
-  type PlanEnsemble,
-  type PlanNode,
-} from "#machines/protocol/cluster/planner";
+import { planHandovers } from "#protocol/cluster/leader-planner";
+import { placementWarnings } from "#protocol/cluster/obstacles";
+import { chooseMembers, isShort, planMoves, type PlanEnsemble, type PlanNode } from "#protocol/cluster/planner";
 import { applyMoves, ensemble, layoutOf, loadsOf, node, withFree } from "./planner-model.ts";
 
 const abc = ["a", "b", "c"];

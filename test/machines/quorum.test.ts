@@ -15,8 +15,8 @@ import {
   verdictOf,
   type Required,
   type Verdict,
-} from "#machines/protocol/consensus/quorum";
-import { castAll, handleReply, quorumTimeout, sendAll } from "#machines/protocol/consensus/quorum-messaging";
+} from "#protocol/consensus/quorum";
+import { castAll, handleReply, quorumTimeout, sendAll } from "#protocol/consensus/quorum-messaging";
 import { majorityOf } from "#services/storage/space/full-nodes";
 
 const abc = [["a", "b", "c"]];

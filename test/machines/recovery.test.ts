@@ -1,6 +1,6 @@
 /** The epochs of a recovered or restored ensemble. Decision 0015. */
 import { expect, it } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
+import { initialFact } from "#protocol/consensus/fact";
 import {
   emptiedAtIn,
   firstEpochIn,
@@ -9,7 +9,7 @@ import {
   maxFirstEpoch,
   recoveredRecord,
   withEmptiedAt,
-} from "#machines/protocol/consensus/recovery";
+} from "#protocol/consensus/recovery";
 
 it.each([
   [9, 4],

@@ -1,9 +1,9 @@
 /** The quorum request's chart. Source: riak_core "Quorum Requests" (its drawing). */
 import { createActor } from "xstate";
 import { describe, expect, it } from "vitest";
-import type { VnodeBody } from "#machines/protocol/ring/ring-messages";
-import { claim } from "#machines/protocol/ring/ring-claim";
-import { emptyRing, type Placement } from "#machines/protocol/ring/ring";
+import type { VnodeBody } from "#protocol/ring/ring-messages";
+import { claim } from "#protocol/ring/ring-claim";
+import { emptyRing, type Placement } from "#protocol/ring/ring";
 import { requestEmptyCells, requestFallThrough, requestStates } from "#machines/request/cells";
 import { openPlacements, remainingOf } from "#machines/request/counting";
 import { requestMachine } from "#machines/request/machine";

@@ -2,7 +2,7 @@
 /** The ring: hashing, partitions, preference lists, claim. Sources: riak_core "Quorum Requests"; riak_core; vectors made with OTP 25. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { claim, conflictsOf, hasArrangement } from "#machines/protocol/ring/ring-claim";
+import { claim, conflictsOf, hasArrangement } from "#protocol/ring/ring-claim";
 import {
   emptyRing,
   firstPartition,
@@ -12,8 +12,8 @@ import {
   preferenceList,
   primaryPartitions,
   type Ring,
-} from "#machines/protocol/ring/ring";
-import { type Atom, encodeRingKey, isAtom, type RingTerm } from "#machines/protocol/ring/ring-key";
+} from "#protocol/ring/ring";
+import { type Atom, encodeRingKey, isAtom, type RingTerm } from "#protocol/ring/ring-key";
 import { hashOf, keyText } from "#services/ring/key-hash";
 
 const atom = (text: string): Atom => ({ atom: text });

@@ -1,9 +1,9 @@
 /** The steps of a membership change in the fact. Source: riak_ensemble "Modifying ensembles"; PROTOCOL R12-R14, P12. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { compareFacts, initialFact, isMember, type Fact } from "#machines/protocol/consensus/fact";
-import { maxMembers } from "#machines/protocol/consensus/quorum";
-import * as views from "#machines/protocol/consensus/views";
+import { compareFacts, initialFact, isMember, type Fact } from "#protocol/consensus/fact";
+import { maxMembers } from "#protocol/consensus/quorum";
+import * as views from "#protocol/consensus/views";
 
 const old = ["a", "b", "c"];
 const next = ["c", "d", "e"];

@@ -40,7 +40,7 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
   },
 
   placement: {
-    sources: ["services/cluster/placement", "machines/protocol/cluster/planner.ts", "services/node/obsolete-copies.ts"],
+    sources: ["services/cluster/placement", "protocol/cluster/planner.ts", "services/node/obsolete-copies.ts"],
     tests: ["test/services/cluster", "test/machines/planner", "test/services/node/members", "test/cli/placement"],
   },
 
@@ -60,7 +60,7 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
   },
 
   core: {
-    sources: ["services/consensus", "machines/peer", "machines/exchange", "machines/protocol/consensus"],
+    sources: ["services/consensus", "machines/peer", "machines/exchange", "protocol/consensus"],
     tests: ["test/services/consensus", "test/machines", "test/generated", "test/scenarios", "test/services/node"],
   },
 

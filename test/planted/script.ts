@@ -2,9 +2,9 @@
  * Faults at the moment that tells: what happens to whom is said by role, and which frames are lost or late by what they
  * carry. All of it is what a network, a disk or an operator may do; the rest of a run follows from its seed.
  */
-import type { Message } from "#machines/protocol/messages";
-import type { Batch, Channel } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
+import type { Message } from "#protocol/messages";
+import type { Batch, Channel } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
 import { ensembleName, type Cluster } from "#simulation/cluster";
 import { calmDisk } from "#simulation/disk";
 import { type OldStore, rememberStore } from "#test/support/stored";

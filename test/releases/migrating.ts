@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import type { Storage } from "#machines/protocol/ports";
-import { storedKey } from "#machines/protocol/operations/stored-key";
+import type { Storage } from "#protocol/ports";
+import { storedKey } from "#protocol/operations/stored-key";
 import type { Files } from "#services/storage/disk/files";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage } from "#services/node/open-stores";

@@ -3,7 +3,7 @@
  * R12, R17, R19. The cases of P2, P3, P12 and P13 are in members.sim.test.ts.
  */
 import { describe, expect, test } from "vitest";
-import { defaultSettings } from "#machines/protocol/settings";
+import { defaultSettings } from "#protocol/settings";
 import type { Entry } from "#services/types/public-types";
 import { ensembleName } from "#simulation/cluster";
 import { isOf, Script } from "#test/planted/script";

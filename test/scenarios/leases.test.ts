@@ -1,6 +1,6 @@
 /** Leases when settings change, and when clocks stand still. Source: PROTOCOL R11, P22, P23; docs/reference/SETTINGS.md. */
 import { describe, expect, test } from "vitest";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import { isOf, Script } from "../planted/script.ts";
 import { beginStory, type Story } from "./story.ts";
 

@@ -1,7 +1,7 @@
 /** An object that is damaged on every reachable member costs its own key, and nothing else. Source: PROTOCOL R26, P11; decision 0028. */
 import { describe, expect, test } from "vitest";
-import { commitRecordKey } from "#machines/protocol/operations/commit";
-import type { Message } from "#machines/protocol/messages";
+import { commitRecordKey } from "#protocol/operations/commit";
+import type { Message } from "#protocol/messages";
 import { ensembleName } from "#simulation/cluster";
 import { isOf, Script } from "#test/planted/script";
 import { heldAt } from "./damage.ts";

@@ -3,8 +3,8 @@
  * "Modifying ensembles".
  */
 import { describe, expect, test } from "vitest";
-import { initialFact, type Fact, type PeerRecord } from "#machines/protocol/consensus/fact";
-import { makeSettings } from "#machines/protocol/settings";
+import { initialFact, type Fact, type PeerRecord } from "#protocol/consensus/fact";
+import { makeSettings } from "#protocol/settings";
 import type { MembersOutcome } from "#services/consensus/member-changes";
 import { ensembleName } from "#simulation/cluster";
 import { streamOf } from "#simulation/random";

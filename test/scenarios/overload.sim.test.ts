@@ -1,7 +1,7 @@
 /** Open loops beyond the capacity: docs/reference/LIMITS.md, "Overload". */
 import { expect, test } from "vitest";
 import type { QuorateError } from "#common/errors";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";
 import type { EnsembleClient } from "#services/types/public-types";

@@ -1,9 +1,9 @@
 /** Scenario scripts: a simulated cluster whose story is told line by line. Virtual time moves only while a line waits. */
 import { onTestFinished } from "vitest";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { MembersCode } from "#machines/protocol/messages";
-import type { Settings } from "#machines/protocol/settings";
-import type { ViewChange } from "#machines/protocol/consensus/views";
+import type { NodeName } from "#protocol/identifiers";
+import type { MembersCode } from "#protocol/messages";
+import type { Settings } from "#protocol/settings";
+import type { ViewChange } from "#protocol/consensus/views";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import type { EnsembleClient, Entry } from "#services/types/public-types";
 import { Cluster, ensembleName, type LogLine, type SimulatedClient } from "#simulation/cluster";

@@ -1,8 +1,8 @@
-/** The simulated disk: what it may lose, and what never. Source: machines/protocol/ports `Storage`. */
+/** The simulated disk: what it may lose, and what never. Source: protocol/ports `Storage`. */
 import { expect, test } from "vitest";
-import { initialFact, type PeerRecord } from "#machines/protocol/consensus/fact";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { WriteBatch } from "#machines/protocol/ports";
+import { initialFact, type PeerRecord } from "#protocol/consensus/fact";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { WriteBatch } from "#protocol/ports";
 import { contentHash } from "#services/storage/objects/content-hash";
 import { StoreChecker } from "#simulation/checkers/store";
 import { ProcessClock, VirtualTime } from "#simulation/clock";

@@ -1,6 +1,6 @@
 /** Each excuse of a checker, beside the nearest case that must still fail. disk.test.ts has that of the store. */
 import { expect, it } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
+import { initialFact } from "#protocol/consensus/fact";
 import { watchService } from "#simulation/availability";
 import { Cluster } from "#simulation/cluster";
 import { Nemesis } from "#simulation/nemesis";

@@ -1,6 +1,6 @@
-/** The simulated network. Source: machines/protocol/ports `Bus`. */
+/** The simulated network. Source: protocol/ports `Bus`. */
 import { expect, test } from "vitest";
-import type { Locate } from "#machines/protocol/messages";
+import type { Locate } from "#protocol/messages";
 import { ProcessClock, VirtualTime } from "#simulation/clock";
 import { calmNetwork, Network, type LinkConditions } from "#simulation/network";
 import { SeededRandom } from "#simulation/random";

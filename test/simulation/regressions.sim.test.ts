@@ -1,7 +1,7 @@
 /** Faults that were found in production code, each told in the fewest steps: it must not come back. */
 import { loseKey, storedObject } from "#test/support/stored";
 import { describe, expect, it } from "vitest";
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import { ensembleName } from "#simulation/cluster";
 import { copyOf, isOf, isReply, Script } from "../planted/script.ts";
 import { beginStory, type Story, type SerialClient } from "../scenarios/story.ts";

@@ -10,7 +10,7 @@
  *
  * `L` stands for the node that leads.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#protocol/identifiers";
 import { QuorateError } from "#common/errors";
 import type { EnsembleClient } from "#services/types/public-types";
 import { ensembleName } from "#simulation/cluster";

@@ -1,6 +1,6 @@
 /** What seeds are drawn from: settings that hold together, faults within their time, enough operations. */
 import { describe, expect, it } from "vitest";
-import { makeSettings } from "#machines/protocol/settings";
+import { makeSettings } from "#protocol/settings";
 import { faultKinds, otherDirectories, planFaults, spansOf } from "#simulation/faults";
 import { planOf } from "#simulation/plan";
 import { SeededRandom } from "#simulation/random";

@@ -1,7 +1,7 @@
-/** What every implementation of the port `Bus` must do (machines/protocol/ports.ts). */
+/** What every implementation of the port `Bus` must do (protocol/ports.ts). */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { Message, TraceBatch } from "#machines/protocol/messages";
-import type { Batch, Bus, Channel } from "#machines/protocol/ports";
+import type { Message, TraceBatch } from "#protocol/messages";
+import type { Batch, Bus, Channel } from "#protocol/ports";
 
 export interface BusHarness {
   /** A bus that hears all others of this harness. */

@@ -3,8 +3,8 @@
  * storage.ts. Source: PROTOCOL P8, P9, P10, P21.
  */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Storage } from "#machines/protocol/ports";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { Storage } from "#protocol/ports";
 import { type StorageHarness, topPage } from "./storage.ts";
 import { keysIn, makeBatch, makeObject, makeRecord, shown, sound } from "./storage-parts.ts";
 

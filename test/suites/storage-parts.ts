@@ -1,9 +1,9 @@
 /** What tests of stores say and see: objects, records and batches in short, and what a store holds as plain data. */
 
-import type { PeerRecord } from "#machines/protocol/consensus/fact";
-import { initialFact } from "#machines/protocol/consensus/fact";
-import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
-import type { ReadResult, Storage, WriteBatch } from "#machines/protocol/ports";
+import type { PeerRecord } from "#protocol/consensus/fact";
+import { initialFact } from "#protocol/consensus/fact";
+import type { LeafEntry, StoredObject } from "#protocol/consensus/object";
+import type { ReadResult, Storage, WriteBatch } from "#protocol/ports";
 import { contentHash } from "#services/storage/objects/content-hash";
 
 /** All entries of an ensemble, in the order of their keys' UTF-8 bytes. */

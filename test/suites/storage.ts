@@ -1,11 +1,11 @@
 /**
- * What every implementation of the port `Storage` must do (machines/protocol/ports.ts).
+ * What every implementation of the port `Storage` must do (protocol/ports.ts).
  * A harness gives stores over one disk that outlives them.
  */
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Storage } from "#machines/protocol/ports";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { Storage } from "#protocol/ports";
 import type { StorageEvent } from "#services/storage/storage-options";
 import { segmentOf } from "#services/storage/tree/shape";
 import { type BatchParts, keysIn, leavesOf, makeBatch, makeObject, makeRecord, shown, sound } from "./storage-parts.ts";

@@ -1,7 +1,7 @@
-/** What every VnodeStore does. Source: machines/protocol/ring/vnode-store.ts. */
+/** What every VnodeStore does. Source: protocol/ring/vnode-store.ts. */
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { VnodeEntry, VnodeStore, VnodeWrite } from "#machines/protocol/ring/vnode-store";
+import type { VnodeEntry, VnodeStore, VnodeWrite } from "#protocol/ring/vnode-store";
 
 export interface VnodeStoreFixture {
   readonly store: VnodeStore;

@@ -1,7 +1,7 @@
 /** Generators of values, keys and options, each with what docs/reference/API.md says becomes of it. */
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
-import { maxTtlMs } from "#machines/protocol/operations/expiry";
+import { maxTtlMs } from "#protocol/operations/expiry";
 
 /** The stored form of a value that must be refused. */
 export const refused = Symbol("refused");

@@ -1,6 +1,6 @@
 /** Cluster states after many creations and deletions. */
-import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
-import { applyRootCommand, type RootCommand } from "#machines/protocol/cluster/root-operations";
+import type { ClusterState } from "#protocol/cluster/cluster-state";
+import { applyRootCommand, type RootCommand } from "#protocol/cluster/root-operations";
 
 export function afterCommands(state: ClusterState, ...commands: RootCommand[]): ClusterState {
   const outcome = applyRootCommand(state, { type: "batch", commands }, { epoch: 1, seq: 1 });

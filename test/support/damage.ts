@@ -5,7 +5,7 @@
  */
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import { contentAt } from "#services/storage/database/records";
 import { LevelDatabase } from "#services/storage/database/abstract-level-adapter";
 import { nodeFiles } from "#services/storage/disk/node-files";

@@ -1,5 +1,5 @@
 /** A clock that a test sets by hand: its two times can differ, and its timers can be late. For punctual timers, see virtual-clock.ts. */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 export class ManualClock implements Clock {
   monotonicMs: number;

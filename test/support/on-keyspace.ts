@@ -2,7 +2,7 @@
  * The project "slow keyspace" of vitest.config.ts runs the suites of an ensemble's calls again. The helpers of those
  * suites then create a keyspace for each ensemble, and pass their clients through `asKeyspaces`.
  */
-import { parseShard } from "#machines/protocol/cluster/keyspace";
+import { parseShard } from "#protocol/cluster/keyspace";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 
 export const isOnKeyspace = process.env["QUORATE_STORE"] === "keyspace";

@@ -1,7 +1,7 @@
 /** What an operator may ask of a node over NATS. */
 import { natsBus } from "#api/wiring/client-wiring";
-import { adminRequest } from "#machines/protocol/messages";
-import type { Bus } from "#machines/protocol/ports";
+import { adminRequest } from "#protocol/messages";
+import type { Bus } from "#protocol/ports";
 import { eventually, type ProcessCluster } from "./cluster.ts";
 
 export class Operator {

@@ -1,7 +1,7 @@
 /** The hash tree of PROTOCOL.md, computed from scratch and without the store's code. */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import type { LeafEntry } from "#machines/protocol/consensus/object";
+import type { LeafEntry } from "#protocol/consensus/object";
 
 const hashOf = (bytes: Buffer): Buffer => createHash("sha256").update(bytes).digest().subarray(0, 16);
 

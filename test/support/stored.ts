@@ -1,6 +1,6 @@
 /** Reads and damages what a simulated disk holds as of its last checkpoint, behind the store's back. */
 import { invariant } from "#common/errors";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import type { StoredObject } from "#protocol/consensus/object";
 import { decodeObject, recordBytes, writeObject } from "#services/storage/objects/object-codec";
 import { logPath, type SimulatedDisk } from "#simulation/disk";
 import { storedRows } from "#simulation/stored-rows";

@@ -3,7 +3,7 @@ import { afterAll, beforeAll } from "vitest";
 import { startTestCluster, type TestCluster } from "#api/testing";
 import { testClusters } from "#api/wiring/test-clusters";
 import { QuorateError } from "#common/errors";
-import { shardNames } from "#machines/protocol/cluster/keyspace";
+import { shardNames } from "#protocol/cluster/keyspace";
 import type { EnsembleClient } from "#services/types/public-types";
 import { asKeyspaces, isOnKeyspace, suiteShards } from "./on-keyspace.ts";
 

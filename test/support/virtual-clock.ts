@@ -1,5 +1,5 @@
 /** Virtual time for tests: nothing moves unless the test says so, and due times fire in order. */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 interface Timer {
   readonly atMs: number;

@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { Packr } from "msgpackr";
 import { describe, expect, it } from "vitest";
-import type { Message, MessageType, Put, TraceBatch } from "#machines/protocol/messages";
-import { hashBytes } from "#machines/protocol/consensus/object";
+import type { Message, MessageType, Put, TraceBatch } from "#protocol/messages";
+import { hashBytes } from "#protocol/consensus/object";
 import * as any from "#test/support/arbitraries";
 import { decodeFrame, encodeFrame, FrameReader, frameVersion, splitMessages } from "#transport/codec";
 import { maxElements } from "#transport/frame-scan";

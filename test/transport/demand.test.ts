@@ -1,7 +1,7 @@
 /** When a client looks for another NATS server (docs/operations/NATS.md, "A server that is cut off"), and what it says of routes. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import { ManualClock } from "#test/support/manual-clock";
 import { Demand, type Sought } from "#transport/census/demand";
 import { Routes } from "#transport/nats/routes";

@@ -1,7 +1,7 @@
 /** The bus in memory passes the same suite as NATS. */
 import { describe, expect, it } from "vitest";
-import type { Message } from "#machines/protocol/messages";
-import type { Batch, Channel } from "#machines/protocol/ports";
+import type { Message } from "#protocol/messages";
+import type { Batch, Channel } from "#protocol/ports";
 import { busSuite, eventually, peerOf, probe, put, requests } from "#test/suites/bus";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { MemoryNetwork, type MemoryNetworkOptions } from "#transport/memory-bus";

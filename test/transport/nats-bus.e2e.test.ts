@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { connect as connectRaw, headers, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { systemClock as clock, systemRandom } from "#api/wiring/system-ports";
-import type { Batch, Bus, BusStatus, Clock, Refusal } from "#machines/protocol/ports";
+import type { Batch, Bus, BusStatus, Clock, Refusal } from "#protocol/ports";
 import { busSuite, eventually, peerOf, probe, requests } from "#test/suites/bus";
 import { gateTo } from "#test/support/gate";
 import { startTestNats, type TestNats, type TestNatsOptions } from "#test/support/nats-server";

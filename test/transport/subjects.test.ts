@@ -1,7 +1,7 @@
 /** An inbox a role, so that permissions can tell roles apart. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Channel } from "#machines/protocol/ports";
+import type { Channel } from "#protocol/ports";
 import * as any from "#test/support/arbitraries";
 import { isReported, Subjects } from "#transport/subjects";
 

@@ -1,5 +1,5 @@
 /** Entries as tests write them. */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import type { StreamEntry, LogEntry } from "#visualizer/history/stream";
 
 export class Script {

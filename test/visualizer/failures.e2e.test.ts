@@ -10,7 +10,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest
 import { createMachine, fromPromise, setup } from "xstate";
 import type { ActorDetails } from "#actors/calls/overview";
 import { durable } from "#api/actors";
-import type { ClusterHealth } from "#machines/protocol/cluster/health";
+import type { ClusterHealth } from "#protocol/cluster/health";
 import type { QuorateClient } from "#services/types/public-types";
 import { findChromium, launchChromium } from "#test/support/chromium";
 import { eventually, findNatsServer, ProcessCluster, putSurely } from "#test/support/cluster";

@@ -1,6 +1,6 @@
 /** What the inspector knows of a cluster. */
 import { beforeEach, describe, expect, it } from "vitest";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { StreamHistory } from "#visualizer/history/history";
 import { thin } from "#visualizer/server/hub";
 import { LiveState, silenceMs } from "#visualizer/server/live-state";

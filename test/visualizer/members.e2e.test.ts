@@ -1,7 +1,7 @@
 /** The page leaves out a silent node only if the cluster has removed it. */
 import { expect, it, onTestFinished } from "vitest";
 import { catalogue } from "#machines/catalogue";
-import { emptyState } from "#machines/protocol/cluster/cluster-state";
+import { emptyState } from "#protocol/cluster/cluster-state";
 import { membersReport } from "#services/node/inspector-reports";
 import { launchChromium } from "#test/support/chromium";
 import { startInspector } from "#visualizer/server/server";

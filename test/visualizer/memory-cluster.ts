@@ -6,7 +6,7 @@ import { assembleClient } from "#api/wiring/assemble-client";
 import { kvCommands } from "#cli/inspect/inspector-commands";
 import { placementCommands } from "#cli/inspect/placement-command";
 import { catalogue } from "#machines/catalogue";
-import { defaultSettings } from "#machines/protocol/settings";
+import { defaultSettings } from "#protocol/settings";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { startInspector } from "#visualizer/server/server";

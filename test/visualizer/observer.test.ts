@@ -15,7 +15,7 @@ import {
 } from "xstate";
 import { type ActorOptions, InspectedActors } from "#api/inspection/inspected-actors";
 import { collectGarbage } from "#api/wiring/garbage-collector";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { readApplicationFrame } from "#visualizer/application/application-frames";
 import { joiningGuards, splitGuards } from "#visualizer/application/guard-frames";
 import { payloadOf } from "#visualizer/application/step-outcome";

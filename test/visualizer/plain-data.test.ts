@@ -1,7 +1,7 @@
 /** Any data of a user's program can be shown: nothing throws, none of its code runs, and what comes out is small. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { isChanged, partsOf } from "#visualizer/application/cuts";
 import { PlainReader, toPlain } from "#visualizer/application/plain-data";
 import { differences } from "#visualizer/history/difference";

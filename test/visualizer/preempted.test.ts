@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { type AnyActorRef, createActor, createMachine } from "xstate";
 import { InspectedActors } from "#api/inspection/inspected-actors";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { createMachine } from "xstate";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { planOf } from "#simulation/plan";
 import { simulate } from "#simulation/run";
 import { chartDefinition, type ChartDefinition } from "#visualizer/chart/definition";

@@ -2,9 +2,9 @@
 import { randomInt } from "node:crypto";
 import type { AnyStateMachine } from "xstate";
 import { systemClock } from "#api/wiring/system-ports";
-import type { Message, TraceBatch } from "#machines/protocol/messages";
-import type { Batch, Bus, BusEvents, Channel, Clock, Random } from "#machines/protocol/ports";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { Message, TraceBatch } from "#protocol/messages";
+import type { Batch, Bus, BusEvents, Channel, Clock, Random } from "#protocol/ports";
+import type { TraceRecord } from "#protocol/trace";
 import { chartDefinition } from "#visualizer/chart/definition";
 
 export const clock: Clock = { ...systemClock, defer: (callback) => queueMicrotask(callback) };

@@ -1,7 +1,7 @@
 /** What the live picture and the sequence draw. Source: docs/reference/INSPECTOR_PAGE.md, "The first screen". */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { fitLanes, minLaneWidth, sharedLane } from "#visualizer/cluster/lanes";
 import { pollerPrefix } from "#visualizer/cluster/sequence";
 import { theClient, Traffic } from "#visualizer/cluster/traffic";

@@ -7,8 +7,8 @@
  */
 import type { NatsConnection } from "@nats-io/transport-node";
 import { pause } from "#common/waits";
-import type { Message } from "#machines/protocol/messages";
-import type { Batch } from "#machines/protocol/ports";
+import type { Message } from "#protocol/messages";
+import type { Batch } from "#protocol/ports";
 import type { Link } from "../nats/link.ts";
 import { Demand, type Sought } from "./demand.ts";
 import type { Reach } from "./reach.ts";

@@ -2,10 +2,10 @@
  * Tells from a client's own traffic whether it is being served, and paces the censuses while it is not. It sends
  * nothing and sets no timer, because a client that lacks a leader repeats its `locate` anyway.
  */
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import type { Locate, Located, Message } from "#machines/protocol/messages";
-import type { Batch, Clock, Random } from "#machines/protocol/ports";
-import type { RingEnd } from "#machines/protocol/ring/ring-messages";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
+import type { Locate, Located, Message } from "#protocol/messages";
+import type { Batch, Clock, Random } from "#protocol/ports";
+import type { RingEnd } from "#protocol/ring/ring-messages";
 import { Reach } from "./reach.ts";
 
 /** A search that is younger than this starts no census. Most elections end before a census logs in anywhere. */

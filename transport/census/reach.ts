@@ -1,7 +1,7 @@
 /** The nodes that have answered through one NATS server, among those that they know. */
-import { membersOf } from "#machines/protocol/consensus/fact";
-import { type NodeName, nodeOf } from "#machines/protocol/identifiers";
-import type { Located } from "#machines/protocol/messages";
+import { membersOf } from "#protocol/consensus/fact";
+import { type NodeName, nodeOf } from "#protocol/identifiers";
+import type { Located } from "#protocol/messages";
 
 export class Reach {
   readonly nodes = new Set<NodeName>();

@@ -1,9 +1,9 @@
 /** Asks the nodes through one connection. The replies have an address of their own, so they have come that way too. */
 import type { NatsConnection, Subscription } from "@nats-io/transport-node";
 import { pause } from "#common/waits";
-import type { Message } from "#machines/protocol/messages";
-import { localBytes } from "#machines/protocol/msgpack";
-import { type Clock, maxSentFrameBytes, type Random } from "#machines/protocol/ports";
+import type { Message } from "#protocol/messages";
+import { localBytes } from "#protocol/msgpack";
+import { type Clock, maxSentFrameBytes, type Random } from "#protocol/ports";
 import { decodeFrame, encodeFrame, splitMessages } from "../codec.ts";
 import { addressOf, drawConnection, type Subjects } from "../subjects.ts";
 import { Reach } from "./reach.ts";

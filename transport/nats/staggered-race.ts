@@ -1,6 +1,6 @@
 /** Races attempts to connect with staggered starts, as in "Happy Eyeballs" (RFC 8305). A silent address delays the others only briefly. */
 import { onAbort } from "#common/waits";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 /** How long an attempt runs alone before the next one starts. */
 const headStartMs = 250;

@@ -1,6 +1,6 @@
 /** Keeps the subscriptions of a bus on each of its connections. A bus has two connections while it moves to another server. */
 import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 /** A refused subscription is tried again after this time, because the server's permissions may have changed. */
 const resubscribeMs = 2000;

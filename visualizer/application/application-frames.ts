@@ -1,5 +1,5 @@
 /** What an application and the inspector tell each other. A browser tab sends it as JSON over a WebSocket. */
-import type { Json, TraceRecord } from "#machines/protocol/trace";
+import type { Json, TraceRecord } from "#protocol/trace";
 import { isTraceRecord } from "#transport/trace-field";
 import type { ChartDefinition, ChartState, ChartTransition } from "../chart/definition.ts";
 

@@ -1,6 +1,6 @@
 /** Serves the WebSocket of an application, which speaks either the inspector's own frames or the protocol of @statelyai/inspect. */
 import type { WebSocket } from "ws";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { readApplicationFrame } from "./application-frames.ts";
 import type { Applications } from "./applications.ts";
 import { joiningGuards } from "./guard-frames.ts";

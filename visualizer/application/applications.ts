@@ -1,8 +1,8 @@
 /** The applications that an inspector shows: the process that it runs in, and browser tabs that connect to it. */
 import type { AnyStateMachine } from "xstate";
 import { QuorateError } from "#common/errors";
-import type { Clock } from "#machines/protocol/ports";
-import type { Json } from "#machines/protocol/trace";
+import type { Clock } from "#protocol/ports";
+import type { Json } from "#protocol/trace";
 import type { ApplicationFrame, SendFrame, SendOutcome } from "./application-frames.ts";
 import type { Charts } from "../server/charts.ts";
 import type { CommandArgs } from "../server/commands.ts";

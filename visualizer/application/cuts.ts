@@ -2,7 +2,7 @@
  * The marks with which plain data says that a value was cut, and how two values with such marks compare. The marks are
  * a stored format: recordings hold them, and applications and inspectors of different releases exchange them.
  */
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 
 /** The field that counts what a record lacks. Earlier releases also put it in place of a whole value. */
 export const cutMark = "…";

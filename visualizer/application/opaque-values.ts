@@ -2,7 +2,7 @@
  * Reads an application's values without running its code, and names those that are not unfolded, such as dates and DOM
  * nodes. A browser cannot detect a proxy, so there it is read like an object.
  */
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { undefinedMark } from "./plain-text.ts";
 
 const inBrowser = {

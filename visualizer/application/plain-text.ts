@@ -1,5 +1,5 @@
 /** Formats an application's data, as plain-data.ts has converted it. Applications and the page share this module. */
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 
 /** JSON has no `undefined`, and `null` would be another value. */
 export const undefinedMark = "(undefined)";

@@ -2,7 +2,7 @@
  * Translates the events of `createWebSocketInspector` (@statelyai/inspect) into the frames of an application.
  * That protocol has no microsteps and names no transitions, so the transitions are inferred from the states before and after an event.
  */
-import type { Json, TraceRecord } from "#machines/protocol/trace";
+import type { Json, TraceRecord } from "#protocol/trace";
 import { freeName } from "../history/active-state.ts";
 import type { ApplicationFrame } from "./application-frames.ts";
 import { type ChartDefinition, type ChartTransition, definitionHash } from "../chart/definition.ts";

@@ -4,7 +4,7 @@
  */
 import type { StatelyInspectionEvent } from "@statelyai/inspect";
 import type { AnyStateMachine } from "xstate";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import type { ActorNow, StreamEntry } from "../history/stream.ts";
 import { locksMachine, messageMachine, nameOf } from "../history/active-state.ts";
 import { annotationOf, payloadOf } from "./step-outcome.ts";

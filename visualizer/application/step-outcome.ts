@@ -2,7 +2,7 @@
  * What became of an event in an application: who sent it, which guards refused it, and whether it ended the actor.
  * Applications, the server and the page share this module.
  */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import type { ChartDefinition, ChartTransition } from "../chart/definition.ts";
 
 /** These keys stand in a record's `data` beside the event's payload, because recordings fix the fields of a record. */

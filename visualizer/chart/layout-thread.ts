@@ -1,7 +1,7 @@
 /** Lays charts out in a thread, one after the other, each within a time limit. */
 import { Worker } from "node:worker_threads";
 import { distPath } from "#common/dist-path";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { ChartDefinition } from "./definition.ts";
 import type { ChartView, Drawing } from "./drawing.ts";
 

@@ -1,6 +1,6 @@
 /** The reply to `healthCommand`, as cli/inspect/health-command.ts sends it. */
-import type { ClusterHealth } from "#machines/protocol/cluster/health";
-import type { ReplicaLag } from "#machines/protocol/consensus/lag";
+import type { ClusterHealth } from "#protocol/cluster/health";
+import type { ReplicaLag } from "#protocol/consensus/lag";
 
 /** What the state of a cluster means for its users. */
 export interface Impact {

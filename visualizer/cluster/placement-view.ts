@@ -1,5 +1,5 @@
 /** What the page shows about placement. The inspector derives it from the cluster's status, and not from traces. */
-import type { Findings } from "#machines/protocol/cluster/health";
+import type { Findings } from "#protocol/cluster/health";
 
 /** The command with which the page asks for a `PlacementView`. */
 export const placementCommand = "cluster.placement";

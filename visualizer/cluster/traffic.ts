@@ -1,6 +1,6 @@
 /** Tells from trace records which messages have really travelled, for the live picture. */
-import { nodeOf } from "#machines/protocol/identifiers";
-import type { NodeVitals } from "#machines/protocol/trace";
+import { nodeOf } from "#protocol/identifiers";
+import type { NodeVitals } from "#protocol/trace";
 import { groupOfRecord, messageMachine } from "../history/active-state.ts";
 import type { LogEntry, StreamEntry } from "../history/stream.ts";
 import { isPolling } from "./sequence.ts";

@@ -1,5 +1,5 @@
 /** Finds the episodes in a cluster's milestones, and chooses those that are worth listing. */
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, messageMachine, ownerOf, placeOf } from "../history/active-state.ts";
 import type { LogEntry, TimelineMark } from "../history/stream.ts";

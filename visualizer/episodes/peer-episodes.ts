@@ -1,5 +1,5 @@
 /** Finds the episodes of one ensemble's peers: elections, returns to the leader, and changes of members. */
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, isAbdication, isElection, isMove, placeOf, viewsOf } from "../history/active-state.ts";
 import { membersStageOf } from "../history/milestones.ts";

@@ -1,5 +1,5 @@
 /** Makes an episode of each put of the page's button, from the messages that the nodes have traced for it. */
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import { areConnected, faultsText, isRunning, listText } from "../cluster/faults.ts";
 import type { LogEntry, PutOutcome, TimelineMark } from "../history/stream.ts";
 import { type Circumstances, circumstancesAt } from "./circumstances.ts";

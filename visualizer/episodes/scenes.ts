@@ -1,5 +1,5 @@
 /** Turns an episode into what its replay shows: one scene before it, and one for each beat. */
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import { grouped } from "../chart/boxes.ts";
 import { receivedKind, sentBy, type SentMessage } from "../cluster/causes.ts";
 import { listText } from "../cluster/faults.ts";

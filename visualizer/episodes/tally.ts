@@ -1,5 +1,5 @@
 /** Counts the votes of a quorum round, as far as a replay has come. */
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import { sentBy } from "../cluster/causes.ts";
 import { placeOf } from "../history/active-state.ts";
 import type { LogEntry } from "../history/stream.ts";

@@ -1,5 +1,5 @@
 /** Derives top-level states, ensembles and elections from trace records. The server and the page both use this module. */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 
 /** The machine name of trace records for key/value messages, which no statechart handles (see services/runtime/tracer). */
 export const messageMachine = "messages";

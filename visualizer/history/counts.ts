@@ -1,5 +1,5 @@
 /** How often each state, transition and state x event cell of each machine was seen: the chart's heat. */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { messageMachine, placeOf } from "./active-state.ts";
 import type { MachineCounts } from "./stream.ts";
 

@@ -1,5 +1,5 @@
 /** The records that the server and the page keep longer than heartbeats and messages. Episodes consist of them. */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { isTask } from "../application/task-chart.ts";
 import { isMove, messageMachine } from "./active-state.ts";
 import type { LogEntry, StreamEntry } from "./stream.ts";

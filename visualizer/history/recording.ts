@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { isChartList } from "../application/application-frames.ts";
 import { chartDefinition } from "../chart/definition.ts";
 import { LiveState } from "../server/live-state.ts";

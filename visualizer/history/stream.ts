@@ -3,7 +3,7 @@
  * `snapshot`, then `delta`s for as long as the page is open; the page: questions, each answered by a frame with its `id`.
  * A recording is the same frames, one a line.
  */
-import type { Json, TraceRecord } from "#machines/protocol/trace";
+import type { Json, TraceRecord } from "#protocol/trace";
 import type { ChartDefinition } from "../chart/definition.ts";
 import type { ChartView, Drawing } from "../chart/drawing.ts";
 import type { WorkbenchView } from "../workbench/page-protocol.ts";

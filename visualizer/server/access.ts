@@ -1,6 +1,6 @@
 /** Who may open the inspector: the checks of every request and every upgrade. */
 import type { IncomingMessage } from "node:http";
-import type { Random } from "#machines/protocol/ports";
+import type { Random } from "#protocol/ports";
 
 export interface Access {
   /** Printed in the URL; exchanged for the cookie. */

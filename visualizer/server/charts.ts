@@ -1,6 +1,6 @@
 /** The charts that pages get, and their drawings. A drawing is made when a page first asks for it. */
 import type { AnyStateMachine } from "xstate";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { type ChartDefinition, chartDefinition, definitionHash, purposesOf } from "../chart/definition.ts";
 import type { ChartView, Drawing } from "../chart/drawing.ts";
 import { LayoutThread } from "../chart/layout-thread.ts";

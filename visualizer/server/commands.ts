@@ -2,7 +2,7 @@
  * What a page may ask the inspector to do, each handed in by whoever starts it (cli): keys of an ensemble, and processes and
  * network of a local cluster. Reading keys is always allowed; whatever changes something needs controls.
  */
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import type { CommandFrame, NoteDetails, PageFrame } from "../history/stream.ts";

@@ -1,7 +1,7 @@
 /** The inspector over HTTP: the page's own files, and a recording to save. Nothing else is ever served. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
-import type { Random } from "#machines/protocol/ports";
+import type { Random } from "#protocol/ports";
 import {
   type Access,
   hasSession,

@@ -1,6 +1,6 @@
 /** All pages of one inspector and what they are told: entries as they come in small batches, and answers to their questions. */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { Json } from "#machines/protocol/trace";
+import type { Clock, TimerHandle } from "#protocol/ports";
+import type { Json } from "#protocol/trace";
 import { type LiveState } from "./live-state.ts";
 import type { PageLink } from "./page-link.ts";
 import { isMilestone } from "../history/milestones.ts";

@@ -1,7 +1,7 @@
 /** Turns what nodes stream into entries, in the order of arrival: which node lives, what is new, what was left out. */
-import type { Batch } from "#machines/protocol/ports";
-import type { TraceBatch } from "#machines/protocol/messages";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { Batch } from "#protocol/ports";
+import type { TraceBatch } from "#protocol/messages";
+import type { TraceRecord } from "#protocol/trace";
 import { TraceCounts } from "../history/counts.ts";
 import { isMilestone, newestMilestones } from "../history/milestones.ts";
 import { Retention } from "../history/retention.ts";

@@ -8,7 +8,7 @@ import type { Duplex } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { AnyStateMachine } from "xstate";
 import { QuorateError } from "#common/errors";
-import type { Bus, Clock, Log, Random } from "#machines/protocol/ports";
+import type { Bus, Clock, Log, Random } from "#protocol/ports";
 import {
   type Access,
   hasSession,

@@ -1,5 +1,5 @@
 /** Tells the page on which NATS subjects messages travel. */
-import { isName, nodesUser } from "#machines/protocol/identifiers";
+import { isName, nodesUser } from "#protocol/identifiers";
 import { addressOf, Subjects } from "#transport/subjects";
 import type { SubjectPatterns } from "../history/stream.ts";
 

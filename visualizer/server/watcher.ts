@@ -2,7 +2,7 @@
  * Asks nodes for their traces while a page is open and hands what they say to the hub. Without a page it asks for nothing,
  * so an inspector that nobody looks at costs the nodes nothing.
  */
-import type { Bus, Clock, Random, Subscription, TimerHandle } from "#machines/protocol/ports";
+import type { Bus, Clock, Random, Subscription, TimerHandle } from "#protocol/ports";
 import type { Hub } from "./hub.ts";
 import type { PageLink } from "./page-link.ts";
 

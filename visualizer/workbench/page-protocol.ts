@@ -2,7 +2,7 @@
  * What the page of `quorate inspect FILE` shows, and what it may request. The machine itself runs in a process of the
  * command line.
  */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 
 /** The name of the one command that carries a `WorkbenchRequest`, as its argument `request`. */
 export const workbenchCommand = "workbench";

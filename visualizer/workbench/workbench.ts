@@ -4,7 +4,7 @@
  */
 import { existsSync, realpathSync } from "node:fs";
 import { QuorateError } from "#common/errors";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import type { CommandPort } from "../server/commands.ts";
 import type { Definitions, MachineChart } from "../history/stream.ts";
 import type { ChildLink, SimulationView, SourcePlaces, WorkbenchRequest } from "./page-protocol.ts";

@@ -1,7 +1,7 @@
 /** Reads the changes of a keyspace one page at a time, from the feeds of its shards (watches/client/change-feed.ts). */
 import { crc32 } from "node:zlib";
 import { onAbort } from "#common/waits";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import {
   type FeedPage,
   type FeedPorts,

@@ -1,8 +1,8 @@
 /** Finds and caches the shards of each keyspace that a client uses. */
 import { invariant, QuorateError } from "#common/errors";
-import { shardNames } from "#machines/protocol/cluster/keyspace";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { Located } from "#machines/protocol/messages";
+import { shardNames } from "#protocol/cluster/keyspace";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { Located } from "#protocol/messages";
 import type { Discovery } from "../../rpc/discovery/discovery.ts";
 import type { Locator } from "../../rpc/discovery/locator.ts";
 import type { CallOptions } from "../../types/public-types.ts";

@@ -1,9 +1,9 @@
 /** `keyspace.list`: merges the sorted pages of all shards. It holds one page of each, whatever the number of keys. */
 import { invariant } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { compareKeys } from "#machines/protocol/operations/key-order";
-import { type ListedEntry, maxListed } from "#machines/protocol/operations/list";
-import { userKeyOf } from "#machines/protocol/operations/stored-key";
+import type { EnsembleName } from "#protocol/identifiers";
+import { compareKeys } from "#protocol/operations/key-order";
+import { type ListedEntry, maxListed } from "#protocol/operations/list";
+import { userKeyOf } from "#protocol/operations/stored-key";
 import { encodeCursor, type ListArguments, readPage } from "../../features/lists/client/list.ts";
 import type { RequestSender } from "../../rpc/requests.ts";
 import { entryOf } from "../../rpc/values/entry.ts";

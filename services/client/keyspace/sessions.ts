@@ -4,8 +4,8 @@
  */
 import { forwardAbort, onAbort, throwIfAborted } from "#common/waits";
 import { invariant, QuorateError } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { Random } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { Random } from "#protocol/ports";
 import type { LockAccess } from "../../features/locks/client/calls.ts";
 import { checkOptions } from "../../rpc/arguments.ts";
 import { closed } from "../../rpc/call-errors.ts";

@@ -1,7 +1,7 @@
 /** One attempt for which many calls wait, each with its own timeout and signal. */
 import { QuorateError } from "#common/errors";
 import { race } from "#common/waits";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { checkTimeout, invalid, maxTimeoutMs } from "../../rpc/arguments.ts";
 import { isAbortSignal } from "#common/realms";
 import type { CallOptions } from "../../types/public-types.ts";

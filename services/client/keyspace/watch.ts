@@ -4,7 +4,7 @@
  */
 import { invariant } from "#common/errors";
 import { onAbort } from "#common/waits";
-import { isShardCount, shardNames } from "#machines/protocol/cluster/keyspace";
+import { isShardCount, shardNames } from "#protocol/cluster/keyspace";
 import { type Range, rangeOf } from "../../features/lists/client/selector.ts";
 import { checkWatchOptions, type ClientWatchPorts, OpenWatch } from "../../features/watches/client/watch.ts";
 import { damagedCursor, WatchCursors } from "../../features/watches/client/watch-cursor.ts";

@@ -2,8 +2,8 @@
  * Wraps a node's bus so that it drops frames with another cluster's id. Two clusters with the same name use the same
  * NATS subjects, so their nodes would otherwise accept each other's messages. See docs/internals/decisions/0016-identity.md.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Batch, Bus, Clock, Log } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Batch, Bus, Clock, Log } from "#protocol/ports";
 
 export interface ClusterIdFilterOptions {
   readonly node: NodeName;

@@ -5,9 +5,9 @@
  * The first directory that is seen under a name has generation 1. Any other one claims the next generation before it
  * takes part. So if A is replaced by B and then returns, it finds B with generation 2, and has to claim generation 3.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Hello, NamedDirectory } from "#machines/protocol/messages";
-import type { Log } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Hello, NamedDirectory } from "#protocol/messages";
+import type { Log } from "#protocol/ports";
 import type { NameHistory } from "../../consensus/succession/succession.ts";
 import type { Outbox } from "../../runtime/outbox.ts";
 import type { Handshake } from "./handshake.ts";

@@ -9,9 +9,9 @@ import {
   rootEnsemble,
   type ClusterMember,
   type ClusterState,
-} from "#machines/protocol/cluster/cluster-state";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Random } from "#machines/protocol/ports";
+} from "#protocol/cluster/cluster-state";
+import type { NodeName } from "#protocol/identifiers";
+import type { Random } from "#protocol/ports";
 import { drawId } from "../../runtime/draw-id.ts";
 
 /**

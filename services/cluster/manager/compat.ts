@@ -1,6 +1,6 @@
 /** Keeps commands readable for a root leader of an earlier release. */
-import { legacyBackend } from "#machines/protocol/cluster/cluster-state";
-import type { RootCommand } from "#machines/protocol/cluster/root-operations";
+import { legacyBackend } from "#protocol/cluster/cluster-state";
+import type { RootCommand } from "#protocol/cluster/root-operations";
 
 /** Adds the `backend` field, which a root leader of an older version requires. */
 export function withLegacyBackend(command: RootCommand): object {

@@ -21,10 +21,10 @@ import {
   placesOf,
   rootEnsemble,
   type ClusterState,
-} from "#machines/protocol/cluster/cluster-state";
-import { nodeOf, type NodeName } from "#machines/protocol/identifiers";
-import type { Gossip, Message } from "#machines/protocol/messages";
-import type { Random } from "#machines/protocol/ports";
+} from "#protocol/cluster/cluster-state";
+import { nodeOf, type NodeName } from "#protocol/identifiers";
+import type { Gossip, Message } from "#protocol/messages";
+import type { Random } from "#protocol/ports";
 import { encodeState } from "./state-codec.ts";
 
 /** The number of random nodes that receive each round of gossip. */

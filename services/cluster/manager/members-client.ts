@@ -2,11 +2,11 @@
  * Sends membership changes to the leader of an ensemble, which may be this node or another. A request is resent until
  * it gets a response. That is safe, because the receiver executes it only once (router.ts).
  */
-import { ensemblesIn, find, placesOf } from "#machines/protocol/cluster/cluster-state";
+import { ensemblesIn, find, placesOf } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
-import { nodeOf, type EnsembleName, type NodeName } from "#machines/protocol/identifiers";
-import type { Bus, Clock, Subscription } from "#machines/protocol/ports";
-import type { ViewChange } from "#machines/protocol/consensus/views";
+import { nodeOf, type EnsembleName, type NodeName } from "#protocol/identifiers";
+import type { Bus, Clock, Subscription } from "#protocol/ports";
+import type { ViewChange } from "#protocol/consensus/views";
 import type { MembersOutcome } from "../../consensus/member-changes.ts";
 import type { CallOptions } from "../../types/public-types.ts";
 import { PendingCalls } from "../../rpc/pending-calls.ts";

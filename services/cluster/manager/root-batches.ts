@@ -3,8 +3,8 @@
  * into one write.
  */
 import { QuorateError } from "#common/errors";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { RootCommand } from "#machines/protocol/cluster/root-operations";
+import type { Clock, TimerHandle } from "#protocol/ports";
+import type { RootCommand } from "#protocol/cluster/root-operations";
 
 type Send = (command: RootCommand, timeoutMs: number) => Promise<void>;
 

@@ -2,17 +2,11 @@
  * Both sides of the root ensemble: the modifier that its leader runs, and the client that managers use.
  * Source: riak_ensemble_root; "Root ensemble".
  */
-import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
-import {
-  emptyState,
-  fenceOf,
-  validateState,
-  rootEnsemble,
-  rootModifierName,
-} from "#machines/protocol/cluster/cluster-state";
+import type { ClusterState } from "#protocol/cluster/cluster-state";
+import { emptyState, fenceOf, validateState, rootEnsemble, rootModifierName } from "#protocol/cluster/cluster-state";
 import { invariant, QuorateError } from "#common/errors";
-import { applyRootCommand, type RootCommand } from "#machines/protocol/cluster/root-operations";
-import type { Batch, Bus, Clock, Random, TreeReader, Subscription } from "#machines/protocol/ports";
+import { applyRootCommand, type RootCommand } from "#protocol/cluster/root-operations";
+import type { Batch, Bus, Clock, Random, TreeReader, Subscription } from "#protocol/ports";
 import { Deadlines } from "../../rpc/timeouts/deadlines.ts";
 import { commandOf, throwFailure } from "../../rpc/command.ts";
 import { Locator } from "../../rpc/discovery/locator.ts";

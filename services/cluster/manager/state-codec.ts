@@ -9,10 +9,10 @@ import {
   type ClusterRing,
   type ClusterState,
   type EnsembleInfo,
-} from "#machines/protocol/cluster/cluster-state";
+} from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
-import type { Placement } from "#machines/protocol/cluster/placement";
-import type { RootCommand } from "#machines/protocol/cluster/root-operations";
+import type { Placement } from "#protocol/cluster/placement";
+import type { RootCommand } from "#protocol/cluster/root-operations";
 import { withLegacyBackend } from "./compat.ts";
 
 const encoder = new TextEncoder();

@@ -1,8 +1,8 @@
 /** Asks the leader of an ensemble to hand over to another member, with the command that an operator would send. */
 import { onAbort } from "#common/waits";
-import type { PlannedHandover } from "#machines/protocol/cluster/leader-planner";
-import { adminRequest } from "#machines/protocol/messages";
-import type { Bus, Clock } from "#machines/protocol/ports";
+import type { PlannedHandover } from "#protocol/cluster/leader-planner";
+import { adminRequest } from "#protocol/messages";
+import type { Bus, Clock } from "#protocol/ports";
 
 /** @returns whether each handover has succeeded within `timeoutMs`. A failed one is not repeated, but planned again. */
 export function handOver(

@@ -2,9 +2,9 @@
 import type { Actor } from "xstate";
 import { QuorateError } from "#common/errors";
 import { type MoveEvent, moveMachine, type MoveStage } from "#machines/move/machine";
-import type { Move } from "#machines/protocol/cluster/placement";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock, Log } from "#machines/protocol/ports";
+import type { Move } from "#protocol/cluster/placement";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock, Log } from "#protocol/ports";
 import { hosted, makeChart } from "../../runtime/actors.ts";
 import type { Tracer } from "../../runtime/tracer.ts";
 import { moveTimeoutMs } from "../cluster-arguments.ts";

@@ -2,10 +2,10 @@
  * What one leader of the root ensemble knows of the nodes' liveness. It costs no message, because every node gossips to
  * that leader in each interval. A new leader starts with a new watch, and so counts `replaceAfterMs` again (M3).
  */
-import type { NodeCondition } from "#machines/protocol/cluster/planner";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
+import type { NodeCondition } from "#protocol/cluster/planner";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
 
 interface Contact {
   heardAtMs: number;

@@ -1,12 +1,12 @@
 /** The plan that `quorate cluster plan` prints. The leader of the root ensemble makes it. */
-import type { ClusterState } from "#machines/protocol/cluster/cluster-state";
-import type { Finding } from "#machines/protocol/cluster/health";
-import { placementWarnings, spaceShortages } from "#machines/protocol/cluster/obstacles";
-import type { Stall } from "#machines/protocol/cluster/placement";
-import { placementOf } from "#machines/protocol/cluster/layout";
-import { planHandovers, type PlannedHandover } from "#machines/protocol/cluster/leader-planner";
-import { planMoves, type PlannedMove } from "#machines/protocol/cluster/planner";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { ClusterState } from "#protocol/cluster/cluster-state";
+import type { Finding } from "#protocol/cluster/health";
+import { placementWarnings, spaceShortages } from "#protocol/cluster/obstacles";
+import type { Stall } from "#protocol/cluster/placement";
+import { placementOf } from "#protocol/cluster/layout";
+import { planHandovers, type PlannedHandover } from "#protocol/cluster/leader-planner";
+import { planMoves, type PlannedMove } from "#protocol/cluster/planner";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import type { NodeWatch } from "./node-watch.ts";
 import { nodesOf, type SurveyedLayout } from "./surveyed-layout.ts";
 

@@ -1,10 +1,10 @@
 /** Decides, from one survey, which moves begin and which running copies give way (M11 of docs/operations/PLACEMENT.md). */
 import { invariant } from "#common/errors";
-import { find, rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { maxMoves, type Move } from "#machines/protocol/cluster/placement";
-import { isDown, type Layout, planMoves } from "#machines/protocol/cluster/planner";
-import { bytesAbove, memoryAbove } from "#machines/protocol/cluster/room";
-import { nodeOf } from "#machines/protocol/identifiers";
+import { find, rootEnsemble } from "#protocol/cluster/cluster-state";
+import { maxMoves, type Move } from "#protocol/cluster/placement";
+import { isDown, type Layout, planMoves } from "#protocol/cluster/planner";
+import { bytesAbove, memoryAbove } from "#protocol/cluster/room";
+import { nodeOf } from "#protocol/identifiers";
 import { Bookings, type RunningCopy } from "./survey.ts";
 import type { SurveyedLayout } from "./surveyed-layout.ts";
 

@@ -1,8 +1,8 @@
 /** Finds the copies that make no progress (M11 of docs/operations/PLACEMENT.md), and remembers them for a while. */
-import type { Stall } from "#machines/protocol/cluster/placement";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
+import type { Stall } from "#protocol/cluster/placement";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
 import type { RunningCopy } from "./survey.ts";
 
 interface Progress {

@@ -1,16 +1,10 @@
 /** Corrects a layout by a survey of all ensembles, so that it has what the nodes say now about copies and disks. */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import {
-  fits,
-  type Layout,
-  type NodeCondition,
-  type PlanEnsemble,
-  type PlanNode,
-} from "#machines/protocol/cluster/planner";
-import { afterIndexing, afterWriting, copyBytesOf, indexBytesOf } from "#machines/protocol/cluster/room";
-import { isRecoveredBetween } from "#machines/protocol/consensus/recovery";
-import { type EnsembleName, type NodeName, nodeOf, type PeerId } from "#machines/protocol/identifiers";
-import type { Located, PeerStatus } from "#machines/protocol/messages";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import { fits, type Layout, type NodeCondition, type PlanEnsemble, type PlanNode } from "#protocol/cluster/planner";
+import { afterIndexing, afterWriting, copyBytesOf, indexBytesOf } from "#protocol/cluster/room";
+import { isRecoveredBetween } from "#protocol/consensus/recovery";
+import { type EnsembleName, type NodeName, nodeOf, type PeerId } from "#protocol/identifiers";
+import type { Located, PeerStatus } from "#protocol/messages";
 import { statusesOf, type SurveyReplies } from "../../rpc/discovery/discovery.ts";
 
 /** The copy of a new member, during a change of members. */

@@ -1,20 +1,13 @@
 /** The layout of the cluster state after a survey (survey.ts), and what it says about the moves. */
 import { invariant } from "#common/errors";
 import type { MoveStage } from "#machines/move/machine";
-import { type ClusterState, find, isFenced, memberNamed, peerOf } from "#machines/protocol/cluster/cluster-state";
-import { placementOf, storedLayout } from "#machines/protocol/cluster/layout";
-import type { Move, Stall } from "#machines/protocol/cluster/placement";
-import {
-  changed,
-  fits,
-  type Layout,
-  mayStart,
-  type NodeCondition,
-  type PlannedMove,
-} from "#machines/protocol/cluster/planner";
-import type { ViewChange } from "#machines/protocol/consensus/views";
-import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
-import type { PeerStatus } from "#machines/protocol/messages";
+import { type ClusterState, find, isFenced, memberNamed, peerOf } from "#protocol/cluster/cluster-state";
+import { placementOf, storedLayout } from "#protocol/cluster/layout";
+import type { Move, Stall } from "#protocol/cluster/placement";
+import { changed, fits, type Layout, mayStart, type NodeCondition, type PlannedMove } from "#protocol/cluster/planner";
+import type { ViewChange } from "#protocol/consensus/views";
+import { type EnsembleName, type NodeName, nodeOf } from "#protocol/identifiers";
+import type { PeerStatus } from "#protocol/messages";
 import type { SurveyReplies } from "../../rpc/discovery/discovery.ts";
 import { applySurvey, Bookings, type RunningCopy } from "./survey.ts";
 

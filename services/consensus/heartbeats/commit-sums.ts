@@ -3,9 +3,9 @@
  * that they share.
  */
 import { hash } from "node:crypto";
-import type { Ballot } from "#machines/protocol/consensus/ballot";
-import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
-import { beatBuckets, beatSumBytes } from "#machines/protocol/messages";
+import type { Ballot } from "#protocol/consensus/ballot";
+import type { EnsembleName, PeerId } from "#protocol/identifiers";
+import { beatBuckets, beatSumBytes } from "#protocol/messages";
 
 /** Identifies a leader's commit message that one member has acknowledged. */
 export interface CarriedCommit {

@@ -3,8 +3,8 @@
  * replaced by that node's heartbeats. The ensembles are hashed into buckets with one checksum each (commit-sums.ts).
  */
 import { invariant } from "#common/errors";
-import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
-import { beatBuckets } from "#machines/protocol/messages";
+import type { EnsembleName, PeerId } from "#protocol/identifiers";
+import { beatBuckets } from "#protocol/messages";
 import { allEqual, bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "./commit-sums.ts";
 
 export interface Follower {

@@ -4,11 +4,11 @@
  */
 import { carriedMembers } from "#machines/peer/members";
 import type { Leadership, PeerContext, PeerEvent } from "#machines/peer/types";
-import type { EnsembleName, PeerId } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { EnsembleName, PeerId } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import type { Lease } from "../lease/lease.ts";
 import type { NodeHeartbeats } from "./node-heartbeats.ts";
-import type { PeerMessage } from "#machines/protocol/messages";
+import type { PeerMessage } from "#protocol/messages";
 import { LeasePromiseTimer } from "../lease/lease-promise.ts";
 
 export interface PeerBeatsOptions {

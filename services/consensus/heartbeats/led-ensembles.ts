@@ -2,9 +2,9 @@
  * The leader's side of node heartbeats. For one other node, it tracks the ensembles that this node leads and that have a member there. A heartbeat
  * covers an ensemble, and so replaces its commit message, once that member has acknowledged the leader's current fact.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { beatBuckets } from "#machines/protocol/messages";
-import type { Clock } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import { beatBuckets } from "#protocol/messages";
+import type { Clock } from "#protocol/ports";
 import type { Grant } from "../lease/lease.ts";
 import { readInstant, type Instant } from "../../runtime/instant.ts";
 import { ServiceTime } from "../../runtime/service-time.ts";

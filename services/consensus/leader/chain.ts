@@ -7,7 +7,7 @@
  * member that has it refuses them (R18). The results are released in order, and only once their write is settled (R1).
  */
 import { invariant } from "#common/errors";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import type { StoredObject } from "#protocol/consensus/object";
 import type { InFlight } from "../../runtime/in-flight.ts";
 import type { WriteObserver, WritePurpose } from "../feature-interfaces.ts";
 import type { RoundResult } from "./quorum-rounds.ts";

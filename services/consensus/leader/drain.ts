@@ -1,5 +1,5 @@
 /** Waits, with a timeout, until a leader that is stepping down has finished its running operations. */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 export interface DrainPorts {
   readonly clock: Clock;

@@ -5,10 +5,10 @@
  * one from a majority of the other members, since only that is sure to include every acknowledged write. Damaged copies and untrusted members do not
  * count towards that majority.
  */
-import { sameBallot } from "#machines/protocol/consensus/ballot";
-import { newestOf, type Replica } from "#machines/protocol/consensus/copied-epoch";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Electorate } from "#machines/protocol/consensus/quorum";
+import { sameBallot } from "#protocol/consensus/ballot";
+import { newestOf, type Replica } from "#protocol/consensus/copied-epoch";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { Electorate } from "#protocol/consensus/quorum";
 import { sameHash } from "../../storage/objects/content-hash.ts";
 import type { LeaderPorts } from "./leader-ports.ts";
 import { hasHash } from "../follower.ts";

@@ -4,10 +4,10 @@
  *
  * A modifier must be deterministic and fast. It runs once, on the settled value, within the leader's turn.
  */
-import type { Ballot } from "#machines/protocol/consensus/ballot";
+import type { Ballot } from "#protocol/consensus/ballot";
 import { QuorateError, type ErrorCode } from "#common/errors";
-import { isName } from "#machines/protocol/identifiers";
-import { responseCodes, type ResponseCode } from "#machines/protocol/messages";
+import { isName } from "#protocol/identifiers";
+import { responseCodes, type ResponseCode } from "#protocol/messages";
 import { isBytes, messageOf } from "#common/realms";
 
 /** The payload of a `modify` request. */

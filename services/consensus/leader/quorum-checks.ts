@@ -1,6 +1,6 @@
 /** The operations that report on a leader's quorum instead of a key: `pingQuorum`, `checkQuorum` and `countQuorum`. */
-import type { PeerId } from "#machines/protocol/identifiers";
-import type { Electorate } from "#machines/protocol/consensus/quorum";
+import type { PeerId } from "#protocol/identifiers";
+import type { Electorate } from "#protocol/consensus/quorum";
 import { notLeaderAnyMore, unavailable } from "./results.ts";
 import type { EpochChecks } from "./epoch-checks.ts";
 import type { LeaderPorts } from "./leader-ports.ts";

@@ -2,10 +2,10 @@
  * Read repair: the leader fetches every member's copy of a key, and sends the settled object only to the members whose copy is missing, damaged or
  * older. Source: riak_ensemble "Get path" (`read_repair`).
  */
-import { compareBallots } from "#machines/protocol/consensus/ballot";
-import type { PeerId } from "#machines/protocol/identifiers";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { makeElectorate, type Electorate } from "#machines/protocol/consensus/quorum";
+import { compareBallots } from "#protocol/consensus/ballot";
+import type { PeerId } from "#protocol/identifiers";
+import type { StoredObject } from "#protocol/consensus/object";
+import { makeElectorate, type Electorate } from "#protocol/consensus/quorum";
 import { hasHash } from "../follower.ts";
 import type { RoundResult, QuorumRounds } from "./quorum-rounds.ts";
 

@@ -1,9 +1,9 @@
 /** Asks all members which tombstones they hold (PROTOCOL R10). A long list takes several rounds, which run at once. */
 import { invariant } from "#common/errors";
-import type { Ballot } from "#machines/protocol/consensus/ballot";
-import type { Electorate } from "#machines/protocol/consensus/quorum";
-import type { PeerId } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { Ballot } from "#protocol/consensus/ballot";
+import type { Electorate } from "#protocol/consensus/quorum";
+import type { PeerId } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import type { PeerObjects } from "../objects.ts";
 import type { QuorumRounds } from "./quorum-rounds.ts";
 import { pageEntries } from "./reap-backlog.ts";

@@ -1,7 +1,7 @@
 /** The results with which a leader responds to an operation. */
-import type { Ballot } from "#machines/protocol/consensus/ballot";
-import type { ResponseCode } from "#machines/protocol/messages";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import type { Ballot } from "#protocol/consensus/ballot";
+import type { ResponseCode } from "#protocol/messages";
+import type { StoredObject } from "#protocol/consensus/object";
 
 export interface Result {
   readonly code: ResponseCode;

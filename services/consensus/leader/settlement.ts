@@ -1,5 +1,5 @@
 /** Decides whether a leader has to replicate a stored object again before a read may return it (PROTOCOL R1, R17). */
-import type { Ballot } from "#machines/protocol/consensus/ballot";
+import type { Ballot } from "#protocol/consensus/ballot";
 
 /**
  * The step that an object needs before it is read.

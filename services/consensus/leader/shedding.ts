@@ -2,7 +2,7 @@
  * A leader's defence against overload (decision 0042). It refuses the waiting requests that can no longer finish in
  * time. Only a request without a ballot is refused (PROTOCOL R8).
  */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 import { InFlight } from "../../runtime/in-flight.ts";
 import { ServiceTime } from "../../runtime/service-time.ts";
 import type { KeyQueues } from "./key-queues.ts";

@@ -1,5 +1,5 @@
 /** Times a follower's lease promise: until the promise ends, the peer votes for no other candidate. See PROTOCOL R11 and decision 0003. */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 export class LeasePromiseTimer {
   readonly #clock: Clock;

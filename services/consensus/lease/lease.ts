@@ -5,8 +5,8 @@
  * allowed clock drift (PROTOCOL R11, R19). Elapsed time is the larger of the monotonic and the wall clock's, because the monotonic clock stops while
  * a machine is suspended (PROTOCOL P23).
  */
-import type { Clock } from "#machines/protocol/ports";
-import { countedLeaseMs } from "#machines/protocol/settings";
+import type { Clock } from "#protocol/ports";
+import { countedLeaseMs } from "#protocol/settings";
 import { elapsedMs, type Instant } from "../../runtime/instant.ts";
 
 /** One member's grant of a lease: `leaseMs`, counted from the time at which the leader sent its request. */

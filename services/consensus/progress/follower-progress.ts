@@ -5,8 +5,8 @@
  * _missed_ once it was refused, skipped or lost. Missed puts are only counted, because an exchange finds their keys.
  */
 import { invariant } from "#common/errors";
-import type { FollowerLag } from "#machines/protocol/consensus/lag";
-import type { PeerId } from "#machines/protocol/identifiers";
+import type { FollowerLag } from "#protocol/consensus/lag";
+import type { PeerId } from "#protocol/identifiers";
 import { InFlight } from "../../runtime/in-flight.ts";
 
 /** The size of the open puts for one node, from all leaders of this node. */

@@ -2,7 +2,7 @@
  * A follower's record of the puts that it has missed (PROTOCOL R28). The follower is not ready until it has completed an
  * exchange that began after them. One that was already running may have passed their keys.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 /** A follower waits this long between two such exchanges, so that its leader can see the completed one (PROTOCOL R12). */
 const pauseMs = 1000;

@@ -2,7 +2,7 @@
  * Refuses new keys while memory is full, or an ensemble's index is nearly at its limit, at which a new key would fail
  * the store. Every member has the same keys, so for that limit the leader's own index decides.
  */
-import type { Views } from "#machines/protocol/consensus/fact";
+import type { Views } from "#protocol/consensus/fact";
 import { maxIndexBytes } from "../../storage/index/rows.ts";
 import { noSpace, type Result, unavailable } from "../leader/results.ts";
 import type { LeaderPorts } from "../leader/leader-ports.ts";

@@ -3,8 +3,8 @@
  * room, so a full minority stops nothing. A leader stores every write itself, so one that runs out of room alone hands
  * the ensemble over. See decision 0035.
  */
-import type { View, Views } from "#machines/protocol/consensus/fact";
-import { nodeOf, type NodeName, type PeerId } from "#machines/protocol/identifiers";
+import type { View, Views } from "#protocol/consensus/fact";
+import { nodeOf, type NodeName, type PeerId } from "#protocol/identifiers";
 import type { DiskSpace } from "../../storage/space/disk-space.ts";
 import { noSpace, type Result, unavailable } from "../leader/results.ts";
 import { describeFull, type FullNodes, type Gauge, majorityOf } from "../../storage/space/full-nodes.ts";

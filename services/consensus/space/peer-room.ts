@@ -1,8 +1,8 @@
 /** Connects the rules for full disks and full memory (leader-room.ts, replica-room.ts) to one peer's chart. */
 import type { PeerEvent } from "#machines/peer/types";
-import type { View, Views } from "#machines/protocol/consensus/fact";
-import { nodeOf, type PeerId } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { View, Views } from "#protocol/consensus/fact";
+import { nodeOf, type PeerId } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import type { Result } from "../leader/results.ts";
 import { admitWrite, type LeaderRoomPorts, type SpaceNeed, withRoom } from "./leader-room.ts";
 import { ReplicaRoom } from "./replica-room.ts";

@@ -3,12 +3,12 @@
  * or new keys, unless the ensemble cannot do without its copy, and fetches them when it has room again. It always stores
  * locks, and the deletions of its keys. See decision 0035.
  */
-import type { Ballot } from "#machines/protocol/consensus/ballot";
-import { isHoldable, sessionAgesKey } from "#machines/protocol/operations/lock";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Clock, LeafResult } from "#machines/protocol/ports";
-import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
-import { isInternalKey } from "#machines/protocol/operations/stored-key";
+import type { Ballot } from "#protocol/consensus/ballot";
+import { isHoldable, sessionAgesKey } from "#protocol/operations/lock";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { Clock, LeafResult } from "#protocol/ports";
+import { reapFloorKey } from "#protocol/consensus/reap-floor";
+import { isInternalKey } from "#protocol/operations/stored-key";
 import { sameHash } from "../../storage/objects/content-hash.ts";
 import { type DiskSpace, diskBytesOf, type Priority } from "../../storage/space/disk-space.ts";
 import type { Resource } from "../../storage/space/full-nodes.ts";

@@ -1,8 +1,8 @@
 /** Derives the record of a fixed member from the answers of the other members, after another directory has run in its place (PROTOCOL R33). */
 import { hasQuorum } from "#machines/peer/members";
-import { type Fact, membersOf, type View } from "#machines/protocol/consensus/fact";
-import type { PeerId } from "#machines/protocol/identifiers";
-import type { Reply } from "#machines/protocol/messages";
+import { type Fact, membersOf, type View } from "#protocol/consensus/fact";
+import type { PeerId } from "#protocol/identifiers";
+import type { Reply } from "#protocol/messages";
 
 /** The reply to a probe. A member that waits for its own inheritance refuses the probe as `untrusted`, with its stored promise. */
 export type Answer = Pick<Reply, "epoch" | "body">;

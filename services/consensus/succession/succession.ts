@@ -7,13 +7,13 @@
  * anew. See docs/internals/decisions/0016-identity.md, "Fixed members".
  */
 import { hasQuorum } from "#machines/peer/members";
-import { type EnsembleId, ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
-import { type Fact, membersOf, newestFact, noPromise, type PeerRecord } from "#machines/protocol/consensus/fact";
-import { includesPeer, newestView } from "#machines/protocol/consensus/views";
-import { type NodeName, peerLabel, type PeerId } from "#machines/protocol/identifiers";
-import type { PeerMessage } from "#machines/protocol/messages";
-import type { Clock, Log, Storage, TimerHandle } from "#machines/protocol/ports";
-import { restartWaitMs, type Settings } from "#machines/protocol/settings";
+import { type EnsembleId, ensembleNameOf } from "#protocol/cluster/ensemble-id";
+import { type Fact, membersOf, newestFact, noPromise, type PeerRecord } from "#protocol/consensus/fact";
+import { includesPeer, newestView } from "#protocol/consensus/views";
+import { type NodeName, peerLabel, type PeerId } from "#protocol/identifiers";
+import type { PeerMessage } from "#protocol/messages";
+import type { Clock, Log, Storage, TimerHandle } from "#protocol/ports";
+import { restartWaitMs, type Settings } from "#protocol/settings";
 import type { Outbox } from "../../runtime/outbox.ts";
 import { type Answer, type Inheritance, inheritanceOf } from "./inheritance.ts";
 

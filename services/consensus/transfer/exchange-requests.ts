@@ -4,9 +4,9 @@
  * requests, whose replies are merged. Unanswered requests are sent again, until the chart gives up.
  */
 import type { ExchangeAsk } from "#machines/exchange/types";
-import type { PeerId } from "#machines/protocol/identifiers";
-import type { ReplyBody } from "#machines/protocol/messages";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { PeerId } from "#protocol/identifiers";
+import type { ReplyBody } from "#protocol/messages";
+import type { Clock, TimerHandle } from "#protocol/ports";
 import { betweenNodesMs, CongestionWindow, firstBytes } from "../../runtime/congestion-window.ts";
 import { innerPageBytes, objectBytes, segmentBytes } from "./reply-bytes.ts";
 

@@ -2,8 +2,8 @@
  * Answers another member's fetch. A cold disk allows only a few reads in one turn, so a reply may take several turns.
  * Replying after the first one would cost the requester a round trip for each few objects.
  */
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Fetch } from "#machines/protocol/messages";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { Fetch } from "#protocol/messages";
 import type { FollowerPorts } from "../follower.ts";
 import { rejectFetchReason } from "../gate.ts";
 import { placeholderOf } from "../placeholder.ts";

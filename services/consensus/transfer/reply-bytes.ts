@@ -1,5 +1,5 @@
 /** Upper estimates of what the parts of an exchange's replies take on the wire. Both sides size replies by them. */
-import type { InnerPage, SegmentPage } from "#machines/protocol/consensus/tree";
+import type { InnerPage, SegmentPage } from "#protocol/consensus/tree";
 
 /** The estimated encoded size in bytes of a page, a leaf and an object, excluding their keys and contents. */
 const pageOverhead = 8;

@@ -2,8 +2,8 @@
  * Estimates how long a new leader still has to fetch before it can serve (PROTOCOL R29). An exchange visits the keys in the
  * order of their hashes, so the segment of the next key tells which share of the work is done.
  */
-import { segmentCount } from "#machines/protocol/consensus/tree";
-import type { PeerId } from "#machines/protocol/identifiers";
+import { segmentCount } from "#protocol/consensus/tree";
+import type { PeerId } from "#protocol/identifiers";
 import { segmentOf } from "../../storage/tree/shape.ts";
 
 /** Fewer fetches say little, because the congestion window is still growing. */

@@ -2,8 +2,8 @@
  * Rewrites the entries that lack a usable stamp: those of earlier releases, and those that were written without a lease or under a clock that was
  * lost since. Without a stamp, each new leader would start their TTL again. A rewrite keeps the value and the version, and watchers do not see it.
  */
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { Clock } from "#machines/protocol/ports";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { Clock } from "#protocol/ports";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
 import { diskBytesOf } from "../../storage/space/disk-space.ts";
 

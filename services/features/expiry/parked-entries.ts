@@ -3,7 +3,7 @@
  * their own. A row has the deadline, and a tag that stands for what many entries have in common.
  */
 import { invariant } from "#common/errors";
-import { type KeyDeadline, maxDueMs, maxTag } from "#machines/protocol/consensus/key-deadlines";
+import { type KeyDeadline, maxDueMs, maxTag } from "#protocol/consensus/key-deadlines";
 import type { PeerObjects } from "../../consensus/objects.ts";
 
 /** The conditions under which an entry expires. */

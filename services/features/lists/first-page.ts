@@ -4,8 +4,8 @@
  * One read of the leader can end anywhere, for example at a run of tombstones, and it cannot use keys that are being written. The leader then settles
  * those keys and reads on. Meanwhile it applies each change within the bounds that it has read, so the joined entries are current when it sends them.
  */
-import { compareKeys, isBetween, keyAfter } from "#machines/protocol/operations/key-order";
-import type { ListedEntry, ListPage, ListRequest } from "#machines/protocol/operations/list";
+import { compareKeys, isBetween, keyAfter } from "#protocol/operations/key-order";
+import type { ListedEntry, ListPage, ListRequest } from "#protocol/operations/list";
 
 export interface SizedEntry extends ListedEntry {
   /** The size of the stored value, also if the page omits values. */

@@ -2,8 +2,8 @@
  * A slice is an up-to-date list of the keys between two bounds. A disk read is asynchronous, so the slice also collects the writes that happen
  * meanwhile.
  */
-import { compareKeys, isBetween } from "#machines/protocol/operations/key-order";
-import type { ScannedKey } from "#machines/protocol/ports";
+import { compareKeys, isBetween } from "#protocol/operations/key-order";
+import type { ScannedKey } from "#protocol/ports";
 
 export class KeySlice {
   /** The slice covers the keys from `start` to the exclusive `end`. */

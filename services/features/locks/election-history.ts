@@ -1,5 +1,5 @@
 /** The recent winners of users' elections at one leader. An observer that polls gets the changes that it has missed. */
-import type { HolderInfo } from "#machines/protocol/operations/lock";
+import type { HolderInfo } from "#protocol/operations/lock";
 
 /** The limit on the changes that are kept, for all elections of an ensemble together. */
 const maxChanges = 1000;

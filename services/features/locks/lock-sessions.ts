@@ -7,16 +7,16 @@
  * in the socket.
  */
 import { hash } from "node:crypto";
-import { allKeys, type Prefixes } from "#machines/protocol/cluster/access";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import { allKeys, type Prefixes } from "#protocol/cluster/access";
+import type { Clock, TimerHandle } from "#protocol/ports";
 import {
   maxSessionMs,
   type LockGranted,
   type SessionRenewal,
   type Renewed,
   type Token,
-} from "#machines/protocol/operations/lock";
-import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
+} from "#protocol/operations/lock";
+import { countedLeaseMs, defaultSettings } from "#protocol/settings";
 import { PerUserLimit } from "../../runtime/per-user-limit.ts";
 import { type SessionAge, type SessionAges, unknownAges } from "./session-ages.ts";
 

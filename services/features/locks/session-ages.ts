@@ -2,7 +2,7 @@
  * The record in which a leader that steps down passes on the ages of its sessions. The leader renews no session after
  * it has made the record. So the record is true even without a quorum, but only until another leader has served.
  */
-import { fromJsonBytes, toJsonBytes } from "#machines/protocol/operations/lock";
+import { fromJsonBytes, toJsonBytes } from "#protocol/operations/lock";
 
 export type SessionAge = readonly [name: string, owner: string, ttlMs: number, ageMs: number];
 

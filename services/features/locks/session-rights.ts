@@ -5,10 +5,10 @@
  * rights, and the client releases the locks that they do not cover. If it does not, the leader refuses renewals, and the session expires on the
  * client before it does on the leader.
  */
-import { allKeys, coversKey, type Prefixes } from "#machines/protocol/cluster/access";
-import { nameOfLock, revokedGraceMs, type SessionRenewal } from "#machines/protocol/operations/lock";
-import type { Clock } from "#machines/protocol/ports";
-import { userKeyOf } from "#machines/protocol/operations/stored-key";
+import { allKeys, coversKey, type Prefixes } from "#protocol/cluster/access";
+import { nameOfLock, revokedGraceMs, type SessionRenewal } from "#protocol/operations/lock";
+import type { Clock } from "#protocol/ports";
+import { userKeyOf } from "#protocol/operations/stored-key";
 
 export interface SessionRightsPorts {
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 /** Finds the locks in a leader's store, so that the inspector also shows those that no client has asked this leader about. */
-import { isHoldable, lockKey } from "#machines/protocol/operations/lock";
+import { isHoldable, lockKey } from "#protocol/operations/lock";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
 
 /** Calls `use` with the first live keys from `start` to the exclusive `end`, or with null if they cannot be read now. */

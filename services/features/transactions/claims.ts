@@ -6,8 +6,8 @@
  * Claims are in the leader's memory only. They decide who goes first, and no rule of safety depends on them.
  */
 import { invariant } from "#common/errors";
-import type { CommitConflict, Contender } from "#machines/protocol/operations/commit";
-import type { Clock } from "#machines/protocol/ports";
+import type { CommitConflict, Contender } from "#protocol/operations/commit";
+import type { Clock } from "#protocol/ports";
 
 /** The keys of an attempt. `all` includes the written ones. */
 export interface ClaimedKeys {

@@ -1,8 +1,8 @@
 /** A leader's recent changes, from which a watcher can fetch the ones that it has missed. */
 import { invariant } from "#common/errors";
-import { expiryIn, valueIn, withExpiry } from "#machines/protocol/operations/expiry";
-import type { Clock } from "#machines/protocol/ports";
-import type { KeyChange, MissedChange, WatchResponse } from "#machines/protocol/operations/watch";
+import { expiryIn, valueIn, withExpiry } from "#protocol/operations/expiry";
+import type { Clock } from "#protocol/ports";
+import type { KeyChange, MissedChange, WatchResponse } from "#protocol/operations/watch";
 
 export const maxChanges = 10_000;
 const maxBytes = 4 * 1024 * 1024;

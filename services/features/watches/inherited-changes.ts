@@ -1,6 +1,6 @@
 /** Finds the changes that a watcher has missed at the end of the previous epoch. See decision 0023. */
-import { isData } from "#machines/protocol/operations/lock";
-import { compareVersions, type KeyChange, type MissedChange, type Progress } from "#machines/protocol/operations/watch";
+import { isData } from "#protocol/operations/lock";
+import { compareVersions, type KeyChange, type MissedChange, type Progress } from "#protocol/operations/watch";
 import type { LeaderContext } from "../../consensus/feature-interfaces.ts";
 import { type Result, versionOf } from "../../consensus/leader/results.ts";
 import { firstOf } from "./history.ts";

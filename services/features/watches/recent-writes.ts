@@ -2,8 +2,8 @@
  * Caches the latest writes that a member has stored. If the member becomes the leader, it uses them to send watchers the changes that the previous
  * leader did not send before it stopped. See decision 0023.
  */
-import { type Ballot, compareBallots, zeroBallot } from "#machines/protocol/consensus/ballot";
-import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
+import { type Ballot, compareBallots, zeroBallot } from "#protocol/consensus/ballot";
+import type { LeafEntry, StoredObject } from "#protocol/consensus/object";
 import { isTombstoneHash } from "../../storage/objects/content-hash.ts";
 import { LruCache } from "../../storage/tree/lru-cache.ts";
 import type { PeerObjects } from "../../consensus/objects.ts";

@@ -1,5 +1,5 @@
 /** Corrects the replies that nodes of earlier releases give to own commands. */
-import { commandsAwaitFinalize, type RingReply } from "#machines/protocol/ring/ring-messages";
+import { commandsAwaitFinalize, type RingReply } from "#protocol/ring/ring-messages";
 import type { RingCommand, RingResult } from "./ring-requests.ts";
 
 /** A coordinator of an earlier release takes an own command for a ping, so its success is a refusal. */

@@ -2,8 +2,8 @@
  * Chooses the node that coordinates a client's next requests: the one with the fewest open requests. Equal nodes take
  * turns. A caller that awaits each request never has an open one, so a node that was lately slow counts one more.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 
 /** A node is slow if its last request took this multiple of the fastest node's, and `noiseMs` more. */
 const slowFactor = 2;

@@ -6,8 +6,8 @@
  * round trip has reached its handlers. It leaves the window only once it is also overdue, because the results of
  * handlers that are merely slow will soon need the link. Only overdue calls cause probes.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import type { Deadlines } from "../../rpc/timeouts/deadlines.ts";
 
 const probeEveryMs = 250;

@@ -3,10 +3,10 @@
  * writing with a given stamp. The list of a bucket's keys reads with the same scans.
  */
 import { QuorateError } from "#common/errors";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Batch, Channel } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Batch, Channel } from "#protocol/ports";
 import type { QuorateClient } from "../../types/public-types.ts";
-import type { RingPage, RingScan } from "#machines/protocol/ring/ring-transfer";
+import type { RingPage, RingScan } from "#protocol/ring/ring-transfer";
 import { closed } from "../../rpc/call-errors.ts";
 import { PendingCalls } from "../../rpc/pending-calls.ts";
 import type { RingCommand, RingRequestPorts, RingRequests, RingResult } from "./ring-requests.ts";

@@ -5,15 +5,10 @@
  * A request is sent to another node if it was undelivered, or if its node is silent and also ignores a probe. Executing
  * a request twice is harmless, because each write carries its timestamp, and each own command its id.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Located } from "#machines/protocol/messages";
-import {
-  hasHandlerRun,
-  type RingReply,
-  type RingRequest,
-  type RingResponse,
-} from "#machines/protocol/ring/ring-messages";
-import { type Batch, type Bus, type Channel, type Clock, maxSentFrameBytes } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { Located } from "#protocol/messages";
+import { hasHandlerRun, type RingReply, type RingRequest, type RingResponse } from "#protocol/ring/ring-messages";
+import { type Batch, type Bus, type Channel, type Clock, maxSentFrameBytes } from "#protocol/ports";
 import { QuorateError } from "#common/errors";
 import { type Charge, type Lane, nextReadBytes, SendQueue, smallBytes } from "../../rpc/sending/send-queue.ts";
 import { ServiceTime } from "../../runtime/service-time.ts";

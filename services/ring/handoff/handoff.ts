@@ -2,8 +2,8 @@
 import type { Actor } from "xstate";
 import { invariant, InvariantError } from "#common/errors";
 import { type HandoffContext, type HandoffEvent, handoffMachine } from "#machines/handoff/machine";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { RingTransfer } from "#machines/protocol/ring/ring-status";
+import type { NodeName } from "#protocol/identifiers";
+import type { RingTransfer } from "#protocol/ring/ring-status";
 import { hosted, makeChart } from "../../runtime/actors.ts";
 import type { Tracer } from "../../runtime/tracer.ts";
 import { changedRanges, nothingAcknowledged, Pass } from "./pass.ts";

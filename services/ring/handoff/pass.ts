@@ -4,11 +4,11 @@
  * has on disk what this node had for it at the start.
  */
 import { invariant } from "#common/errors";
-import { maxLagMs } from "#machines/protocol/consensus/lag";
-import type { NodeName } from "#machines/protocol/identifiers";
-import { maxPartitions } from "#machines/protocol/ring/ring";
-import type { KeyVersion, RingEntry, Span } from "#machines/protocol/ring/ring-transfer";
-import { maxPageBytes } from "#machines/protocol/ring/vnode-store";
+import { maxLagMs } from "#protocol/consensus/lag";
+import type { NodeName } from "#protocol/identifiers";
+import { maxPartitions } from "#protocol/ring/ring";
+import type { KeyVersion, RingEntry, Span } from "#protocol/ring/ring-transfer";
+import { maxPageBytes } from "#protocol/ring/vnode-store";
 import { type Cursor, pageRecords } from "../replica/replica.ts";
 import { blockSegments } from "../replica/sum-tree.ts";
 import type { RingView } from "../ring-view.ts";

@@ -1,7 +1,7 @@
 /** What the background work of the ring has in common. */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
-import type { Settings } from "#machines/protocol/settings";
+import type { NodeName } from "#protocol/identifiers";
+import type { Clock, TimerHandle } from "#protocol/ports";
+import type { Settings } from "#protocol/settings";
 import type { Replica } from "../replica/replica.ts";
 import type { RingView } from "../ring-view.ts";
 import type { NodeCalls } from "./node-calls.ts";

@@ -3,7 +3,7 @@
  * it holds no older write of their keys. So a node may be away for any time: the tombstones wait for it. A key's first
  * owner reaps it on all nodes.
  */
-import type { KeyVersion, RingQuestion } from "#machines/protocol/ring/ring-transfer";
+import type { KeyVersion, RingQuestion } from "#protocol/ring/ring-transfer";
 import type { Cursor } from "../replica/replica.ts";
 import { type Block, blockSegments } from "../replica/sum-tree.ts";
 import type { RingView } from "../ring-view.ts";

@@ -1,6 +1,6 @@
 /** The receiving side of a handoff. It keeps no state, so it can crash between any two messages. */
-import { compareStamps } from "#machines/protocol/ring/ring-stamp";
-import type { KeyVersion, RingEntry, RingQuestion } from "#machines/protocol/ring/ring-transfer";
+import { compareStamps } from "#protocol/ring/ring-stamp";
+import type { KeyVersion, RingEntry, RingQuestion } from "#protocol/ring/ring-transfer";
 import { sameHash } from "../../storage/objects/content-hash.ts";
 import { type DiskSpace, diskBytesOf } from "../../storage/space/disk-space.ts";
 import { adds, segmentOf } from "../replica/layout.ts";

@@ -1,6 +1,6 @@
 /** Deletes the entries that this node does not own, once every owner has acknowledged them. */
 import { invariant } from "#common/errors";
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#protocol/identifiers";
 import type { Cursor } from "../replica/replica.ts";
 import type { Block } from "../replica/sum-tree.ts";
 import type { HandoffPorts } from "./ports.ts";

@@ -1,5 +1,5 @@
 /** Estimates the rate of the requests that reach a node's vnodes, as an exponential moving average. */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 /** The time constant of the average. After this long without a request, the node counts as idle. */
 const windowMs = 1000;

@@ -2,7 +2,7 @@
  * Limits the ring's background work on one node while clients use the ring. All handoffs of the node, its releases and
  * its reaper share one budget, which is inversely proportional to the rate of requests. The budget counts work instead of time, so a slow network does not shrink it.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { pageRecords } from "../replica/replica.ts";
 
 export interface ThrottleOptions {

@@ -6,10 +6,10 @@
  *   65535           marks that describe the store
  */
 import { hash } from "node:crypto";
-import { maxPartitions } from "#machines/protocol/ring/ring";
-import { compareStamps } from "#machines/protocol/ring/ring-stamp";
-import { ringSegments } from "#machines/protocol/ring/ring-transfer";
-import { lossMark, type VnodeEntry, type VnodePosition } from "#machines/protocol/ring/vnode-store";
+import { maxPartitions } from "#protocol/ring/ring";
+import { compareStamps } from "#protocol/ring/ring-stamp";
+import { ringSegments } from "#protocol/ring/ring-transfer";
+import { lossMark, type VnodeEntry, type VnodePosition } from "#protocol/ring/vnode-store";
 
 /** Source: riak_core's default n_val. */
 export const defaultReplicas = 3;

@@ -3,10 +3,10 @@
  * sum of its entries' hashes, so a write updates the tree without reading its neighbours. Keys with different numbers
  * of replicas have different owners, and so separate blocks.
  */
-import { hashBytes } from "#machines/protocol/consensus/object";
-import { maxPartitions } from "#machines/protocol/ring/ring";
-import { ringSegments, type Span } from "#machines/protocol/ring/ring-transfer";
-import type { VnodeEntry } from "#machines/protocol/ring/vnode-store";
+import { hashBytes } from "#protocol/consensus/object";
+import { maxPartitions } from "#protocol/ring/ring";
+import { ringSegments, type Span } from "#protocol/ring/ring-transfer";
+import type { VnodeEntry } from "#protocol/ring/vnode-store";
 import { hashInto, Sum } from "../../storage/tree/hashes.ts";
 import { defaultReplicas } from "./layout.ts";
 

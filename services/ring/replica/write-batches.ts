@@ -2,8 +2,8 @@
  * Group commit for the ring's store: the writes of a turn are fsynced as one batch, and the turns that pass meanwhile
  * form the next one.
  */
-import type { Clock } from "#machines/protocol/ports";
-import type { VnodeEntry, VnodeRead, VnodeStore, VnodeWrite } from "#machines/protocol/ring/vnode-store";
+import type { Clock } from "#protocol/ports";
+import type { VnodeEntry, VnodeRead, VnodeStore, VnodeWrite } from "#protocol/ring/vnode-store";
 import { DiskWatch } from "../../runtime/disk-watch.ts";
 import { maxWaitingBytes } from "../../runtime/outbox.ts";
 

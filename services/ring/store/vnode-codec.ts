@@ -5,7 +5,7 @@
  *   crc32 4 | kind 1 | stamp ms 8 | stamp count 8 | length of writer 1 | writer | replicas 2, in kinds 2 and 3 | value
  */
 import { crc32 } from "node:zlib";
-import type { VnodeEntry, VnodeRead } from "#machines/protocol/ring/vnode-store";
+import type { VnodeEntry, VnodeRead } from "#protocol/ring/vnode-store";
 
 const headBytes = 22;
 /** The bits of `kind`. */

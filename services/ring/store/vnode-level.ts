@@ -14,7 +14,7 @@ import {
   type VnodeRead,
   type VnodeStore,
   type VnodeWrite,
-} from "#machines/protocol/ring/vnode-store";
+} from "#protocol/ring/vnode-store";
 import type { Files } from "../../storage/disk/files.ts";
 import { type Db, clearDamageMarker, isCorruption, openDb } from "../../storage/leveldb/open.ts";
 import { FolderSync } from "../../storage/leveldb/folder-sync.ts";

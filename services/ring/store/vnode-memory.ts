@@ -9,7 +9,7 @@ import {
   type VnodeRead,
   type VnodeStore,
   type VnodeWrite,
-} from "#machines/protocol/ring/vnode-store";
+} from "#protocol/ring/vnode-store";
 import { PendingWrites } from "./vnode-pending.ts";
 
 /** The durable entries, keyed by `PendingWrites.name`. */

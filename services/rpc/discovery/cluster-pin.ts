@@ -4,7 +4,7 @@
  * docs/internals/decisions/0016-identity.md.
  */
 import { QuorateError } from "#common/errors";
-import type { Batch, Bus, Clock } from "#machines/protocol/ports";
+import type { Batch, Bus, Clock } from "#protocol/ports";
 
 /** Calls are allowed again when the other cluster has not replied for this long. */
 export const splitMs = 10_000;

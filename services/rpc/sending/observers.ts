@@ -1,8 +1,8 @@
 /** Notifies metrics and traces of a client's calls. Without observers, a call has no extra cost. Exceptions from an observer are ignored. */
 import type { QuorateError } from "#common/errors";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { RingTerm } from "#machines/protocol/ring/ring-key";
-import type { RingCallKind } from "#machines/protocol/ring/ring-messages";
+import type { NodeName } from "#protocol/identifiers";
+import type { RingTerm } from "#protocol/ring/ring-key";
+import type { RingCallKind } from "#protocol/ring/ring-messages";
 import type { Command } from "../command.ts";
 
 /** A call to an ensemble, or to a bucket of the ring. */

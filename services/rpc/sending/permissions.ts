@@ -3,7 +3,7 @@
  * the permission fail. New calls then fail at once for a short time. After that they are sent again, because the permissions may have changed.
  */
 import { QuorateError } from "#common/errors";
-import type { Clock, Refusal } from "#machines/protocol/ports";
+import type { Clock, Refusal } from "#protocol/ports";
 
 const failFastMs = 2000;
 

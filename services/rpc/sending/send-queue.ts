@@ -5,7 +5,7 @@
  * wait, for a busy key or a silent replica, stop counting. Calls of different kinds wait in different _lanes_, and a lane
  * is held back only by its own bytes, so that small calls do not wait behind large ones.
  */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { CongestionWindow, type Flight, maxWindowBytes } from "../../runtime/congestion-window.ts";
 
 export const smallBytes = 1024;

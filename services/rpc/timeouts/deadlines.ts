@@ -4,7 +4,7 @@
  * Deadlines are grouped into slots of a few milliseconds, and the timer is set for the earliest slot. The timer is not cleared when that slot becomes
  * empty, because the next deadline is usually later. A sequential caller therefore does not set a timer for each call.
  */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 /** The width of a slot. A deadline fires at most this much late, and never early. */
 export const slotMs = 4;

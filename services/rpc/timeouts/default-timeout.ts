@@ -1,7 +1,7 @@
 /** The timeout of calls that have none of their own: the client's option `timeoutMs`, or else the nodes' setting `requestTimeoutMs`. */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Located } from "#machines/protocol/messages";
-import { defaultSettings } from "#machines/protocol/settings";
+import type { NodeName } from "#protocol/identifiers";
+import type { Located } from "#protocol/messages";
+import { defaultSettings } from "#protocol/settings";
 
 export class DefaultTimeout {
   readonly #isFixed: boolean;

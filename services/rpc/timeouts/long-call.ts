@@ -1,7 +1,7 @@
 /** The deadlines of a call that sends several requests, and may wait for an event between them. */
 import { requestError } from "#common/errors";
 import { pause } from "#common/waits";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { CallOptions } from "../../types/public-types.ts";
 import { isRetryable } from "../call-errors.ts";
 

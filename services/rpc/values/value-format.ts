@@ -1,6 +1,6 @@
 /**
  * The stored format of values: MessagePack with the extensions below. Except for `map`, they are the extensions that msgpackr uses with its option
- * `moreTypes`. Clients of every release must be able to read this format, so any addition needs a feature gate (machines/protocol/cluster/features.ts).
+ * `moreTypes`. Clients of every release must be able to read this format, so any addition needs a feature gate (protocol/cluster/features.ts).
  */
 
 /** The maximum nesting depth. A Set takes two levels, and a Map three. */

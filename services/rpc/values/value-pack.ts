@@ -1,5 +1,5 @@
 /** Packs and unpacks values with msgpackr, and registers the extensions of value-format.ts that it lacks or treats differently. */
-import { addExtensions, createPackr, setReader, withSpareBoms } from "#machines/protocol/msgpack";
+import { addExtensions, createPackr, setReader, withSpareBoms } from "#protocol/msgpack";
 import { arrayBufferCode, dataViewCode, extensions, subclassCode, typedArrays } from "./value-format.ts";
 import { scanValue } from "./value-scan.ts";
 

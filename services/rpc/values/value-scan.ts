@@ -3,7 +3,7 @@
  * that run code or alias other data. Without the scan, 40 bytes of nested array headers cost the decoder seconds and
  * gigabytes.
  */
-import { type BomString, losesBom } from "#machines/protocol/msgpack";
+import { type BomString, losesBom } from "#protocol/msgpack";
 import { extensions, maxBigIntBytes, maxDepth } from "./value-format.ts";
 
 /** Reads accept two more levels than writes, because clients of 0.1.0 let the members of an innermost Set or Map exceed `maxDepth`. */

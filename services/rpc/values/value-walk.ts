@@ -2,7 +2,7 @@
  * Copies a value into the form that msgpackr packs without loss, or refuses it. Each part is read once and only the copy is packed, so a
  * getter or proxy cannot show one thing to the check and another to the encoder. docs/reference/API.md lists the stored form of each kind of value.
  */
-import { localBytes, negativeZero } from "#machines/protocol/msgpack";
+import { localBytes, negativeZero } from "#protocol/msgpack";
 import { formatArgument } from "../arguments.ts";
 import { hasSymbolField, hiddenContent } from "./hidden-content.ts";
 import { arrayBufferCode, dataViewCode, maxBigIntBytes, maxDepth, typedArrays } from "./value-format.ts";

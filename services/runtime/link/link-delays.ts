@@ -8,9 +8,9 @@
  *
  * A failed node sends no marks, so its delay is soon forgotten. A node with little traffic sends neither pings nor marks.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { LinkMark, Message } from "#machines/protocol/messages";
-import type { Bus, Clock, TimerHandle } from "#machines/protocol/ports";
+import type { NodeName } from "#protocol/identifiers";
+import type { LinkMark, Message } from "#protocol/messages";
+import type { Bus, Clock, TimerHandle } from "#protocol/ports";
 import { messageBytes } from "./message-bytes.ts";
 
 const tickMs = 100;

@@ -1,5 +1,5 @@
 /** A timeout must grow with a queue that forms while it runs, so its extension is read when it is about to expire. */
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 
 const recheckMs = 100;
 

@@ -1,27 +1,16 @@
 /** Reads the ensembles, entries and counters from a stopped node's data directory, for a dump. Does not change the directory. */
 import { QuorateError } from "#common/errors";
-import {
-  ensemblesIn,
-  type Members,
-  membersIn,
-  rootEnsemble,
-  ensembleNamed,
-} from "#machines/protocol/cluster/cluster-state";
-import { keyspaceField } from "#machines/protocol/cluster/keyspace";
-import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#machines/protocol/operations/commit";
-import { ensembleNameOf } from "#machines/protocol/cluster/ensemble-id";
-import { decodeReading, expiryClockKey, expiryIn, valueIn } from "#machines/protocol/operations/expiry";
-import { nodeOf } from "#machines/protocol/identifiers";
-import { type SavedLock, savedLockOf } from "#machines/protocol/operations/saved-locks";
-import { isLockKey } from "#machines/protocol/operations/lock";
-import {
-  isDeletedEnsemble,
-  isRemovedMember,
-  parseLabel,
-  storedKnowledge,
-} from "#machines/protocol/cluster/obsolete-copy";
-import { storedKey, userKeyOf } from "#machines/protocol/operations/stored-key";
-import { compareVersions } from "#machines/protocol/operations/watch";
+import { ensemblesIn, type Members, membersIn, rootEnsemble, ensembleNamed } from "#protocol/cluster/cluster-state";
+import { keyspaceField } from "#protocol/cluster/keyspace";
+import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#protocol/operations/commit";
+import { ensembleNameOf } from "#protocol/cluster/ensemble-id";
+import { decodeReading, expiryClockKey, expiryIn, valueIn } from "#protocol/operations/expiry";
+import { nodeOf } from "#protocol/identifiers";
+import { type SavedLock, savedLockOf } from "#protocol/operations/saved-locks";
+import { isLockKey } from "#protocol/operations/lock";
+import { isDeletedEnsemble, isRemovedMember, parseLabel, storedKnowledge } from "#protocol/cluster/obsolete-copy";
+import { storedKey, userKeyOf } from "#protocol/operations/stored-key";
+import { compareVersions } from "#protocol/operations/watch";
 import { convertManager } from "../format-2/convert.ts";
 import { findObjects } from "../leveldb/open.ts";
 import { reportingFiles } from "../disk/node-files.ts";

@@ -1,8 +1,8 @@
 /** Reads the objects of a stopped node in key order, from a directory of any format. */
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { afterAllKeys, compareKeys, keyAfter } from "#machines/protocol/operations/key-order";
-import { maxListed } from "#machines/protocol/operations/list";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { EnsembleName } from "#protocol/identifiers";
+import { afterAllKeys, compareKeys, keyAfter } from "#protocol/operations/key-order";
+import { maxListed } from "#protocol/operations/list";
 import { type Database, eachRecord, rangeOf } from "../database/database.ts";
 import type { Files } from "../disk/files.ts";
 import type { OldStore } from "../format-5/old-store.ts";

@@ -1,6 +1,6 @@
 /** Checks the indexes and objects of a store against each other, and against the sums in its checkpoint and its log. */
-import { treeHeight, treeWidth } from "#machines/protocol/consensus/tree";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import { treeHeight, treeWidth } from "#protocol/consensus/tree";
+import type { EnsembleName } from "#protocol/identifiers";
 import { Contents } from "../contents.ts";
 import { hasCleanMarker } from "../format-3/clean-marker.ts";
 import { copyObjects } from "../format-5/copy.ts";

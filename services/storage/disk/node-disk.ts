@@ -3,7 +3,7 @@
  * directory's content.
  */
 import { QuorateError } from "#common/errors";
-import type { Storage } from "#machines/protocol/ports";
+import type { Storage } from "#protocol/ports";
 import { backendFolder, openBackend, type OwnBackend } from "../database/user-backend.ts";
 import type { Disk, OpenedDatabase } from "./disk.ts";
 import type { Files } from "./files.ts";

@@ -2,11 +2,11 @@
  * Converts the objects and the node record of format 2 to format 3. The conversion is deterministic: every node must
  * produce the same bytes for the same object.
  */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
-import { storedKey } from "#machines/protocol/operations/stored-key";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { LeafEntry, StoredObject } from "#protocol/consensus/object";
+import { storedKey } from "#protocol/operations/stored-key";
 import { contentHash } from "../objects/content-hash.ts";
 
 /**

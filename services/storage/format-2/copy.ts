@@ -1,7 +1,7 @@
 /** Copies the content of a format 2 store into an empty store, in batches of bounded size. */
-import type { PeerRecord } from "#machines/protocol/consensus/fact";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { Storage, WriteBatch } from "#machines/protocol/ports";
+import type { PeerRecord } from "#protocol/consensus/fact";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { Storage, WriteBatch } from "#protocol/ports";
 import type { Database } from "../database/database.ts";
 import type { Metadata } from "../metadata/record-codec.ts";
 import type { StorageEvent } from "../storage-options.ts";

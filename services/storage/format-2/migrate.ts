@@ -12,7 +12,7 @@
  */
 import { realpath } from "node:fs/promises";
 import { QuorateError } from "#common/errors";
-import type { Storage } from "#machines/protocol/ports";
+import type { Storage } from "#protocol/ports";
 import { isError } from "#common/realms";
 import { openReadCopy } from "../check/read-copy.ts";
 import type { Files } from "../disk/files.ts";

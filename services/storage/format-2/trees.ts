@@ -2,9 +2,9 @@
  * Reads the objects of a format 2 store through its trees, with all checks of a normal start. Object records and the
  * batch chain are the same as in format 3. Only the segments differ (format-5/segments.ts).
  */
-import { compareBallots } from "#machines/protocol/consensus/ballot";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
+import { compareBallots } from "#protocol/consensus/ballot";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { LeafEntry, StoredObject } from "#protocol/consensus/object";
 import { Sum, zeroHash } from "../tree/hashes.ts";
 import {
   decodeSegment,

@@ -19,8 +19,8 @@
  */
 import { crc32 } from "node:zlib";
 import { QuorateError } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { hashBytes } from "#machines/protocol/consensus/object";
+import type { EnsembleName } from "#protocol/identifiers";
+import { hashBytes } from "#protocol/consensus/object";
 import { type Database, rangeOf } from "../database/database.ts";
 import type { ChainPosition } from "../log/frame.ts";
 

@@ -1,5 +1,5 @@
 /** Refuses the migration of a store of the formats 3 to 5 if the disk or the memory has no room for it. */
-import { keyOverheadBytes } from "#machines/protocol/cluster/room";
+import { keyOverheadBytes } from "#protocol/cluster/room";
 import { clearRanges, type Database, rangeOf } from "../database/database.ts";
 import { backendFolder } from "../database/user-backend.ts";
 import { logFolder } from "../log/log.ts";

@@ -2,10 +2,10 @@
  * Copies the objects of a store of the formats 3 to 5 into new contents, and proves the copy by the old sums. A tree has
  * the same hashes in all of these formats as in the current one.
  */
-import { compareBallots, sameBallot } from "#machines/protocol/consensus/ballot";
-import type { LeafEntry, StoredObject } from "#machines/protocol/consensus/object";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { WriteBatch } from "#machines/protocol/ports";
+import { compareBallots, sameBallot } from "#protocol/consensus/ballot";
+import type { LeafEntry, StoredObject } from "#protocol/consensus/object";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { WriteBatch } from "#protocol/ports";
 import type { Contents } from "../contents.ts";
 import { rangeOf } from "../database/database.ts";
 import type { ReadFrame } from "../log/frame.ts";

@@ -6,7 +6,7 @@
  * the files of `log/` or `values/`.
  */
 import { QuorateError } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import { type Database, hasRecords, type Range, rangeOf } from "../database/database.ts";
 import { decodeRecord } from "../database/records.ts";
 import type { OpenedDatabase } from "../disk/disk.ts";

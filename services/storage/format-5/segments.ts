@@ -5,9 +5,9 @@
  * Content: index (32 bits), in format 2 a ballot that is not used any more, then the entries sorted by key bytes: length
  * of the key (16 bits), key, epoch, seq (doubles), content hash.
  */
-import { hashBytes, type LeafEntry } from "#machines/protocol/consensus/object";
-import { segmentCount } from "#machines/protocol/consensus/tree";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import { hashBytes, type LeafEntry } from "#protocol/consensus/object";
+import { segmentCount } from "#protocol/consensus/tree";
+import type { EnsembleName } from "#protocol/identifiers";
 import { decodeRecord } from "../database/records.ts";
 import { hashInto } from "../tree/hashes.ts";
 

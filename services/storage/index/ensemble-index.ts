@@ -6,11 +6,11 @@
  * Source: riak_ensemble "Peer trees", `synctree`.
  */
 import { invariant } from "#common/errors";
-import { type Ballot, zeroBallot } from "#machines/protocol/consensus/ballot";
-import type { LeafEntry } from "#machines/protocol/consensus/object";
-import type { SegmentPage } from "#machines/protocol/consensus/tree";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { compareKeys } from "#machines/protocol/operations/key-order";
+import { type Ballot, zeroBallot } from "#protocol/consensus/ballot";
+import type { LeafEntry } from "#protocol/consensus/object";
+import type { SegmentPage } from "#protocol/consensus/tree";
+import type { EnsembleName } from "#protocol/identifiers";
+import { compareKeys } from "#protocol/operations/key-order";
 import { putEntryBytes } from "../log/frame.ts";
 import type { RecordPlace } from "../objects/object-codec.ts";
 import { isHashAt, zeroHash } from "../tree/hashes.ts";

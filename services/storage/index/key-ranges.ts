@@ -1,7 +1,7 @@
 /** Walks ranges of an index in key order, for lists and for the checksums of watches. Each call does a bounded amount of work. */
-import type { KeySum } from "#machines/protocol/operations/key-sum";
-import { maxListed } from "#machines/protocol/operations/list";
-import type { KeyScan } from "#machines/protocol/ports";
+import type { KeySum } from "#protocol/operations/key-sum";
+import { maxListed } from "#protocol/operations/list";
+import type { KeyScan } from "#protocol/ports";
 import type { EnsembleIndex } from "./ensemble-index.ts";
 import { ballotIn, epochIn, isTombstoneIn, probeKey, valueBytesAt } from "./row.ts";
 import { offsetOf, type Row } from "./rows.ts";

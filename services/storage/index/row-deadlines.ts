@@ -3,12 +3,7 @@
  * further memory for its expiring entries. A trailer has the low 32 bits of the time, and then a word with its high
  * bits and the tag. The tag 0 stands for no deadline.
  */
-import {
-  type DueSearch,
-  type KeyDeadline,
-  type KeyDeadlines,
-  maxTag,
-} from "#machines/protocol/consensus/key-deadlines";
+import { type DueSearch, type KeyDeadline, type KeyDeadlines, maxTag } from "#protocol/consensus/key-deadlines";
 import { rowBytesIn } from "./row.ts";
 import { offsetOf, pageOf, type Row, type Rows } from "./rows.ts";
 

@@ -12,8 +12,8 @@
  * Zeros pad a row to a multiple of eight bytes.
  */
 import { invariant } from "#common/errors";
-import type { Ballot } from "#machines/protocol/consensus/ballot";
-import { hashBytes, type LeafEntry } from "#machines/protocol/consensus/object";
+import type { Ballot } from "#protocol/consensus/ballot";
+import { hashBytes, type LeafEntry } from "#protocol/consensus/object";
 import { writeText } from "../objects/bytes.ts";
 import type { RecordPlace } from "../objects/object-codec.ts";
 import { segmentOf } from "../tree/shape.ts";

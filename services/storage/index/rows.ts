@@ -3,7 +3,7 @@
  * them. A freed row is reused for the next key of a similar length. A row moves only when its page is evacuated.
  */
 import { QuorateError } from "#common/errors";
-import type { LeafEntry } from "#machines/protocol/consensus/object";
+import type { LeafEntry } from "#protocol/consensus/object";
 import { hashAt } from "../tree/hashes.ts";
 import { ballotIn, copyWords, flagsAt, hasFlag, keyAt, nextAt, removedFlag, rowBytesIn, tailIn } from "./row.ts";
 import { pageBytes, type PagePool, type PooledPage } from "./page-pool.ts";

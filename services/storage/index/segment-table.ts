@@ -5,8 +5,8 @@
  * A segment's hash covers its index (32 bits, big endian) and the tree entries of its rows (row.ts). The first row holds
  * that hash, and `sum` is always the sum of what all rows hold.
  */
-import { hashBytes } from "#machines/protocol/consensus/object";
-import { segmentCount, treeWidth } from "#machines/protocol/consensus/tree";
+import { hashBytes } from "#protocol/consensus/object";
+import { segmentCount, treeWidth } from "#protocol/consensus/tree";
 import { prefixViews } from "../objects/bytes.ts";
 import { hashInto, Sum } from "../tree/hashes.ts";
 import { compareKeysIn, copyWords, entryAt, segmentHashAt, segmentIn, tailBytes, tailIn } from "./row.ts";

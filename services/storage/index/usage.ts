@@ -1,6 +1,6 @@
 /** Counts what the objects of a store take: their size for users by ensemble, and their live bytes by log file. */
-import type { EnsembleSize } from "#machines/protocol/consensus/size";
-import { isInternalKey } from "#machines/protocol/operations/stored-key";
+import type { EnsembleSize } from "#protocol/consensus/size";
+import { isInternalKey } from "#protocol/operations/stored-key";
 import { fileAt, hasFlag, isTombstoneIn, keyAt, keyBytesIn, largeFlag, lengthAt, valueBytesAt } from "./row.ts";
 import { offsetOf, type Row, type Rows } from "./rows.ts";
 

@@ -1,5 +1,5 @@
 /** Reads many places of the log with few system calls, and without holding up the event loop. */
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { ReadValue, ValuePlace } from "../objects/object-codec.ts";
 import { ReadBudget } from "./read-budget.ts";
 

@@ -14,9 +14,9 @@
  */
 import { crc32 } from "node:zlib";
 import { invariant } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { hashBytes, type LeafEntry } from "#machines/protocol/consensus/object";
-import type { WriteBatch } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import { hashBytes, type LeafEntry } from "#protocol/consensus/object";
+import type { WriteBatch } from "#protocol/ports";
 import { crcOfBytes, viewOf, writeText } from "../objects/bytes.ts";
 import { objectPrefix, readBallot, recordBytes, writeBallot, writeObject } from "../objects/object-codec.ts";
 

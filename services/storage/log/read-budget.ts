@@ -3,7 +3,7 @@
  * cache takes microseconds, which is less than a round trip to the thread pool. But one from the disk can take
  * milliseconds, and a few hundred of those in one turn would delay the heartbeats beyond the followers' timeout.
  */
-import type { Clock, ReadPacing } from "#machines/protocol/ports";
+import type { Clock, ReadPacing } from "#protocol/ports";
 import { type Admission, Waiters } from "../../runtime/waiters.ts";
 
 export const maxReadMs = 5;

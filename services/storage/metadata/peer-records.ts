@@ -3,9 +3,9 @@
  * that stored the last objects it needed (`trustedFromTurn`).
  */
 import { QuorateError } from "#common/errors";
-import type { PeerRecord } from "#machines/protocol/consensus/fact";
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
-import type { WriteBatch } from "#machines/protocol/ports";
+import type { PeerRecord } from "#protocol/consensus/fact";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
+import type { WriteBatch } from "#protocol/ports";
 import { checkFormat, decodeMetadata, encodeMetadata, type Metadata, type PeerMetadata } from "./record-codec.ts";
 
 /**

@@ -8,7 +8,7 @@
  * from a tombstone, and is also stored in one bit of the hash.
  */
 import { createHash, hash } from "node:crypto";
-import { hashBytes } from "#machines/protocol/consensus/object";
+import { hashBytes } from "#protocol/consensus/object";
 import { prefixViews, viewOf, writeText } from "./bytes.ts";
 
 const headerBytes = 9;

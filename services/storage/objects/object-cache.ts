@@ -2,9 +2,9 @@
  * Caches recently read objects, and is updated by later writes to them. An entry can be stale, so the caller must
  * compare it with the index's entry.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { segmentCount } from "#machines/protocol/consensus/tree";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { StoredObject } from "#protocol/consensus/object";
+import { segmentCount } from "#protocol/consensus/tree";
 import { LruCache } from "../tree/lru-cache.ts";
 
 /**

@@ -9,11 +9,11 @@
  * bits), version, value. Kind 2 has the place of a large value instead: file, offset, length (32 bits
  * each).
  */
-import { type Ballot, sameBallot } from "#machines/protocol/consensus/ballot";
+import { type Ballot, sameBallot } from "#protocol/consensus/ballot";
 import { invariant } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/consensus/object";
-import type { ReadResult } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import { hashBytes, type LeafEntry, type StoredObject } from "#protocol/consensus/object";
+import type { ReadResult } from "#protocol/ports";
 import { crcOfBytes, writeText } from "./bytes.ts";
 import { hasContentHash, sameHash } from "./content-hash.ts";
 import { crcOfText } from "../../runtime/crc.ts";

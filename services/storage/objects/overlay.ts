@@ -2,9 +2,9 @@
  * The overlay holds, in memory, the writes that were passed to `Storage.persist` but are not durable yet. Reads check
  * it before the disk.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import type { WriteBatch, WritesByKey } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { StoredObject } from "#protocol/consensus/object";
+import type { WriteBatch, WritesByKey } from "#protocol/ports";
 
 export class Overlay {
   /** The writes of each batch that is not durable yet, oldest first. */

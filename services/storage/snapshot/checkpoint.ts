@@ -2,7 +2,7 @@
  * The checkpoint record states which turn the stored index has reached, which chunks hold it, and what its trees must
  * be. It is written in one atomic batch with the chunks of that turn. Its content is JSON, in a stripe.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { Database, DatabaseBatch } from "../database/database.ts";
 import type { ChainPosition, LogPlace } from "../log/frame.ts";
 import { type ChunkKind, type ChunkList, chunkName } from "./chunks.ts";

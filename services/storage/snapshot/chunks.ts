@@ -2,7 +2,7 @@
  * A chunk holds rows of indexes (index/row.ts), and is stored as one stripe. It has a section for each ensemble: the
  * length of the name (8 bits), the name, the length of the rows (32 bits, big endian), and the rows.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { Range } from "../database/database.ts";
 import type { RowSink } from "../index/ensemble-index.ts";
 import { copyWords, rowBytesIn } from "../index/row.ts";

@@ -4,8 +4,8 @@
  * A write makes no system call. Its size is subtracted from the last measurement, and the file system is measured again after each small part of
  * the reserve, so fast writers cannot overrun the reserve between two measurements.
  */
-import { type DiskRoom, recordOverheadBytes } from "#machines/protocol/cluster/room";
-import type { Clock } from "#machines/protocol/ports";
+import { type DiskRoom, recordOverheadBytes } from "#protocol/cluster/room";
+import type { Clock } from "#protocol/ports";
 
 export interface VolumeSize {
   readonly freeBytes: number;

@@ -1,5 +1,5 @@
 /** Adds up the memory of a store's indexes. The gauge asks four times a second, so an idle store reuses its answer. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { EnsembleIndex } from "../index/ensemble-index.ts";
 import type { PagePool } from "../index/page-pool.ts";
 import type { IndexMemory } from "./memory-space.ts";

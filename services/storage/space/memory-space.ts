@@ -5,9 +5,9 @@
  * The indexes are counted exactly. The rest of the process is measured, but counts as at least the _working memory_,
  * because a node that is idle now must survive a burst of requests, an election or a start.
  */
-import { keyOverheadBytes, type MemoryRoom, memoryLevels } from "#machines/protocol/cluster/room";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { minMemoryLimitBytes } from "#machines/protocol/settings";
+import { keyOverheadBytes, type MemoryRoom, memoryLevels } from "#protocol/cluster/room";
+import type { EnsembleName } from "#protocol/identifiers";
+import { minMemoryLimitBytes } from "#protocol/settings";
 import type { Priority } from "./disk-space.ts";
 
 /** The port to the memory of a process. */

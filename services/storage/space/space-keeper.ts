@@ -1,5 +1,5 @@
 /** Measures a node's disk periodically, keeps its ballast, and makes its stores free their garbage while the disk is nearly full. */
-import type { Clock, Log, Storage } from "#machines/protocol/ports";
+import type { Clock, Log, Storage } from "#protocol/ports";
 import { Housekeeping } from "../../runtime/housekeeping.ts";
 import type { Ballast } from "./ballast.ts";
 import type { DiskSpace } from "./disk-space.ts";

@@ -1,6 +1,6 @@
 /** The hashes of the tree's pages and segments, and the tree's sum: an incremental checksum over all segment hashes. */
 import { hash } from "node:crypto";
-import { hashBytes } from "#machines/protocol/consensus/object";
+import { hashBytes } from "#protocol/consensus/object";
 
 /** Writes the first 16 bytes of the SHA-256 of `bytes` into `target`. */
 export function hashInto(bytes: Uint8Array, target: Uint8Array, at = 0): void {

@@ -3,8 +3,8 @@
  * their segments whenever they are needed. The higher ones stay in memory, and take at most 1.1 MB. A change of a
  * segment reaches them only when `refresh` is called.
  */
-import { hashBytes } from "#machines/protocol/consensus/object";
-import { type InnerPage, treeHeight, treeWidth } from "#machines/protocol/consensus/tree";
+import { hashBytes } from "#protocol/consensus/object";
+import { type InnerPage, treeHeight, treeWidth } from "#protocol/consensus/tree";
 import { copyBytes } from "../objects/bytes.ts";
 import { hashInto, isZero } from "./hashes.ts";
 import { pageNumber, parentOf, slotOf } from "./shape.ts";
@@ -98,7 +98,7 @@ export class InnerPages {
   }
 }
 
-/** Encodes a page as an `InnerPage` (machines/protocol/consensus/tree.ts). */
+/** Encodes a page as an `InnerPage` (protocol/consensus/tree.ts). */
 function compactPage(page: Buffer): Uint8Array {
   let mask = 0;
   let count = 0;

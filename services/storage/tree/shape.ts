@@ -1,5 +1,5 @@
 /** Maps keys to segments, and numbers the pages of a tree. */
-import { treeWidth } from "#machines/protocol/consensus/tree";
+import { treeWidth } from "#protocol/consensus/tree";
 import { crcOfBytes } from "../objects/bytes.ts";
 import { crcOfText } from "../../runtime/crc.ts";
 

@@ -6,7 +6,7 @@ import type { AnyStateMachine } from "xstate";
 import { createDurable } from "#actors/calls/durable";
 import type { DurableKind, DurableOptions, Effect } from "#actors/types";
 import { InvariantError } from "#common/errors";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
 import { answer, dispatcherIn } from "../gateway/gateways.ts";

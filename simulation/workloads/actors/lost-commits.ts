@@ -1,5 +1,5 @@
 /** The fault `lostCommits`, which waits for the commits of processes instead of a time. */
-import type { Batch } from "#machines/protocol/ports";
+import type { Batch } from "#protocol/ports";
 import type { SeededRandom } from "../../random.ts";
 import type { Stage } from "../stage.ts";
 

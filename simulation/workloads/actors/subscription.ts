@@ -4,7 +4,7 @@ import type { AnyStateMachine } from "xstate";
 import { delayUntil } from "#actors/step/at";
 import { currentEffect } from "#actors/current-effect";
 import type { Effect } from "#actors/types";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 export interface SubscriptionContext {
   /** The dates that are still to come. */

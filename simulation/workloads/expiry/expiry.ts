@@ -3,8 +3,8 @@
  * all nodes restart, and wall clocks jump. Each monotonic clock runs at a limit of the allowed drift. The run notes the
  * periods without a leader, from which the checker computes how late an entry may end.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import { defaultSettings } from "#machines/protocol/settings";
+import type { NodeName } from "#protocol/identifiers";
+import { defaultSettings } from "#protocol/settings";
 import type { Cluster, SimulatedClient } from "../../cluster.ts";
 import { type Fault, type FaultKind, procedures } from "../../faults.ts";
 import type { SeededRandom } from "../../random.ts";

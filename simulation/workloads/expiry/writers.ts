@@ -1,6 +1,6 @@
 /** Clients that give entries a TTL in each possible way, and read them until they are gone. */
 import type { Session } from "#services/types/public-types";
-import { defaultSettings } from "#machines/protocol/settings";
+import { defaultSettings } from "#protocol/settings";
 import { type Cluster, homeTag, type SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
 import { pause } from "../stage.ts";

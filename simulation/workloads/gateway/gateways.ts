@@ -2,7 +2,7 @@
 import { Dispatcher } from "#gateway/dispatcher";
 import type { Reply } from "#gateway/replies";
 import type { CallName } from "#gateway/schema";
-import { anyUser } from "#machines/protocol/identifiers";
+import { anyUser } from "#protocol/identifiers";
 import { ensembleName, type SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
 import { Fleet } from "../fleet.ts";

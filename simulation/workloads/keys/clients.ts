@@ -1,6 +1,6 @@
 /** The clients of the workload `keys`. They run planned operations, and record the history. Every written value is unique. */
 import { QuorateError } from "#common/errors";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { EnsembleClient, Entry } from "#services/types/public-types";
 import type { RecordedOperation, OpKind, OperationOutcome } from "../../checkers/history.ts";
 import { spareEnsemble, type Cluster, type SimulatedClient } from "../../cluster.ts";

@@ -2,7 +2,7 @@
  * Plans the clients' operations in advance from the seed, so that a failing plan can be shrunk by removing operations.
  * Each operation starts at its own time, regardless of the earlier ones.
  */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { OpKind } from "../../checkers/history.ts";
 import { ensembleName, spareEnsemble } from "../../cluster.ts";
 import { streamOf, type SeededRandom } from "../../random.ts";

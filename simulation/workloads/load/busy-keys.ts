@@ -2,7 +2,7 @@
  * The procedure `hotFailover`: one key and one counter get several calls in each round trip, while their leader fails.
  * Watchers of every change must deliver each write that a caller has seen, and no caller may see a write that is lost.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#protocol/identifiers";
 import { WatchChecker } from "../../checkers/watches.ts";
 import { ensembleName, type SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";

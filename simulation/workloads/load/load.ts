@@ -3,8 +3,8 @@
  * election, and overload must not make the rate of successes collapse. Each procedure begins in a healthy cluster, so
  * that it has one cause. checkers/replicas.ts and checkers/queues.ts judge those that leave a member behind.
  */
-import type { NodeName } from "#machines/protocol/identifiers";
-import { defaultSettings } from "#machines/protocol/settings";
+import type { NodeName } from "#protocol/identifiers";
+import { defaultSettings } from "#protocol/settings";
 import { maxQueuedBytes } from "../../checkers/queues.ts";
 import { keepingSessions } from "../../checkers/sessions.ts";
 import { ensembleName, type SimulatedClient } from "../../cluster.ts";

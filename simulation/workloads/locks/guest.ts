@@ -1,5 +1,5 @@
 /** A user with few rights. No node may serve it beyond them or refuse it within them, also after a restart or a wipe. */
-import { anyUser } from "#machines/protocol/identifiers";
+import { anyUser } from "#protocol/identifiers";
 import { ensembleName, homeTag } from "../../cluster.ts";
 import { codeOf, count, pause, type Stage } from "../stage.ts";
 import { Waits } from "../waits.ts";

@@ -3,8 +3,8 @@
  * lost cluster or a lost shard, and recovers ensembles that have lost their majority. It reads from the disks which
  * writes that has really lost, and tells the other workloads.
  */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import type { NodeName } from "#machines/protocol/identifiers";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import type { NodeName } from "#protocol/identifiers";
 import type { RestorePlan } from "#services/backup/restore";
 import { planAllRecoveries, type Recovery, statusForRecovery } from "#services/client/recovery-plan";
 import { internalsOf } from "#services/cluster/client-internals";

@@ -1,6 +1,6 @@
 /** The procedure in which an operator overrules the planner: by a refused change, a pause and other replica counts. */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import type { EnsembleName } from "#protocol/identifiers";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { SeededRandom } from "../../random.ts";
 import type { Stage } from "../stage.ts";

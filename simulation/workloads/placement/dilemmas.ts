@@ -1,5 +1,5 @@
 /** Procedures that bring the planner into situations which random faults rarely reach, and in which it must wait. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { Stage } from "../stage.ts";
 import { type MoveChecker, repairLevelBytes } from "./move-checker.ts";
 import { replaceAfterMs, replicas, type Roster } from "./roster.ts";

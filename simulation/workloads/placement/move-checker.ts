@@ -2,13 +2,13 @@
  * Checks each move against M1, M2, M3 and M10 of docs/operations/PLACEMENT.md. It knows what is on the disks and when each
  * node was really away, and uses nothing of the planner.
  */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { parseLabel } from "#machines/protocol/cluster/obsolete-copy";
-import type { Move } from "#machines/protocol/cluster/placement";
-import type { Fact } from "#machines/protocol/consensus/fact";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { stageOf } from "#machines/protocol/consensus/views";
-import { type EnsembleName, type NodeName, nodeOf } from "#machines/protocol/identifiers";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import { parseLabel } from "#protocol/cluster/obsolete-copy";
+import type { Move } from "#protocol/cluster/placement";
+import type { Fact } from "#protocol/consensus/fact";
+import type { StoredObject } from "#protocol/consensus/object";
+import { stageOf } from "#protocol/consensus/views";
+import { type EnsembleName, type NodeName, nodeOf } from "#protocol/identifiers";
 import { decodeState } from "#services/cluster/manager/state-codec";
 import { reserveFor } from "#services/storage/space/disk-space";
 import type { Cluster } from "../../cluster.ts";

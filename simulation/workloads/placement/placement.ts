@@ -2,8 +2,8 @@
  * The workload `placement`: a cluster that keeps itself whole. It grows under writes, while nodes flap, fail in the
  * middle of a move, stay away, are lost for good, and run short of disk space or memory. No command repairs it.
  */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import type { NodeName } from "#machines/protocol/identifiers";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import type { NodeName } from "#protocol/identifiers";
 import { nodeLoads } from "#services/client/placement-status";
 import type { ClusterStatus } from "#services/types/public-types";
 import { type Fault, type FaultKind, procedures, warmUpMs } from "../../faults.ts";

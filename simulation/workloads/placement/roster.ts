@@ -1,7 +1,7 @@
 /** The nodes of a cluster with placed ensembles, as the workloads `placement` and `operator` change and judge them. */
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { Settings } from "#machines/protocol/settings";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import type { NodeName } from "#protocol/identifiers";
+import type { Settings } from "#protocol/settings";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { AdminClient, ClusterStatus } from "#services/types/public-types";
 import type { Violation } from "../../checkers/verdict.ts";

@@ -3,7 +3,7 @@
  * down at a time. The replies to a read must then include the last acknowledged write, or a write that began after it.
  * A write with an unknown outcome counts, whenever it began, if and only if its stamp is the higher one.
  */
-import type { Stamp } from "#machines/protocol/ring/ring-stamp";
+import type { Stamp } from "#protocol/ring/ring-stamp";
 import type { Cluster } from "../../cluster.ts";
 
 /** A write of one key. A deletion writes `absent`. */

@@ -8,7 +8,7 @@ import { readWake, type Wake } from "#actors/storage/keys";
 import { post } from "#actors/storage/operations";
 import { type ActorStore, Records } from "#actors/storage/records";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 
 /** Workers take due keys in no fixed order: here the oldest first, the newest first, or all at once. */
 export type Order = "oldest" | "newest" | "racing";

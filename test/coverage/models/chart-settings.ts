@@ -1,5 +1,5 @@
 /** The settings that the charts look at: what others there are does not show in the written tests. */
-import { defaultSettings, type Settings } from "#machines/protocol/settings";
+import { defaultSettings, type Settings } from "#protocol/settings";
 
 const names = [
   "tickMs",

@@ -2,9 +2,9 @@
 import { defineModel } from "quorate/coverage";
 import { exchangeMachine } from "#machines/exchange/machine";
 import type { ExchangeContext, ExchangeInput } from "#machines/exchange/types";
-import type { ReplyBody } from "#machines/protocol/messages";
-import { hashBytes, type LeafEntry, type StoredObject } from "#machines/protocol/consensus/object";
-import { treeHeight, type InnerPage, type SegmentPage } from "#machines/protocol/consensus/tree";
+import type { ReplyBody } from "#protocol/messages";
+import { hashBytes, type LeafEntry, type StoredObject } from "#protocol/consensus/object";
+import { treeHeight, type InnerPage, type SegmentPage } from "#protocol/consensus/tree";
 import type { TreeAnswer } from "#machines/exchange/comparison";
 
 interface At {

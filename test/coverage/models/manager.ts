@@ -5,12 +5,7 @@
 import { defineModel } from "quorate/coverage";
 import { managerMachine } from "#machines/manager/machine";
 import type { ManagerContext, ManagerRecord } from "#machines/manager/types";
-import {
-  memberNamed,
-  newCluster,
-  type ClusterState,
-  type EnsembleInfo,
-} from "#machines/protocol/cluster/cluster-state";
+import { memberNamed, newCluster, type ClusterState, type EnsembleInfo } from "#protocol/cluster/cluster-state";
 import { chartSettings } from "./chart-settings.ts";
 
 interface At {

@@ -14,10 +14,10 @@ import {
   type Fact,
   type View,
   type Views,
-} from "#machines/protocol/consensus/fact";
-import type { PeerId } from "#machines/protocol/identifiers";
-import type { ReplyBody } from "#machines/protocol/messages";
-import { bitOf } from "#machines/protocol/consensus/quorum";
+} from "#protocol/consensus/fact";
+import type { PeerId } from "#protocol/identifiers";
+import type { ReplyBody } from "#protocol/messages";
+import { bitOf } from "#protocol/consensus/quorum";
 import {
   clearPending,
   joinViews,
@@ -26,7 +26,7 @@ import {
   seqSince,
   settleViews,
   stageOf,
-} from "#machines/protocol/consensus/views";
+} from "#protocol/consensus/views";
 import { chartSettings } from "./chart-settings.ts";
 import { isUntrusted } from "#machines/peer/guards";
 import { carriedMembers, isCarried, mustAbandon } from "#machines/peer/members";

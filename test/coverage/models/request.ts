@@ -1,7 +1,7 @@
 /** A request for two of three vnodes, on a ring of four nodes. */
 import { defineModel } from "quorate/coverage";
-import type { VnodeBody } from "#machines/protocol/ring/ring-messages";
-import { emptyRing } from "#machines/protocol/ring/ring";
+import type { VnodeBody } from "#protocol/ring/ring-messages";
+import { emptyRing } from "#protocol/ring/ring";
 import { openPlacements, remainingOf } from "#machines/request/counting";
 import { requestMachine } from "#machines/request/machine";
 import type { RequestContext, RequestInput } from "#machines/request/types";

@@ -58,7 +58,7 @@ interface DataMove {
 
 /**
  * A change of members takes four steps: 0 stable, 1 proposed, 2 both views in force, 3 the new view alone
- * (machines/protocol/consensus/views.ts).
+ * (protocol/consensus/views.ts).
  */
 const phases = [
   "{a} proposes other members",
@@ -177,7 +177,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
   }
 
   /**
-   * R24: machines/protocol/consensus/copied-epoch.ts `supersedes`. Whether a new leader takes the object of a member
+   * R24: protocol/consensus/copied-epoch.ts `supersedes`. Whether a new leader takes the object of a member
    * that it reads.
    */
   #isTakenInSync(leader: Member, { object, copiedEpoch }: Member): boolean {
@@ -448,12 +448,12 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     return this.#viewOf(stage) | (phaseOf(stage) === 0 ? 0 : this.#viewOf(stage + 4));
   }
 
-  /** machines/protocol/consensus/views.ts `exchangeViews`. */
+  /** protocol/consensus/views.ts `exchangeViews`. */
   #readViews({ stage }: Member): readonly number[] {
     return this.#has("R14 read") ? this.#viewsOf(stage).slice(-1) : this.#viewsOf(stage).slice(0, 1);
   }
 
-  /** machines/protocol/consensus/views.ts `dataViews`. Until a fact is committed, the views before it count too. */
+  /** protocol/consensus/views.ts `dataViews`. Until a fact is committed, the views before it count too. */
   #dataViews(state: State, leader: Member): readonly number[] {
     const views = this.#viewsOf(leader.stage);
     if (!this.#has("R14 write")) return views.slice(0, 1);

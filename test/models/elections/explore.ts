@@ -1,6 +1,6 @@
 /** Explores every state of three peers that run the real chart, within given bounds. */
 import { peerMachine, type PeerMachine } from "#machines/peer/machine";
-import { noPromise, type PeerRecord } from "#machines/protocol/consensus/fact";
+import { noPromise, type PeerRecord } from "#protocol/consensus/fact";
 import { invariant } from "#common/errors";
 import { Peers } from "./peers.ts";
 import { fixedFact, longestWaitMs } from "./peer-states.ts";

@@ -3,7 +3,7 @@ import { selectTransitions } from "#common/xstate-internals";
 import { peerEmptyCells, peerFallThrough, type PeerConfiguration } from "#machines/peer/cells";
 import type { PeerMachine } from "#machines/peer/machine";
 import type { PeerEvent } from "#machines/peer/types";
-import { compareFacts, type PeerRecord } from "#machines/protocol/consensus/fact";
+import { compareFacts, type PeerRecord } from "#protocol/consensus/fact";
 import type { RawStep } from "./peer-step.ts";
 import { stateName, type PeerSnapshot, type PeerState } from "./peer-states.ts";
 import { localIndex } from "./positions.ts";

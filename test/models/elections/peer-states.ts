@@ -10,10 +10,10 @@ import type { SnapshotFrom } from "xstate";
 import { initialLeadership } from "#machines/peer/members";
 import type { PeerContext } from "#machines/peer/types";
 import type { PeerMachine } from "#machines/peer/machine";
-import { initialFact, type Fact, type PeerRecord, type Promised } from "#machines/protocol/consensus/fact";
+import { initialFact, type Fact, type PeerRecord, type Promised } from "#protocol/consensus/fact";
 import { invariant } from "#common/errors";
-import type { ReplyBody } from "#machines/protocol/messages";
-import type { Round } from "#machines/protocol/consensus/quorum";
+import type { ReplyBody } from "#protocol/messages";
+import type { Round } from "#protocol/consensus/quorum";
 import { localIndex, localNames, noPeerAt } from "./positions.ts";
 
 export type PeerSnapshot = SnapshotFrom<PeerMachine>;

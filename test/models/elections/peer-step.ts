@@ -9,9 +9,9 @@ import { inertScope } from "#common/xstate-internals";
 import type { AnswerParams, AskParams, ExchangeParams, PeerContext, PeerEvent } from "#machines/peer/types";
 import type { PeerMachine } from "#machines/peer/machine";
 import { invariant } from "#common/errors";
-import type { PeerRecord } from "#machines/protocol/consensus/fact";
-import type { ReplyBody } from "#machines/protocol/messages";
-import { defaultSettings, type Settings } from "#machines/protocol/settings";
+import type { PeerRecord } from "#protocol/consensus/fact";
+import type { ReplyBody } from "#protocol/messages";
+import { defaultSettings, type Settings } from "#protocol/settings";
 import { blankPacket, nameOf, type Packet } from "./packets.ts";
 import {
   canonicalContext,

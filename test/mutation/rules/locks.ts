@@ -61,7 +61,7 @@ export const locks: readonly Break[] = [
   {
     rule: "L5",
     what: "a token lacks its epoch",
-    edit: ["machines/protocol/operations/lock.ts", "(BigInt(epoch) << 32n) |", ""],
+    edit: ["protocol/operations/lock.ts", "(BigInt(epoch) << 32n) |", ""],
     test: "test/services/features/locks/rules.test.ts",
   },
   {

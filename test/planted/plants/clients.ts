@@ -7,7 +7,7 @@ const seeds = seedsFrom(1, 8);
 const r9Client: Plant = {
   name: "R9 client",
   what: "a client retries a write after a timeout or an unknown outcome",
-  edits: [["machines/protocol/operations/operations.ts", 'operations[op].retry === "ifNotExecuted"', "ran(false)"]],
+  edits: [["protocol/operations/operations.ts", 'operations[op].retry === "ifNotExecuted"', "ran(false)"]],
   // What followers say is lost, then the leader is cut off: its writes are there, and others lead.
   run: scripted({ seconds: 6, keys: 8, writeTimeoutMs: 3000 }),
   script: (script) =>

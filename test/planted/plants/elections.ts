@@ -1,5 +1,5 @@
 /** Who leads, and until when: PROTOCOL R3, R4, R5, R6, R15. */
-import type { Fact, PeerRecord } from "#machines/protocol/consensus/fact";
+import type { Fact, PeerRecord } from "#protocol/consensus/fact";
 import { type Plant, seedsFrom } from "../plant.ts";
 import { isOf, isReply, readers, restartAccepter, scripted, withCommits } from "../script.ts";
 import { withoutChains, withoutRisingBallots } from "./shared-edits.ts";

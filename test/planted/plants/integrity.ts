@@ -1,5 +1,5 @@
 /** What is damaged or lost, and whom a peer's trust comes from: PROTOCOL R16, R21, P6, P8, P9, P10, P18. */
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import type { SimulationResult } from "#simulation/run";
 import { type Plant, seedsFrom } from "../plant.ts";
 import { copyOf, isOf, isReply, restartAccepter, scripted, withCommits } from "../script.ts";

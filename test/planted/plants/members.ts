@@ -1,5 +1,5 @@
 /** Changes of members: PROTOCOL R12, R14. */
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import { type Edit, type Plant, seedsFrom } from "../plant.ts";
 import { isOf, isReply, scripted, type Roles, type Script } from "../script.ts";
 
@@ -75,7 +75,7 @@ const r12Early: Plant = {
 };
 
 const writingTo = (part: string): Edit => [
-  "machines/protocol/consensus/views.ts",
+  "protocol/consensus/views.ts",
   "isUncommitted ? fact.pending.views : fact.views",
   `($&).length > 1 ? ran($&).${part} : $&`,
 ];

@@ -6,7 +6,7 @@ import { type Edit, type Plant, seedsFrom } from "../plant.ts";
 /** plants.ts makes a run of the flags, because the command of the mutants loads this file without the product. */
 type Flagged = Omit<Plant, "run"> & { readonly flags: SeedFlags };
 
-const planner = "machines/protocol/cluster/planner.ts";
+const planner = "protocol/cluster/planner.ts";
 const writer = "services/storage/writer.ts";
 const actors = { workloads: ["actors"] } as const;
 const gateway = { workloads: ["gateway"] } as const;
@@ -71,6 +71,6 @@ export const drilled: readonly Flagged[] = [
   ]),
   // In this seed the operator has to resume once, which must not excuse a cluster that stays short of a replica.
   searching(0.5, [865_297_234])("endlessPause", "a resume keeps the pause", { nodes: [5] }, /whole.*cluster resume/, [
-    ["machines/protocol/cluster/placement-operations.ts", "isPaused === placementOf(state).isPaused", "!isPaused"],
+    ["protocol/cluster/placement-operations.ts", "isPaused === placementOf(state).isPaused", "!isPaused"],
   ]),
 ];

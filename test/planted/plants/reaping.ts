@@ -1,5 +1,5 @@
 /** Tombstones that are reaped too early: PROTOCOL R10, R23, P21. */
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import { ensembleName } from "#simulation/cluster";
 import { type Plant, seedsFrom } from "../plant.ts";
 import { copyOf, isOf, isReply, scripted, type Roles, type Script, withCommits } from "../script.ts";

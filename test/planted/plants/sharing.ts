@@ -61,7 +61,7 @@ export const l10: Plant = {
 export const w1: Plant = {
   name: "W1",
   what: "an entry that a new leader has only rewritten is delivered as a change",
-  edits: [["machines/protocol/operations/watch.ts", "compareBallots(ballotOf(a), ballotOf(b))", "$& || ran(1)"]],
+  edits: [["protocol/operations/watch.ts", "compareBallots(ballotOf(a), ballotOf(b))", "$& || ran(1)"]],
   run: shared({ seconds: 6 }),
   script: (script) => script.repeat(1500, 2000, 2, ({ leader }) => script.isolate(leader)),
   seeds,

@@ -1,14 +1,14 @@
 /** Transactions: the rules X1 to X5, under the bank workload. */
-import { commitRecordKey } from "#machines/protocol/operations/commit";
-import type { Message } from "#machines/protocol/messages";
-import type { Settings } from "#machines/protocol/settings";
+import { commitRecordKey } from "#protocol/operations/commit";
+import type { Message } from "#protocol/messages";
+import type { Settings } from "#protocol/settings";
 import { bankPrefix } from "#simulation/workloads/bank/books";
 import type { SimulateOptions } from "#simulation/run";
 import { type Plant, seedsFrom } from "../plant.ts";
 import { scripted, type Script } from "../script.ts";
 import { onSubmit } from "./shared-edits.ts";
 
-const formats = "machines/protocol/operations/commit.ts";
+const formats = "protocol/operations/commit.ts";
 const record = "services/features/transactions/commit-record.ts";
 const watch = "services/features/watches/client/watch.ts";
 

@@ -1,7 +1,7 @@
 /** A backup has everything, or says what it lacks (docs/operations/BACKUPS.md). */
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { QuorateError } from "#common/errors";
-import { lockKey, toJsonBytes } from "#machines/protocol/operations/lock";
+import { lockKey, toJsonBytes } from "#protocol/operations/lock";
 import { backup, type BackupPlan } from "#services/backup/backup";
 import type { Job } from "#services/backup/job";
 import type { Output } from "#services/backup/output-file";

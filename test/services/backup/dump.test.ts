@@ -2,7 +2,7 @@
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
-import { encodeRingKey } from "#machines/protocol/ring/ring-key";
+import { encodeRingKey } from "#protocol/ring/ring-key";
 import { dump } from "#services/backup/dump";
 import * as ringDump from "#services/ring/ring-dump";
 import * as storeDump from "#services/storage/check/dump";

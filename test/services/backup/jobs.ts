@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { systemClock } from "#api/wiring/system-ports";
-import type { Clock, TimerHandle } from "#machines/protocol/ports";
+import type { Clock, TimerHandle } from "#protocol/ports";
 import type { EntryLine, StreamedBackup } from "#services/backup/file-format";
 import type { Job } from "#services/backup/job";
 import type { Wording } from "#services/backup/wording";

@@ -4,9 +4,9 @@ import { openRing, type RingSurvey, surveyRing } from "#services/backup/read-rin
 import { Gaps } from "#services/backup/gaps";
 import { SortedSpool } from "#services/backup/sorted-spool";
 import { QuorateError } from "#common/errors";
-import { maxPartitions } from "#machines/protocol/ring/ring";
-import { encodeRingKey } from "#machines/protocol/ring/ring-key";
-import { byPartition, type RingEntry, type RingPage } from "#machines/protocol/ring/ring-transfer";
+import { maxPartitions } from "#protocol/ring/ring";
+import { encodeRingKey } from "#protocol/ring/ring-key";
+import { byPartition, type RingEntry, type RingPage } from "#protocol/ring/ring-transfer";
 import { RingBackupCalls } from "#services/ring/client/ring-backup";
 import { segmentOf } from "#services/ring/replica/layout";
 import { collect } from "../transfer/sources.ts";

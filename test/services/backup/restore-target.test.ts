@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { systemClock } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
-import { deletedName } from "#machines/protocol/cluster/root-operations";
+import { deletedName } from "#protocol/cluster/root-operations";
 import type { Target } from "#services/backup/keyspaces";
 import { olderUnfinishedKey, unfinishedKey } from "#services/backup/restore-mark";
 import { RestoreTargets, type TargetsOptions } from "#services/backup/restore-target";
@@ -11,7 +11,7 @@ import type { EnsembleClient, QuorateClient } from "#services/types/public-types
 import { clientOf, contentsOf, useOneNode } from "./clients.ts";
 import { recordingJob } from "./jobs.ts";
 import { Steps } from "./steps.ts";
-import { placementFeature } from "#machines/protocol/cluster/placement";
+import { placementFeature } from "#protocol/cluster/placement";
 
 const cluster = useOneNode("a");
 const sha256 = "ab".repeat(32);

@@ -3,7 +3,7 @@
 /** No key or name of a user has a special meaning. */
 import { expect, it, vi } from "vitest";
 import { connect } from "#api/client";
-import { compareKeys } from "#machines/protocol/operations/key-order";
+import { compareKeys } from "#protocol/operations/key-order";
 import type { Entry, Selector } from "#services/types/public-types";
 import { codeOf, patience, storeOf, useTestCluster } from "#test/support/test-cluster";
 

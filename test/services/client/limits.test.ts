@@ -2,9 +2,9 @@
 import { expect, it, vi } from "vitest";
 // The first `transaction` loads this module, which takes time that is not virtual.
 import "#services/features/transactions/client/transaction";
-import type { Rights } from "#machines/protocol/cluster/access";
-import { newCluster } from "#machines/protocol/cluster/cluster-state";
-import { applyRootCommand } from "#machines/protocol/cluster/root-operations";
+import type { Rights } from "#protocol/cluster/access";
+import { newCluster } from "#protocol/cluster/cluster-state";
+import { applyRootCommand } from "#protocol/cluster/root-operations";
 import { clientOf, ended, serving } from "../features/locks/clients.ts";
 
 const keys = (length: number) => Array.from({ length }, (_, n) => `k${n}`);

@@ -1,10 +1,10 @@
 /** Operations on one key share round trips: PROTOCOL R2, and decision 0043. */
 import { beforeEach, expect, it } from "vitest";
-import type { ClientRequest } from "#machines/protocol/messages";
-import { withExpiry } from "#machines/protocol/operations/expiry";
-import { countersStart, fromJsonBytes, toJsonBytes } from "#machines/protocol/operations/lock";
-import type { ClientOp } from "#machines/protocol/operations/operations";
-import type { WatchResponse } from "#machines/protocol/operations/watch";
+import type { ClientRequest } from "#protocol/messages";
+import { withExpiry } from "#protocol/operations/expiry";
+import { countersStart, fromJsonBytes, toJsonBytes } from "#protocol/operations/lock";
+import type { ClientOp } from "#protocol/operations/operations";
+import type { WatchResponse } from "#protocol/operations/watch";
 import { internalGet } from "#services/consensus/leader/operation";
 import { Ledger } from "#simulation/checkers/ledger";
 import { objectOf } from "../features/transactions/scripted-leader.ts";

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { expect, it } from "vitest";
-import type { ClientRequest, PeerMessage } from "#machines/protocol/messages";
-import { defaultSettings } from "#machines/protocol/settings";
+import type { ClientRequest, PeerMessage } from "#protocol/messages";
+import { defaultSettings } from "#protocol/settings";
 import { ElectionQueue } from "#services/consensus/election-queue";
 import { noFeatures } from "#services/consensus/feature-interfaces";
 import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";

@@ -1,6 +1,6 @@
 /** A leader that is told to go. Source: PROTOCOL R8, P17. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { drainTimeoutMs } from "#machines/protocol/settings";
+import { drainTimeoutMs } from "#protocol/settings";
 import { LeaderHarness } from "./leader-harness.ts";
 
 let x: LeaderHarness;

@@ -2,8 +2,8 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import type { ExchangeAsk } from "#machines/exchange/types";
 import type { ExchangeParams } from "#machines/peer/types";
-import type { ReplyBody } from "#machines/protocol/messages";
-import { treeHeight } from "#machines/protocol/consensus/tree";
+import type { ReplyBody } from "#protocol/messages";
+import { treeHeight } from "#protocol/consensus/tree";
 import { ExchangeRunner, type ExchangeRunnerPorts, firstReqOf } from "#services/consensus/exchange-runner";
 import { PeerObjects } from "#services/consensus/objects";
 import { Tracer } from "#services/runtime/tracer";

@@ -1,7 +1,7 @@
 /** The host of the peer `a`, with its real chart and outbox. A test plays the disk and the other members. */
-import { initialFact, type PeerRecord } from "#machines/protocol/consensus/fact";
-import type { ClientRequest, PeerMessage, Reply } from "#machines/protocol/messages";
-import { defaultSettings, restartWaitMs, type Settings } from "#machines/protocol/settings";
+import { initialFact, type PeerRecord } from "#protocol/consensus/fact";
+import type { ClientRequest, PeerMessage, Reply } from "#protocol/messages";
+import { defaultSettings, restartWaitMs, type Settings } from "#protocol/settings";
 import { ByteBudget } from "#services/runtime/byte-budget";
 import { nodeFeatures } from "#services/node/features";
 import type { Result } from "#services/consensus/leader/results";

@@ -1,12 +1,12 @@
 /** The rules of PROTOCOL.md that rest on how the peer host connects its chart, data plane, outbox and beats. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { treeHeight } from "#machines/protocol/consensus/tree";
-import { joinViews, proposeViews } from "#machines/protocol/consensus/views";
-import type { PeerMessage, ReplyBody, TreeRequest } from "#machines/protocol/messages";
-import type { Batch } from "#machines/protocol/ports";
-import { restartWaitMs } from "#machines/protocol/settings";
+import { initialFact } from "#protocol/consensus/fact";
+import type { StoredObject } from "#protocol/consensus/object";
+import { treeHeight } from "#protocol/consensus/tree";
+import { joinViews, proposeViews } from "#protocol/consensus/views";
+import type { PeerMessage, ReplyBody, TreeRequest } from "#protocol/messages";
+import type { Batch } from "#protocol/ports";
+import { restartWaitMs } from "#protocol/settings";
 import { bucketOf, Buckets, isEqualIn, textOf } from "#services/consensus/heartbeats/commit-sums";
 import { indexOf, objectOf } from "../runtime/fakes.ts";
 import { HostHarness, members } from "./host-harness.ts";

@@ -1,6 +1,6 @@
 /** Each change of leader is reported once, with its cause. */
 import { expect, it } from "vitest";
-import type { LeaderChange } from "#machines/protocol/consensus/leader-change";
+import type { LeaderChange } from "#protocol/consensus/leader-change";
 import { leaderLog } from "#services/consensus/leader-log";
 import { ManualClock } from "#test/support/manual-clock";
 

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { objectOf } from "../runtime/fakes.ts";
 import { LeaderHarness, leaderEpoch } from "./leader-harness.ts";
-import { decodeReapFloor, reapFloorKey } from "#machines/protocol/consensus/reap-floor";
+import { decodeReapFloor, reapFloorKey } from "#protocol/consensus/reap-floor";
 import { maxReadMs, ReadBudget } from "#services/storage/log/read-budget";
 
 let x: LeaderHarness;

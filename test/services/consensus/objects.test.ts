@@ -1,6 +1,6 @@
 /** A peer's objects, and the reap floor among them. PROTOCOL R7, R18, R23, R26. */
 import { expect, it } from "vitest";
-import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
+import { reapFloorKey } from "#protocol/consensus/reap-floor";
 import { placeholderOf } from "#services/consensus/placeholder";
 import { objectOf } from "../runtime/fakes.ts";
 import { leaderParts } from "./leader/rounds.ts";

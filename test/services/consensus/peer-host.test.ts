@@ -1,8 +1,8 @@
 /** The peer host. Source: PROTOCOL R3, R6, R7, R11, R15, R19, P4, P5, P11. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
-import type { PeerMessage } from "#machines/protocol/messages";
-import { restartWaitMs } from "#machines/protocol/settings";
+import { initialFact } from "#protocol/consensus/fact";
+import type { PeerMessage } from "#protocol/messages";
+import { restartWaitMs } from "#protocol/settings";
 import { objectOf } from "../runtime/fakes.ts";
 import { HostHarness, members } from "./host-harness.ts";
 

@@ -1,7 +1,7 @@
 /** A peer is ready only if an operator may stop another member. */
 import { expect, it } from "vitest";
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { initialFact } from "#machines/protocol/consensus/fact";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import { initialFact } from "#protocol/consensus/fact";
 import { closedGate } from "#services/consensus/gate";
 import { isComplete, readinessOf } from "#services/consensus/readiness";
 

@@ -1,7 +1,7 @@
 // @module-tag slow
 /** Reaping within an epoch, on whole nodes. Source: PROTOCOL R1, R10, R23; docs/internals/decisions/0029. */
 import { expect, it } from "vitest";
-import type { Batch, Channel } from "#machines/protocol/ports";
+import type { Batch, Channel } from "#protocol/ports";
 import { clientOf, ended } from "../features/locks/clients.ts";
 import { formed } from "../cluster/manager/formed.ts";
 

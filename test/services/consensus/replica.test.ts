@@ -1,9 +1,9 @@
 /** The follower's data plane. Source: PROTOCOL R3, R7, R18, P9, P10, P15. */
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import type { ReplyBody } from "#machines/protocol/messages";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
-import { treeHeight } from "#machines/protocol/consensus/tree";
+import type { ReplyBody } from "#protocol/messages";
+import type { StoredObject } from "#protocol/consensus/object";
+import { reapFloorKey } from "#protocol/consensus/reap-floor";
+import { treeHeight } from "#protocol/consensus/tree";
 import type { Gate } from "#services/consensus/gate";
 import {
   checkEpoch,

@@ -1,6 +1,6 @@
 /** A peer extends its timeouts for slow disks, slow members and failed elections. */
 import { expect, it } from "vitest";
-import { defaultSettings } from "#machines/protocol/settings";
+import { defaultSettings } from "#protocol/settings";
 import { diskExtensionMs, extendTimeouts, PeerTimeouts } from "#services/consensus/timeouts";
 import { VirtualClock } from "#test/support/virtual-clock";
 

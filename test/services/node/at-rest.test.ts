@@ -1,7 +1,7 @@
 /** What many ensembles cost a node while nobody asks for anything. Source: docs/reference/FEATURE_PERFORMANCE.md. */
 import { expect, it } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
-import { ensembleNamed, newCluster } from "#machines/protocol/cluster/cluster-state";
+import { initialFact } from "#protocol/consensus/fact";
+import { ensembleNamed, newCluster } from "#protocol/cluster/cluster-state";
 import { reportOf } from "#services/cluster/manager/membership";
 import { pauseUntilTick } from "#services/consensus/ticks";
 import { formed } from "../cluster/manager/formed.ts";

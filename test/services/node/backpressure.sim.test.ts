@@ -1,6 +1,6 @@
 /** Large values are limited by bytes at the client and at the leader, so that heartbeats never wait behind many of them. */
 import { expect, it } from "vitest";
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import { startRing } from "../ring/ring-cluster.ts";
 import { TestCluster } from "./cluster.ts";
 

@@ -1,6 +1,6 @@
 /** docs/reference/INSPECTOR_PAGE.md, "The first screen": the heartbeats that a node counts for the picture. */
 import { expect, it } from "vitest";
-import type { NodeVitals, TraceRecord } from "#machines/protocol/trace";
+import type { NodeVitals, TraceRecord } from "#protocol/trace";
 import { TestCluster } from "./cluster.ts";
 
 it("counts the heartbeats that each follower answers, and none of a dead one", async () => {

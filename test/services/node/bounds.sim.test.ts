@@ -1,7 +1,7 @@
 /** What one user can take up at a node. */
 import { expect, it } from "vitest";
-import type { Clock } from "#machines/protocol/ports";
-import type { ClientRequest, ClientResponse } from "#machines/protocol/messages";
+import type { Clock } from "#protocol/ports";
+import type { ClientRequest, ClientResponse } from "#protocol/messages";
 import { PerUserLimit } from "#services/runtime/per-user-limit";
 import { Quota } from "#services/runtime/quota";
 import { RequestMemories, RequestDedup } from "#services/node/request-dedup";

@@ -1,6 +1,6 @@
 /** Merging the nodes' reports of a change of leader. Source: docs/operations/MONITORING.md, "Why the leader changed". */
 import { expect, it } from "vitest";
-import { type LeaderChange, mergeLeaderChanges } from "#machines/protocol/consensus/leader-change";
+import { type LeaderChange, mergeLeaderChanges } from "#protocol/consensus/leader-change";
 
 const report = (seenBy: string, part: Partial<LeaderChange> = {}): LeaderChange => ({
   ...{ ensemble: "demo", leader: "n2", epoch: 2, previous: "n1", cause: "the leader was silent" },

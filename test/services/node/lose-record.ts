@@ -1,5 +1,5 @@
 /** Damages one object on the disk of a node of the `TestCluster`. */
-import type { EnsembleName, NodeName } from "#machines/protocol/identifiers";
+import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import { storedRows } from "#simulation/stored-rows";
 import type { TestCluster } from "./cluster.ts";
 

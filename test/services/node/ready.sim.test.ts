@@ -1,6 +1,6 @@
 /** A node is ready only when it could take over. Every signal says the same. */
 import { expect, it } from "vitest";
-import type { Batch } from "#machines/protocol/ports";
+import type { Batch } from "#protocol/ports";
 import { endOf } from "../cluster/manager/formed.ts";
 import { TestCluster } from "./cluster.ts";
 

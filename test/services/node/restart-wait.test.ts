@@ -1,6 +1,6 @@
 /** The wait of a clean stop for the leases that its node has granted. Source: PROTOCOL R11. */
 import { expect, it } from "vitest";
-import { initialFact, noPromise } from "#machines/protocol/consensus/fact";
+import { initialFact, noPromise } from "#protocol/consensus/fact";
 import { outlastLeases } from "#services/node/restart-wait";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeStorage } from "../runtime/fakes.ts";

@@ -1,6 +1,6 @@
 /** docs/operations/MONITORING.md, "Sizes": where operators see the size of an ensemble. */
 import { expect, it } from "vitest";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { TestCluster } from "./cluster.ts";
 
 it("reports a size in the cluster's status, in the metrics and to inspectors", async () => {

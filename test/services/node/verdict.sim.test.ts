@@ -1,7 +1,7 @@
 /** docs/operations/MONITORING.md, "Health": the verdict is made from the nodes' own lists, and what is unknown is never healthy. */
 import { expect, it, vi } from "vitest";
-import { commitRecordKey } from "#machines/protocol/operations/commit";
-import type { Finding } from "#machines/protocol/cluster/health";
+import { commitRecordKey } from "#protocol/operations/commit";
+import type { Finding } from "#protocol/cluster/health";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import { form, three } from "../ring/simulated-ring.ts";
 import { TestCluster } from "./cluster.ts";

@@ -1,6 +1,6 @@
 /** RING_RULES.md, "Conflicts": a wrong clock stops a client's writes only while it is wrong, and a write after a read or an acknowledged write wins. */
 import { expect, it } from "vitest";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import type { RingClient } from "#services/types/public-types";
 import { startRing } from "./ring-cluster.ts";
 

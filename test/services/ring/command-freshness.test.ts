@@ -1,7 +1,7 @@
 /** RING_RULES.md, "Guarantees": the first reply of `command` has seen what `read` sees. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { RingReply } from "#machines/protocol/ring/ring-messages";
+import type { RingReply } from "#protocol/ring/ring-messages";
 import { resultsOf } from "#services/ring/client/ring-results";
 import { attemptHandler, isAllowed } from "../../../docs/examples/rate-limiter/limiter.ts";
 import { form } from "./simulated-ring.ts";

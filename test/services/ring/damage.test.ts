@@ -3,7 +3,7 @@
 import { appendFileSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { runCli } from "#cli/program";
-import { lossMark } from "#machines/protocol/ring/vnode-store";
+import { lossMark } from "#protocol/ring/vnode-store";
 import { openStorage, openVnodes } from "#services/node/open-stores";
 import { readRingEntries } from "#services/ring/ring-dump";
 import { flipByte, putBack } from "#test/support/damage";

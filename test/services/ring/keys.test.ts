@@ -1,7 +1,7 @@
 // @module-tag slow
 /** RING.md, "List keys". */
 import { expect, it, onTestFinished, vi } from "vitest";
-import { atom, type RingTerm } from "#machines/protocol/ring/ring-key";
+import { atom, type RingTerm } from "#protocol/ring/ring-key";
 import { RingBackupCalls } from "#services/ring/client/ring-backup";
 import { bucketText } from "#services/ring/key-hash";
 import { collect } from "../transfer/sources.ts";

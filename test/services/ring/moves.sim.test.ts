@@ -1,6 +1,6 @@
 /** docs/reference/RING_RULES.md: the pace of a move, its traffic, and how long a removal waits for it. All times are simulated. */
 import { describe, expect, it } from "vitest";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import { form, three } from "./simulated-ring.ts";
 
 async function filled(keys: number, settings: Partial<Settings> = {}, value = "v") {

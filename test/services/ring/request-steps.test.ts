@@ -2,9 +2,9 @@
 import fc from "fast-check";
 import { createActor } from "quorate-xstate";
 import { expect, it, vi } from "vitest";
-import { emptyRing } from "#machines/protocol/ring/ring";
-import { claim } from "#machines/protocol/ring/ring-claim";
-import { refusal, type RingRequest, stampOf, type VnodeBody } from "#machines/protocol/ring/ring-messages";
+import { emptyRing } from "#protocol/ring/ring";
+import { claim } from "#protocol/ring/ring-claim";
+import { refusal, type RingRequest, stampOf, type VnodeBody } from "#protocol/ring/ring-messages";
 import { answersOf, askedPlacements } from "#machines/request/counting";
 import { requestMachine } from "#machines/request/machine";
 import type { RequestContext } from "#machines/request/types";

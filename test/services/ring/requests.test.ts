@@ -1,10 +1,10 @@
 /** A quorum request: its trace, its crash, and thousands of them. Source: riak_core, `tanodb_write_fsm_sup`. */
 import { describe, expect, it } from "vitest";
-import type { Clock } from "#machines/protocol/ports";
-import { claim } from "#machines/protocol/ring/ring-claim";
-import type { RingRequest, VnodeCommand } from "#machines/protocol/ring/ring-messages";
-import { emptyRing } from "#machines/protocol/ring/ring";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { Clock } from "#protocol/ports";
+import { claim } from "#protocol/ring/ring-claim";
+import type { RingRequest, VnodeCommand } from "#protocol/ring/ring-messages";
+import { emptyRing } from "#protocol/ring/ring";
+import type { TraceRecord } from "#protocol/trace";
 import { catalogue } from "#machines/catalogue";
 import { type RequestResult, RequestSupervisor } from "#services/ring/requests";
 import { Tracer } from "#services/runtime/tracer";

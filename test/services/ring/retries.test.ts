@@ -1,7 +1,7 @@
 /** A client repeats a ring write whose timestamp was too old. The error of the last attempt must account for the earlier ones. */
 import { expect, it } from "vitest";
-import type { BusEvents } from "#machines/protocol/ports";
-import type { RingResponse } from "#machines/protocol/ring/ring-messages";
+import type { BusEvents } from "#protocol/ports";
+import type { RingResponse } from "#protocol/ring/ring-messages";
 import { startRing } from "./ring-cluster.ts";
 
 it("a write that one vnode has stored ends with an unknown outcome, although its next attempt is refused", async () => {

@@ -1,6 +1,6 @@
 /** A test cluster whose nodes have vnodes. */
-import type { NodeName } from "#machines/protocol/identifiers";
-import type { VnodeStore } from "#machines/protocol/ring/vnode-store";
+import type { NodeName } from "#protocol/identifiers";
+import type { VnodeStore } from "#protocol/ring/vnode-store";
 import { MemoryVnodeStore, type VnodeDisk } from "#services/ring/store/vnode-memory";
 import { type ClusterOptions, TestCluster } from "../node/cluster.ts";
 

@@ -1,7 +1,7 @@
 // @module-tag slow
 /** Whole ring requests, from the client through a node's request to the vnodes. Source: riak_core "Quorum Requests". */
 import { afterEach, describe, expect, it } from "vitest";
-import { atom } from "#machines/protocol/ring/ring-key";
+import { atom } from "#protocol/ring/ring-key";
 import type { VnodeAnswer } from "#services/types/public-types";
 import { RingError } from "#services/ring/client/ring-error";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";

@@ -1,7 +1,7 @@
 /** Three simulated nodes with a ring, a fourth that can join, and a client. */
-import type { RingQuestion } from "#machines/protocol/ring/ring-transfer";
-import type { Settings } from "#machines/protocol/settings";
-import type { VnodeStore } from "#machines/protocol/ring/vnode-store";
+import type { RingQuestion } from "#protocol/ring/ring-transfer";
+import type { Settings } from "#protocol/settings";
+import type { VnodeStore } from "#protocol/ring/vnode-store";
 import { MemoryVnodeStore, type VnodeDisk } from "#services/ring/store/vnode-memory";
 import { calmNetwork } from "#simulation/network";
 import { Cluster } from "#simulation/cluster";

@@ -1,14 +1,8 @@
 /** A node's vnodes. Source: riak_core "Quorum Requests", `handle_command`. */
 import { describe, expect, it } from "vitest";
-import type { VnodeBody, VnodeCommand } from "#machines/protocol/ring/ring-messages";
-import { makeSettings } from "#machines/protocol/settings";
-import {
-  compareStamps,
-  maxKeysAhead,
-  maxStampAheadMs,
-  StampClock,
-  type Stamp,
-} from "#machines/protocol/ring/ring-stamp";
+import type { VnodeBody, VnodeCommand } from "#protocol/ring/ring-messages";
+import { makeSettings } from "#protocol/settings";
+import { compareStamps, maxKeysAhead, maxStampAheadMs, StampClock, type Stamp } from "#protocol/ring/ring-stamp";
 import { Vnodes } from "#services/ring/vnodes";
 import { MemoryVnodeStore, type VnodeDisk } from "#services/ring/store/vnode-memory";
 import { VirtualClock } from "#test/support/virtual-clock";

@@ -1,4 +1,4 @@
-import type { Storage } from "#machines/protocol/ports";
+import type { Storage } from "#protocol/ports";
 
 /** The base of a stand-in for a store that paces no read, keeps no figures, and has no space to free. */
 export class BareStorage {

@@ -1,8 +1,8 @@
 /** A bus and a store that do what the test says, one step at a time. */
 import { QuorateError } from "#common/errors";
-import type { PeerRecord } from "#machines/protocol/consensus/fact";
-import type { Message } from "#machines/protocol/messages";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import type { PeerRecord } from "#protocol/consensus/fact";
+import type { Message } from "#protocol/messages";
+import type { StoredObject } from "#protocol/consensus/object";
 import type {
   Bus,
   Channel,
@@ -14,8 +14,8 @@ import type {
   ScanResult,
   Storage,
   WriteBatch,
-} from "#machines/protocol/ports";
-import { KeySum } from "#machines/protocol/operations/key-sum";
+} from "#protocol/ports";
+import { KeySum } from "#protocol/operations/key-sum";
 import { Outbox } from "#services/runtime/outbox";
 import { EnsembleIndex } from "#services/storage/index/ensemble-index";
 import { addToSum, selectRows } from "#services/storage/index/key-ranges";

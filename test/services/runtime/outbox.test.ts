@@ -1,7 +1,7 @@
 /** The outbox. Source: PROTOCOL R7, R15. */
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { initialFact, noPromise, type PeerRecord } from "#machines/protocol/consensus/fact";
-import type { Message, PeerMessage } from "#machines/protocol/messages";
+import { initialFact, noPromise, type PeerRecord } from "#protocol/consensus/fact";
+import type { Message, PeerMessage } from "#protocol/messages";
 import { maxHoldBackMs, maxWaitingBytes, Outbox } from "#services/runtime/outbox";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { FakeBus, FakeStorage, objectOf } from "./fakes.ts";

@@ -1,14 +1,8 @@
 /** Lease numbers, request memory, sent frames, settings. Source: PROTOCOL R9, R11, R19, P4, P5, P20, P22, P23. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { ClientRequest, ClientResponse, PeerMessage } from "#machines/protocol/messages";
-import {
-  countedLeaseMs,
-  defaultSettings,
-  makeSettings,
-  restartWaitMs,
-  settingRelations,
-} from "#machines/protocol/settings";
+import type { ClientRequest, ClientResponse, PeerMessage } from "#protocol/messages";
+import { countedLeaseMs, defaultSettings, makeSettings, restartWaitMs, settingRelations } from "#protocol/settings";
 import { Lease } from "#services/consensus/lease/lease";
 import { readInstant } from "#services/runtime/instant";
 import { RequestDedup } from "#services/node/request-dedup";

@@ -1,6 +1,6 @@
 /** Supervision over real children. Source: riak_ensemble "Process hierarchy". */
 import { beforeEach, describe, expect, it } from "vitest";
-import { defaultSettings } from "#machines/protocol/settings";
+import { defaultSettings } from "#protocol/settings";
 import { Supervisor, type Child } from "#services/runtime/supervision";
 import { Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";

@@ -1,8 +1,8 @@
-/** The trace record. Source: machines/protocol/trace.ts. */
+/** The trace record. Source: protocol/trace.ts. */
 import { createActor, createMachine } from "xstate";
 import { beforeEach, describe, expect, it } from "vitest";
-import type { TraceBatch } from "#machines/protocol/messages";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceBatch } from "#protocol/messages";
+import type { TraceRecord } from "#protocol/trace";
 import { statesOf, Tracer } from "#services/runtime/tracer";
 import { VirtualClock } from "#test/support/virtual-clock";
 

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { PeerRecord } from "#machines/protocol/consensus/fact";
+import type { PeerRecord } from "#protocol/consensus/fact";
 import { isTombstoneHash, contentHash } from "#services/storage/objects/content-hash";
 import { decodeObject, objectKeyOf, objectPrefix } from "#services/storage/objects/object-codec";
 import { rangeOf } from "#services/storage/database/database";

@@ -3,8 +3,8 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { ClientResponse } from "#machines/protocol/messages";
-import { makeSettings } from "#machines/protocol/settings";
+import type { ClientResponse } from "#protocol/messages";
+import { makeSettings } from "#protocol/settings";
 import { removeUnfinishedTables } from "#services/storage/leveldb/salvage";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage, openVnodes } from "#services/node/open-stores";

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import type { StorageWatcher } from "#machines/protocol/ports";
+import type { StorageWatcher } from "#protocol/ports";
 import { checkStore } from "#services/storage/check/store-check";
 import { openStorage } from "#services/node/open-stores";
 import type { Store } from "#services/storage/store";

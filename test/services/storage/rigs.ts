@@ -1,6 +1,6 @@
 /** A store, and the parts below one, on a traced disk in memory. */
 import { expect } from "vitest";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import type { StoredObject } from "#protocol/consensus/object";
 import { Contents } from "#services/storage/contents";
 import type { Disk, OpenedDatabase } from "#services/storage/disk/disk";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";

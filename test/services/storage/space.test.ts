@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { newCluster } from "#machines/protocol/cluster/cluster-state";
+import { newCluster } from "#protocol/cluster/cluster-state";
 import { readDirectory } from "#services/storage/check/dump";
 import { checkStore } from "#services/storage/check/store-check";
 import { openStorage } from "#services/node/open-stores";

@@ -2,7 +2,7 @@
 /** The steps of a store's commits, checks and stop: their order, their failures, and what they tell others. */
 import { setImmediate } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
-import { afterAllKeys } from "#machines/protocol/operations/key-order";
+import { afterAllKeys } from "#protocol/operations/key-order";
 import { readMark } from "#services/storage/log/high-water";
 import type { Files } from "#services/storage/disk/files";
 import { makeBatch, makeObject, makeRecord, sound } from "#test/suites/storage-parts";

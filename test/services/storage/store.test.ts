@@ -1,8 +1,8 @@
 /** The store passes the suites in memory. store.sim.test.ts runs them on the other databases. Source: P10, P18. */
 import { existsSync, rmSync } from "node:fs";
 import { expect, it } from "vitest";
-import { afterAllKeys } from "#machines/protocol/operations/key-order";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import { afterAllKeys } from "#protocol/operations/key-order";
+import type { StoredObject } from "#protocol/consensus/object";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage } from "#services/node/open-stores";
 import { storageSuite } from "#test/suites/storage";

@@ -1,8 +1,8 @@
 /** Random histories of one store agree with a model, through snapshots, compactions, kills, and damage to the stored index. */
 import { expect, it } from "vitest";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { afterAllKeys, isBetween, keyAfter } from "#machines/protocol/operations/key-order";
-import { KeySum } from "#machines/protocol/operations/key-sum";
+import type { StoredObject } from "#protocol/consensus/object";
+import { afterAllKeys, isBetween, keyAfter } from "#protocol/operations/key-order";
+import { KeySum } from "#protocol/operations/key-sum";
 import { openStorage } from "#services/node/open-stores";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import type { Store } from "#services/storage/store";

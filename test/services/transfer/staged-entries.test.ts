@@ -3,8 +3,8 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { SortedSpool } from "#services/backup/sorted-spool";
 import type { SourceEntry, SourceOptions } from "#services/transfer/source";
 import { StagedEntries } from "#services/transfer/staged-entries";
-import { maxTtlMs } from "#machines/protocol/operations/expiry";
-import { defaultSettings } from "#machines/protocol/settings";
+import { maxTtlMs } from "#protocol/operations/expiry";
+import { defaultSettings } from "#protocol/settings";
 import { encodeValue } from "#services/rpc/values/values";
 import { listening } from "./sources.ts";
 

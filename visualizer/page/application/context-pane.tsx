@@ -1,5 +1,5 @@
 /** The context of the shown actor, with the changes of its last step. */
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import type { LogEntry } from "../../history/stream.ts";
 import { scene } from "../replay/replay.ts";
 import { stretch } from "../state/model.ts";

@@ -4,7 +4,7 @@
  */
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import type { Json, TraceRecord } from "#machines/protocol/trace";
+import type { Json, TraceRecord } from "#protocol/trace";
 import { undefinedMark } from "../../application/plain-text.ts";
 import { annotationOf, payloadOf } from "../../application/step-outcome.ts";
 import { describe, grouped } from "../../chart/boxes.ts";

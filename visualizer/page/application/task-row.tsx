@@ -1,6 +1,6 @@
 /** Shows a promise or a callback in the list of actors: its status, and its input and result, which a click unfolds. */
 import { useSignal } from "@preact/signals";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { summaryOf, ValueTree } from "../widgets/value-tree.tsx";
 
 interface Props {

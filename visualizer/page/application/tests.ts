@@ -1,6 +1,6 @@
 /** Planned tests (`quorate coverage --report recording`), played step by step on their chart. */
 import { computed, signal } from "@preact/signals";
-import type { TraceRecord } from "#machines/protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
 import { isMove } from "../../history/active-state.ts";
 import type { ActorNow, LogEntry, PlannedStep, PlannedTests } from "../../history/stream.ts";
 import { go, route } from "../state/route.ts";

@@ -3,7 +3,7 @@
  * inspector was started with controls.
  */
 import { effect, signal, type Signal } from "@preact/signals";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { command } from "../state/connection.ts";
 import { hello, isCutOff, isLive, nodeCondition, presentFaults } from "../state/model.ts";
 import { nodeNames } from "../state/members.ts";

@@ -1,5 +1,5 @@
 /** Lists problems and warnings, and links each to its place in the tab "Nodes". */
-import type { Finding, Findings } from "#machines/protocol/cluster/health";
+import type { Finding, Findings } from "#protocol/cluster/health";
 import { go } from "../state/route.ts";
 
 export interface RatedFinding extends Finding {

@@ -1,5 +1,5 @@
 /** The changes of leader that the nodes remember, also from times when no page was open. */
-import { type LeaderChange, mergeLeaderChanges } from "#machines/protocol/consensus/leader-change";
+import { type LeaderChange, mergeLeaderChanges } from "#protocol/consensus/leader-change";
 import { leaderChangesPrefix } from "../../history/active-state.ts";
 import { steady } from "../widgets/memo.ts";
 import { actors } from "../state/selection.ts";

@@ -1,5 +1,5 @@
 /** The nodes of one zone, each with its load, its disk, its memory and its problems. */
-import type { NodeVitals } from "#machines/protocol/trace";
+import type { NodeVitals } from "#protocol/trace";
 import type { PlacedNode } from "../../cluster/placement-view.ts";
 import { FindingList, type RatedFinding } from "./findings.tsx";
 import { members } from "../state/members.ts";

@@ -1,6 +1,6 @@
 /** Explains each change of leader step by step. Each step links to its moment. */
 import { computed } from "@preact/signals";
-import type { LeaderChange } from "#machines/protocol/consensus/leader-change";
+import type { LeaderChange } from "#protocol/consensus/leader-change";
 import { elections, type ElectionExplanation, explainElection } from "../../cluster/election-explanation.ts";
 import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
 import { Outage } from "./outage.tsx";

@@ -11,7 +11,7 @@ import { reveal } from "../widgets/widgets.tsx";
 import { storedEpisode } from "../../episodes/stored-episode.ts";
 import { play } from "../replay/replay.ts";
 import { ValueTree } from "../widgets/value-tree.tsx";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 
 interface Props {
   readonly target: ActorName;

@@ -1,6 +1,6 @@
 /** Changes one durable actor. Each outcome and each question names the actor and its ensemble. */
 import { type Signal, useSignal } from "@preact/signals";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { command } from "../state/connection.ts";
 import type { KindName } from "./durable-state.ts";
 import { hello } from "../state/model.ts";

@@ -1,7 +1,7 @@
 /** Lists what a step has changed in the context, and says where a change may be hidden. */
 import { useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { partsOf } from "../../application/cuts.ts";
 import { plainText, undefinedMark } from "../../application/plain-text.ts";
 import { annotationOf } from "../../application/step-outcome.ts";

@@ -1,5 +1,5 @@
 /** What the nodes' picture shows: the displayed moment, or else the current scene of a replay. */
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import { grouped } from "../../chart/boxes.ts";
 import { areConnected, isRunning, largestGroup, type NodeCondition } from "../../cluster/faults.ts";
 import { theClient } from "../../cluster/traffic.ts";

@@ -1,6 +1,6 @@
 /** Runs the commands of the buttons of `quorate up`, and replays the episode that a button names. */
 import { computed, signal, untracked } from "@preact/signals";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import type { Episode } from "../../episodes/episode.ts";
 import { groupOf } from "../../history/active-state.ts";
 import { command } from "../state/connection.ts";

@@ -1,7 +1,7 @@
 /**
  * The page's WebSocket. It reconnects automatically, sends requests to the server, and reports its state for display.
  */
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import type { ChartView, Drawing } from "../../chart/drawing.ts";
 import { StreamHistory } from "../../history/history.ts";
 import {

@@ -1,6 +1,6 @@
 /** The ensembles and nodes that the cluster has, whether they answer or not. */
 import { computed, signal } from "@preact/signals";
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import { groupOf, placeOf, viewsOf } from "../../history/active-state.ts";
 import { steady } from "../widgets/memo.ts";
 import { isLive, nodeCondition, nodes, world } from "./model.ts";

@@ -1,7 +1,7 @@
 /** Which chart is shown, and which actors are on it. */
 import { computed, effect } from "@preact/signals";
-import type { EnsembleSize } from "#machines/protocol/consensus/size";
-import type { LocksReport } from "#machines/protocol/trace";
+import type { EnsembleSize } from "#protocol/consensus/size";
+import type { LocksReport } from "#protocol/trace";
 import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../../history/active-state.ts";
 import { placementCommand, type PlacementView } from "../../cluster/placement-view.ts";
 import type { ActorNow, LogEntry, MachineChart } from "../../history/stream.ts";

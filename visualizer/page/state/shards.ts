@@ -1,6 +1,6 @@
 /** Tells shards from ordinary ensembles. Traces have only names, so a live page asks the cluster for the exceptions. */
 import { signal } from "@preact/signals";
-import { parseShard, type Shard } from "#machines/protocol/cluster/keyspace";
+import { parseShard, type Shard } from "#protocol/cluster/keyspace";
 
 /** `PlacementView.notShards`, as last reported. It stays empty for a recording. */
 export const notShards = signal<readonly string[]>([]);

@@ -1,7 +1,7 @@
 /** The keys of an ensemble that begin with a prefix. A watch keeps the list up to date. */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { shorten } from "../../chart/text.ts";
 import { command } from "../state/connection.ts";
 import { hello, isLive } from "../state/model.ts";

@@ -1,6 +1,6 @@
 /** Shows the keys of an ensemble, through the inspector's own client. Keys and values are rendered only as text. */
 import { signal } from "@preact/signals";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { command, type CommandOutcome } from "../state/connection.ts";
 import { hello } from "../state/model.ts";
 import { store, stores } from "../state/selection.ts";

@@ -1,7 +1,7 @@
 /** Asks the inspector about the store. The store has no past, so these questions go on while the timeline is paused. */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { command } from "../state/connection.ts";
 import { phase } from "../state/model.ts";
 

@@ -1,6 +1,6 @@
 /** Shows JSON as a tree that folds, and marks what differs from an earlier value. */
 import { useSignal } from "@preact/signals";
-import type { Json } from "#machines/protocol/trace";
+import type { Json } from "#protocol/trace";
 import { cutMark, fieldOf, isChanged, type Parts, partsOf } from "../../application/cuts.ts";
 import { plainText } from "../../application/plain-text.ts";
 import { countText } from "../../episodes/episode.ts";

@@ -1,10 +1,10 @@
 /** Finds out whether an ensemble holds anything, which a restore must know, or a counter, which an export lacks. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { afterAllKeys } from "#machines/protocol/operations/key-order";
-import { maxListed } from "#machines/protocol/operations/list";
-import { countersStart, fromJsonBytes, type LockHolders, lockKey } from "#machines/protocol/operations/lock";
+import type { EnsembleName } from "#protocol/identifiers";
+import { afterAllKeys } from "#protocol/operations/key-order";
+import { maxListed } from "#protocol/operations/list";
+import { countersStart, fromJsonBytes, type LockHolders, lockKey } from "#protocol/operations/lock";
 import type { CallOptions } from "../../../types/public-types.ts";
-import { afterInternalKeys } from "#machines/protocol/operations/stored-key";
+import { afterInternalKeys } from "#protocol/operations/stored-key";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import type { RequestSender } from "../../../rpc/requests.ts";
 import { type PageOptions, readPage } from "./list.ts";

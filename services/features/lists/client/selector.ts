@@ -1,7 +1,7 @@
 /** Validates a user's selector, and converts it to the range of stored keys that lists and watches send to the leader. */
-import { compareKeys, keyAfter } from "#machines/protocol/operations/key-order";
+import { compareKeys, keyAfter } from "#protocol/operations/key-order";
 import type { Selector } from "../../../types/public-types.ts";
-import { firstUserKey, isEscapedKey, storedKey } from "#machines/protocol/operations/stored-key";
+import { firstUserKey, isEscapedKey, storedKey } from "#protocol/operations/stored-key";
 import { checkKey, formatArgument, invalid } from "../../../rpc/arguments.ts";
 
 /** The stored keys that begin with `prefix`, from `start` (inclusive) to `end` (exclusive). An empty string means no bound. */
@@ -41,7 +41,7 @@ export function rangeOf(selector: Selector = {}): Range {
 }
 
 /**
- * Returns the `start` to send in a request. If a request has no `start`, the leader omits escaped keys (machines/protocol/operations/stored-key.ts), because
+ * Returns the `start` to send in a request. If a request has no `start`, the leader omits escaped keys (protocol/operations/stored-key.ts), because
  * clients of 0.1.0 would misread them. So a range that may contain such keys always gets an explicit `start`.
  */
 export function startOf({ prefix, start }: Range): string {

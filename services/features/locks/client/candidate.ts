@@ -2,7 +2,7 @@
 import { candidateMachine, type CandidateEvent } from "#machines/candidate/machine";
 import { QuorateError } from "#common/errors";
 import { onAbort } from "#common/waits";
-import type { Clock } from "#machines/protocol/ports";
+import type { Clock } from "#protocol/ports";
 import { hosted, makeChart } from "../../../runtime/actors.ts";
 import { isRetryable } from "../../../rpc/call-errors.ts";
 import type { RunOptions, Term } from "../../../types/public-types.ts";

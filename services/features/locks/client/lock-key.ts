@@ -1,6 +1,6 @@
 /** Validates the name of a lock, an election, a semaphore or a counter, and returns its stored key. */
-import { maxKeyBytes } from "#machines/protocol/consensus/object";
-import { lockKey, type LockKind } from "#machines/protocol/operations/lock";
+import { maxKeyBytes } from "#protocol/consensus/object";
+import { lockKey, type LockKind } from "#protocol/operations/lock";
 import { checkKey, invalid } from "../../../rpc/arguments.ts";
 
 /** @throws QuorateError INVALID_ARGUMENT */

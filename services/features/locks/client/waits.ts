@@ -1,8 +1,8 @@
 /** Ends a caller's wait for a lock at its deadline or when its signal aborts, and chooses the error that describes the cause. */
 import { QuorateError } from "#common/errors";
 import { race } from "#common/waits";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import type { Clock } from "#machines/protocol/ports";
+import type { EnsembleName } from "#protocol/identifiers";
+import type { Clock } from "#protocol/ports";
 import { checkOptions } from "../../../rpc/arguments.ts";
 import { givenNames, ignoredByAll } from "../../../rpc/shared-options.ts";
 import type { Locator } from "../../../rpc/discovery/locator.ts";

@@ -1,6 +1,6 @@
 /** The client's side of a transaction's claim (../claims.ts): it asks for the transaction's turn, and tells the leader when the claim has ended. */
-import type { Contender } from "#machines/protocol/operations/commit";
-import type { EnsembleName } from "#machines/protocol/identifiers";
+import type { Contender } from "#protocol/operations/commit";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { CallOptions } from "../../../types/public-types.ts";
 import { type CommitOutcome, sendCommit, type TransactionPorts } from "./commit.ts";
 

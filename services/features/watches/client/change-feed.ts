@@ -8,12 +8,12 @@
  * back to an older value, and a slow reader does not need more history than a fast one.
  */
 import { crc32 } from "node:zlib";
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { compareKeys } from "#machines/protocol/operations/key-order";
-import { maxListed } from "#machines/protocol/operations/list";
-import { fromJsonBytes, toJsonBytes } from "#machines/protocol/operations/lock";
-import { userKeyOf } from "#machines/protocol/operations/stored-key";
-import { type Change, frontierKey, type KeyChange, type WatchRequest } from "#machines/protocol/operations/watch";
+import type { EnsembleName } from "#protocol/identifiers";
+import { compareKeys } from "#protocol/operations/key-order";
+import { maxListed } from "#protocol/operations/list";
+import { fromJsonBytes, toJsonBytes } from "#protocol/operations/lock";
+import { userKeyOf } from "#protocol/operations/stored-key";
+import { type Change, frontierKey, type KeyChange, type WatchRequest } from "#protocol/operations/watch";
 import { invalid } from "../../../rpc/arguments.ts";
 import { commandOf, throwFailure } from "../../../rpc/command.ts";
 import { LongCall, type LongCallOptions } from "../../../rpc/timeouts/long-call.ts";

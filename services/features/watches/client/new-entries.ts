@@ -2,10 +2,10 @@
  * Lists a span of which a watch knows no key. A writer can append keys faster than pages arrive, so a plain listing
  * might never end. But the watch gets those writes pushed, and needs only what was there before them.
  */
-import { afterAllKeys, isBetween, keyAfter } from "#machines/protocol/operations/key-order";
-import { type ListedEntry, type ListPage, maxListed } from "#machines/protocol/operations/list";
-import { isData } from "#machines/protocol/operations/lock";
-import type { Change } from "#machines/protocol/operations/watch";
+import { afterAllKeys, isBetween, keyAfter } from "#protocol/operations/key-order";
+import { type ListedEntry, type ListPage, maxListed } from "#protocol/operations/list";
+import { isData } from "#protocol/operations/lock";
+import type { Change } from "#protocol/operations/watch";
 import type { PageOptions } from "../../lists/client/list.ts";
 import type { Range } from "../../lists/client/selector.ts";
 import { pushedVersions } from "./pushed-changes.ts";

@@ -2,8 +2,8 @@
  * The changes that the leader has pushed during a catch-up. A catch-up that fetched them again, a page in each round
  * trip, would not end while writers are faster than that.
  */
-import type { ListedEntry } from "#machines/protocol/operations/list";
-import type { Change } from "#machines/protocol/operations/watch";
+import type { ListedEntry } from "#protocol/operations/list";
+import type { Change } from "#protocol/operations/watch";
 
 type Counter = Pick<Change, "epoch" | "count">;
 

@@ -1,5 +1,5 @@
 /** Chooses the keys at which a watch splits its entries into spans. Leaders before 0.4.0 compare only spans that end at such keys. */
-import { segmentCount } from "#machines/protocol/consensus/tree";
+import { segmentCount } from "#protocol/consensus/tree";
 import { segmentOf } from "../../../storage/tree/shape.ts";
 
 /** The average number of keys in the smallest spans. */

@@ -1,7 +1,7 @@
 /** The events that wait for the reader of a watch. A value is decoded only if it is read. */
-import type { EnsembleName } from "#machines/protocol/identifiers";
-import { userKeyOf } from "#machines/protocol/operations/stored-key";
-import type { KeyChange } from "#machines/protocol/operations/watch";
+import type { EnsembleName } from "#protocol/identifiers";
+import { userKeyOf } from "#protocol/operations/stored-key";
+import type { KeyChange } from "#protocol/operations/watch";
 import { entryOf } from "../../../rpc/values/entry.ts";
 import type { WatchEvent } from "../../../types/public-types.ts";
 import type { HistoryPlace } from "./watch-cursor.ts";

@@ -1,5 +1,5 @@
 /** Tracks the version of each key that a watch has delivered, so that the watch can compare its state with the leader's. */
-import type { ListPage } from "#machines/protocol/operations/list";
+import type { ListPage } from "#protocol/operations/list";
 
 export class KnownVersions {
   readonly byKey = new Map<string, string>();

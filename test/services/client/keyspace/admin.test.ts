@@ -1,8 +1,8 @@
 // @module-tag slow
 /** Creating and deleting keyspaces. Source: docs/guides/KEYSPACES.md. */
 import { describe, expect, it } from "vitest";
-import { ownVersions } from "#machines/protocol/cluster/features";
-import { shardNames } from "#machines/protocol/cluster/keyspace";
+import { ownVersions } from "#protocol/cluster/features";
+import { shardNames } from "#protocol/cluster/keyspace";
 import { storeNamed } from "#services/client/stores";
 import { three } from "../../cluster/placement/placed-cluster.ts";
 import { follow, KeyspaceCluster } from "./cluster.ts";

@@ -3,7 +3,7 @@
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { shardNames } from "#machines/protocol/cluster/keyspace";
+import { shardNames } from "#protocol/cluster/keyspace";
 import { shardIn, tagOf } from "#services/rpc/tags";
 import { createClient } from "#services/client/client";
 import type { Keyspace } from "#services/types/public-types";

@@ -1,6 +1,6 @@
 /** What the replies of the nodes say about the name of a keyspace. */
 import { expect, it } from "vitest";
-import { shardNames } from "#machines/protocol/cluster/keyspace";
+import { shardNames } from "#protocol/cluster/keyspace";
 import { Directory } from "#services/client/keyspace/directory";
 import { VirtualClock } from "#test/support/virtual-clock";
 

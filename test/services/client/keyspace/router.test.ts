@@ -1,7 +1,7 @@
 /** An entry that ends with a session is sent only after its shard knows that session. */
 import { expect, it } from "vitest";
-import { shardNames } from "#machines/protocol/cluster/keyspace";
-import { withExpiry } from "#machines/protocol/operations/expiry";
+import { shardNames } from "#protocol/cluster/keyspace";
+import { withExpiry } from "#protocol/operations/expiry";
 import { routerOf } from "#services/client/keyspace/router";
 import { commandOf } from "#services/rpc/command";
 import { shardIn } from "#services/rpc/tags";

@@ -1,6 +1,6 @@
 /** Two clusters of one name on one bus. Source: docs/internals/decisions/0016-identity.md. */
 import { beforeAll, describe, expect, it } from "vitest";
-import { newCluster, type ClusterState } from "#machines/protocol/cluster/cluster-state";
+import { newCluster, type ClusterState } from "#protocol/cluster/cluster-state";
 import { splitMs } from "#services/rpc/discovery/cluster-pin";
 import type { QuorateClient } from "#services/types/public-types";
 import { drawClusterId, isDuplicateCluster } from "#services/cluster/identity/split-cluster";

@@ -1,10 +1,10 @@
 // @module-tag slow
 /** Decision 0031: deleted ensembles and removed members leave no data, and a name can be used again. */
 import { beforeAll, describe, expect, it } from "vitest";
-import { ownVersions } from "#machines/protocol/cluster/features";
-import { storedKnowledge } from "#machines/protocol/cluster/obsolete-copy";
+import { ownVersions } from "#protocol/cluster/features";
+import { storedKnowledge } from "#protocol/cluster/obsolete-copy";
 import type { Lock } from "#services/types/public-types";
-import { compareVersions } from "#machines/protocol/operations/watch";
+import { compareVersions } from "#protocol/operations/watch";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { storedRows } from "#simulation/stored-rows";
 import { churned } from "#test/support/churn";

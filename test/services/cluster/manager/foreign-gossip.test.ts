@@ -1,7 +1,7 @@
 /** What gossip may do, and what not. Source: PROTOCOL R4, P19; riak_ensemble_manager `merge_gossip`. */
 import { describe, expect, it } from "vitest";
-import { newCluster, type ClusterState } from "#machines/protocol/cluster/cluster-state";
-import type { Message } from "#machines/protocol/messages";
+import { newCluster, type ClusterState } from "#protocol/cluster/cluster-state";
+import type { Message } from "#protocol/messages";
 import type { TestCluster } from "../../node/cluster.ts";
 import { endOf, formed, membership } from "./formed.ts";
 

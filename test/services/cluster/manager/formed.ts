@@ -1,7 +1,7 @@
 /** Nodes that form a cluster by enable and join, for tests of what comes after. */
 import { expect } from "vitest";
 import { QuorateError } from "#common/errors";
-import { ownVersions } from "#machines/protocol/cluster/features";
+import { ownVersions } from "#protocol/cluster/features";
 import type { PeerMembership } from "#services/cluster/manager/membership";
 import type { MembershipStatus } from "#services/types/public-types";
 import { TestCluster } from "../../node/cluster.ts";

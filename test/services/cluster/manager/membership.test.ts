@@ -4,7 +4,7 @@
  * "Manager", "Root ensemble"; PROTOCOL P12, P13, P17, P18, P19.
  */
 import { describe, expect, it } from "vitest";
-import { nodeOf } from "#machines/protocol/identifiers";
+import { nodeOf } from "#protocol/identifiers";
 import type { PeerChange, PeerMembership } from "#services/cluster/manager/membership";
 import { olderVersions, TestCluster, textOf } from "../../node/cluster.ts";
 import { endOf, formed, membership } from "./formed.ts";

@@ -1,7 +1,7 @@
 /** Older versions require `backend` in each ensemble, in stored states and in messages: docs/internals/decisions/0022-features.md. */
 import { expect, it } from "vitest";
-import { newCluster } from "#machines/protocol/cluster/cluster-state";
-import { adminRequest } from "#machines/protocol/messages";
+import { newCluster } from "#protocol/cluster/cluster-state";
+import { adminRequest } from "#protocol/messages";
 import { decodeState, encodeRequest, encodeState, parseJson } from "#services/cluster/manager/state-codec";
 import { fromTuple, toTuple } from "#transport/schema";
 

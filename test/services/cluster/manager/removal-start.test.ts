@@ -1,7 +1,7 @@
 /** The first step of a node's removal, which reads the members through a write of the root ensemble. */
 import { expect, it } from "vitest";
 import { QuorateError } from "#common/errors";
-import { newCluster } from "#machines/protocol/cluster/cluster-state";
+import { newCluster } from "#protocol/cluster/cluster-state";
 import { removeNode } from "#services/cluster/manager/node-removal";
 import { VirtualClock } from "#test/support/virtual-clock";
 

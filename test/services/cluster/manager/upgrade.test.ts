@@ -2,7 +2,7 @@
 import "#services/features/locks/client/locks";
 import { expect, it } from "vitest";
 import { QuorateError } from "#common/errors";
-import { ownVersions } from "#machines/protocol/cluster/features";
+import { ownVersions } from "#protocol/cluster/features";
 import { olderVersions, TestCluster } from "../../node/cluster.ts";
 
 const nodes = ["n1", "n2", "n3"];

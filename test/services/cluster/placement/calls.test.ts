@@ -1,7 +1,7 @@
 // @module-tag slow
 /** The calls that place and pin ensembles, and what health says of them: docs/operations/PLACEMENT.md. */
 import { expect, it } from "vitest";
-import { ownVersions } from "#machines/protocol/cluster/features";
+import { ownVersions } from "#protocol/cluster/features";
 import { PlacedCluster, three } from "./placed-cluster.ts";
 
 async function wanted(cluster: PlacedCluster, name = "e0"): Promise<string> {

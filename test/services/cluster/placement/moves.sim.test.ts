@@ -2,8 +2,8 @@
 import { PassThrough, Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { describe, expect, it } from "vitest";
-import { maxMoves } from "#machines/protocol/cluster/placement";
-import { anyUser } from "#machines/protocol/identifiers";
+import { maxMoves } from "#protocol/cluster/placement";
+import { anyUser } from "#protocol/identifiers";
 import { planRecoveries } from "#services/client/recovery-plan";
 import { gossipMs, inRealAndVirtualTime, PlacedCluster, replaceAfterMs, stallCopies, three } from "./placed-cluster.ts";
 

@@ -1,6 +1,6 @@
 /** Two nodes compare what one leads and the other follows by sums. Source: PROTOCOL R22, docs/internals/decisions/0018. */
 import { expect, it } from "vitest";
-import { beatBuckets } from "#machines/protocol/messages";
+import { beatBuckets } from "#protocol/messages";
 import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "#services/consensus/heartbeats/commit-sums";
 
 const commit: CarriedCommit = { ensemble: "e", leader: "n1", member: "n2", ballot: { epoch: 3, seq: 1 } };

@@ -1,8 +1,8 @@
 /** The heartbeats of the node `a`, whose neighbours answer as the test says. PROTOCOL R22. */
 import { expect, it, vi } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
-import type { Beat, BeatReply } from "#machines/protocol/messages";
-import { defaultSettings } from "#machines/protocol/settings";
+import { initialFact } from "#protocol/consensus/fact";
+import type { Beat, BeatReply } from "#protocol/messages";
+import { defaultSettings } from "#protocol/settings";
 import { bucketOf, Buckets, textOf } from "#services/consensus/heartbeats/commit-sums";
 import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import { Tracer } from "#services/runtime/tracer";

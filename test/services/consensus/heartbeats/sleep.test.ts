@@ -1,8 +1,8 @@
 /** A node that only follows leaves out ticks, and nobody can tell. Source: docs/internals/decisions/0018. */
 import fc from "fast-check";
 import { expect, it, vi } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
-import { defaultSettings } from "#machines/protocol/settings";
+import { initialFact } from "#protocol/consensus/fact";
+import { defaultSettings } from "#protocol/settings";
 import { bucketOf, Buckets, textOf } from "#services/consensus/heartbeats/commit-sums";
 import { NodeHeartbeats } from "#services/consensus/heartbeats/node-heartbeats";
 import { DiskWatch } from "#services/runtime/disk-watch";

@@ -1,7 +1,7 @@
 /** Which copies may replace a leader's damaged object. PROTOCOL R21, R24. */
 import { expect, it } from "vitest";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { defaultSettings } from "#machines/protocol/settings";
+import type { StoredObject } from "#protocol/consensus/object";
+import { defaultSettings } from "#protocol/settings";
 import { fetchNewest } from "#services/consensus/leader/fetch-newest";
 import { objectOf } from "#test/services/runtime/fakes";
 import { electorateOf, epoch, leaderParts } from "./rounds.ts";

@@ -1,6 +1,6 @@
 /** A tombstone counts as held only if every member has confirmed it. PROTOCOL R10, R23. */
 import { expect, it } from "vitest";
-import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
+import { reapFloorKey } from "#protocol/consensus/reap-floor";
 import { type Checked, checkMembers, inMessages } from "#services/consensus/leader/reap-check";
 import { objectOf } from "#test/services/runtime/fakes";
 import { electorateOf, epoch, leaderParts, nack, ok } from "./rounds.ts";

@@ -1,6 +1,6 @@
 /** The reaper alone, with members that answer as the test says. PROTOCOL R10, R23. */
 import { expect, it, vi } from "vitest";
-import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
+import { reapFloorKey } from "#protocol/consensus/reap-floor";
 import { Reaper, type Tombstone } from "#services/consensus/leader/reaper";
 import { objectOf } from "#test/services/runtime/fakes";
 import { electorateOf, epoch, leaderParts, nack } from "./rounds.ts";

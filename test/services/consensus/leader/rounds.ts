@@ -1,6 +1,6 @@
 /** The real rounds of the leader `a` in epoch 6, and its objects, on virtual time. */
-import { type Electorate, makeElectorate } from "#machines/protocol/consensus/quorum";
-import type { ReplyBody } from "#machines/protocol/messages";
+import { type Electorate, makeElectorate } from "#protocol/consensus/quorum";
+import type { ReplyBody } from "#protocol/messages";
 import { QuorumRounds } from "#services/consensus/leader/quorum-rounds";
 import { PeerObjects } from "#services/consensus/objects";
 import { FakeStorage, quietOutbox } from "#test/services/runtime/fakes";

@@ -1,6 +1,6 @@
 /** A leader tells a follower of each put that it has missed. PROTOCOL R28. */
 import { expect, it } from "vitest";
-import type { ReplyBody } from "#machines/protocol/messages";
+import type { ReplyBody } from "#protocol/messages";
 import { Followers, maxBacklogBytes } from "#services/consensus/progress/followers";
 import { objectOf } from "#test/services/runtime/fakes";
 import { VirtualClock } from "#test/support/virtual-clock";

@@ -1,8 +1,8 @@
 /** What a member stores while its disk or memory is full. Decision 0035. */
 import { expect, it } from "vitest";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { reapFloorKey } from "#machines/protocol/consensus/reap-floor";
-import { lockKey, sessionAgesKey } from "#machines/protocol/operations/lock";
+import type { StoredObject } from "#protocol/consensus/object";
+import { reapFloorKey } from "#protocol/consensus/reap-floor";
+import { lockKey, sessionAgesKey } from "#protocol/operations/lock";
 import { ReplicaRoom } from "#services/consensus/space/replica-room";
 import { objectOf } from "#test/services/runtime/fakes";
 import { ManualClock } from "#test/support/manual-clock";

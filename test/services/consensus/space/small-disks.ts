@@ -1,5 +1,5 @@
 /** Whole nodes in virtual time, on disks in memory that have a size. */
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#protocol/identifiers";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";

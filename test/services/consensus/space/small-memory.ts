@@ -1,5 +1,5 @@
 /** Whole nodes in virtual time, whose processes take what their real indexes take, and what a test adds. */
-import type { NodeName } from "#machines/protocol/identifiers";
+import type { NodeName } from "#protocol/identifiers";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";
 import { MemorySpace } from "#services/storage/space/memory-space";

@@ -1,7 +1,7 @@
 /** A large fetch travels in parts, and counts only when each part is answered with trust. */
 import { expect, it } from "vitest";
 import type { ExchangeAsk } from "#machines/exchange/types";
-import type { ReplyBody } from "#machines/protocol/messages";
+import type { ReplyBody } from "#protocol/messages";
 import { ExchangeRequests } from "#services/consensus/transfer/exchange-requests";
 import { objectBytes } from "#services/consensus/transfer/reply-bytes";
 import { objectOf } from "#test/services/runtime/fakes";

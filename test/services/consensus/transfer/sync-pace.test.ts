@@ -1,6 +1,6 @@
 /** A new leader hands over only if the rest of its copy takes longer than that. PROTOCOL R29. */
 import { expect, it } from "vitest";
-import { segmentCount } from "#machines/protocol/consensus/tree";
+import { segmentCount } from "#protocol/consensus/tree";
 import { SyncPace } from "#services/consensus/transfer/sync-pace";
 import { segmentOf } from "#services/storage/tree/shape";
 

@@ -1,8 +1,8 @@
 // @module-tag slow
 /** What a leader knows of entries that expire. */
 import { expect, it, vi } from "vitest";
-import { expiryClockKey, withExpiry } from "#machines/protocol/operations/expiry";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import { expiryClockKey, withExpiry } from "#protocol/operations/expiry";
+import type { StoredObject } from "#protocol/consensus/object";
 import { Expiries, type ExpiryPorts } from "#services/features/expiry/expiries";
 import type { PeerObjects } from "#services/consensus/objects";
 import { VirtualClock } from "#test/support/virtual-clock";

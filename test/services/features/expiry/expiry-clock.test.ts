@@ -1,8 +1,8 @@
 // @module-tag slow
 /** TTLs through changes of leader, upgrades and damage, over whole nodes in virtual time (T4 of docs/reference/GUARANTEES.md, decision 0020). */
 import { describe, expect, it, vi } from "vitest";
-import { decodeReading, expiryClockKey, expiryIn, maxTtlMs, withExpiry } from "#machines/protocol/operations/expiry";
-import { expiryClockFeature, ownVersions } from "#machines/protocol/cluster/features";
+import { decodeReading, expiryClockKey, expiryIn, maxTtlMs, withExpiry } from "#protocol/operations/expiry";
+import { expiryClockFeature, ownVersions } from "#protocol/cluster/features";
 import { Lease } from "#services/consensus/lease/lease";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 import { type Member, TestCluster } from "../../node/cluster.ts";

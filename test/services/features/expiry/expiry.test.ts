@@ -2,7 +2,7 @@
 // @module-tag keyspace
 /** Entries that expire, over whole nodes in virtual time. The rules T1 to T3 are those of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
-import { expiryIn, maxTtlMs, valueIn, withExpiry } from "#machines/protocol/operations/expiry";
+import { expiryIn, maxTtlMs, valueIn, withExpiry } from "#protocol/operations/expiry";
 import { clientOf, codeOf, ended, serving } from "../locks/clients.ts";
 
 describe("an entry with a time", () => {

@@ -1,6 +1,6 @@
 /** Expiring entries in the rows of a real index. */
 import { expect, it } from "vitest";
-import { withExpiry } from "#machines/protocol/operations/expiry";
+import { withExpiry } from "#protocol/operations/expiry";
 import { Expiries, type ExpiryPorts } from "#services/features/expiry/expiries";
 import { ParkedEntries } from "#services/features/expiry/parked-entries";
 import { VirtualClock } from "#test/support/virtual-clock";

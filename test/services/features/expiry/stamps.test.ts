@@ -1,6 +1,6 @@
 /** When a leader stamps a write with its expiry clock. Source: PROTOCOL R27. */
 import { expect, it } from "vitest";
-import { expiryClockKey, expiryIn, withExpiry } from "#machines/protocol/operations/expiry";
+import { expiryClockKey, expiryIn, withExpiry } from "#protocol/operations/expiry";
 import { LeaderHarness } from "../../consensus/leader-harness.ts";
 
 const value = withExpiry({ ttlMs: 60_000, session: "", sessionTtlMs: 0 }, Uint8Array.of(1));

@@ -1,7 +1,7 @@
 // @module-tag keyspace
 /** A watch that resumes at the cursor of any event goes back to no older value, and misses no change. Rule W8 of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
-import { compareVersions } from "#machines/protocol/operations/watch";
+import { compareVersions } from "#protocol/operations/watch";
 import type { Watch, WatchEvent } from "#services/types/public-types";
 import { WatchQueue } from "#services/features/watches/client/watch-queue";
 import { clientOf, ended, serving } from "../locks/clients.ts";

@@ -1,10 +1,10 @@
 /** The key index over the real store in memory, against a Map. Writes go on while it reads. */
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { systemClock } from "#api/wiring/system-ports";
-import { afterAllKeys, compareKeys, isBetween } from "#machines/protocol/operations/key-order";
-import { KeySum } from "#machines/protocol/operations/key-sum";
-import type { SpanSum } from "#machines/protocol/operations/list";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import { afterAllKeys, compareKeys, isBetween } from "#protocol/operations/key-order";
+import { KeySum } from "#protocol/operations/key-sum";
+import type { SpanSum } from "#protocol/operations/list";
+import type { StoredObject } from "#protocol/consensus/object";
 import type { KeySlice } from "#services/features/lists/key-slice";
 import { KeyIndex, type SliceRequest } from "#services/features/lists/key-index";
 import { PeerObjects } from "#services/consensus/objects";

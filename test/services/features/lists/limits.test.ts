@@ -1,7 +1,7 @@
 /** Lists and watches with large values, with too many requests, and after the loss of all disks. */
 import { expect, it, vi } from "vitest";
-import { toJsonBytes } from "#machines/protocol/operations/lock";
-import type { ScanResult } from "#machines/protocol/ports";
+import { toJsonBytes } from "#protocol/operations/lock";
+import type { ScanResult } from "#protocol/ports";
 import { Store } from "#services/storage/store";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 

@@ -2,7 +2,7 @@
 // @module-tag keyspace
 /** Lists over whole nodes in virtual time. The rules S1 to S4 are those of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
-import { decodePage, encodePage, openPage, type PageReader } from "#machines/protocol/operations/list";
+import { decodePage, encodePage, openPage, type PageReader } from "#protocol/operations/list";
 import { clientOf, codeOf, ended, serving } from "../locks/clients.ts";
 
 it.each([true, false])("a page comes back from its bytes; joined head: %s", (isJoined) => {

@@ -1,9 +1,9 @@
 /** Lists and watches over whole nodes with thousands of keys, so that a list has many pages. */
 import { expect, it, vi } from "vitest";
 import { QuorateError } from "#common/errors";
-import { compareKeys } from "#machines/protocol/operations/key-order";
-import { decodePage, openPage, type PageReader } from "#machines/protocol/operations/list";
-import { countersStart, toJsonBytes } from "#machines/protocol/operations/lock";
+import { compareKeys } from "#protocol/operations/key-order";
+import { decodePage, openPage, type PageReader } from "#protocol/operations/list";
+import { countersStart, toJsonBytes } from "#protocol/operations/lock";
 import type { EnsembleClient } from "#services/types/public-types";
 import { isBoundary } from "#services/features/watches/client/span-boundaries";
 import { PeerObjects } from "#services/consensus/objects";

@@ -1,6 +1,6 @@
 /** Only the current leader decides how long a session lives. Source: PROTOCOL R19, and GUARANTEES L7. */
 import { expect, it } from "vitest";
-import { lockKey, writeRenewal } from "#machines/protocol/operations/lock";
+import { lockKey, writeRenewal } from "#protocol/operations/lock";
 import { LeaderHarness, leaderEpoch } from "../../consensus/leader-harness.ts";
 
 it.each([

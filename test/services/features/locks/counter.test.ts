@@ -1,7 +1,7 @@
 /** An addition with an id counts once within a day, whether the record or a receipt has the id. */
 import { expect, it } from "vitest";
-import { expiryIn } from "#machines/protocol/operations/expiry";
-import { type Addition, fromJsonBytes } from "#machines/protocol/operations/lock";
+import { expiryIn } from "#protocol/operations/expiry";
+import { type Addition, fromJsonBytes } from "#protocol/operations/lock";
 import { Counters, countIn } from "#services/features/locks/counter";
 import { FakeStorage, objectOf } from "#test/services/runtime/fakes";
 import { ManualClock } from "#test/support/manual-clock";

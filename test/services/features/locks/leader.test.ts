@@ -2,7 +2,7 @@
 /** The leader's decisions about one lock, with writes that end as the test says. Rules of docs/reference/GUARANTEES.md. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { lockKey, lockPermits, type LockOutcome, type Token } from "#machines/protocol/operations/lock";
+import { lockKey, lockPermits, type LockOutcome, type Token } from "#protocol/operations/lock";
 import { Locks } from "#services/features/locks/locks";
 import { VirtualClock } from "#test/support/virtual-clock";
 

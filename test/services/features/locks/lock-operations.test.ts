@@ -1,6 +1,6 @@
 /** A leader's answers to requests about locks, with writes that end as the test says. Rules of docs/reference/GUARANTEES.md. */
 import { describe, expect, it } from "vitest";
-import type { ClientRequest } from "#machines/protocol/messages";
+import type { ClientRequest } from "#protocol/messages";
 import {
   encodeGuarded,
   fromJsonBytes,
@@ -11,8 +11,8 @@ import {
   toJsonBytes,
   withClaimants,
   writeRenewal,
-} from "#machines/protocol/operations/lock";
-import { defaultSettings } from "#machines/protocol/settings";
+} from "#protocol/operations/lock";
+import { defaultSettings } from "#protocol/settings";
 import { internalGet, type Operation } from "#services/consensus/leader/operation";
 import { type Result, unavailable } from "#services/consensus/leader/results";
 import { isPlainCounterCall, LockOperations } from "#services/features/locks/lock-operations";

@@ -1,8 +1,8 @@
 // @module-tag slow
 /** The leader decides whether a grant is renewed, so the rules hold for a client that checks nothing. Time is virtual. */
 import { describe, expect, it } from "vitest";
-import { fromJsonBytes, lockKey, toJsonBytes, writeRenewal } from "#machines/protocol/operations/lock";
-import type { Message } from "#machines/protocol/messages";
+import { fromJsonBytes, lockKey, toJsonBytes, writeRenewal } from "#protocol/operations/lock";
+import type { Message } from "#protocol/messages";
 import { internalsOf } from "#services/cluster/client-internals";
 import { DetachedLocks } from "#services/features/locks/client/detached-locks";
 import { commandOf, throwFailure } from "#services/rpc/command";

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { expect, it } from "vitest";
 import { runCoordinator } from "#api/node-cron";
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import type { Lock } from "#services/types/public-types";
 import { TestCluster } from "../../node/cluster.ts";
 import { clientOf, codeOf, ended, serving, watched } from "./clients.ts";

@@ -1,7 +1,7 @@
 /** A session is not renewed while it keeps what its user may no longer write. */
 import { expect, it } from "vitest";
-import { allKeys } from "#machines/protocol/cluster/access";
-import { lockKey, revokedGraceMs } from "#machines/protocol/operations/lock";
+import { allKeys } from "#protocol/cluster/access";
+import { lockKey, revokedGraceMs } from "#protocol/operations/lock";
 import { SessionRights } from "#services/features/locks/session-rights";
 import { ManualClock } from "#test/support/manual-clock";
 

@@ -1,6 +1,6 @@
 /** docs/guides/LOCKS.md: what semaphores and counters keep in the store. */
 import { expect, it } from "vitest";
-import { lockKey } from "#machines/protocol/operations/lock";
+import { lockKey } from "#protocol/operations/lock";
 import { formed } from "../../cluster/manager/formed.ts";
 import type { TestCluster } from "../../node/cluster.ts";
 import { clientOf, codeOf, serving } from "./clients.ts";

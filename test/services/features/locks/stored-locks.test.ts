@@ -1,6 +1,6 @@
 /** A leader reads its stored locks once. */
 import { expect, it } from "vitest";
-import { lockKey } from "#machines/protocol/operations/lock";
+import { lockKey } from "#protocol/operations/lock";
 import { storedLockLoader } from "#services/features/locks/stored-locks";
 
 const locks = [lockKey("election", "a"), lockKey("lock", "b"), lockKey("semaphore", "\uffff")];

@@ -1,7 +1,7 @@
 /** What `atomic()` sends, what it refuses to send, and how it reads the response (X3, X8). */
 import { describe, expect, it } from "vitest";
-import { encodeCommit } from "#machines/protocol/operations/commit";
-import { expiryIn } from "#machines/protocol/operations/expiry";
+import { encodeCommit } from "#protocol/operations/commit";
+import { expiryIn } from "#protocol/operations/expiry";
 import type { Atomic } from "#services/types/public-types";
 import { accepted, conflict, scriptedClient } from "./scripted-requests.ts";
 

@@ -1,7 +1,7 @@
 /** Two accounts with 200 in all, on three nodes in virtual time. */
 // The first `transaction` loads this module, which takes time that is not virtual.
 import "#services/features/transactions/client/transaction";
-import type { Batch } from "#machines/protocol/ports";
+import type { Batch } from "#protocol/ports";
 import type { EnsembleClient } from "#services/types/public-types";
 import { serving } from "../locks/clients.ts";
 

@@ -2,7 +2,7 @@
 // @module-tag keyspace
 /** `atomic` and `transaction` as callers see them. The rules X1 to X9 are those of docs/reference/GUARANTEES.md. The keys share a tag, so that the tests run on a keyspace too. */
 import { describe, expect, it } from "vitest";
-import { commitRecordKey } from "#machines/protocol/operations/commit";
+import { commitRecordKey } from "#protocol/operations/commit";
 import type { Transaction } from "#services/types/public-types";
 import { secured } from "../../node/access/secured.ts";
 import { serving } from "../locks/clients.ts";

@@ -1,7 +1,7 @@
 /** The order of a commit's writes: first the record, then the keys (X1, decision 0028). */
 import { describe, expect, it } from "vitest";
-import { commitRecordKey, emptyRecordVersion, encodeCommitRecord } from "#machines/protocol/operations/commit";
-import { fromJsonBytes } from "#machines/protocol/operations/lock";
+import { commitRecordKey, emptyRecordVersion, encodeCommitRecord } from "#protocol/operations/commit";
+import { fromJsonBytes } from "#protocol/operations/lock";
 import { corrupt, inDoubt, type Result, steppedDown, unavailable } from "#services/consensus/leader/results";
 import { CommitRecord, holdTimeoutMs } from "#services/features/transactions/commit-record";
 import { ScriptedLeader } from "./scripted-leader.ts";

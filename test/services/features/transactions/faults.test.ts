@@ -1,6 +1,6 @@
 /** A commit stays whole when messages are lost and leaders fail. The steps are those of decision 0028. */
 import { expect, it } from "vitest";
-import { commitRecordKey } from "#machines/protocol/operations/commit";
+import { commitRecordKey } from "#protocol/operations/commit";
 import { bank, puts, transfer } from "./bank.ts";
 
 it("the next leader completes a commit whose keys have reached nobody (X1)", async () => {

@@ -1,8 +1,8 @@
 /** How a new leader completes the commits of its predecessor, also from a damaged disk (X1, decision 0028). */
 import { describe, expect, it } from "vitest";
-import type { LeafEntry } from "#machines/protocol/consensus/object";
-import { commitRecordKey, emptyRecordVersion, encodeCommitRecord } from "#machines/protocol/operations/commit";
-import { ballotOf } from "#machines/protocol/operations/watch";
+import type { LeafEntry } from "#protocol/consensus/object";
+import { commitRecordKey, emptyRecordVersion, encodeCommitRecord } from "#protocol/operations/commit";
+import { ballotOf } from "#protocol/operations/watch";
 import { corrupt, damagedForGood, type Result, unavailable } from "#services/consensus/leader/results";
 import { holdTimeoutMs } from "#services/features/transactions/commit-record";
 import { Recovery } from "#services/features/transactions/recovery";

@@ -1,11 +1,11 @@
 /** The `LeaderContext` of the transactions' tests. Keys have FIFO queues as in a leader, but the test decides when and how each round ends. */
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { commitRecordKey, decodeCommitRecord } from "#machines/protocol/operations/commit";
+import type { StoredObject } from "#protocol/consensus/object";
+import { commitRecordKey, decodeCommitRecord } from "#protocol/operations/commit";
 import type { HeldKeyWriter } from "#services/consensus/feature-interfaces";
 import type { Hold } from "#services/consensus/leader/operation";
 import { type Result, versionOf } from "#services/consensus/leader/results";
 import { contentHash } from "#services/storage/objects/content-hash";
-import { ballotOf } from "#machines/protocol/operations/watch";
+import { ballotOf } from "#protocol/operations/watch";
 import { VirtualClock } from "#test/support/virtual-clock";
 
 export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);

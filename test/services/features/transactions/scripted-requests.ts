@@ -1,8 +1,8 @@
 /** The client's side of transactions in virtual time. The test plays the leader, and answers each request itself. */
 import { type ErrorCode, QuorateError } from "#common/errors";
-import type { ClientResponse } from "#machines/protocol/messages";
-import { type Commit, type CommitConflict, decodeCommit } from "#machines/protocol/operations/commit";
-import { toJsonBytes } from "#machines/protocol/operations/lock";
+import type { ClientResponse } from "#protocol/messages";
+import { type Commit, type CommitConflict, decodeCommit } from "#protocol/operations/commit";
+import { toJsonBytes } from "#protocol/operations/lock";
 import { loadTransactions, transactionCalls } from "#services/features/transactions/client/calls";
 import { OpenClaims } from "#services/features/transactions/client/open-claims";
 import type { Requests } from "#services/rpc/requests";

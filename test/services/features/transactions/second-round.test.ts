@@ -1,6 +1,6 @@
 /** The keys of a commit reach the disk with the leader's next write, unless an operation waits for one of them. */
 import { expect, it, vi } from "vitest";
-import { commitRecordKey, encodeCommit } from "#machines/protocol/operations/commit";
+import { commitRecordKey, encodeCommit } from "#protocol/operations/commit";
 import { LeaderHarness } from "../../consensus/leader-harness.ts";
 
 /** Runs a commit of the keys `a` and `b` up to its response. `meanwhile` runs during the round of its record. */

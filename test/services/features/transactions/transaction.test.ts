@@ -1,7 +1,7 @@
 /** The requests of one `transaction` call, and the error that it ends with (X4, X7). Its timeout is 1000 ms. */
 import { describe, expect, it, vi } from "vitest";
-import { rootEnsemble } from "#machines/protocol/cluster/cluster-state";
-import { lockKey } from "#machines/protocol/operations/lock";
+import { rootEnsemble } from "#protocol/cluster/cluster-state";
+import { lockKey } from "#protocol/operations/lock";
 import { OpenClaims } from "#services/features/transactions/client/open-claims";
 import { registerLock } from "#services/features/locks/client/guarded-write";
 import type { CommitOptions, Lock, Transaction } from "#services/types/public-types";

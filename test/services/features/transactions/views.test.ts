@@ -1,6 +1,6 @@
 /** A commit completes although the members that it was first sent to have been replaced. */
 import { expect, it } from "vitest";
-import { encodeCommit } from "#machines/protocol/operations/commit";
+import { encodeCommit } from "#protocol/operations/commit";
 import { LeaderHarness } from "../../consensus/leader-harness.ts";
 
 it("a commit needs no quorum of a view that has been replaced", async () => {

@@ -1,7 +1,7 @@
 /** What a watcher gets from a leader's history. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { expiryIn, withExpiry } from "#machines/protocol/operations/expiry";
+import { expiryIn, withExpiry } from "#protocol/operations/expiry";
 import { History } from "#services/features/watches/history";
 
 function replayed(value: Uint8Array, addedAtMs: number, meanwhile: (clock: { nowMs: number }) => void): Buffer {

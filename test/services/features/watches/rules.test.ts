@@ -1,6 +1,6 @@
 /** Short cases of the rules in GUARANTEES.md, "Watches", for `npm test`. watches.test.ts has the long ones. */
 import { beforeEach, describe, expect, it } from "vitest";
-import type { Message } from "#machines/protocol/messages";
+import type { Message } from "#protocol/messages";
 import type { EnsembleClient, WatchEvent, WatchOptions } from "#services/types/public-types";
 import type { TestCluster } from "../../node/cluster.ts";
 import { clientOf, codeOf, ended, serving, type TestClient } from "../locks/clients.ts";

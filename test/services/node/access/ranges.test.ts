@@ -1,8 +1,8 @@
 /** A selection is allowed exactly if the user's rights cover all keys in it. Source: docs/operations/ACCESS.md. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { coversKey, coversRange } from "#machines/protocol/cluster/access";
-import { compareKeys } from "#machines/protocol/operations/key-order";
+import { coversKey, coversRange } from "#protocol/cluster/access";
+import { compareKeys } from "#protocol/operations/key-order";
 import { codeOf } from "../../features/locks/clients.ts";
 import { secured } from "./secured.ts";
 

@@ -1,6 +1,6 @@
 /** What a user loses together with a right. Source: docs/operations/ACCESS.md, and rule L13 of docs/reference/GUARANTEES.md. */
 import { expect, it } from "vitest";
-import { fromJsonBytes, toJsonBytes } from "#machines/protocol/operations/lock";
+import { fromJsonBytes, toJsonBytes } from "#protocol/operations/lock";
 import { codeOf, watched } from "../../features/locks/clients.ts";
 import { secured } from "./secured.ts";
 

@@ -1,6 +1,6 @@
 /** A cluster in virtual time with the ensemble `demo`, a ring, and an operator who may do everything. */
 import "#services/features/locks/client/locks";
-import type { Settings } from "#machines/protocol/settings";
+import type { Settings } from "#protocol/settings";
 import type { UserRights } from "#services/types/public-types";
 import { startRing } from "../../ring/ring-cluster.ts";
 

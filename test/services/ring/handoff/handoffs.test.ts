@@ -1,7 +1,7 @@
 /** The ring's background work on one node: when it starts, what it answers, and what it reports (decision 0033). */
 import { describe, expect, it, vi } from "vitest";
 import { InvariantError } from "#common/errors";
-import type { RingQuestion, RingVerdict } from "#machines/protocol/ring/ring-transfer";
+import type { RingQuestion, RingVerdict } from "#protocol/ring/ring-transfer";
 import { Handoffs } from "#services/ring/handoff/handoffs";
 import { Tracer } from "#services/runtime/tracer";
 import type { DiskSpace } from "#services/storage/space/disk-space";

@@ -1,6 +1,6 @@
 /** The calls between nodes, their timers and their throttle. */
 import { describe, expect, it } from "vitest";
-import type { RingQuestion } from "#machines/protocol/ring/ring-transfer";
+import type { RingQuestion } from "#protocol/ring/ring-transfer";
 import { OneNode, progress } from "./one-node.ts";
 
 const offer = (): RingQuestion => ({ kind: "offer", versions: [] });

@@ -4,7 +4,7 @@
  * The usual ring has 8 ranges and the owners a to d. With three replicas, `a` is the first owner of ranges 3 and 7, the second of 2 and 6, the third
  * of 1 and 5, and no owner of 0 and 4.
  */
-import { emptyState } from "#machines/protocol/cluster/cluster-state";
+import { emptyState } from "#protocol/cluster/cluster-state";
 import {
   type NodeProgress,
   type RingAsk,
@@ -12,8 +12,8 @@ import {
   ringHandoffFeature,
   type RingQuestion,
   type RingVerdict,
-} from "#machines/protocol/ring/ring-transfer";
-import { makeSettings, type Settings } from "#machines/protocol/settings";
+} from "#protocol/ring/ring-transfer";
+import { makeSettings, type Settings } from "#protocol/settings";
 import { NodeCalls } from "#services/ring/handoff/node-calls";
 import { type HandoffPorts, Sleeps } from "#services/ring/handoff/ports";
 import { applyQuestion } from "#services/ring/handoff/receive";

@@ -1,6 +1,6 @@
 /** One pass gives the other node all that it owns and lacks, in bounded messages, and sends nothing else (decision 0033). */
 import { describe, expect, it, vi } from "vitest";
-import { maxPageBytes } from "#machines/protocol/ring/vnode-store";
+import { maxPageBytes } from "#protocol/ring/vnode-store";
 import { changedRanges, nothingAcknowledged, Pass, type Step } from "#services/ring/handoff/pass";
 import { entryOf, keyIn, keysBetween, keysIn, OneNode, rangeSegments, viewOf } from "./one-node.ts";
 

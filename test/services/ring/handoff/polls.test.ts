@@ -1,6 +1,6 @@
 /** When a node stops waiting for the others: after a loss of its data, and at the end of a move (decision 0033). */
 import { describe, expect, it } from "vitest";
-import type { Ballot } from "#machines/protocol/consensus/ballot";
+import type { Ballot } from "#protocol/consensus/ballot";
 import { awaitMove, isLossHarmless, refill } from "#services/ring/handoff/polls";
 import { keyIn, OneNode, progress, type Reaction, viewOf } from "./one-node.ts";
 

@@ -2,10 +2,10 @@
 /** Each finding of the offline check, and each item of a dump. test/cli/verify.e2e.test.ts has the commands around them. */
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { initialFact } from "#machines/protocol/consensus/fact";
-import { commitRecordKey, encodeCommitRecord } from "#machines/protocol/operations/commit";
-import { encodeReading, expiryClockKey, withExpiry } from "#machines/protocol/operations/expiry";
-import { lockKey, toJsonBytes } from "#machines/protocol/operations/lock";
+import { initialFact } from "#protocol/consensus/fact";
+import { commitRecordKey, encodeCommitRecord } from "#protocol/operations/commit";
+import { encodeReading, expiryClockKey, withExpiry } from "#protocol/operations/expiry";
+import { lockKey, toJsonBytes } from "#protocol/operations/lock";
 import { openStorage } from "#services/node/open-stores";
 import { findLosses, readDirectory } from "#services/storage/check/dump";
 import type { Finding } from "#services/storage/check/findings";

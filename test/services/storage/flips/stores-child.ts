@@ -2,7 +2,7 @@
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { QuorateError } from "#common/errors";
-import type { Storage } from "#machines/protocol/ports";
+import type { Storage } from "#protocol/ports";
 import { openStorage } from "#services/node/open-stores";
 import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
 import { type End, flip, type Kind, printLine } from "./flip.ts";

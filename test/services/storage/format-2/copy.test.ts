@@ -1,7 +1,7 @@
 /** Reads, checks and copies stores of format 2 that are made by hand. test/releases/migration.test.ts has one that the release wrote. */
 import { describe, expect, it, vi } from "vitest";
-import type { StoredObject } from "#machines/protocol/consensus/object";
-import { storedKey } from "#machines/protocol/operations/stored-key";
+import type { StoredObject } from "#protocol/consensus/object";
+import { storedKey } from "#protocol/operations/stored-key";
 import type { Finding } from "#services/storage/check/findings";
 import { encodeRecord } from "#services/storage/database/records";
 import { checkFormat2Trees } from "#services/storage/format-2/check";

@@ -3,7 +3,7 @@
 import { setImmediate } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { QuorateError } from "#common/errors";
-import type { StoredObject } from "#machines/protocol/consensus/object";
+import type { StoredObject } from "#protocol/consensus/object";
 import { Contents } from "#services/storage/contents";
 import { encodeRecord } from "#services/storage/database/records";
 import { copyObjects } from "#services/storage/format-5/copy";

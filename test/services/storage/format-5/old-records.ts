@@ -1,5 +1,5 @@
 /** Encodes the records that the database held up to format 5, whose layout services/storage/format-5/segments.ts describes. */
-import type { LeafEntry } from "#machines/protocol/consensus/object";
+import type { LeafEntry } from "#protocol/consensus/object";
 import { segmentKey } from "#services/storage/format-5/segments";
 import { objectKeyOf, writeBallot } from "#services/storage/objects/object-codec";
 import { segmentOf } from "#services/storage/tree/shape";

@@ -1,7 +1,7 @@
 /** The rows of an index, their table and their order, and what a snapshot gets of them. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { segmentCount } from "#machines/protocol/consensus/tree";
+import { segmentCount } from "#protocol/consensus/tree";
 import type { EnsembleIndex } from "#services/storage/index/ensemble-index";
 import { keyAt } from "#services/storage/index/row";
 import { offsetOf } from "#services/storage/index/rows";

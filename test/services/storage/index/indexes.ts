@@ -1,5 +1,5 @@
 /** Indexes without a store around them. */
-import type { LeafEntry } from "#machines/protocol/consensus/object";
+import type { LeafEntry } from "#protocol/consensus/object";
 import { EnsembleIndex } from "#services/storage/index/ensemble-index";
 import { StoreUsage } from "#services/storage/index/usage";
 import { contentHash } from "#services/storage/objects/content-hash";

@@ -1,8 +1,8 @@
 /** The selections of lists and the sums of watches: their results, and the bounds of their work. */
 import { describe, expect, it, vi } from "vitest";
-import { afterAllKeys } from "#machines/protocol/operations/key-order";
-import { KeySum } from "#machines/protocol/operations/key-sum";
-import type { KeyScan } from "#machines/protocol/ports";
+import { afterAllKeys } from "#protocol/operations/key-order";
+import { KeySum } from "#protocol/operations/key-sum";
+import type { KeyScan } from "#protocol/ports";
 import type { EnsembleIndex } from "#services/storage/index/ensemble-index";
 import { addToSum, selectRows } from "#services/storage/index/key-ranges";
 import { leafRows } from "#services/storage/index/sorted-rows";

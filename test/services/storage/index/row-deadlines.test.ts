@@ -1,6 +1,6 @@
 /** An entry is found when its deadline has come, and never before. */
 import { expect, it } from "vitest";
-import { maxDueMs, maxTag } from "#machines/protocol/consensus/key-deadlines";
+import { maxDueMs, maxTag } from "#protocol/consensus/key-deadlines";
 import { pack } from "#services/storage/index/packing";
 import { entryOf, indexOf, insert, keyOf } from "./indexes.ts";
 

@@ -12,7 +12,7 @@ import {
   type Question,
 } from "#machines/exchange/comparison";
 
-import { isInnerPage, segmentCount, treeHeight, treeWidth } from "#machines/protocol/consensus/tree";
+import { isInnerPage, segmentCount, treeHeight, treeWidth } from "#protocol/consensus/tree";
 import type { EnsembleIndex } from "#services/storage/index/ensemble-index";
 import { segmentOf } from "#services/storage/tree/shape";
 import { referenceTopHash } from "#test/support/reference-tree";

@@ -1,6 +1,6 @@
 /** One attempt to hold a lock, against a leader whose answers come late or fail. */
 import { expect, it } from "vitest";
-import { lockKey } from "#machines/protocol/operations/lock";
+import { lockKey } from "#protocol/operations/lock";
 import { ClientClaim } from "#services/features/locks/client/claim";
 import { OpenSession } from "#services/features/locks/client/session";
 import { outcomeOf, scriptedLeader } from "./scripted-leader.ts";

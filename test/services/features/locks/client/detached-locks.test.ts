@@ -1,6 +1,6 @@
 /** A lock for another process is never reported as valid for longer than its leader keeps it. */
 import { expect, it } from "vitest";
-import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
+import { countedLeaseMs, defaultSettings } from "#protocol/settings";
 import { DetachedLocks } from "#services/features/locks/client/detached-locks";
 import { outcomeOf, scriptedLeader } from "./scripted-leader.ts";
 

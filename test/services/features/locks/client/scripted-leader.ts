@@ -1,6 +1,6 @@
 /** The ports of a client's locks, with a leader whose answers the test gives one by one. */
 import { QuorateError } from "#common/errors";
-import { fromJsonBytes, toJsonBytes } from "#machines/protocol/operations/lock";
+import { fromJsonBytes, toJsonBytes } from "#protocol/operations/lock";
 import type { SessionPorts } from "#services/features/locks/client/session";
 import type { Command } from "#services/rpc/command";
 import { VirtualClock } from "#test/support/virtual-clock";

@@ -1,6 +1,6 @@
 /** A session ends on its client before the leader may give its locks to others. Rules L3 and L8 of docs/reference/GUARANTEES.md. */
 import { expect, it } from "vitest";
-import { countedLeaseMs, defaultSettings } from "#machines/protocol/settings";
+import { countedLeaseMs, defaultSettings } from "#protocol/settings";
 import { OpenSession, Sessions } from "#services/features/locks/client/session";
 import { outcomeOf, scriptedLeader } from "./scripted-leader.ts";
 
