@@ -42,6 +42,7 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
     "The data directory": { reference: "It lists files." },
     Limits: { reference: "It lists the resources of a node." },
+    CPU: { reference: "It leads to the figures of docs/reference/PERFORMANCE.md." },
     Memory: { reference: "It states the limits of the indexes, which test/services/node/memory.test.ts checks." },
   },
   [backups]: {

@@ -1,13 +1,14 @@
 // @module-tag repeats
 /** The procedures of docs/operations/BACKUPS.md that back up, restore and delete data, one after another on one site. */
+import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { connect } from "#api/quorate";
 import { eventually } from "#test/support/cluster";
 import { firstStart } from "./support/first-start.ts";
 import { surely } from "./support/kinds.ts";
-import { commandsOf, backups, operations } from "./support/pages.ts";
+import { commandsOf, backups, forNode, operations } from "./support/pages.ts";
 import { proceduresOn, useSite } from "./support/procedure.ts";
-import { endOf } from "./support/shell.ts";
+import { endOf, printed } from "./support/shell.ts";
 import type { Site } from "./support/site.ts";
 import { tripwireTo } from "./support/tripwire.ts";
 
@@ -39,6 +40,44 @@ it(
     const from = await backUp(site, blocks[0]);
     await site.run(...blocks.slice(1));
     expect(await site.ledger.auditCopy("orders2", from)).toEqual([]);
+  }),
+);
+
+it(
+  "Schedule backups: the script keeps the latest 14, and deletes none after a gap",
+  procedure(backups, "Schedule backups", async (site, [script]) => {
+    const earlier = Array.from({ length: 14 }, (_, day) => `shop-200001${10 + day}T020000Z.backup`);
+    const dated = () => readdirSync(site.path("backups")).filter((name) => name.startsWith("shop-"));
+    mkdirSync(site.path("backups"));
+    for (const name of earlier) writeFileSync(site.path(`backups/${name}`), "");
+    writeFileSync(site.path("backup.sh"), script.lines.join("\n"));
+
+    await site.stop("n3");
+    expect(await endOf(await site.start("sh backup.sh"))).toBe(1);
+    expect(dated().toSorted()).toEqual(earlier);
+    expect(existsSync(site.path("backups/unchecked"))).toBe(true);
+    const restart = commandsOf(operations, "Stop and restart a node")[0].lines.slice(1, -1);
+    await site.runLines(restart.map((line) => forNode(line, "n1", "n3")));
+
+    await site.runLines(["sh backup.sh"]);
+    script.hasRun = true;
+    const kept = dated().toSorted();
+    expect(kept).toEqual([...earlier.slice(1), expect.stringMatching(/^shop-\d{8}T\d{6}Z\.backup$/)]);
+    expect(statSync(site.path(`backups/${kept.at(-1)}`)).mode & 0o077).toBe(0);
+  }),
+);
+
+it(
+  "Try a restore: the cluster of quorate up has the data of the newest backup",
+  procedure(backups, "Try a restore", async (site, [start, restore]) => {
+    const up = await site.start(`exec ${start.lines[0]}`);
+    await printed(up, /^ready\b/m);
+    await site.run(restore);
+    expect(site.outputOf("quorate kv get orders greeting")).toContain("hello");
+    expect(site.outputOf("quorate cluster status")).toMatch(/^cluster +trial$/m);
+    up.signal("SIGINT");
+    expect(await endOf(up)).toBe(0);
+    start.hasRun = true;
   }),
 );
 
