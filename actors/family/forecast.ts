@@ -4,14 +4,14 @@
  */
 import { hasCode, isJobFailure } from "../errors.ts";
 import type { Step } from "../step/step.ts";
-import { type JobOf, newRecord, removeJob } from "../storage/actor-record.ts";
+import { type JobOf, removeJob } from "../storage/actor-record.ts";
 import type { Call } from "../storage/call.ts";
 import { type Address, childAddress } from "../storage/keys.ts";
 import type { Listed } from "../storage/records.ts";
 import type { Input } from "../storage/schedule.ts";
+import { childAt, isDuplicate, startChild, unstartedRecord } from "./delivery-rules.ts";
 import { eventRank, maxReadings, oldestJob, type Pending } from "./family-order.ts";
 import { FanOuts, mustPassFanOuts } from "./fan-outs.ts";
-import { childAt } from "./messages.ts";
 import type { Stepper } from "./rehearsal.ts";
 import { lineageOf, maxWholeFamily, Relatives } from "./relatives.ts";
 
@@ -94,19 +94,14 @@ function rehearse(runtime: Forecaster, { members }: Relatives, { address, record
   if (job.kind !== "message") return stoppedBy(runtime.open(address, record), (step) => runtime.apply(step, job));
   const { to, message, due } = job;
   const receiver = members.get(to);
-  if (message.type === "start" && receiver === undefined && message.error === undefined) {
-    const { id, src, fingerprints } = message;
-    const step = runtime.open(to, { ...newRecord(record.life, id, src), ...(fingerprints && { fingerprints }) });
-    members.set(to, step.causedBy(job).begin(step.refs.unpack(message.input), due).record);
-  }
+  if (message.type === "start" && receiver === undefined && message.error === undefined)
+    members.set(to, startChild(runtime.open(to, unstartedRecord(record.life, message)), job, message, due).record);
   if (message.type === "stop") members.delete(to);
   if (message.type === "start" || message.type === "stop" || receiver?.status !== "active") return [];
-  const child = childAt(receiver, to, address);
-  // A message stays in its sender's record for one commit after its delivery.
-  if (job.seq <= (child?.heard ?? receiver.heard.find(([sender]) => sender === address)?.[1] ?? 0)) return [];
+  if (isDuplicate(receiver, address, job)) return [];
   return stoppedBy(runtime.open(to, receiver), (step) =>
     message.type === "end"
-      ? step.causedBy(job).endChild(child?.seq ?? 0, message, due)
+      ? step.causedBy(job).endChild(childAt(receiver, to, address)?.seq ?? 0, message, due)
       : step.receive(job, message.event, due, address),
   );
 }

@@ -8,10 +8,11 @@ import { type Code, originOf } from "../step/code.ts";
 import { type Drop, drop, dropJob, dropOf } from "../storage/drops.ts";
 import { discardActor, endActor } from "../storage/endings.ts";
 import { hasCode, isJobFailure, textOf } from "../errors.ts";
+import { childAt, isDuplicate, lastHeard, startChild, unstartedRecord } from "./delivery-rules.ts";
 import { markTorn } from "./torn-families.ts";
-import { type Address, childAddress, parentOf } from "../storage/keys.ts";
+import { type Address, parentOf } from "../storage/keys.ts";
 import { erase, post } from "../storage/operations.ts";
-import { type ActorRecord, type Child, type Job, type JobOf, newRecord, removeJob } from "../storage/actor-record.ts";
+import { type ActorRecord, type Child, type Job, type JobOf, removeJob } from "../storage/actor-record.ts";
 import { type Change, type Decision, ofJob, type Records } from "../storage/records.ts";
 import { sameStates } from "../step/restore.ts";
 import { changeOf, storeResult } from "../step/results.ts";
@@ -45,10 +46,6 @@ interface Delivery {
   isForced?: true;
   /** The receiver has taken a later message of this sender. */
   isOvertaken?: boolean;
-}
-
-export function childAt(record: ActorRecord, address: Address, wanted: Address): Child | undefined {
-  return record.children.find((child) => childAddress(address, record.life, child) === wanted);
 }
 
 export class Messages {
@@ -139,15 +136,13 @@ export class Messages {
     const due = Math.min(job.due, Math.ceil(runtime.now));
     if (message.type === "start") {
       if (record !== undefined) return undefined;
-      const { id, src, fingerprints } = message;
-      const child = { ...newRecord(life, id, src), ...(fingerprints && { fingerprints }) };
+      const child = unstartedRecord(life, message);
       if (message.error !== undefined) {
         Object.assign(child, { version: runtime.code.version, keepMs: runtime.code.keepMs, steps: 1, at: due });
         endActor(child, to, { status: "error", value: message.error }, due);
         return { record: child };
       }
-      const step = runtime.open(to, child);
-      return step.causedBy(job).begin(step.refs.unpack(message.input), due);
+      return startChild(runtime.open(to, child), job, message, due);
     }
     if (record?.life !== life || !(await this.#isNew(delivery, record))) return undefined;
     const step = record.status === "active" && delivery.isForced !== true ? runtime.open(to, record) : undefined;
@@ -215,14 +210,11 @@ export class Messages {
 
   async #isNew(delivery: Delivery, record: ActorRecord): Promise<boolean> {
     const { from, job, call } = delivery;
-    const isFromChild = parentOf(from) === job.to && job.isAfterEnd !== true;
-    const heard = isFromChild ? childAt(record, job.to, from)?.heard : record.heard.find(([one]) => one === from)?.[1];
+    const heard = lastHeard(record, from, job);
     delivery.isOvertaken = job.seq < (heard ?? 0);
-    if (heard !== undefined) return job.seq > heard;
-    // A child is forgotten only after its last message.
-    if (isFromChild) return false;
+    if (isDuplicate(record, from, job)) return false;
     // The receiver's version guards this read, because a sender is forgotten only after it has removed the job.
-    return record.hasForgotten !== true || this.#hasJob(from, job.seq, call);
+    return heard !== undefined || record.hasForgotten !== true || this.#hasJob(from, job.seq, call);
   }
 
   async #hear({ from, job, call }: Delivery, record: ActorRecord): Promise<void> {

@@ -24,7 +24,11 @@ const short = searching(0.05, seedsFrom(1, 30));
 /** `npm run test:mutants -- --listed` takes these as mutants, so their edits use neither `$&` nor `ran`. */
 export const rare: readonly Flagged[] = [
   long("repeatedMessage", "an actor takes the last message again", actors, /^actors: messages/, [
-    ["actors/family/messages.ts", "job.seq > heard", "job.seq >= heard"],
+    [
+      "actors/family/messages.ts",
+      "isDuplicate(record, from, job)",
+      "isDuplicate(record, from, job) && job.seq !== heard",
+    ],
   ]),
   long("lostCommit", "a lost commit counts as applied", { ...actors, nemesis: ["lostCommits"] }, /^actors/, [
     ["actors/storage/records.ts", "own[1] === commit", "true"],
