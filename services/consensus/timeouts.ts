@@ -6,6 +6,7 @@ import type { PeerContext, PeerEvent } from "#machines/peer/types";
 import { membersOf } from "#protocol/consensus/fact";
 import type { Clock } from "#protocol/ports";
 import type { Settings } from "#protocol/settings";
+import { candidacyDelayMs } from "./candidacy.ts";
 
 /** The number of disk writes for which a round trip can wait: on each of the two nodes, the write in progress and then the round's own. */
 const writesPerRound = 4;
@@ -112,26 +113,26 @@ export class PeerTimeouts {
   }
 
   /**
-   * Returns the time that this peer waits, in addition to its random jitter, before it stands for election. Candidates collide if they start within
-   * one fsync of each other, and on slow disks that is longer than the jitter. So the members take turns, in an order that changes with each epoch.
-   * @param cause has begun the election. On a busy disk, a successor that it names has the first turn.
+   * Returns this peer's delay (candidacy.ts), with turns that are as long as its disk and its backoff require.
+   * @param cause has begun the election.
    */
   candidacyDelayMs({ self, promised, fact }: PeerContext, cause?: PeerEvent): number {
-    const members = membersOf(fact.views);
-    // On an idle disk, a collision with the successor costs less than the wait for one that has failed.
-    const yieldsTurn = cause?.type === "handover" && cause.successor !== "" && this.#ports.isBusy?.() === true;
-    const rivals = yieldsTurn ? members.filter((peer) => peer !== cause.successor && peer !== cause.from) : members;
-    const turn = (Math.max(0, rivals.indexOf(self)) + promised.epoch) % Math.max(1, rivals.length);
     // A timeout ends with the awaited reply, but this delay passes in full. So it ignores the late votes and slow writes of a disk that has hung.
     this.#expireBackoff();
     const backoffMs = Math.min(this.#backoffMs, Math.max(firstBackoffMs, this.#latestReplyMs) * 2 ** this.#failures);
-    const turnMs = turnShare * (backoffMs + diskExtensionMs(this.#promiseWriteMs()));
-    // The successor's turn is short, because after its failure a longer one would end in the turn of a faster former leader.
-    const yieldedMs = yieldsTurn ? turnShare * (backoffMs + diskExtensionMs(this.#ports.usualWriteMs())) : 0;
-    if (fact.epoch !== this.#handedOverEpoch) return Math.ceil(yieldedMs + turn * turnMs);
-    // A leader that has handed over comes last, after even a member that has missed the handover.
+    const turnMsFor = (writeMs: number): number => turnShare * (backoffMs + diskExtensionMs(writeMs));
+    // On an idle disk, a collision with the successor costs less than the wait for one that has failed.
+    const yieldsTurn = cause?.type === "handover" && cause.successor !== "" && this.#ports.isBusy?.() === true;
     const { followerTimeoutMs, electionJitterMs } = this.#ports.settings();
-    return Math.ceil(members.length * turnMs + followerTimeoutMs + electionJitterMs);
+    return candidacyDelayMs({
+      self,
+      members: membersOf(fact.views),
+      epoch: promised.epoch,
+      turnMs: turnMsFor(this.#promiseWriteMs()),
+      // The successor's turn is short, because after its failure a longer one would end in the turn of a faster former leader.
+      yieldsTo: yieldsTurn ? { ...cause, turnMs: turnMsFor(this.#ports.usualWriteMs()) } : undefined,
+      noticeMs: fact.epoch === this.#handedOverEpoch ? followerTimeoutMs + electionJitterMs : undefined,
+    });
   }
 
   handedOver(epoch: number): void {
