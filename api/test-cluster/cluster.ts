@@ -4,6 +4,7 @@ import { QuorateError } from "#common/errors";
 import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import type { Bus } from "#protocol/ports";
 import type { ClientOptions, ConnectedClient, QuorateClient, QuorateNode } from "#services/types/public-types";
+import type { MembershipStatus } from "#services/types/status";
 import type { Settings } from "#protocol/settings";
 import { untilReady } from "#services/node/join-cluster";
 import { checkName, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
@@ -18,6 +19,7 @@ import { ClusterClock } from "./clocks.ts";
 import { findLeader } from "./leader.ts";
 import { type Host, NodeProcess } from "./node-process.ts";
 import type { NodeFunctions } from "./options.ts";
+import { withReplicaCheck } from "./replica-check.ts";
 
 const clusterName = "test";
 /** The timeout for forming the cluster, which normally takes under a second. It is reached only with unusable settings, or on a stalled machine. */
@@ -62,6 +64,7 @@ export class InProcessCluster {
         functions,
         clock: this.#clock,
         network,
+        memberships: this.#memberships,
         disk: new MemoryDisk(),
         vnodeDisk: new Map(),
         // Entries expire by real time, so a stall counts for them like a call of `advance`.
@@ -135,6 +138,9 @@ export class InProcessCluster {
       for (const { worker } of all) worker.release();
     }
   }
+
+  readonly #memberships = (): MembershipStatus[] =>
+    [...this.#nodes.values()].flatMap(({ process }) => (process.isRunning ? process.node.status().membership : []));
 
   #reachesMajority(name: string): boolean {
     return 2 * [...this.#nodes.keys()].filter((node) => this.#canReach(name, node)).length > this.#nodes.size;
@@ -229,7 +235,8 @@ export class InProcessCluster {
       link = { name, bus: this.#network.bus(name, boot, user) };
       return link.bus;
     };
-    const client = await assembleClient(options, makeBus, this.#clock, "c", true);
+    const client = await assembleClient(options, makeBus, this.#clock);
+    Object.assign(client.admin, withReplicaCheck(client.admin, this.#memberships));
     this.#clientLinks.set(client, link);
     this.#openClients.add(client);
     this.#shareTime(client, link);

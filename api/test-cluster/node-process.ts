@@ -4,6 +4,7 @@ import { QuorateError } from "#common/errors";
 import { type NodeName, nodesUser } from "#protocol/identifiers";
 import type { Bus, Clock, Log } from "#protocol/ports";
 import type { QuorateNode } from "#services/types/public-types";
+import type { MembershipStatus } from "#services/types/status";
 import type { Settings } from "#protocol/settings";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
@@ -15,6 +16,7 @@ import { toPublicNode } from "../wiring/public-node.ts";
 import { makeId, systemRandom } from "../wiring/system-ports.ts";
 import { HaltableClock } from "./clocks.ts";
 import type { NodeFunctions } from "./options.ts";
+import { withReplicaCheck } from "./replica-check.ts";
 
 /** What a node keeps from one boot to the next. */
 export interface Host {
@@ -27,6 +29,7 @@ export interface Host {
   readonly disk: MemoryDisk;
   readonly vnodeDisk: VnodeDisk;
   skippedMs(): number;
+  memberships(): readonly MembershipStatus[];
 }
 
 const debug = debuglog("quorate");
@@ -69,7 +72,6 @@ export class NodeProcess {
       ensembles: {},
       log: logOf(name),
       stopsAtOnce: true,
-      hasAllNodes: true,
       clock: this.#clock,
       random: systemRandom,
       bus: this.#bus,
@@ -78,7 +80,8 @@ export class NodeProcess {
       timeSkips: { skippedMs: host.skippedMs, leaders: this.#leaders },
       vnodes: new MemoryVnodeStore({ disk: vnodeDisk, defer }),
     });
-    this.node = this.#killable(toPublicNode(this.#running, this.#bus, () => (this.#isStopping = true)));
+    const node = toPublicNode(this.#running, this.#bus, () => (this.#isStopping = true));
+    this.node = this.#killable({ ...node, ...withReplicaCheck(node, host.memberships) });
   }
 
   get isRunning(): boolean {

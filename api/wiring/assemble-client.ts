@@ -15,7 +15,6 @@ export type MakeBus = (name: string, boot: string, log: Log, user?: string) => P
 
 /**
  * @param idPrefix begins the client's name in traces.
- * @param hasAllNodes no further node can ever join the cluster.
  * @throws QuorateError CONFIG, UNAVAILABLE.
  */
 export async function assembleClient(
@@ -23,7 +22,6 @@ export async function assembleClient(
   makeBus: MakeBus,
   clock: Clock = systemClock,
   idPrefix: string = "c",
-  hasAllNodes: boolean = false,
 ): Promise<ConnectedClient> {
   const id = makeId(idPrefix, systemRandom);
   const boot = makeId("b", systemRandom);
@@ -39,7 +37,6 @@ export async function assembleClient(
       clock,
       random: systemRandom,
       host: hostname(),
-      hasAllNodes,
       timeoutMs,
       maxValueBytes,
       log,

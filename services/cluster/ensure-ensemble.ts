@@ -20,8 +20,6 @@ import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../
 export interface EnsurePorts {
   readonly clock: Clock;
   readonly discovery: Discovery;
-  /** Whether no further node can ever join, as in a test cluster. */
-  readonly hasAllNodes: boolean | undefined;
   create(options: CallOptions): Promise<void>;
 }
 
@@ -66,7 +64,7 @@ export async function ensureEnsemble(
  * @param attempt returns what is still missing. `within` gives the options of a step that takes at most `maxMs`.
  */
 export async function untilServing(
-  { clock, hasAllNodes }: EnsurePorts,
+  { clock }: EnsurePorts,
   what: string,
   options: CallOptions | undefined,
   attempt: (within: (maxMs: number) => CallOptions) => Promise<string | null>,
@@ -84,8 +82,6 @@ export async function untilServing(
       if (missing === null) return;
       lastProblem = missing;
     } catch (error) {
-      // A test that sets a timeout may expect it, as its service would get it from a real cluster.
-      if (lacksNodes(error) && hasAllNodes === true && options?.timeoutMs === undefined) throw error;
       // A retry is safe, because a second creation is rejected.
       if (!isRetryableWhileForming(error) && !lacksNodes(error)) throw error;
       // Keep the previous error if the deadline cut this attempt short, because that error is more informative.

@@ -21,6 +21,8 @@ describe.concurrent("a test cluster", () => {
       expect(await codeOf(admin.ensureEnsemble("a", { replicas: 3 }, { timeoutMs: 200 }))).toBe("TIMEOUT");
     }
     await cluster.node("n1").ensureEnsemble("test", { replicas: 3 });
+    await cluster.node("n1").ensureKeyspace("b", { shards: 2, replicas: 1 });
+    await cluster.node("n1").ensureKeyspace("b");
   });
 
   it("is a managed cluster with every feature", async ({ expect, onTestFinished }) => {
