@@ -1,5 +1,5 @@
 /**
- * Linter settings. The layer table is in .oxlint/layers.js; test/gates proves that each rule here fires on a planted
+ * Linter settings. The layer table is in .oxlint/layers.js; test/verification/gates proves that each rule here fires on a planted
  * violation, and that the run over the repository reads every source file.
  */
 import { productFolders } from "./.oxlint/layers.js";

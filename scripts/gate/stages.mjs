@@ -43,7 +43,7 @@ function runSeeds() {
 /** @returns {void} */
 function runWorlds() {
   const first = String(firstSeedOf(git("rev-parse", "HEAD")));
-  node(["test/availability/run.mjs", "--from", first, "--worlds", String(worldCount)]);
+  node(["test/verification/availability/run.mjs", "--from", first, "--worlds", String(worldCount)]);
 }
 
 /**
@@ -69,7 +69,7 @@ export const stages = {
   long: {
     tagged: vitestStep((report) => node([...atFullLength, "--tagsFilter=long", ...longFiles(), ...report]), "long"),
     repeats: vitestStep((report) => node([...vitest, "--project=repeats*", ...report])),
-    breaks: () => node(["test/mutation/run.mjs", "--rules", ".*"]),
+    breaks: () => node(["test/verification/mutation/run.mjs", "--rules", ".*"]),
   },
   releases: {
     upgrades: vitestStep((report) => node(["test/releases/upgrade.mjs", ...report])),
@@ -83,7 +83,7 @@ export const stages = {
     sweeps: vitestStep((report) => node([...vitest, "--project=sweeps*", ...report])),
   },
   platforms: {
-    installs: vitestStep((report) => node([...atFullLength, "test/platforms", ...report])),
+    installs: vitestStep((report) => node([...atFullLength, "test/system/platforms", ...report])),
     "newest-node": () => run("bash", [".ci/newest-node"]),
   },
 };

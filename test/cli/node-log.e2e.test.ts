@@ -1,8 +1,8 @@
 /** What `quorate node` logs at its start and its end. Source: docs/operations/OPERATIONS.md, "Run nodes as services". */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ownVersions } from "#protocol/cluster/features";
-import { thisBuild } from "#test/procedures/support/builds";
-import { endOf, type Job, printed, Shell } from "#test/procedures/support/shell";
+import { thisBuild } from "#test/system/procedures/support/builds";
+import { endOf, type Job, printed, Shell } from "#test/system/procedures/support/shell";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
 
 const shell = new Shell();

@@ -89,7 +89,7 @@ const unread = "the host reads no tree there";
 const foreign = "the host tells of the leader that it follows, of nobody else";
 const backend = "no backend of ours sends it";
 const leaves =
-  "a leader that leaves with nothing under way is gone at once: test/services/kv/draining, test/scenarios/members";
+  "a leader that leaves with nothing under way is gone at once: test/services/kv/draining, test/verification/scenarios/members";
 
 const beats = "comes from the beats between nodes: test/services/liveness";
 

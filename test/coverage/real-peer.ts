@@ -239,7 +239,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         maxReplyBytes: () => 100_000,
       };
       const host: PeerHost = new PeerHost(node, {
-        // The plan advances time by the chart's own delays. test/scenarios/slow-disks.sim.test.ts covers their extension.
+        // The plan advances time by the chart's own delays. test/verification/scenarios/slow-disks.sim.test.ts covers their extension.
         timeouts: {
           current: () => host.context.settings,
           candidacyDelayMs: () => 0,

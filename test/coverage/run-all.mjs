@@ -4,7 +4,7 @@
  * the tests of charts alone, which prove nothing about a system. Counts stay in DIR.
  */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
@@ -15,12 +15,9 @@ const directory =
 const at = (name) => join(directory, name);
 
 const plans = ["test/coverage"];
-const charts = ["test/machines", "test/generated"];
-// In test/planted faults are planted: what they do is not ours.
-const left = [...plans, ...charts, "test/planted", "test/fixtures"];
-const systems = readdirSync(join(root, "test"), { withFileTypes: true })
-  .filter((entry) => entry.isDirectory() && !left.includes(`test/${entry.name}`))
-  .map(({ name }) => `test/${name}/`);
+const charts = ["test/machines", "test/protocol", "test/generated"];
+// In test/verification/planted faults are planted: what they do is not ours.
+const left = [...plans, ...charts, "test/verification/planted", "test/fixtures"];
 const vitest = join(root, "node_modules/vitest/vitest.mjs");
 
 let failed = 0;
@@ -59,7 +56,7 @@ run("systems", command, [
   "--keep-going",
   "--no-shrink",
 ]);
-run("systems", vitest, ["run", ...systems]);
+run("systems", vitest, ["run", ...left.map((folder) => `--exclude=${folder}/**`)]);
 
 const tables = [
   { title: "systems and simulations", groups: ["systems"] },

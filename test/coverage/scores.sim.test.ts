@@ -6,7 +6,7 @@ import { isFull } from "#test/support/short-run";
 import { models } from "./models.ts";
 
 /**
- * No planned test tells these apart, but others do: test/machines/peer-members.test.ts ("finds out by asking") the first, and
+ * No planned test tells these apart, but others do: test/machines/peer/members.test.ts ("finds out by asking") the first, and
  * peer-trust.test.ts ("a member in repair") the second.
  */
 const open = ["pending|xstate.after.pendingTimeout.peer.pending|1 ", '"repair" is entered without forgetCopy'];

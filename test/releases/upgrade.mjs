@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { buildOf, buildsFolder } from "./builds.mjs";
 import { releases, sameFormat } from "./commits.mjs";
 
-const folder = "test/procedures/releases";
+const folder = "test/system/procedures/releases";
 const args = process.argv.slice(2);
 const flags = args.filter((arg) => arg.startsWith("-"));
 const count = args.find((arg) => /^[1-9]\d?$/.test(arg));
 const last = count === undefined ? [] : releases.slice(-Number(count));
 const paths = args.filter((arg) => !flags.includes(arg) && arg !== count);
-if (last.length + paths.length === 0) paths.push(folder, "test/acceptance/upgrade.e2e.test.ts");
+if (last.length + paths.length === 0) paths.push(folder, "test/system/acceptance/upgrade.e2e.test.ts");
 
 try {
   // A test file that is named after a release needs only that build.

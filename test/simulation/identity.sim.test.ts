@@ -1,7 +1,7 @@
 /** Starts and kills at any moment: no node is ever taken for a copy of itself. Source: docs/internals/decisions/0016-identity.md. */
 import { expect, it } from "vitest";
 import { streamOf } from "#simulation/random";
-import { Story } from "#test/scenarios/story";
+import { Story } from "#test/verification/scenarios/story";
 
 it.each([1, 2, 3])("a node that is killed at any moment of its start starts again (%i)", async (seed) => {
   const story = new Story(`starts ${seed}`);

@@ -11,8 +11,8 @@ import { calmNetwork } from "#simulation/network";
 import { streamOf } from "#simulation/random";
 import { type Schedule, simulate } from "#simulation/run";
 import { sized } from "#test/support/short-run";
-import { Script } from "../planted/script.ts";
-import { Story } from "../scenarios/story.ts";
+import { Script } from "../verification/planted/script.ts";
+import { Story } from "../verification/scenarios/story.ts";
 
 const seeds = Number(process.env["QUORATE_SEEDS"] ?? sized(3, 6));
 

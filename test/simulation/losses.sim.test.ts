@@ -3,7 +3,7 @@ import { storedObject } from "#test/support/stored";
 import { describe, expect, it } from "vitest";
 import { ensembleName } from "#simulation/cluster";
 import { DataLossBudget } from "#simulation/data-loss-budget";
-import { Story } from "../scenarios/story.ts";
+import { Story } from "../verification/scenarios/story.ts";
 
 async function withValues(): Promise<{ readonly s: Story; readonly follower: string }> {
   const s = new Story("losses");

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { ensembleName } from "#simulation/cluster";
-import { isOf, Script } from "../planted/script.ts";
-import { Story } from "../scenarios/story.ts";
+import { isOf, Script } from "../verification/planted/script.ts";
+import { Story } from "../verification/scenarios/story.ts";
 
 it.each([0, 1, 2])("R10: nothing is reaped before a quorum holds the leader's fact: %i", async (seed) => {
   const s = new Story(`reaped too early ${seed}`);

@@ -3,8 +3,8 @@ import { loseKey, storedObject } from "#test/support/stored";
 import { describe, expect, it } from "vitest";
 import type { Message } from "#protocol/messages";
 import { ensembleName } from "#simulation/cluster";
-import { copyOf, isOf, isReply, Script } from "../planted/script.ts";
-import { beginStory, type Story, type SerialClient } from "../scenarios/story.ts";
+import { copyOf, isOf, isReply, Script } from "../verification/planted/script.ts";
+import { beginStory, type Story, type SerialClient } from "../verification/scenarios/story.ts";
 
 const unanswered = expect.stringMatching(/^(UNAVAILABLE|TIMEOUT)$/) as string;
 
@@ -87,7 +87,7 @@ describe("a damaged object of a new leader", () => {
 });
 
 describe("an object that is damaged again while it is copied", () => {
-  /** Found by the data model (test/models/data): the member acknowledged a write, and then replaced it by the older one that it had fetched. */
+  /** Found by the data model (test/verification/models/data): the member acknowledged a write, and then replaced it by the older one that it had fetched. */
   it("is not replaced by an older one", async () => {
     const s = beginStory("damaged twice");
     const script = new Script(s.cluster);

@@ -39,7 +39,7 @@ test("one seed twice gives one trace, whatever else is switched on", { timeout: 
   expect((await simulate({ seed: 13, minutes })).traceHash).not.toBe(first.traceHash);
 });
 
-// The short run compares processes in test/cli/simulate.e2e.test.ts.
+// The short run compares processes in test/cli/commands/simulate.e2e.test.ts.
 describeLong(() => {
   test("one seed in a second process gives the same trace", { timeout: 600_000 }, async () => {
     const here = await simulate({ seed: 21, minutes: 0.1 });
@@ -68,7 +68,7 @@ describeLong(() => {
   });
 });
 
-// More seeds, of three to five nodes: test/cli/simulate.e2e.test.ts.
+// More seeds, of three to five nodes: test/cli/commands/simulate.e2e.test.ts.
 test(
   "nothing changes what it was sent, and clusters of two nodes and of one keep every promise",
   { timeout: 600_000 },
@@ -80,7 +80,7 @@ test(
   },
 );
 
-// The short run fires all kinds together, in test/scenarios/model.sim.test.ts.
+// The short run fires all kinds together, in test/verification/scenarios/model.sim.test.ts.
 describeLong(() => {
   test("each kind of fault fires, and shows where it is counted", { timeout: 600_000 }, async () => {
     // A standstill is of a machine, and these clusters have none.

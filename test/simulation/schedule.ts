@@ -14,8 +14,8 @@ import type { NodeName } from "#protocol/identifiers";
 import { QuorateError } from "#common/errors";
 import type { EnsembleClient } from "#services/types/public-types";
 import { ensembleName } from "#simulation/cluster";
-import { copyOf, isOf, Script } from "../planted/script.ts";
-import { Story, type SerialClient } from "../scenarios/story.ts";
+import { copyOf, isOf, Script } from "../verification/planted/script.ts";
+import { Story, type SerialClient } from "../verification/scenarios/story.ts";
 
 const servesWithinMs = 10_000;
 

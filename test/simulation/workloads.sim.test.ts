@@ -8,8 +8,8 @@ import { shrink } from "#simulation/shrink";
 import { planRun } from "#simulation/workload-plan";
 import { allowedFaults } from "#simulation/workloads/catalogue";
 import { workloadNames } from "#simulation/workloads/names";
-import { unstoredClock } from "#test/planted/plants/expiry";
-import { buildSimulator } from "#test/planted/simulator";
+import { unstoredClock } from "#test/verification/planted/plants/expiry";
+import { buildSimulator } from "#test/verification/planted/simulator";
 
 it("500 seeds plan each fault for each workload that tolerates it, and for no other", () => {
   const planned = new Set<string>();

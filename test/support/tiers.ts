@@ -15,10 +15,10 @@ export interface TestFile {
 export const stepTags = ["quick", "slow", "sweeps", "repeats", "long"];
 
 function defaultStep(path: string, tier: TestFile["tier"]): string {
-  if (path.startsWith("test/platforms/")) return "installs";
-  if (path.startsWith("test/procedures/releases/")) return "upgrades";
+  if (path.startsWith("test/system/platforms/")) return "installs";
+  if (path.startsWith("test/system/procedures/releases/")) return "upgrades";
   if (tier === "plain") return "quick";
-  const isOfCluster = /^test\/(actors|availability|planted|scenarios|services|simulation)\//.test(path);
+  const isOfCluster = /^test\/(actors|services|simulation|verification\/(availability|planted|scenarios))\//.test(path);
   return tier === "sim" && isOfCluster ? "sweeps" : "slow";
 }
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import type { Message } from "#protocol/messages";
 import type { Batch, Channel } from "#protocol/ports";
-import { busSuite, eventually, peerOf, probe, put, requests } from "#test/suites/bus";
+import { busSuite, eventually, peerOf, probe, put, requests } from "#test/support/suites/bus";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { MemoryNetwork, type MemoryNetworkOptions } from "#transport/memory-bus";
 

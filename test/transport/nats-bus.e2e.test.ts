@@ -6,7 +6,7 @@ import { connect as connectRaw, headers, type NatsConnection } from "@nats-io/tr
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { systemClock as clock, systemRandom } from "#api/wiring/system-ports";
 import type { Batch, Bus, BusStatus, Clock, Refusal } from "#protocol/ports";
-import { busSuite, eventually, peerOf, probe, requests } from "#test/suites/bus";
+import { busSuite, eventually, peerOf, probe, requests } from "#test/support/suites/bus";
 import { gateTo } from "#test/support/gate";
 import { startTestNats, type TestNats, type TestNatsOptions } from "#test/support/nats-server";
 import { drainMs } from "#transport/nats/link";

@@ -9,7 +9,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import { natsTarget } from "#api/wiring/nats-target";
 import { systemClock as clock, systemRandom as random } from "#api/wiring/system-ports";
 import type { Bus, BusStatus } from "#protocol/ports";
-import { eventually } from "#test/suites/bus";
+import { eventually } from "#test/support/suites/bus";
 import { listen, type Listener } from "#test/support/gate";
 import { startTestNats } from "#test/support/nats-server";
 import { connectNatsBus } from "#transport/nats-bus";

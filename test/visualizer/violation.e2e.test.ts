@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { SimulationResult } from "#simulation/run";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
-import { plants } from "../planted/plants.ts";
-import { buildSimulator } from "../planted/simulator.ts";
+import { plants } from "../verification/planted/plants.ts";
+import { buildSimulator } from "../verification/planted/simulator.ts";
 import { startInspect } from "./inspect-process.ts";
 
 const planted = "R15 exclusive";

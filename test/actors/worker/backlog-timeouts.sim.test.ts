@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import { assign, fromPromise, sendParent, spawnChild } from "xstate";
 import { durable } from "#api/actors";
-import * as sources from "../../availability/sources.ts";
+import * as sources from "../../verification/availability/sources.ts";
 import { connect, offer, startCluster, until } from "../../releases/same-work/virtual-cluster.mjs";
 import { machineOf } from "../support.ts";
 

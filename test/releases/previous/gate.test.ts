@@ -38,9 +38,9 @@ it("each difference has an accepted kind and a reason", () => {
 
 it("selects tests of entries and commands, and none of internal parts", () => {
   const selected = publicTestsIn(join(import.meta.dirname, "../../.."));
-  for (const name of ["actors/steps", "cli/up.e2e", "docs/getting-started.e2e"])
+  for (const name of ["actors/steps", "cli/commands/up.e2e", "system/docs/getting-started.e2e"])
     expect(selected).toContain(`test/${name}.test.ts`);
-  for (const name of ["transport/codec", "services/consensus/reap-floor", "gates/docs"])
+  for (const name of ["transport/codec", "services/consensus/reap-floor", "verification/gates/docs"])
     expect(selected).not.toContain(`test/${name}.test.ts`);
 });
 

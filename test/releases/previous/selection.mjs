@@ -4,7 +4,7 @@ import { join, posix } from "node:path";
 
 /** These tests judge the repository and its own tools, or need the builds of further releases. */
 const aboutTheProject =
-  /^test\/(bench|fixtures|gates|generated|models|mutation|platforms|procedures\/releases|releases|simulation|support)\/|planted/;
+  /^test\/(system\/|verification\/)?(bench|fixtures|gates|generated|models|mutation|platforms|procedures\/releases|releases|simulation|support)\/|planted/;
 /** These tests call public entries and commands, and import internal modules only to prepare or observe them. */
 const alwaysPublic = /^test\/(actors\/|gateway\/|(cli|coverage)\/.*\.e2e\.)/;
 /** These modules are the command itself, the public class of errors, and means to find or watch a process. */

@@ -8,7 +8,7 @@ import { nodeFiles } from "#services/storage/disk/node-files";
 import { decodeEntry, encodeEntry, vnodeKey } from "#services/ring/store/vnode-codec";
 import { LevelVnodeStore } from "#services/ring/store/vnode-level";
 import { MemoryVnodeStore, type VnodeDisk } from "#services/ring/store/vnode-memory";
-import { vnodeStoreSuite } from "#test/suites/vnode-store";
+import { vnodeStoreSuite } from "#test/support/suites/vnode-store";
 
 vnodeStoreSuite("memory", async () => {
   const disk: VnodeDisk = new Map();

@@ -1,4 +1,4 @@
-/** The size of the congestion window on modelled links. test/scenarios/control.sim.test.ts has it in whole clusters. */
+/** The size of the congestion window on modelled links. test/verification/scenarios/control.sim.test.ts has it in whole clusters. */
 import { expect, test } from "vitest";
 import { CongestionWindow, firstBytes, maxWindowBytes } from "#services/runtime/congestion-window";
 

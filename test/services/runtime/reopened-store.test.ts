@@ -10,7 +10,7 @@ import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage } from "#services/node/open-stores";
 import type { Files } from "#services/storage/disk/files";
-import { makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord } from "#test/support/suites/storage-parts";
 
 const own = { cluster: "c1", node: "n1" };
 

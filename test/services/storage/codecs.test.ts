@@ -8,7 +8,7 @@ import { decodeObject, objectKeyOf, objectPrefix } from "#services/storage/objec
 import { rangeOf } from "#services/storage/database/database";
 import { encodeObject } from "#test/support/stored";
 import { decodeMetadata, encodeMetadata, type Metadata } from "#services/storage/metadata/record-codec";
-import { makeObject, makeRecord } from "#test/suites/storage-parts";
+import { makeObject, makeRecord } from "#test/support/suites/storage-parts";
 
 describe("contentHash", () => {
   it("is SHA-256 over the lengths and the three fields, cut to 16 bytes", () => {

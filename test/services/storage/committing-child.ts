@@ -1,6 +1,6 @@
 /** Commits one turn after the other and prints each that is acknowledged, until it is killed. For kill.test.ts. */
 import { openStorage } from "#services/node/open-stores";
-import { makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord } from "#test/support/suites/storage-parts";
 
 export async function commitUntilKilled(dir: string): Promise<void> {
   const store = openStorage({ dir, backend: "level", cluster: "c1", node: "n1" });

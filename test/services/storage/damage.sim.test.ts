@@ -3,7 +3,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { describe, expect, it } from "vitest";
 import { openLevel } from "#services/storage/leveldb/open";
 import { SeededRandom } from "#simulation/random";
-import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord, shown } from "#test/support/suites/storage-parts";
 import { flipByte, putBack, walFile } from "#test/support/damage";
 import { sized } from "#test/support/short-run";
 import {

@@ -18,7 +18,7 @@ import { readFrames } from "#services/storage/log/frame";
 import { contentHash } from "#services/storage/objects/content-hash";
 import { checkpointName } from "#services/storage/snapshot/checkpoint";
 import { shardKey } from "#services/storage/snapshot/stripes";
-import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord, shown } from "#test/support/suites/storage-parts";
 import { flipByte, flipIn, flipIndex, logFile, putBack, tableFile, walFile, withObjects } from "#test/support/damage";
 import {
   compact,

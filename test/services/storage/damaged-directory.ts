@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect } from "vitest";
 import { Level } from "level";
 import { openStorage } from "#services/node/open-stores";
 import type { StorageEvent, Tuning } from "#services/storage/storage-options";
-import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord, shown } from "#test/support/suites/storage-parts";
 import { unsyncedFiles } from "./trace.ts";
 
 export const turns = 12;

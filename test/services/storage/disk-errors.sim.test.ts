@@ -8,7 +8,7 @@ import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage } from "#services/node/open-stores";
 import { DiskSpace } from "#services/storage/space/disk-space";
 import { VirtualClock } from "#test/support/virtual-clock";
-import { makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord } from "#test/support/suites/storage-parts";
 import { large, many, StoreRig } from "./rigs.ts";
 
 let directory: string;

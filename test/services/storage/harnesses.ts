@@ -14,7 +14,7 @@ import type { Store } from "#services/storage/store";
 import { checkpointName } from "#services/storage/snapshot/checkpoint";
 import { allStripes, shardKey } from "#services/storage/snapshot/stripes";
 import { storedRows } from "#simulation/stored-rows";
-import type { StorageHarness } from "#test/suites/storage";
+import type { StorageHarness } from "#test/support/suites/storage";
 import { LmdbLevel } from "#test/support/lmdb-level";
 
 export const own = { cluster: "c1", node: "n1" };

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { expect, it } from "vitest";
 import { openStorage } from "#services/node/open-stores";
-import { shown, sound } from "#test/suites/storage-parts";
+import { shown, sound } from "#test/support/suites/storage-parts";
 import { spawnSource } from "#test/support/source-child";
 
 /** Runs the child until it has acknowledged some turns, kills it, and returns everything it printed. */

@@ -7,7 +7,7 @@ import type { StorageWatcher } from "#protocol/ports";
 import { checkStore } from "#services/storage/check/store-check";
 import { openStorage } from "#services/node/open-stores";
 import type { Store } from "#services/storage/store";
-import { type BatchParts, makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
+import { type BatchParts, makeBatch, makeObject, makeRecord } from "#test/support/suites/storage-parts";
 import { flipByte } from "#test/support/damage";
 
 let dir: string;

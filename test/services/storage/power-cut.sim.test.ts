@@ -8,7 +8,7 @@ import { ProcessClock, VirtualTime } from "#simulation/clock";
 import { calmDisk, SimulatedDisk } from "#simulation/disk";
 import { SeededRandom } from "#simulation/random";
 import { SimulatedStorage } from "#simulation/storage";
-import { makeBatch, makeObject, makeRecord, shown, sound } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord, shown, sound } from "#test/support/suites/storage-parts";
 import { sized } from "#test/support/short-run";
 import { shardsOf } from "./rigs.ts";
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { keyAt, segmentHashAt } from "#services/storage/index/row";
 import { putStripe, readStripe } from "#services/storage/snapshot/stripes";
-import { makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { makeObject, makeRecord, shown } from "#test/support/suites/storage-parts";
 import { large, loseStripe, many, shardsOf, spoil, spoilText, storedRow, StoreRig } from "./rigs.ts";
 import { flip } from "./trace.ts";
 

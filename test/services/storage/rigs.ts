@@ -13,7 +13,7 @@ import type { StorageEvent, StorageOptions } from "#services/storage/storage-opt
 import { Store } from "#services/storage/store";
 import { Writer } from "#services/storage/writer";
 import { storedRows } from "#simulation/stored-rows";
-import { type BatchParts, makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { type BatchParts, makeBatch, makeObject, makeRecord, shown } from "#test/support/suites/storage-parts";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { flip, Trace, tracedMemory } from "./trace.ts";
 

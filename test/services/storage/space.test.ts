@@ -8,7 +8,7 @@ import { readDirectory } from "#services/storage/check/dump";
 import { checkStore } from "#services/storage/check/store-check";
 import { openStorage } from "#services/node/open-stores";
 import type { Store } from "#services/storage/store";
-import { makeObject, makeRecord } from "#test/suites/storage-parts";
+import { makeObject, makeRecord } from "#test/support/suites/storage-parts";
 import { afterCommands } from "#test/support/churn";
 
 let dir: string;

@@ -5,7 +5,7 @@ import { describe, expect, it, vi } from "vitest";
 import { afterAllKeys } from "#protocol/operations/key-order";
 import { readMark } from "#services/storage/log/high-water";
 import type { Files } from "#services/storage/disk/files";
-import { makeBatch, makeObject, makeRecord, sound } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord, sound } from "#test/support/suites/storage-parts";
 import { VirtualClock } from "#test/support/virtual-clock";
 import { durable, gaugeOf, large, many, shardsOf, spoil, spoilText, storedRow, StoreRig } from "./rigs.ts";
 import { isPending } from "./trace.ts";

@@ -3,9 +3,9 @@ import { expect, it, vi } from "vitest";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { SegmentTable } from "#services/storage/index/segment-table";
 import { openStorage } from "#services/node/open-stores";
-import { storageModelSuite, storageSuite, type StorageHarness } from "#test/suites/storage";
-import { integritySuite } from "#test/suites/storage-integrity";
-import { makeBatch, makeObject, shown, sound } from "#test/suites/storage-parts";
+import { storageModelSuite, storageSuite, type StorageHarness } from "#test/support/suites/storage";
+import { integritySuite } from "#test/support/suites/storage-integrity";
+import { makeBatch, makeObject, shown, sound } from "#test/support/suites/storage-parts";
 import { checkpointed, inDirectory, inMemory, memoryLevel, own } from "./harnesses.ts";
 
 for (const [name, make] of Object.entries<() => StorageHarness>({

@@ -5,9 +5,9 @@ import { afterAllKeys } from "#protocol/operations/key-order";
 import type { StoredObject } from "#protocol/consensus/object";
 import { nodeFiles } from "#services/storage/disk/node-files";
 import { openStorage } from "#services/node/open-stores";
-import { storageSuite } from "#test/suites/storage";
-import { integritySuite } from "#test/suites/storage-integrity";
-import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { storageSuite } from "#test/support/suites/storage";
+import { integritySuite } from "#test/support/suites/storage-integrity";
+import { makeBatch, makeObject, makeRecord, shown } from "#test/support/suites/storage-parts";
 import { checkpointed, inMemory, makeDir, own } from "./harnesses.ts";
 
 storageSuite("the store on memory", () => inMemory(undefined, {}));

@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import type { DiskSpace } from "#services/storage/space/disk-space";
 import { Upkeep } from "#services/storage/upkeep";
-import { makeObject } from "#test/suites/storage-parts";
+import { makeObject } from "#test/support/suites/storage-parts";
 import { durable, gaugeOf, large, many, shardsOf, spoilText, writerRig } from "./rigs.ts";
 import { isPending } from "./trace.ts";
 

@@ -7,7 +7,7 @@ import { openStorage } from "#services/node/open-stores";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import type { Store } from "#services/storage/store";
 import { SeededRandom } from "#simulation/random";
-import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord, shown } from "#test/support/suites/storage-parts";
 import { byKeyBytes, collidingKeys, referenceTopHash } from "#test/support/reference-tree";
 
 const ensembles = ["a", "ab", "b"];

@@ -5,7 +5,7 @@
 import { createRequire } from "node:module";
 import { createHarness } from "tape";
 import { expect, it } from "vitest";
-import { QuorateLevel } from "#test/suites/quorate-level";
+import { QuorateLevel } from "#test/support/suites/quorate-level";
 import { isFull, sized } from "#test/support/short-run";
 import { storeOf, useTestCluster } from "#test/support/test-cluster";
 

@@ -1,5 +1,5 @@
 // @module-tag slow
-/** Each finding of the offline check, and each item of a dump. test/cli/verify.e2e.test.ts has the commands around them. */
+/** Each finding of the offline check, and each item of a dump. test/cli/commands/verify.e2e.test.ts has the commands around them. */
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { initialFact } from "#protocol/consensus/fact";
@@ -21,7 +21,7 @@ import { checkpointName } from "#services/storage/snapshot/checkpoint";
 import { chunkName } from "#services/storage/snapshot/chunks";
 import { shardKey } from "#services/storage/snapshot/stripes";
 import { copyOf } from "#test/releases/fixtures";
-import { type BatchParts, makeBatch, makeObject, makeRecord } from "#test/suites/storage-parts";
+import { type BatchParts, makeBatch, makeObject, makeRecord } from "#test/support/suites/storage-parts";
 import { flipByte, flipObjects, logFile, tableFile, walFile } from "#test/support/damage";
 import { many, spoil, StoreRig } from "../rigs.ts";
 import { collect, flip, tempDir, unsyncedFiles } from "../trace.ts";

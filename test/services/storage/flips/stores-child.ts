@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { QuorateError } from "#common/errors";
 import type { Storage } from "#protocol/ports";
 import { openStorage } from "#services/node/open-stores";
-import { makeBatch, makeObject, makeRecord, shown } from "#test/suites/storage-parts";
+import { makeBatch, makeObject, makeRecord, shown } from "#test/support/suites/storage-parts";
 import { type End, flip, type Kind, printLine } from "./flip.ts";
 
 const label = "demo/n1";

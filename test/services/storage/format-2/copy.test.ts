@@ -13,7 +13,7 @@ import { contentHash } from "#services/storage/objects/content-hash";
 import { objectKeyOf } from "#services/storage/objects/object-codec";
 import { hashInto, Sum } from "#services/storage/tree/hashes";
 import { segmentOf } from "#services/storage/tree/shape";
-import { makeObject, makeRecord } from "#test/suites/storage-parts";
+import { makeObject, makeRecord } from "#test/support/suites/storage-parts";
 import { encodeObject } from "#test/support/stored";
 import { cleanMarker } from "../format-3/chain.ts";
 import { names, segmentContent, twins } from "../format-5/old-records.ts";

@@ -13,7 +13,7 @@ import { encodeStartFrame, NewFrame, type ReadFrame, readFrames } from "#service
 import { objectKeyOf } from "#services/storage/objects/object-codec";
 import { Sum } from "#services/storage/tree/hashes";
 import { segmentOf } from "#services/storage/tree/shape";
-import { makeObject, shown } from "#test/suites/storage-parts";
+import { makeObject, shown } from "#test/support/suites/storage-parts";
 import { encodeObject } from "#test/support/stored";
 import { spoil } from "../rigs.ts";
 import { flip, times, tracedMemory } from "../trace.ts";

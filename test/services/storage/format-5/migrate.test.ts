@@ -7,7 +7,7 @@ import { newestBlobIn } from "#services/storage/metadata/metadata-file";
 import { formatOf, formats } from "#services/storage/metadata/record-codec";
 import { MemorySpace } from "#services/storage/space/memory-space";
 import { copyOf, owner } from "#test/releases/fixtures";
-import { leavesOf, shown } from "#test/suites/storage-parts";
+import { leavesOf, shown } from "#test/support/suites/storage-parts";
 import { copyDisk } from "#test/support/copy-disk";
 import { withObjects } from "#test/support/damage";
 import { durable, gaugeOf, StoreRig } from "../rigs.ts";

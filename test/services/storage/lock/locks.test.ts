@@ -1,4 +1,4 @@
-/** The locks of a data directory, as far as one process can see them. test/processes/directory-lock.e2e.test.ts has other processes. */
+/** The locks of a data directory, as far as one process can see them. test/system/processes/directory-lock.e2e.test.ts has other processes. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { describe, expect, it, onTestFinished, vi } from "vitest";

@@ -4,7 +4,7 @@ import { encodeStartFrame, headerBytes, type LogPlace, NewFrame, readFrames } fr
 import { checkGeneration, HighWater, higherOf, readMark, readMarks } from "#services/storage/log/high-water";
 import { Log, maxOpenFiles } from "#services/storage/log/log";
 import { decodeVerified, uncheckedPlaceIn } from "#services/storage/objects/object-codec";
-import { makeObject } from "#test/suites/storage-parts";
+import { makeObject } from "#test/support/suites/storage-parts";
 import { flip, times, tracedMemory } from "../trace.ts";
 
 const first = { turn: 0, chain: 0 };

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type ChainPosition, headerBytes, NewFrame } from "#services/storage/log/frame";
 import { Log } from "#services/storage/log/log";
 import { logStart, readTail } from "#services/storage/log/tail";
-import { makeObject } from "#test/suites/storage-parts";
+import { makeObject } from "#test/support/suites/storage-parts";
 import { flip, tracedMemory } from "../trace.ts";
 
 const start = { turn: 5, chain: 77, file: 1, offset: headerBytes };

@@ -19,7 +19,7 @@ import {
   writeObject,
 } from "#services/storage/objects/object-codec";
 import { Overlay } from "#services/storage/objects/overlay";
-import { makeBatch, makeObject } from "#test/suites/storage-parts";
+import { makeBatch, makeObject } from "#test/support/suites/storage-parts";
 import { flip } from "../trace.ts";
 
 const key = objectKeyOf("a", "k");

@@ -4,7 +4,7 @@ import type { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { readCheckpoint } from "#services/storage/snapshot/checkpoint";
 import type { DiskSpace } from "#services/storage/space/disk-space";
 import { chunksIn } from "#simulation/stored-rows";
-import { shown } from "#test/suites/storage-parts";
+import { shown } from "#test/support/suites/storage-parts";
 import { copyDisk } from "#test/support/copy-disk";
 import { gaugeOf, many, shardsOf, StoreRig, writerRig } from "../rigs.ts";
 import { times } from "../trace.ts";

@@ -1,0 +1,188 @@
+/** Each section of the operator's pages has a test in test/system/procedures, or a reason here why it needs none. */
+import { describe, expect, it } from "vitest";
+import { projectFilesIn } from "#test/support/project-files";
+import { type Excuse, gapsIn, testedIn } from "#test/system/procedures/support/gate";
+import {
+  backups,
+  commandsOf,
+  from010,
+  from020,
+  from030,
+  from040,
+  from050,
+  fromFirst,
+  monitoring,
+  operations,
+  readPage,
+  recovery,
+  sectionsIn,
+  upgradeFrom,
+  upgrading,
+} from "#test/system/procedures/support/pages";
+import { follow } from "#test/system/procedures/support/procedure";
+import { releases, sameFormat, versions } from "../../releases/commits.mjs";
+
+const differences: Excuse = { reference: "It lists differences between the releases." };
+const migration: Excuse = { reference: "It lists what a node does by itself. See test/releases/migration.test.ts." };
+const rollingUpgrade: Excuse = {
+  reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
+};
+
+const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
+  [operations]: {
+    Operations: {
+      exempt: "It is no procedure. Every test of a procedure begins with its block, which names the server.",
+    },
+    "Run nodes as services": {
+      exempt: "The tests have no systemd, Docker or Kubernetes. See test/verification/gates/deploy.e2e.test.ts.",
+    },
+    systemd: { reference: "It describes the unit. See test/verification/gates/deploy.e2e.test.ts." },
+    Kubernetes: { reference: "It describes the manifest. See test/system/platforms/kubernetes.e2e.test.ts." },
+    "What an ensemble survives": { reference: "It gives the sizes of majorities." },
+    "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
+    "The data directory": { reference: "It lists files." },
+    Limits: { reference: "It lists the resources of a node." },
+    CPU: { reference: "It leads to the figures of docs/reference/PERFORMANCE.md." },
+    Memory: { reference: "It states the limits of the indexes, which test/services/node/memory.test.ts checks." },
+  },
+  [backups]: {
+    Backups: { reference: "It introduces the page." },
+    "Fencing tokens after a restore": { reference: "It explains when a restore needs one more flag." },
+    "A better file is kept": { reference: "It lists what a backup does by itself. See test/cli/kept-backups.test.ts." },
+    "What a backup can lack": { reference: "It lists the warnings of a backup." },
+  },
+  [recovery]: {
+    Recovery: { reference: "It introduces the page." },
+    Troubleshooting: { reference: "It leads from symptoms to the procedures." },
+    "Memory fills up": { reference: "It explains warnings, which test/services/node/memory.test.ts causes." },
+    "A damaged commit record": { reference: "It leads to a dump, a deletion and a restore, which have tests." },
+    "A disk hangs": {
+      reference: "It explains a finding, which test/verification/scenarios/lagging.sim.test.ts causes.",
+    },
+    "A replica lags": {
+      reference: "It explains a finding, which test/verification/scenarios/lagging.sim.test.ts causes.",
+    },
+  },
+  [monitoring]: {
+    Monitoring: { reference: "It introduces the page." },
+    "When a node is ready": { reference: "It defines a signal for which the procedures wait." },
+    Health: { reference: "It defines a signal for which the procedures wait." },
+    Lag: { reference: "It defines the numbers of a status." },
+    "Why the leader changed": { reference: "It lists the fields of a status." },
+    "Health and metrics": { reference: "It lists the paths of the HTTP server." },
+    Metrics: { reference: "It lists metrics and alerts." },
+    Sizes: { reference: "It defines the numbers of a status." },
+  },
+  [upgrading]: {
+    Upgrading: { reference: "It leads from each release to its page." },
+    "Until finalize": differences,
+    "While releases are mixed": differences,
+    "Roll back": { reference: "It leads to the procedures, which have tests." },
+    "Programs and their files": differences,
+  },
+  [from050]: {
+    "From 0.5.0": rollingUpgrade,
+    "Corrected results": differences,
+  },
+  [from040]: {
+    "From 0.4.0": rollingUpgrade,
+    "Durable actors of 0.4.0": differences,
+    "Generated tests of 0.4.0": differences,
+    "Corrected results": differences,
+  },
+  [from030]: {
+    "From 0.3.0": rollingUpgrade,
+    "The migration of a directory": migration,
+    "Durable actors of 0.3.0": differences,
+    "Effects that send events": differences,
+    "Restoring children of 0.3.0": differences,
+    "Files of 0.3.0": differences,
+    "Roll back to 0.3.0 or earlier": { reference: "It leads to its subsections, which have tests." },
+    "Corrected results": differences,
+  },
+  [from020]: {
+    "From 0.2.0": rollingUpgrade,
+    "Features that wait for finalize": differences,
+    "Old and new processes together": differences,
+    "Corrected results": differences,
+  },
+  [from010]: {
+    "From 0.1.0": rollingUpgrade,
+    "Features that wait for finalize": differences,
+    "Old and new processes together": differences,
+    "Data of the adapters": differences,
+    "Generated tests of 0.1.0": differences,
+    "Corrected results": differences,
+  },
+  [fromFirst]: {
+    "If the migration stops or finds damage": migration,
+    "Programs of the first release": differences,
+  },
+};
+
+const sources = projectFilesIn("test/system/procedures")
+  .filter((file) => file.endsWith(".test.ts"))
+  .map((file) => readPage(file));
+
+function gapsOf(page: string, text = readPage(page)): string[] {
+  const tested = sources.flatMap((source) => testedIn(source, page));
+  return gapsIn(sectionsIn(text), tested, excuses[page] ?? {});
+}
+
+it.each(Object.keys(excuses))("%s has no section and no command block without a test", (page) => {
+  expect(gapsOf(page)).toEqual([]);
+});
+
+it.each(sameFormat.map((release) => versions.get(release)))(
+  "the page of %s has no commands but those of the common rollback",
+  (version) => {
+    const sections = sectionsIn(readPage(upgradeFrom(version)));
+    const rollback = `Roll back to ${version}`;
+    const others = sections.filter(({ heading }) => heading !== rollback).map(({ heading }) => [heading, differences]);
+    expect(gapsIn(sections, [rollback], Object.fromEntries(others))).toEqual([]);
+  },
+);
+
+it("each release of docs/operations/UPGRADING.md is built and upgraded by the gate's step upgrades", () => {
+  expect(readPage(upgrading).match(/(?<=^\| .*commit `)\w+/gm)).toEqual(releases.toReversed());
+  for (const release of releases.filter((one) => !sameFormat.includes(one))) {
+    const source = readPage(`test/system/procedures/releases/${release}.e2e.test.ts`);
+    const tested = [...testedIn(source, operations), ...testedIn(source, fromFirst)];
+    expect(tested.filter((heading) => ["Upgrade", "From the first release"].includes(heading))).toHaveLength(1);
+  }
+});
+
+describe("the gate fails", () => {
+  const block = "```sh\nquorate cluster status\n```\n";
+  const planted = (printed: string, instead: string) =>
+    gapsOf(operations, readPage(operations).replace(printed, instead));
+
+  it.each([
+    ["a section with commands", "## Limits\n", `## Rotate keys\n${block}## Limits\n`, '"Rotate keys" has no test'],
+    ["a subsection in prose", "## Limits\n", "### Rotate keys\nDo it.\n## Limits\n", '"Rotate keys" has no test'],
+    ["commands in a reference", "## Limits\n", `## Limits\n${block}`, '"Limits" has a command block'],
+    ["commands as text", "## Limits\n", `## Limits\n${block.replace("sh", "text")}`, '"Limits" has a command block'],
+    ["a block without a language", "## Limits\n", "## Limits\n```\nrm -r data\n```\n", '"Limits" has a command block'],
+    ["an unknown step", "# Stop n1.\n", "# Reboot n1.\n", "without meaning: # Reboot n1."],
+    ["a repeated heading", "## Limits\n", "## First start\n## Limits\n", '"First start" is the heading of two'],
+    ["a section that is gone", "## Limits\n", "", '"Limits" is no section'],
+  ])("for %s", (_, printed, instead, gap) => {
+    expect(planted(printed, instead)).toEqual([expect.stringContaining(gap)]);
+  });
+
+  it("for a test that is skipped, conditional or commented out", () => {
+    const test = '("a", procedure(operations, "First start", work));';
+    expect(testedIn(`it${test}`, operations)).toEqual(["First start"]);
+    for (const start of ["it.skip", "if (isFull)\n  it", "// it"])
+      expect(testedIn(start + test, operations)).toEqual([]);
+  });
+
+  it("for a test that leaves out a block of its section", async () => {
+    const runsOnlyTheFirst = follow(commandsOf(operations, "First start"), async (blocks) => {
+      for (const first of blocks.slice(0, 1)) first.hasRun = true;
+    });
+    await expect(runsOnlyTheFirst).rejects.toThrow(
+      "no test has run the block that begins with: quorate cluster create",
+    );
+  });
+});
