@@ -46,7 +46,6 @@ const flags = {
 
 const manual = {
   page: "docs/reference/PERFORMANCE.md",
-  features: "docs/reference/FEATURE_PERFORMANCE.md",
   readme: "README.md",
   pictures: "docs/reference/performance",
 };
@@ -90,7 +89,7 @@ results:
   --features FILE       write the tables into this second page too
   --readme FILE         write the headline table into this page
   --pictures DIR        write pictures as SVG
-  --write               short for --page ${manual.page} --features ${manual.features} --readme ${manual.readme} --pictures ${manual.pictures}
+  --write               short for --page ${manual.page} --readme ${manual.readme} --pictures ${manual.pictures}
   --help
 
 a short run: npm run bench -- --parts throughput --systems quorate,jetstream --rounds 1 --concurrency 64`;
@@ -155,7 +154,7 @@ export function readOptions(args: readonly string[]): BenchOptions | null {
     out: values.out,
     isReport: values.report,
     page: target("page"),
-    features: target("features"),
+    features: values.features ?? null,
     readme: target("readme"),
     pictures: target("pictures"),
   };

@@ -26,7 +26,7 @@ import { tools } from "./tools.ts";
 import { warmUp } from "./warm-up.ts";
 import { unrelated, watches } from "./watches.ts";
 
-/** These parts write docs/reference/PERFORMANCE.md and FEATURE_PERFORMANCE.md. */
+/** These parts write docs/reference/PERFORMANCE.md. */
 export const defaultParts: readonly Part[] = [
   throughput,
   quiet,

@@ -63,8 +63,8 @@ it("publishes no incomplete part, unless only the other checkout has failed", ()
   expect(withFailed("against")).toContain("| 2,000 (1,000–9,000) |");
 });
 
-it.each(["README.md", "docs/reference/FEATURE_PERFORMANCE.md"])("one part changes no table of others in %s", (path) => {
-  expect(fillPage(read(path), [run])).toBe(read(path));
+it("one part leaves the README's table, which needs several", () => {
+  expect(fillPage(read("README.md"), [run])).toBe(read("README.md"));
 });
 
 it("a table that is repeated alone states its own setup, and the others keep theirs", () => {
@@ -97,7 +97,6 @@ it("draws bars in proportion to the medians, and links the picture", () => {
 it("the manual has one block for each table of a default run", () => {
   const sizes = required(readOptions([])?.sizes);
   const tables = defaultParts.flatMap((part) => Object.keys(part.methods(sizes)));
-  const pages = read("docs/reference/PERFORMANCE.md") + read("docs/reference/FEATURE_PERFORMANCE.md");
-  expect(blocksOf(pages).toSorted()).toEqual(["run", ...tables].toSorted());
+  expect(blocksOf(read("docs/reference/PERFORMANCE.md")).toSorted()).toEqual(["run", ...tables].toSorted());
   expect(blocksOf(read("README.md"))).toEqual(["headline"]);
 });

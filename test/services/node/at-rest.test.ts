@@ -1,4 +1,4 @@
-/** What many ensembles cost a node while nobody asks for anything. Source: docs/reference/FEATURE_PERFORMANCE.md. */
+/** What many ensembles cost a node while nobody asks for anything. Source: docs/reference/PERFORMANCE.md. */
 import { expect, it } from "vitest";
 import { initialFact } from "#protocol/consensus/fact";
 import { ensembleNamed, newCluster } from "#protocol/cluster/cluster-state";

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { TestCluster, textOf } from "../../node/cluster.ts";
 
 const three = ["n1", "n2", "n3"];
-/** `QUORATE_FULL=1`: as many as docs/reference/FEATURE_PERFORMANCE.md names. */
+/** `QUORATE_FULL=1`: as many as docs/reference/PERFORMANCE.md names. */
 const manyEnsembles = process.env["QUORATE_FULL"] === undefined ? 24 : 1000;
 const named = (count: number): string[] => Array.from({ length: count }, (_, n) => `e${n}`);
 
