@@ -1,4 +1,4 @@
-/** A trace in which an actor takes over the id of another conforms. Source: docs/operations/upgrading/0.5.0.md. */
+/** A trace in which an actor takes over the id of another conforms. Source: CHANGELOG.md, "Corrected results". */
 import { expect, it } from "vitest";
 import { createActor, createMachine } from "xstate";
 import { systemClock } from "#api/wiring/system-ports";

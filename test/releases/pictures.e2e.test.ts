@@ -1,4 +1,4 @@
-/** `draw --check` accepts the pictures of each release. Source: docs/operations/upgrading/0.3.0.md. */
+/** `draw --check` accepts the pictures of each release. Source: docs/operations/OLD_FORMATS.md. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

@@ -25,7 +25,7 @@ export function typeErrorsOf(names: readonly string[], checkout: string): string
 
 /**
  * The lines that no longer compile. `Ring` has had more members than `RingClient` since 0.6.0, and making them optional
- * or adding them to `RingClient` would break more programs. docs/operations/upgrading/0.5.0.md has the remedy.
+ * or adding them to `RingClient` would break more programs. docs/operations/UPGRADING.md has the remedy.
  */
 export const typeDifferences = [
   "153b2fae-types.ts: carts = named<RingClient<number>>();",

@@ -5,27 +5,21 @@ import { type Excuse, gapsIn, testedIn } from "#test/system/procedures/support/g
 import {
   backups,
   commandsOf,
-  from010,
-  from020,
-  from030,
-  from040,
-  from050,
-  fromFirst,
   monitoring,
+  oldFormats,
   operations,
   readPage,
   recovery,
   sectionsIn,
-  upgradeFrom,
   upgrading,
 } from "#test/system/procedures/support/pages";
 import { follow } from "#test/system/procedures/support/procedure";
-import { releases, sameFormat, versions } from "../../releases/commits.mjs";
+import { releases, releasesSince, sameFormat, versions } from "../../releases/commits.mjs";
 
 const differences: Excuse = { reference: "It lists differences between the releases." };
 const migration: Excuse = { reference: "It lists what a node does by itself. See test/releases/migration.test.ts." };
 const rollingUpgrade: Excuse = {
-  reference: 'Its steps are those of "Upgrade" in docs/operations/OPERATIONS.md, which run from this release.',
+  reference: 'Its steps are those of "Upgrade" in docs/operations/UPGRADING.md, which run from this release.',
 };
 
 const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
@@ -40,6 +34,9 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     Kubernetes: { reference: "It describes the manifest. See test/system/platforms/kubernetes.e2e.test.ts." },
     "What an ensemble survives": { reference: "It gives the sizes of majorities." },
     "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
+    Upgrade: { reference: "It leads to docs/operations/UPGRADING.md." },
+    "Fixed members": { reference: "It lists restrictions, and leads to the procedures, which have tests." },
+    "When a fixed member waits": { reference: "It explains a finding of the health." },
     "The data directory": { reference: "It lists files." },
     Limits: { reference: "It lists the resources of a node." },
     CPU: { reference: "It leads to the figures of docs/reference/PERFORMANCE.md." },
@@ -74,49 +71,26 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     Sizes: { reference: "It defines the numbers of a status." },
   },
   [upgrading]: {
-    Upgrading: { reference: "It leads from each release to its page." },
-    "Until finalize": differences,
+    Upgrading: { reference: "It leads from each release to its section." },
     "While releases are mixed": differences,
-    "Roll back": { reference: "It leads to the procedures, which have tests." },
+    "Until finalize": differences,
     "Programs and their files": differences,
-  },
-  [from050]: {
-    "From 0.5.0": rollingUpgrade,
-    "Corrected results": differences,
-  },
-  [from040]: {
-    "From 0.4.0": rollingUpgrade,
+    ...Object.fromEntries(releasesSince("19643699").map((one) => [`From ${versions.get(one)}`, rollingUpgrade])),
     "Durable actors of 0.4.0": differences,
-    "Generated tests of 0.4.0": differences,
-    "Corrected results": differences,
   },
-  [from030]: {
-    "From 0.3.0": rollingUpgrade,
+  [oldFormats]: {
+    "Upgrading from data formats before 6": { reference: "It introduces the page." },
     "The migration of a directory": migration,
+    "From 0.3.0": rollingUpgrade,
     "Durable actors of 0.3.0": differences,
-    "Effects that send events": differences,
     "Restoring children of 0.3.0": differences,
     "Files of 0.3.0": differences,
-    "Roll back to 0.3.0 or earlier": { reference: "It leads to its subsections, which have tests." },
-    "Corrected results": differences,
-  },
-  [from020]: {
     "From 0.2.0": rollingUpgrade,
-    "Features that wait for finalize": differences,
-    "Old and new processes together": differences,
-    "Corrected results": differences,
-  },
-  [from010]: {
     "From 0.1.0": rollingUpgrade,
-    "Features that wait for finalize": differences,
-    "Old and new processes together": differences,
-    "Data of the adapters": differences,
-    "Generated tests of 0.1.0": differences,
-    "Corrected results": differences,
-  },
-  [fromFirst]: {
+    "Data and files of 0.1.0": differences,
     "If the migration stops or finds damage": migration,
     "Programs of the first release": differences,
+    "Roll back to 0.3.0 or earlier": { reference: "It leads to its subsections, which have tests." },
   },
 };
 
@@ -133,21 +107,11 @@ it.each(Object.keys(excuses))("%s has no section and no command block without a 
   expect(gapsOf(page)).toEqual([]);
 });
 
-it.each(sameFormat.map((release) => versions.get(release)))(
-  "the page of %s has no commands but those of the common rollback",
-  (version) => {
-    const sections = sectionsIn(readPage(upgradeFrom(version)));
-    const rollback = `Roll back to ${version}`;
-    const others = sections.filter(({ heading }) => heading !== rollback).map(({ heading }) => [heading, differences]);
-    expect(gapsIn(sections, [rollback], Object.fromEntries(others))).toEqual([]);
-  },
-);
-
 it("each release of docs/operations/UPGRADING.md is built and upgraded by the gate's step upgrades", () => {
   expect(readPage(upgrading).match(/(?<=^\| .*commit `)\w+/gm)).toEqual(releases.toReversed());
   for (const release of releases.filter((one) => !sameFormat.includes(one))) {
     const source = readPage(`test/system/procedures/releases/${release}.e2e.test.ts`);
-    const tested = [...testedIn(source, operations), ...testedIn(source, fromFirst)];
+    const tested = [...testedIn(source, upgrading), ...testedIn(source, oldFormats)];
     expect(tested.filter((heading) => ["Upgrade", "From the first release"].includes(heading))).toHaveLength(1);
   }
 });

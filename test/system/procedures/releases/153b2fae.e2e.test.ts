@@ -1,10 +1,10 @@
-/** The upgrade from 153b2fae and its rollback, as docs/operations/upgrading/0.5.0.md prints them. */
+/** The upgrade from 153b2fae and its rollback, as docs/operations/UPGRADING.md prints them. */
 import { expect, it } from "vitest";
 import { connect } from "#api/client";
 import { collect } from "#test/services/transfer/sources";
 import { firstStart } from "../support/first-start.ts";
 import { withHotKey } from "../support/hot-key.ts";
-import { commandsOf, from030, from050, operations } from "../support/pages.ts";
+import { commandsOf, oldFormats, operations, upgrading } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectSingleCopies, writeSingleCopies } from "../support/rollbacks.ts";
 import type { Site } from "../support/site.ts";
@@ -33,7 +33,7 @@ async function useRing(site: Site): Promise<string> {
 
 it(
   "Roll back to 0.5.0 before finalize: nothing is lost",
-  procedure(from050, "Roll back to 0.5.0", (site, blocks) =>
+  procedure(upgrading, "Roll back", (site, blocks) =>
     withHotKey(site, "first", async () => {
       expect(await useRing(site)).toContain("finalize");
       await upgradeNodes(site);
@@ -48,7 +48,7 @@ it(
 
 it(
   "Upgrade from 153b2fae: nothing is lost",
-  procedure(operations, "Upgrade", (site, blocks) =>
+  procedure(upgrading, "Upgrade", (site, blocks) =>
     withHotKey(site, "second", async () => {
       await site.run(...blocks);
       await expectFinalized(site);
@@ -59,7 +59,7 @@ it(
 
 it(
   "Roll back to 0.5.0 after finalize, through a backup: nothing is lost",
-  procedure(from030, "Roll back through a backup", async (site, blocks) => {
+  procedure(oldFormats, "Roll back through a backup", async (site, blocks) => {
     await writeSingleCopies(site, "second");
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);

@@ -1,9 +1,9 @@
-/** The upgrade from 19643699 and its rollback, as docs/operations/upgrading/0.4.0.md prints them. */
+/** The upgrade from 19643699 and its rollback, as docs/operations/UPGRADING.md prints them. */
 import { it } from "vitest";
 import { eventually } from "#test/support/cluster";
 import { firstStart } from "../support/first-start.ts";
 import { withHotKey } from "../support/hot-key.ts";
-import { commandsOf, operations, from030, from040 } from "../support/pages.ts";
+import { commandsOf, oldFormats, operations, upgrading } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectSingleCopies, writeSingleCopies } from "../support/rollbacks.ts";
 import { expectFinalized, expectNodesOf, installRelease, upgradeNodes } from "../support/upgrades.ts";
@@ -17,7 +17,7 @@ const procedure = proceduresOn(
 
 it(
   "Roll back to 0.4.0 before finalize: nothing is lost",
-  procedure(from040, "Roll back to 0.4.0", (site, blocks) =>
+  procedure(upgrading, "Roll back", (site, blocks) =>
     withHotKey(site, "first", async () => {
       await upgradeNodes(site);
       await writeSingleCopies(site, "first");
@@ -30,7 +30,7 @@ it(
 
 it(
   "Upgrade from 19643699: nothing is lost",
-  procedure(operations, "Upgrade", (site, blocks) =>
+  procedure(upgrading, "Upgrade", (site, blocks) =>
     withHotKey(site, "second", async () => {
       await site.run(...blocks);
       await expectFinalized(site);
@@ -51,7 +51,7 @@ it(
 
 it(
   "Roll back to 0.4.0 after finalize, through a backup: nothing is lost",
-  procedure(from030, "Roll back through a backup", async (site, blocks) => {
+  procedure(oldFormats, "Roll back through a backup", async (site, blocks) => {
     await writeSingleCopies(site, "second");
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);

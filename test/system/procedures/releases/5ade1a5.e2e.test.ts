@@ -1,16 +1,16 @@
-/** The upgrade from 5ade1a5 and its rollback, as docs/operations/upgrading/first-release.md prints them. That release stores only entries and the ring. */
+/** The upgrade from 5ade1a5 and its rollback, as docs/operations/OLD_FORMATS.md prints them. That release stores only entries and the ring. */
 import { existsSync } from "node:fs";
 import { expect, it } from "vitest";
 import { pinnedStart } from "../support/first-start.ts";
 import { allKinds } from "../support/kinds.ts";
-import { commandsOf, fromFirst } from "../support/pages.ts";
+import { commandsOf, oldFormats } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectFinalized, expectNodesOf, installRelease } from "../support/upgrades.ts";
 
 const procedure = proceduresOn(
   useSite(async (site) => {
     await installRelease(site, "5ade1a5");
-    const start = commandsOf(fromFirst, "Rolling back")[1]?.lines ?? [];
+    const start = commandsOf(oldFormats, "Roll back to the first release")[1]?.lines ?? [];
     await site.runLines(start.filter((line) => !line.includes("clients")));
     await site.run(pinnedStart()[1]);
     await site.startClients();
@@ -19,11 +19,11 @@ const procedure = proceduresOn(
 
 it(
   "Rolling back to 5ade1a5: only the writes since the upgrade are lost",
-  procedure(fromFirst, "Rolling back", async (site, blocks) => {
+  procedure(oldFormats, "Roll back to the first release", async (site, blocks) => {
     await site.ledger.moreWrites();
     await site.ledger.pause();
     const from = site.ledger.now();
-    await site.run(commandsOf(fromFirst, "From the first release")[0]);
+    await site.run(commandsOf(oldFormats, "From the first release")[0]);
     expect(await site.audit()).toEqual([]);
     await site.ledger.pause();
     site.ledger.excuse(allKinds, from, site.ledger.now());
@@ -34,7 +34,7 @@ it(
 
 it(
   "From the first release: nothing is lost",
-  procedure(fromFirst, "From the first release", async (site, blocks) => {
+  procedure(oldFormats, "From the first release", async (site, blocks) => {
     await site.run(...blocks);
     await expectFinalized(site);
     expect(existsSync(site.path("data/n1/format-2"))).toBe(false);

@@ -1,4 +1,4 @@
-/** The upgrade from 996bc727 and its rollbacks, as docs/operations/upgrading/0.3.0.md prints them. `orders` is placed. */
+/** The upgrade from 996bc727 and its rollbacks, as docs/operations/OLD_FORMATS.md prints them. `orders` is placed. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -8,7 +8,7 @@ import { durable } from "#api/actors";
 import { eventually } from "#test/support/cluster";
 import { thisBuild } from "../support/builds.ts";
 import { firstStart } from "../support/first-start.ts";
-import { commandsOf, operations, from030 } from "../support/pages.ts";
+import { commandsOf, oldFormats, operations, upgrading } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectSingleCopies, withClient, writeSingleCopies } from "../support/rollbacks.ts";
 import type { Site } from "../support/site.ts";
@@ -63,7 +63,7 @@ async function expectRolledBack(site: Site, id: string): Promise<void> {
 
 it(
   "Roll back to 0.3.0 through a backup: nothing is lost",
-  procedure(from030, "Roll back through a backup", async (site, blocks) => {
+  procedure(oldFormats, "Roll back through a backup", async (site, blocks) => {
     await upgradeAndWrite(site, "first");
     await site.runLines(["quorate cluster finalize --cluster shop"]);
     await site.run(...blocks);
@@ -73,7 +73,7 @@ it(
 
 it(
   "Roll back to 0.3.0 one node at a time: nothing is lost",
-  procedure(from030, "Roll back one node at a time", async (site, blocks) => {
+  procedure(oldFormats, "Roll back one node at a time", async (site, blocks) => {
     await upgradeAndWrite(site, "second");
     await site.runLines(["quorate cluster members solo --add n2,n3 --cluster shop"]);
     await site.run(...blocks);
@@ -83,7 +83,7 @@ it(
 
 it(
   "Upgrade from 996bc727: nothing is lost",
-  procedure(operations, "Upgrade", async (site, blocks) => {
+  procedure(upgrading, "Upgrade", async (site, blocks) => {
     await site.run(...blocks);
     await expectFinalized(site);
   }),

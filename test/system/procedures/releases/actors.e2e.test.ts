@@ -1,4 +1,4 @@
-/** Workers of 996bc727 and of this release share the actors of a kind, as docs/operations/upgrading/0.3.0.md says. */
+/** Workers of 996bc727 and of this release share the actors of a kind, as docs/operations/OLD_FORMATS.md says. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

@@ -1,7 +1,7 @@
-/** The upgrade from b3d3653 and its rollbacks, as docs/operations/upgrading/0.3.0.md prints them. */
+/** The upgrade from b3d3653 and its rollbacks, as docs/operations/OLD_FORMATS.md prints them. */
 import { expect, it } from "vitest";
 import { firstStart } from "../support/first-start.ts";
-import { operations, from030 } from "../support/pages.ts";
+import { oldFormats, upgrading } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectFinalized, expectNodesOf, installRelease, upgradeNodes } from "../support/upgrades.ts";
 
@@ -14,7 +14,7 @@ const procedure = proceduresOn(
 
 it(
   "Roll back to 0.1.0: nothing is lost",
-  procedure(from030, "Roll back one node at a time", async (site, blocks) => {
+  procedure(oldFormats, "Roll back one node at a time", async (site, blocks) => {
     await upgradeNodes(site);
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);
@@ -23,7 +23,7 @@ it(
 
 it(
   "Roll back through a backup: nothing is lost",
-  procedure(from030, "Roll back through a backup", async (site, blocks) => {
+  procedure(oldFormats, "Roll back through a backup", async (site, blocks) => {
     await upgradeNodes(site);
     await site.run(...blocks);
     expect(site.outputOf("quorate backup")).not.toContain("warning");
@@ -33,7 +33,7 @@ it(
 
 it(
   "Upgrade from b3d3653: nothing is lost",
-  procedure(operations, "Upgrade", async (site, blocks) => {
+  procedure(upgrading, "Upgrade", async (site, blocks) => {
     await site.run(...blocks);
     await expectFinalized(site);
   }),

@@ -1,7 +1,7 @@
-/** The upgrade from f145fb24 and its rollbacks, as docs/operations/upgrading/0.3.0.md prints them. */
+/** The upgrade from f145fb24 and its rollbacks, as docs/operations/OLD_FORMATS.md prints them. */
 import { it } from "vitest";
 import { firstStart } from "../support/first-start.ts";
-import { operations, from030 } from "../support/pages.ts";
+import { oldFormats, upgrading } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectSingleCopies, writeSingleCopies } from "../support/rollbacks.ts";
 import { expectFinalized, expectNodesOf, installRelease, upgradeNodes } from "../support/upgrades.ts";
@@ -15,7 +15,7 @@ const procedure = proceduresOn(
 
 it(
   "Roll back to 0.2.0 through a backup: nothing is lost",
-  procedure(from030, "Roll back through a backup", async (site, blocks) => {
+  procedure(oldFormats, "Roll back through a backup", async (site, blocks) => {
     await upgradeNodes(site);
     await writeSingleCopies(site, "first");
     await site.run(...blocks);
@@ -26,7 +26,7 @@ it(
 
 it(
   "Roll back to 0.2.0 one node at a time: nothing is lost",
-  procedure(from030, "Roll back one node at a time", async (site, blocks) => {
+  procedure(oldFormats, "Roll back one node at a time", async (site, blocks) => {
     await upgradeNodes(site);
     await writeSingleCopies(site, "second");
     await site.runLines(["quorate cluster members solo --add n2,n3 --cluster shop"]);
@@ -38,7 +38,7 @@ it(
 
 it(
   "Upgrade from f145fb24: nothing is lost",
-  procedure(operations, "Upgrade", async (site, blocks) => {
+  procedure(upgrading, "Upgrade", async (site, blocks) => {
     await site.run(...blocks);
     await expectFinalized(site);
   }),

@@ -1,15 +1,14 @@
-/** The upgrade from each release of today's data format, and the rollback that its page prints. */
+/** The upgrade from each release of today's data format, and the rollback that docs/operations/UPGRADING.md prints. */
 import { describe, it } from "vitest";
-import { sameFormat, versions } from "../../../releases/commits.mjs";
+import { sameFormat } from "../../../releases/commits.mjs";
 import { firstStart } from "../support/first-start.ts";
 import { withHotKey } from "../support/hot-key.ts";
-import { commandsOf, operations, upgradeFrom } from "../support/pages.ts";
+import { commandsOf, operations, upgrading } from "../support/pages.ts";
 import { proceduresOn, useSite } from "../support/procedure.ts";
 import { expectSingleCopies, writeSingleCopies } from "../support/rollbacks.ts";
 import { expectFinalized, expectNodesOf, installRelease } from "../support/upgrades.ts";
 
 describe.each(sameFormat.slice(-Number(process.env["QUORATE_LAST_RELEASES"] ?? Infinity)))("%s", (release) => {
-  const version = versions.get(release);
   const procedure = proceduresOn(
     useSite(async (site) => {
       await installRelease(site, release);
@@ -19,7 +18,7 @@ describe.each(sameFormat.slice(-Number(process.env["QUORATE_LAST_RELEASES"] ?? I
 
   it(
     "Upgrade: nothing is lost",
-    procedure(operations, "Upgrade", (site, blocks) =>
+    procedure(upgrading, "Upgrade", (site, blocks) =>
       withHotKey(site, "first", async () => {
         await site.run(...blocks);
         await expectFinalized(site);
@@ -29,7 +28,7 @@ describe.each(sameFormat.slice(-Number(process.env["QUORATE_LAST_RELEASES"] ?? I
 
   it(
     "Roll back after finalize: nothing is lost",
-    procedure(upgradeFrom(version), `Roll back to ${version}`, (site, blocks) =>
+    procedure(upgrading, "Roll back", (site, blocks) =>
       withHotKey(site, "second", async () => {
         await expectFinalized(site);
         await writeSingleCopies(site, "second");

@@ -1,17 +1,6 @@
 /** Finds the sections and command blocks of the operator's pages that no test covers. */
 import { actionOf } from "./comments.ts";
-import {
-  backups,
-  hasCommands,
-  operations,
-  recovery,
-  type Section,
-  from020,
-  from030,
-  from040,
-  from050,
-  fromFirst,
-} from "./pages.ts";
+import { backups, hasCommands, oldFormats, operations, recovery, type Section, upgrading } from "./pages.ts";
 
 /** Why a section has no test here. Only an `exempt` section may have commands. */
 export type Excuse = { readonly reference: string } | { readonly exempt: string };
@@ -20,11 +9,8 @@ const pages: Readonly<Record<string, string>> = {
   operations,
   backups,
   recovery,
-  from020,
-  from030,
-  from040,
-  from050,
-  fromFirst,
+  upgrading,
+  oldFormats,
 };
 
 /** Returns the headings of a page that a test file follows. Only a test at the top level of its file counts, because no condition can leave it out. */

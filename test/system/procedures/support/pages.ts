@@ -8,13 +8,7 @@ export const backups = "docs/operations/BACKUPS.md";
 export const recovery = "docs/operations/RECOVERY.md";
 export const monitoring = "docs/operations/MONITORING.md";
 export const upgrading = "docs/operations/UPGRADING.md";
-export const upgradeFrom = (version: string): string => `docs/operations/upgrading/${version}.md`;
-export const from050 = "docs/operations/upgrading/0.5.0.md";
-export const from040 = "docs/operations/upgrading/0.4.0.md";
-export const from030 = "docs/operations/upgrading/0.3.0.md";
-export const from020 = "docs/operations/upgrading/0.2.0.md";
-export const from010 = "docs/operations/upgrading/0.1.0.md";
-export const fromFirst = "docs/operations/upgrading/first-release.md";
+export const oldFormats = "docs/operations/OLD_FORMATS.md";
 
 export interface Block {
   /** The text behind the opening backticks. */

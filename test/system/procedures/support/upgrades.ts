@@ -1,7 +1,7 @@
 /** What the tests of the releases that allow a rolling upgrade share. */
 import { expect } from "vitest";
 import { type Build, release, thisBuild } from "./builds.ts";
-import { type Block, commandsOf, operations } from "./pages.ts";
+import { type Block, commandsOf, upgrading } from "./pages.ts";
 import type { Site } from "./site.ts";
 
 export async function installRelease(site: Site, name: string): Promise<void> {
@@ -10,7 +10,7 @@ export async function installRelease(site: Site, name: string): Promise<void> {
 }
 
 /** The block that replaces the nodes, and the one that upgrades the clients and finalizes. */
-export const upgradeBlocks = (): Block[] => commandsOf(operations, "Upgrade");
+export const upgradeBlocks = (): Block[] => commandsOf(upgrading, "Upgrade");
 
 export function expectNodesOf(site: Site, build: Build = thisBuild): void {
   const running = ["n1", "n2", "n3"].map((name) => site.node(name)).filter(({ end }) => end === undefined);
