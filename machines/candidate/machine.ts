@@ -9,15 +9,17 @@ export type CandidateEvent =
   | { readonly type: "termEnded" }
   | { readonly type: "stop" };
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const candidateEffects = {
+  campaign: () => {},
+  startWork: () => {},
+  interruptWork: () => {},
+};
+
 export const candidateMachine = setup({
   types: { events: {} as CandidateEvent },
   delays: { retryPause: 1000 },
-  actions: {
-    // effects: carried out by the client
-    campaign: () => {},
-    startWork: () => {},
-    interruptWork: () => {},
-  },
+  actions: candidateEffects,
 }).createMachine({
   id: "candidate",
   initial: "campaigning",

@@ -34,6 +34,13 @@ export type HandoffEvent =
 const minRetryMs = 100;
 const maxRetryMs = 2000;
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const handoffEffects = {
+  compare: () => {},
+  sendBatch: () => {},
+  release: () => {},
+};
+
 export const handoffMachine = setup({
   types: { context: {} as HandoffContext, events: {} as HandoffEvent },
   delays: {
@@ -42,10 +49,7 @@ export const handoffMachine = setup({
   },
   guards: { hasDifferences: ({ event }) => event.type === "compared" && event.total > 0 },
   actions: {
-    // The host carries out these effects, and reports the end of each with an event.
-    compare: () => {},
-    sendBatch: () => {},
-    release: () => {},
+    ...handoffEffects,
 
     noteTotal: assign(({ event }) => (event.type === "compared" ? { total: event.total, checked: 0, sent: 0 } : {})),
     noteBatch: assign(({ context, event }) =>

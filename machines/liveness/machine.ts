@@ -19,12 +19,15 @@ export type LivenessEvent =
   | { readonly type: "ended" }
   | { readonly type: "stop" };
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const livenessEffects = {
+  /** The node has fallen silent, or answers again. */
+  notifyLeaders: () => {},
+};
+
 export const livenessMachine = setup({
   types: { context: {} as Readonly<Record<string, never>>, events: {} as LivenessEvent, tags: {} as "silent" },
-  actions: {
-    /** The node has fallen silent, or answers again. Carried out by the host. */
-    notifyLeaders: () => {},
-  },
+  actions: livenessEffects,
 }).createMachine({
   id: "liveness",
   context: {},

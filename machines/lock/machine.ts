@@ -32,6 +32,12 @@ export type LockEvent =
 
 const longestPauseMs = 1000;
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const lockEffects = {
+  askForLock: () => {},
+  askForRelease: () => {},
+};
+
 export const lockMachine = setup({
   types: { context: {} as LockContext, events: {} as LockEvent, tags: {} as "held" },
   delays: {
@@ -39,9 +45,7 @@ export const lockMachine = setup({
     grace: ({ event }) => (event.type === "revoked" ? event.graceMs : 0),
   },
   actions: {
-    // effects: carried out by the client
-    askForLock: () => {},
-    askForRelease: () => {},
+    ...lockEffects,
 
     // changes
     noteGrant: assign({ token: ({ context, event }) => (event.type === "granted" ? event.token : context.token) }),

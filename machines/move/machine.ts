@@ -48,6 +48,14 @@ const toUndone = { guard: "isDue", target: "abandoned" } as const;
 const otherwise = { actions: [] } as const;
 const answers = { changed: { target: "done" }, refused: { target: "abandoned" } } as const;
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const moveEffects = {
+  /** Sends the change to the ensemble's leader. The host reports the outcome with an event. */
+  request: () => {},
+  /** Stops resending the request, so that the change does not start after the survey that has allowed it is outdated. */
+  withdraw: () => {},
+};
+
 export const moveMachine = setup({
   types: { context: {} as Readonly<Record<string, never>>, events: {} as MoveEvent },
   delays: { leaderless: leaderlessMs },
@@ -59,12 +67,7 @@ export const moveMachine = setup({
     isDone: isAt("done"),
     isLeaderless: isAt("leaderless"),
   },
-  actions: {
-    /** Sends the change to the ensemble's leader. The host reports the outcome with an event. */
-    request: () => {},
-    /** Stops resending the request, so that the change does not start after the survey that has allowed it is outdated. */
-    withdraw: () => {},
-  },
+  actions: moveEffects,
 }).createMachine({
   id: "move",
   context: {},

@@ -16,6 +16,12 @@ export type SessionEvent =
   /** The client does not want it any more. */
   | { readonly type: "end" };
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const sessionEffects = {
+  giveSignal: () => {},
+  askForEnd: () => {},
+};
+
 export const sessionMachine = setup({
   types: { context: {} as SessionContext, events: {} as SessionEvent, tags: {} as "alive" },
   delays: {
@@ -23,9 +29,7 @@ export const sessionMachine = setup({
     grace: ({ event }) => (event.type === "revoked" ? event.graceMs : 0),
   },
   actions: {
-    // effects: carried out by the client
-    giveSignal: () => {},
-    askForEnd: () => {},
+    ...sessionEffects,
 
     // changes
     noteRenewal: assign({ leftMs: ({ context, event }) => (event.type === "renewed" ? event.leftMs : context.leftMs) }),

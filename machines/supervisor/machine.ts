@@ -44,6 +44,12 @@ function lastRunning(context: SupervisorContext): string {
   return context.children[context.running - 1] ?? "";
 }
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const supervisorEffects = {
+  startChild: (_: unknown, _params: { readonly child: string }) => {},
+  stopChild: (_: unknown, _params: { readonly child: string }) => {},
+};
+
 export const supervisorMachine = setup({
   types: { context: {} as SupervisorContext, events: {} as SupervisorEvent, input: {} as SupervisorInput },
   delays: { backOff: ({ context }) => backOffMs(context), settled: ({ context }) => context.settings.restartMaxMs },
@@ -60,9 +66,7 @@ export const supervisorMachine = setup({
     isAllStopped: ({ context }) => context.running === 0,
   },
   actions: {
-    // effects: carried out by the host
-    startChild: (_: unknown, _params: { readonly child: string }) => {},
-    stopChild: (_: unknown, _params: { readonly child: string }) => {},
+    ...supervisorEffects,
 
     // changes
     countUp: assign({ running: ({ context }) => context.running + 1 }),

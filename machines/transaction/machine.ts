@@ -17,18 +17,20 @@ export type TransactionEvent =
   /** The timeout has passed, or the caller's signal has fired. */
   | { readonly type: "interrupted" };
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const transactionEffects = {
+  runWork: () => {},
+  endAttempt: () => {},
+  sendCommit: () => {},
+  sendCheck: () => {},
+  askForTurn: () => {},
+};
+
 export const transactionMachine = setup({
   types: { events: {} as TransactionEvent },
   // The client replaces this delay by the pause that the leader has asked for.
   delays: { conflictPause: 10 },
-  actions: {
-    // The client implements these effects.
-    runWork: () => {},
-    endAttempt: () => {},
-    sendCommit: () => {},
-    sendCheck: () => {},
-    askForTurn: () => {},
-  },
+  actions: transactionEffects,
 }).createMachine({
   id: "transaction",
   initial: "running",

@@ -11,17 +11,19 @@ export type WorkerEvent =
   | { readonly type: "drained" }
   | { readonly type: "stop" };
 
+/** The host carries out these effects. Without a host, they do nothing. */
+export const workerEffects = {
+  openSession: () => {},
+  takeJobs: () => {},
+  takeNoEffects: () => {},
+  awaitJobs: () => {},
+  abortEffects: () => {},
+};
+
 export const workerMachine = setup({
   types: { events: {} as WorkerEvent },
   delays: { retryPause: 500, grace: 5000 },
-  actions: {
-    // The worker carries out these effects.
-    openSession: () => {},
-    takeJobs: () => {},
-    takeNoEffects: () => {},
-    awaitJobs: () => {},
-    abortEffects: () => {},
-  },
+  actions: workerEffects,
 }).createMachine({
   id: "worker",
   initial: "opening",

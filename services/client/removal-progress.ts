@@ -1,4 +1,5 @@
 /** Tells from a survey of all ensembles whether the removal of a node is moving its peers, so that the default timeout can begin again. */
+import type { PeerState } from "#machines/peer/machine";
 import { type EnsembleName, type NodeName, nodeOf } from "#protocol/identifiers";
 import { isMember } from "#protocol/consensus/fact";
 import { statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
@@ -13,6 +14,6 @@ export function ensemblesOn(replies: SurveyReplies, node: NodeName): ReadonlySet
 export function isCopying(replies: SurveyReplies, ensembles: ReadonlySet<EnsembleName>): boolean {
   return [...statusesOf(replies)].some(
     ({ ensemble, peer, state, views }) =>
-      ensembles.has(ensemble) && state === "following" && !isMember(peer, views.slice(-1)),
+      ensembles.has(ensemble) && state === ("following" satisfies PeerState) && !isMember(peer, views.slice(-1)),
   );
 }

@@ -10,7 +10,7 @@ import { reapFloorKey } from "#protocol/consensus/reap-floor";
 import { isInternalKey } from "#protocol/operations/stored-key";
 import type { Clock, ReadResult } from "#protocol/ports";
 import type { TreeAnswer, Question } from "#machines/exchange/comparison";
-import { exchangeMachine } from "#machines/exchange/machine";
+import { exchangeEffects, exchangeMachine } from "#machines/exchange/machine";
 import { hasPartnerLeft, isReplaced, missingReason } from "#machines/exchange/steps";
 import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
 import { type SegmentPage, treeHeight } from "#protocol/consensus/tree";
@@ -131,7 +131,7 @@ export class ExchangeRunner {
     const isRunning = () => running !== null && this.#running === running;
     const timeoutMs = ports.timeoutMs();
     const pace = new SyncPace();
-    const machine = hosted(exchangeMachine, {
+    const machine = hosted(exchangeMachine, exchangeEffects, {
       actions: {
         ask: (_, ask: ExchangeAsk) => {
           this.#requests.ask(ask);

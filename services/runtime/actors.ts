@@ -32,6 +32,13 @@ export interface RunOptions<Logic extends AnyActorLogic> {
 type Effects = Readonly<Record<string, (args: { readonly self: AnyActorRef }, params: unknown) => void>>;
 type Delays = Readonly<Record<string, (args: { readonly self: AnyActorRef; readonly context: unknown }) => number>>;
 
+type Provided<Logic extends AnyStateMachine> = Required<Parameters<Logic["provide"]>[0]>;
+
+/** An implementation of each effect that a chart declares in `Declared`, such as `peerEffects`. */
+export type EffectsOf<Logic extends AnyStateMachine, Declared> = {
+  readonly [Name in keyof Declared]: NonNullable<Provided<Logic>["actions"][Name & keyof Provided<Logic>["actions"]]>;
+};
+
 /** A shared machine, plus the action and delay implementations of one actor. */
 export interface Hosted<Logic extends AnyStateMachine> {
   readonly logic: Logic;
@@ -47,18 +54,20 @@ const hostOf = new WeakMap<AnyActorRef, { readonly effects: Effects; readonly de
  * Works like `machine.provide` for one actor, but is cheaper. Each call of `provide` makes XState rebuild every transition, which costs as much as
  * several hundred steps. So `provide` is called only once, with actions and delays that look up their implementation by actor, and all actors share
  * the resulting machine.
+ * @param declared the chart's table of effects. The compiler requires an action for each of them.
  */
-export function hosted<Logic extends AnyStateMachine>(
+export function hosted<Logic extends AnyStateMachine, Declared extends object>(
   machine: Logic,
+  declared: Declared,
   implementations: {
-    readonly actions: NonNullable<Parameters<Logic["provide"]>[0]["actions"]>;
+    readonly actions: NoInfer<EffectsOf<Logic, Declared>>;
     /** Overrides the machine's delays. Each function is called when its delay starts, and returns milliseconds. */
-    readonly delays?: NonNullable<Parameters<Logic["provide"]>[0]["delays"]>;
+    readonly delays?: Provided<Logic>["delays"];
   },
 ): Hosted<Logic> {
   const effects = implementations.actions as unknown as Effects;
   const delays = (implementations.delays ?? {}) as unknown as Delays;
-  const names = Object.keys(effects);
+  const names = Object.keys(declared);
   const delayNames = Object.keys(delays);
   const key = [...names, "|", ...delayNames].join(" ");
   const known = shared.get(machine) ?? new Map<string, AnyStateMachine>();

@@ -5,6 +5,7 @@
  * Slow disk writes are also logged.
  */
 import type { ErrorCode } from "#common/errors";
+import type { PeerState } from "#machines/peer/machine";
 import { hasEffects, type RingCallKind } from "#protocol/ring/ring-messages";
 import type { NodeVitals } from "#protocol/trace";
 import type { ResponseCode } from "#protocol/messages";
@@ -147,7 +148,7 @@ export class Metrics {
     this.#isMeasuring = true;
     const { peers, problems, connected, refused, ring, membership } = status;
     const leading = peers.filter(({ serving }) => serving).length;
-    const following = peers.filter(({ state }) => state === "following").length;
+    const following = peers.filter(({ state }) => state === ("following" satisfies PeerState)).length;
     return [
       gauge(
         "quorate_ready",

@@ -1,6 +1,7 @@
 /** Runs the supervisor chart, and starts and stops its children. Source: riak_ensemble "Process hierarchy". */
 import type { Actor } from "xstate";
-import { supervisorMachine } from "#machines/supervisor/machine";
+import { type StateOf, topState } from "#machines/states";
+import { supervisorEffects, supervisorMachine } from "#machines/supervisor/machine";
 import type { Clock, Log } from "#protocol/ports";
 import { messageOf } from "#common/realms";
 import type { Settings } from "#protocol/settings";
@@ -40,7 +41,7 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
-    const machine = hosted(supervisorMachine, {
+    const machine = hosted(supervisorMachine, supervisorEffects, {
       actions: {
         startChild: (_, { child }: { readonly child: string }) => this.#startChild(child),
         stopChild: (_, { child }: { readonly child: string }) => this.#stopChild(child),
@@ -60,9 +61,8 @@ export class Supervisor {
   }
 
   /** The chart's top-level state: `starting`, `running`, `restarting`, `backOff`, `stopping` or `stopped`. */
-  get state(): string {
-    const { value } = this.#actor.getSnapshot();
-    return typeof value === "string" ? value : (Object.keys(value)[0] ?? "");
+  get state(): StateOf<typeof supervisorMachine> {
+    return topState(this.#actor.getSnapshot().value);
   }
 
   start(): void {

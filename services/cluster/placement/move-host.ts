@@ -1,7 +1,7 @@
 /** Runs the chart of one move, and sends its change to the leader of the ensemble. */
 import type { Actor } from "xstate";
 import { QuorateError } from "#common/errors";
-import { type MoveEvent, moveMachine, type MoveStage } from "#machines/move/machine";
+import { type MoveEvent, moveEffects, moveMachine, type MoveStage } from "#machines/move/machine";
 import type { Move } from "#protocol/cluster/placement";
 import type { NodeName } from "#protocol/identifiers";
 import type { Clock, Log } from "#protocol/ports";
@@ -34,7 +34,7 @@ export class MoveHost {
     this.#ports = ports;
     const id = `move:${ensemble}/${self}`;
     const actions = { request: () => this.#sendAfterStep(), withdraw: () => this.#request?.abort() };
-    this.#actor = makeChart(hosted(moveMachine, { actions }), {
+    this.#actor = makeChart(hosted(moveMachine, moveEffects, { actions }), {
       id,
       clock,
       ended: () => {

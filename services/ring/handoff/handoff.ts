@@ -1,7 +1,7 @@
 /** Runs the handoff chart for one other node, and remembers how much that node has acknowledged. */
 import type { Actor } from "xstate";
 import { invariant, InvariantError } from "#common/errors";
-import { type HandoffContext, type HandoffEvent, handoffMachine } from "#machines/handoff/machine";
+import { type HandoffContext, type HandoffEvent, handoffEffects, handoffMachine } from "#machines/handoff/machine";
 import type { NodeName } from "#protocol/identifiers";
 import type { RingTransfer } from "#protocol/ring/ring-status";
 import { hosted, makeChart } from "../../runtime/actors.ts";
@@ -94,7 +94,7 @@ export class Handoff {
         }),
     };
     const id = `handoff:to-${this.#to}/${self}`;
-    const actor = makeChart(hosted(handoffMachine, { actions }), {
+    const actor = makeChart(hosted(handoffMachine, handoffEffects, { actions }), {
       id,
       clock,
       crashed: (error) => replica.fail(error),

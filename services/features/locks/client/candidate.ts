@@ -1,5 +1,5 @@
 /** `election.run`: runs the candidate's statechart, and implements its actions. */
-import { candidateMachine, type CandidateEvent } from "#machines/candidate/machine";
+import { candidateEffects, candidateMachine, type CandidateEvent } from "#machines/candidate/machine";
 import { QuorateError } from "#common/errors";
 import { onAbort } from "#common/waits";
 import type { Clock } from "#protocol/ports";
@@ -77,7 +77,12 @@ export async function runCandidate(
     end();
   };
   const id = `candidate:${name}`;
-  const actor = makeChart(hosted(candidateMachine, { actions }), { id, clock, crashed, ended: () => end() });
+  const actor = makeChart(hosted(candidateMachine, candidateEffects, { actions }), {
+    id,
+    clock,
+    crashed,
+    ended: () => end(),
+  });
   actor.start();
   await ended.finally(onAbort(signal, () => send("stop")));
   if (errors.length > 0) throw errors[0];

@@ -1,0 +1,31 @@
+/**
+ * Divides the ids of a peer's requests, so that the id of a reply identifies its receiver. Ids travel between nodes of
+ * different releases, and a follower recognises `diskCheckReq`.
+ *
+ *   firstReq - 1                          the questions of a fixed member on another directory (PROTOCOL R33)
+ *   firstReq + n                          the rounds of the chart
+ *   firstReq + exchangeReqs + n           the exchange
+ *   firstReq + kvReqs + n                 the rounds of the leader's data plane
+ *   firstReq + kvReqs + checkReqs + n     the leader's checks of its followers' progress
+ *   diskCheckReq                          the leader's checks of its followers' disks
+ */
+import type { Random } from "#protocol/ports";
+
+export const exchangeReqs = 2 ** 42;
+export const kvReqs = 2 ** 43;
+/** The id of a check is this number plus the id below which it asks about puts, so a late reply needs no record. */
+export const checkReqs = 2 ** 42;
+const reqsPerPeer = 2 ** 44;
+/** This id, which is above all others, marks a check that asks about no put. The follower replies after a write. */
+export const diskCheckReq = 2 ** 52;
+
+/** A peer's first id is random, so that replies to an earlier boot match no open request. It stays below 2^50. */
+export function drawFirstReq(random: Random): number {
+  return 1 + random.below(2 ** 5) * reqsPerPeer + random.below(2 ** 40);
+}
+
+/** Returns the part of a peer that gets the reply to `req`. */
+export function receiverOf(req: number, firstReq: number): "chart" | "exchange" | "dataPlane" {
+  if (req >= firstReq + kvReqs) return "dataPlane";
+  return req >= firstReq + exchangeReqs ? "exchange" : "chart";
+}
