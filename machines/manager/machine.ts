@@ -8,290 +8,30 @@
  *              leaving -> enabled                   an operator has cancelled the removal
  *
  * What it knows is durable before it is acted on: `save` stands before `apply` and `answer`, and the host's outbox keeps that
- * order. Effects are named actions with plain data; without a host they do nothing.
+ * order.
+ *
+ * setup.ts names the guards, changes and effects. effects.ts has the effects with their parameters, and transitions.ts
+ * the transitions that several states share.
  */
-import { assign, setup } from "quorate-xstate";
-import type { ClusterState } from "#protocol/cluster/cluster-state";
-import type { ErrorCode } from "#common/errors";
 import { ignore } from "../ignore.ts";
+import type { StateOf } from "../states.ts";
+import { joinParams, refuse, refuseSecondJoin } from "./context.ts";
+import type { CallAnswerParams, JoinParams } from "./types.ts";
+import { askAll, askTarget, confirmChange, failChange, refuseEnabled, reportRefusal } from "./effects.ts";
+import { type ManagerArgs, managerSetup, on } from "./setup.ts";
 import {
-  accept,
-  adopt,
-  answerOk,
-  begin,
-  beginEnable,
-  beginJoin,
-  isCurrentJoin,
-  isLeavingBy,
-  isMemberOf,
-  isNews,
-  isOwnPlace,
-  isRemovedBy,
-  isStaying,
-  isTaken,
-  isTarget,
-  joinClusterOf,
-  joinParams,
-  joinWhatIsThere,
-  makeCluster,
-  markRemoved,
-  merge,
-  noteAnswer,
-  propose,
-  refuse,
-  refuseCall,
-  refuseSecondJoin,
-  removedMessage,
-  takeRecord,
-} from "./context.ts";
-import { clusterToJoin, haveAllAccepted, mayAccept, mayPropose, describeBlocker, withAnswer } from "./first-start.ts";
-import type {
-  CallAnswerParams,
-  AskClusterParams,
-  JoinParams,
-  ManagerContext,
-  ManagerEvent,
-  ManagerEventOf,
-  ManagerInput,
-  WaitParams,
-} from "./types.ts";
-
-interface ManagerArgs {
-  readonly context: ManagerContext;
-  readonly event: ManagerEvent;
-}
-
-/** Narrows the event; the chart names these only where that event occurs. */
-function on<T extends ManagerEvent["type"], R>(run: (context: ManagerContext, event: ManagerEventOf<T>) => R) {
-  return ({ context, event }: ManagerArgs): R => run(context, event as ManagerEventOf<T>);
-}
-
-/** For the events that bring a cluster state. */
-function withState<R>(run: (context: ManagerContext, state: ClusterState) => R) {
-  return on<"gossiped" | "reported", R>((context, { state }) => run(context, state));
-}
-
-const managerSetup = setup({
-  types: {
-    context: {} as ManagerContext,
-    events: {} as ManagerEvent,
-    input: {} as ManagerInput,
-    tags: {} as "member",
-  },
-  delays: {
-    gossipInterval: ({ context }) => context.settings.gossipMs,
-    /** How long other nodes have to say that the cluster exists already. */
-    surveyTime: ({ context }) => context.settings.quorumTimeoutMs,
-    /** How long the node waits for further answers, once it has those that it needs. */
-    lastAnswerTime: ({ context }) => context.settings.quorumTimeoutMs / 8,
-    callTimeout: ({ context }) => context.change?.timeoutMs ?? 0,
-  },
-  guards: {
-    isRemovedRecord: on<"loaded", boolean>((_, { record }) => record?.phase === "removed"),
-    isMemberRecord: on<"loaded", boolean>((_, { record }) => record?.phase === "member"),
-    isSelf: on<"join", boolean>((context, { target }) => target === context.self),
-    /** Its first members are known, by its options or because it has accepted a proposal of theirs. */
-    isFirstStart: on<"loaded", boolean>((_, { members, record }) => members.length > 0 || record?.phase === "accepted"),
-    hasFirstMembers: ({ context }) => context.members.length > 0,
-    mayJoin: ({ context }) => clusterToJoin(context) !== undefined,
-    mayPropose: ({ context }) => mayPropose(context),
-    haveAllAccepted: ({ context }) => haveAllAccepted(context),
-    completes: on<"clusterAnswered", boolean>((context, { answer }) => haveAllAccepted(withAnswer(context, answer))),
-    isLastAnswer: on<"clusterAnswered", boolean>((context, { answer }) => {
-      const after = withAnswer(context, answer);
-      return mayPropose(after) || clusterToJoin(after) !== undefined;
-    }),
-    isProposal: on<"clusterAnswered", boolean>((context, { answer }) => mayAccept(context, answer)),
-    hasTakenIn: on<"clusterAnswered", boolean>((context, { answer }) => isMemberOf(context, answer.state)),
-    isOwnPlace: on<"clusterAnswered", boolean>(isOwnPlace),
-    isTaken: on<"clusterAnswered", boolean>(isTaken),
-    isTargetEnabled: on<"clusterAnswered", boolean>(
-      (context, event) => isTarget(context, event) && event.answer.state?.enabled === true,
-    ),
-    isTarget: on<"clusterAnswered", boolean>(isTarget),
-    isTakenIn: on<"joinAnswered", boolean>(
-      (context, event) => isCurrentJoin(context, event) && event.code === "ok" && isMemberOf(context, event.state),
-    ),
-    isInDoubt: on<"joinAnswered", boolean>(
-      (context, event) => isCurrentJoin(context, event) && (event.code === "ok" || event.code === "UNKNOWN_OUTCOME"),
-    ),
-    isCurrentJoin: on<"joinAnswered", boolean>(isCurrentJoin),
-    isFirstJoin: on<"joinAnswered", boolean>(
-      (context, event) => isCurrentJoin(context, event) && context.members.length > 0,
-    ),
-    namesSelf: withState((context, state) => isMemberOf(context, state)),
-    removesSelf: withState(isRemovedBy),
-    isStaying: ({ context }) => isStaying(context),
-    marksLeaving: withState(isLeavingBy),
-    isNews: withState(isNews),
-  },
-  actions: {
-    // effects: carried out by the host
-    load: () => {},
-    save: () => {},
-    /** Starts and stops peers by difference against what the state wants; after `save`. */
-    apply: () => {},
-    answer: (_: unknown, _params: CallAnswerParams) => {},
-    askCluster: (_: unknown, _params: AskClusterParams) => {},
-    askRoot: (_: unknown, _params: JoinParams) => {},
-    /** Sends the accepted proposal, if any, to the other first members. Runs after `save`. */
-    notifyMembers: () => {},
-    reportWait: (_: unknown, _params: WaitParams) => {},
-    gossip: () => {},
-    /** Tells others at once what this node alone knows. */
-    spread: (_: unknown, _params: { readonly state: ClusterState }) => {},
-    reportRemoval: () => {},
-    close: () => {},
-
-    // changes
-    takeRecord: assign(on<"loaded", Partial<ManagerContext>>(takeRecord)),
-    takeSettings: assign(on<"settingsChanged", Partial<ManagerContext>>((_, { settings }) => ({ settings }))),
-    beginEnable: assign(on<"enable", Partial<ManagerContext>>(beginEnable)),
-    beginJoin: assign(on<"join", Partial<ManagerContext>>(beginJoin)),
-    joinCluster: assign(
-      on<"clusterAnswered", Partial<ManagerContext>>((context, { answer }) => joinClusterOf(context, answer)),
-    ),
-    joinWhatIsThere: assign(({ context }) => joinWhatIsThere(context)),
-    noteAnswer: assign(on<"clusterAnswered", Partial<ManagerContext>>(noteAnswer)),
-    propose: assign(({ context }) => propose(context)),
-    accept: assign(on<"clusterAnswered", Partial<ManagerContext>>(accept)),
-    begin: assign(({ context }) => begin(context)),
-    makeCluster: assign(({ context }) => makeCluster(context)),
-    adopt: assign(withState(adopt)),
-    adoptCluster: assign(
-      on<"clusterAnswered", Partial<ManagerContext>>((context, { answer }) =>
-        answer.state === null ? {} : adopt(context, answer.state),
-      ),
-    ),
-    adoptAnswer: assign(
-      on<"joinAnswered", Partial<ManagerContext>>((context, { state }) =>
-        state === null ? {} : adopt(context, state),
-      ),
-    ),
-    merge: assign(withState(merge)),
-    markRemoved: assign(({ context }) => markRemoved(context)),
-    endChange: assign({ change: null, answers: [] }),
-  },
-});
-
-// Shared pieces -------------------------------------------------------------------------------------------------------
-
-const confirmChange = { type: "answer", params: ({ context }: ManagerArgs) => answerOk(context) } as const;
-
-/** Answers the call whose change is under way with an error. */
-function failChange(code: ErrorCode, message: (context: ManagerContext) => string) {
-  return {
-    type: "answer",
-    params: ({ context }: ManagerArgs): CallAnswerParams => refuse(context, code, message(context)),
-  } as const;
-}
-
-/** Answers a new call with an error, and begins no change. */
-function rejectCall(code: ErrorCode, message: (context: ManagerContext) => string) {
-  return {
-    type: "answer",
-    params: on<"enable" | "join", CallAnswerParams>((context, event) => refuseCall(event, code, message(context))),
-  } as const;
-}
-
-const clusterOf = (context: ManagerContext): string => context.record?.state?.id ?? "";
-const refuseSelf = rejectCall("INVALID_ARGUMENT", ({ self }) => `node ${self} cannot join itself; name another node`);
-const refuseBusy = rejectCall(
-  "CHANGE_IN_PROGRESS",
-  ({ self }) => `node ${self} is busy with another change; ask again`,
-);
-const refuseEnabled = rejectCall(
-  "ALREADY_ENABLED",
-  (context) => `node ${context.self} is in cluster ${clusterOf(context)}`,
-);
-const refuseRemoved = rejectCall("NOT_A_MEMBER", (context) => removedMessage(context.self, clusterOf(context)));
-const refuseLoading = rejectCall("UNAVAILABLE", ({ self }) => `node ${self} is starting; ask again`);
-
-const busyRefusal = {
-  actions: [refuseBusy],
-  description: "It refuses the call, because another change is under way.",
-} as const;
-
-const loadingRefusal = {
-  actions: [refuseLoading],
-  description: "It refuses the call, because it is still starting.",
-} as const;
-
-const removedRefusal = {
-  actions: [refuseRemoved],
-  description: "It refuses the call, because it was removed.",
-} as const;
-
-const selfJoinRefusal = { guard: "isSelf", actions: [refuseSelf], description: "It refuses to join itself." } as const;
-
-const takenIn = {
-  guard: "namesSelf",
-  target: "#manager.enabled",
-  actions: ["adopt", "save", "apply"],
-  description: "Another node's cluster state lists it as a member.",
-} as const;
-const removal = {
-  guard: "removesSelf",
-  target: "#manager.removed",
-  actions: ["merge", "markRemoved", "save", "apply"],
-  description: "The root ensemble has taken it out of the cluster.",
-} as const;
-const merged = {
-  guard: "isNews",
-  actions: ["merge", "save", "apply"],
-  description: "Another node has sent a newer cluster state, so it starts and stops its peers to match.",
-} as const;
-const spreadNews = { type: "spread", params: withState((_, state) => ({ state })) } as const;
-const mergedReport = {
-  guard: "isNews",
-  actions: ["merge", "save", "apply", spreadNews],
-  description: "One of its own peers has news, which it saves and tells the other nodes.",
-} as const;
-const askAll = { type: "askCluster", params: { node: "" } } as const;
-const allAccepted = {
-  guard: "haveAllAccepted",
-  target: "#manager.enabled",
-  actions: ["begin", "save", "apply"],
-  description: "All first members have accepted the proposal, so the cluster exists.",
-} as const;
-const proposeOrAsk = [
-  {
-    guard: "mayPropose",
-    target: "#manager.forming",
-    reenter: true,
-    actions: ["propose", "save"],
-    description: "No first member is in a cluster, so it proposes a new one.",
-  },
-  {
-    target: "#manager.forming",
-    reenter: true,
-    actions: [
-      { type: "reportWait", params: ({ context }: ManagerArgs): WaitParams => ({ reason: describeBlocker(context) }) },
-    ],
-    description: "There is no cluster to join yet, so it asks again.",
-  },
-] as const;
-/** A first member has no caller to tell, so it reports the refusal and tries again. */
-const reportRefusal = {
-  type: "reportWait",
-  params: on<"joinAnswered", WaitParams>((_, { message }) => ({ reason: message })),
-} as const;
-const askTarget = {
-  type: "askCluster",
-  params: ({ context }: ManagerArgs): AskClusterParams => ({ node: context.change?.target ?? "" }),
-} as const;
-
-const resting = managerSetup.createStateConfig({
-  meta: { purpose: "The node sends its cluster state to other nodes at intervals." },
-  entry: ["gossip"],
-  after: {
-    gossipInterval: {
-      target: "resting",
-      reenter: true,
-      description: "It is time to send its cluster state to other nodes.",
-    },
-  },
-});
+  allAccepted,
+  busyRefusal,
+  loadingRefusal,
+  merged,
+  mergedReport,
+  proposeOrAsk,
+  removal,
+  removedRefusal,
+  resting,
+  selfJoinRefusal,
+  takenIn,
+} from "./transitions.ts";
 
 export const managerMachine = managerSetup.createMachine({
   id: "manager",
@@ -641,3 +381,4 @@ export const managerMachine = managerSetup.createMachine({
 });
 
 export type ManagerMachine = typeof managerMachine;
+export type ManagerState = StateOf<ManagerMachine>;

@@ -1,5 +1,6 @@
 /** Brings a starting node into its cluster, and waits until it is ready. */
 import { QuorateError } from "#common/errors";
+import type { ManagerState } from "#machines/manager/machine";
 import type { NodeName } from "#protocol/identifiers";
 import type { Clock } from "#protocol/ports";
 import type { QuorateNode } from "../types/public-types.ts";
@@ -30,7 +31,8 @@ export async function enterCluster(
   clock: Clock,
 ): Promise<void> {
   if (mode.kind === "members") return node.whenJoined({ timeoutMs: maxTimeoutMs, signal });
-  const isIn = (): boolean => ["enabled", "leaving"].includes(node.status().membership.state);
+  const memberStates: readonly string[] = ["enabled", "leaving"] satisfies ManagerState[];
+  const isIn = (): boolean => memberStates.includes(node.status().membership.state);
   const others = mode.kind === "join" ? mode.nodes.filter((other) => other !== node.name) : [];
   for (let tries = 0; mode.kind !== "stay" && !isIn(); tries += 1) {
     try {
