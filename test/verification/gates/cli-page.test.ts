@@ -1,5 +1,9 @@
-/** docs/reference/CLI.md names every command and flag of the real program, and no others. */
+/**
+ * docs/reference/CLI.md names every command and flag of the real program, and no others. Its tables of options are those
+ * of `--help`, and `npm run docs:cli` writes them.
+ */
 import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { expect, it, vi } from "vitest";
 import { runCli } from "#cli/program";
@@ -8,15 +12,19 @@ interface Usage {
   /** The words after `quorate`. The program itself has none. */
   readonly words: readonly string[];
   readonly flags: readonly string[];
+  /** Each option as `--help` prints it. */
+  readonly options: readonly { readonly term: string; readonly meaning: string }[];
   readonly isGroup: boolean;
 }
 
-const page = readFileSync(new URL("../../../docs/reference/CLI.md", import.meta.url), "utf8");
+const path = fileURLToPath(new URL("../../../docs/reference/CLI.md", import.meta.url));
 
 function usagesOf(command: Command, words: readonly string[]): Usage[] {
-  const options = command.createHelp().visibleOptions(command);
+  const help = command.createHelp();
+  const visible = help.visibleOptions(command);
+  const options = visible.map((option) => ({ term: option.flags, meaning: help.optionDescription(option) }));
   return [
-    { words, flags: options.flatMap(({ long }) => long ?? []), isGroup: command.commands.length > 0 },
+    { words, flags: visible.flatMap(({ long }) => long ?? []), options, isGroup: command.commands.length > 0 },
     ...command.commands.flatMap((inner) => usagesOf(inner, [...words, inner.name()])),
   ];
 }
@@ -36,6 +44,40 @@ async function realProgram(): Promise<Command> {
 
 const usages = usagesOf(await realProgram(), []);
 
+function rowsOf(name: string): string[] {
+  const usage = usages.find(({ words }) => words.join(" ") === name);
+  if (usage === undefined) throw new Error(`the page has a table for "${name}", which is no command`);
+  return usage.options
+    .filter(({ term }) => !/--(?:help|json|yes)$/.test(term))
+    .map(({ term, meaning }) => {
+      // The default of --jobs depends on the machine that prints the help.
+      const text = (term.startsWith("--jobs ") ? meaning.replace(/\d+\)$/, "one for each core)") : meaning)
+        .replaceAll(/(?<![\w-])--[a-z][\w-]*|\S*<[^>]+>\S*/g, "`$&`")
+        .replaceAll(/docs\/reference\/(\w+\.md)/g, "[$1]($1)");
+      return `\`${term}\` | ${text}`;
+    });
+}
+
+/** The options of this command are those that every client has. Only its own table lists them. */
+const plainClient = "cluster health";
+
+function tableOf(names: readonly string[]): string {
+  const shared = names.includes(plainClient) ? [] : rowsOf(plainClient);
+  const rows = [...new Set(names.flatMap(rowsOf))].filter((row) => !shared.includes(row));
+  const lines = rows.map((row) => {
+    const owners = names.filter((name) => rowsOf(name).includes(row));
+    const prefix = owners.length < names.length ? `\`${owners.join("`, `")}\`: ` : "";
+    return `| ${row.replace(" | ", ` | ${prefix}`)} |\n`;
+  });
+  return `| Option | Meaning |\n|---|---|\n${lines.join("")}`;
+}
+
+/** The page with a current table below each comment such as `<!-- options: lock, elect -->`. */
+const page = readFileSync(path, "utf8").replaceAll(
+  /^(<!-- options: (.+) -->\n\n)(?:\|.*\n)*/gm,
+  (_, comment: string, names: string) => comment + tableOf(names.split(", ")),
+);
+
 const flagsIn = (text: string): string[] => text.match(/(?<![\w-])--[a-z][\w-]*/g) ?? [];
 
 /** A flag counts in the section of its command, and in those that describe the flags of many commands. */
@@ -51,6 +93,10 @@ function missingIn(text: string): string[] {
     return flags.filter((flag) => !named.includes(flag)).map((flag) => `${name} ${flag}`);
   });
 }
+
+it("the tables of options are up to date", async () => {
+  await expect(page).toMatchFileSnapshot(path);
+});
 
 it("the page has a section for every command, with its subcommands and flags", () => {
   expect(missingIn(page)).toEqual([]);
@@ -71,7 +117,7 @@ it.each([
   ["## quorate draw", "quorate draw"],
   ["quorate kv settle", "quorate kv settle"],
   ["`--overview`", "quorate draw --overview"],
-  ["`--runner NAME` | `vitest`", "quorate coverage --runner"],
+  ["`--runner <name>` | test runner", "quorate coverage --runner"],
 ])("a page without %s fails", (removed, missing) => {
   expect(missingIn(page.replaceAll(removed, ""))).toEqual([missing]);
 });
