@@ -1,5 +1,5 @@
 // @module-tag quick
-/** Source: docs/reference/GUARANTEES.md, "Availability". The gate's step `worlds` draws more. */
+/** Source: docs/internals/SIMULATOR.md, "Laws of availability". The gate's step `worlds` draws more. */
 import { expect, test } from "vitest";
 import { brokenLaws } from "./laws.mjs";
 import * as sources from "./sources.ts";

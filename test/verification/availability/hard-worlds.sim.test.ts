@@ -1,4 +1,4 @@
-/** Source: docs/reference/GUARANTEES.md, "Availability". */
+/** Source: docs/internals/SIMULATOR.md, "Laws of availability". */
 import { expect, test } from "vitest";
 import { hardWorlds } from "./hard-worlds.mjs";
 import { brokenLaws } from "./laws.mjs";

@@ -1,4 +1,4 @@
-/** Open loops beyond the capacity: docs/reference/LIMITS.md, "Overload". */
+/** Open loops beyond the capacity: docs/reference/SETTINGS.md, "Overload". */
 import { expect, test } from "vitest";
 import type { QuorateError } from "#common/errors";
 import type { Settings } from "#protocol/settings";
