@@ -16,10 +16,12 @@ const coveredDiskMs = 200;
 const turnShare = 0.5;
 /** On a busy disk, a promise waits for the running write, and then shares a batch with objects, whose log has an fsync of its own. */
 const writesPerBusyPromise = 3;
+/** The backoff lets an election finish despite delays that this peer cannot measure: a slow network, or another member's disk. */
 const firstBackoffMs = 250;
 /** A follower resets its backoff once it has been in sync with a leader for this multiple of the backoff. */
 const stableBackoffs = 4;
 const maxExtensionMs = 30_000;
+/** A write that outlasts the follower's timeout by this much indicates a hung disk. By default, that is after 1.2 s. */
 const lateWriteGraceMs = 750;
 /** A reply that takes longer is more likely due to a hang than to distance. */
 const maxUsualReplyMs = 2500;

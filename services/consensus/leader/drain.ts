@@ -1,4 +1,7 @@
-/** Waits, with a timeout, until a leader that is stepping down has finished its running operations. */
+/**
+ * Waits, with a timeout, until a leader that is stepping down has finished its running operations. Without the wait, a
+ * handover would leave their outcomes unknown.
+ */
 import type { Clock, TimerHandle } from "#protocol/ports";
 
 export interface DrainPorts {

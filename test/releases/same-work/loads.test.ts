@@ -1,4 +1,4 @@
-/** The comparison of loads keeps its bounds, and excuses only what is listed. Source: docs/internals/GATE.md. */
+/** The comparison of loads keeps its bounds, and excuses only what is listed. Source: docs/internals/RELIABILITY.md. */
 import { expect, it } from "vitest";
 import { complaintsAbout } from "./complaints.mjs";
 import { differences } from "./differences.mjs";
