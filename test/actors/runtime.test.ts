@@ -113,6 +113,19 @@ it.each([
   expect((await read(kid))?.expiresAt).toBe(isKept ? runtime.now + 120_000 : undefined);
 });
 
+it("an expiry spares an actor that has taken the id since the expired record was read", async () => {
+  const { runtime, records, save, read } = runtimeIn(store, counting);
+  await save({ a: actorWith([], { status: "done", expiresAt: 5 }) });
+  const fetch = records.fetch.bind(records);
+  vi.spyOn(records, "fetch").mockImplementationOnce(async (...args) => {
+    const expired = await fetch(...args);
+    await save({ a: actorWith([], { life: "next" }) });
+    return expired;
+  });
+  await runtime.serve(readWake(records.keys.wake("steps", 5, "a")), 5);
+  expect((await read())?.life).toBe("next");
+});
+
 it("a wake key is deleted only if its actor does not account for it", async () => {
   const { runtime, records, call, save } = runtimeIn(store, counting);
   const [own, stray] = [records.keys.wake("steps", 9, "a"), records.keys.wake("steps", 5, "a")];

@@ -154,3 +154,13 @@ it("a closed session is over while another user has one of the same name", () =>
   for (const ttlMs of [3000, 0]) renew(ttlMs);
   expect([sessions.isAlive("s", 3000, ann), sessions.get("s", ann)]).toEqual([false, undefined]);
 });
+
+it.each([
+  [3000, 8000],
+  [8000, 3000],
+])("a session of %i ms that is renewed for %i ms has the new lifetime (L3)", (firstMs, ms) => {
+  const { sessions, renew, msWhile } = tableWith();
+  renew(firstMs);
+  renew(ms);
+  expect(msWhile(() => sessions.get("s") !== undefined)).toBe(ms);
+});

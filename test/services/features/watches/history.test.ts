@@ -27,3 +27,16 @@ it("a value does not share the memory of its frame", () => {
   const frame = Uint8Array.of(1, 2, 3, 4);
   expect([...replayed(frame.subarray(1, 3), 0, () => frame.fill(0))]).toEqual([2, 3]);
 });
+
+it("a watcher that continues at the position of each response gets every change once", () => {
+  const history = new History(0, { now: () => 0 });
+  const value = new Uint8Array(50_000);
+  for (let position = 1; position <= 5; position += 1)
+    history.add({ key: "k", version: "", isDeleted: false, value, position });
+  const pages = [0, 2, 4].map((since) => history.after(since, (change) => change));
+  expect(pages.map((page) => [page?.missed?.map(({ position }) => position), page?.position])).toEqual([
+    [[1, 2], 2],
+    [[3, 4], 4],
+    [[5], 5],
+  ]);
+});

@@ -40,6 +40,15 @@ it("counts its lifetime from the sending of a renewal, less the drift", async ()
   expect([session.isAlive, session.signal.aborted, heard]).toEqual([false, true, ["ended"]]);
 });
 
+it("counts from the sending of a renewal also before its timer has run (L3)", async () => {
+  const { clock, session, renew } = await opened();
+  await renew({}, 2000);
+  clock.sleptMs = validMs - 2001;
+  expect(session.isAlive).toBe(true);
+  clock.sleptMs += 2;
+  expect(session.isAlive).toBe(false);
+});
+
 it("shares a recent renewal, and ignores the response to one that was overtaken", async () => {
   const { leader, clock, session } = await opened();
   for (const ms of [0, 100, 900]) {
