@@ -160,8 +160,12 @@ export class Writer {
     if (checked !== undefined) await checked;
     await stored.write(cut);
     if (cut.checkpoint === undefined) return;
+    invariant(cut.checkpoint.file >= this.checkpointedFile, "a checkpoint never goes back in the log");
     this.checkpointedFile = cut.checkpoint.file;
-    for (const file of unused) await log.remove(file);
+    for (const file of unused) {
+      invariant(!usage.files.has(file), "R7: a removed log file has no live record");
+      await log.remove(file);
+    }
     this.#ports.checkpointed();
   }
 }

@@ -72,6 +72,10 @@ export class Chain<Queue extends ChainQueue> {
 
   /** Replicates the key's next object. `then` is called once. */
   append(object: StoredObject, purpose: WritePurpose, isNewKey: boolean, deadline: number, then: Waiter): void {
+    invariant(
+      this.#links.length === 0 || object.ballot.seq > this.#last.object.ballot.seq,
+      "R2, R18: the ballots of a chain rise, so the quorum of a write settles the earlier ones",
+    );
     const link: Link = { object, purpose, waiters: [then], req: 0, isResolved: false };
     if (this.#links.push(link) === 1) this.#ports.unsettled.set(object.key, object.ballot.seq);
     else

@@ -28,6 +28,8 @@ export class Log {
   #handle: OpenFile | undefined;
   /** The length of the newest file, with the zeros after its frames. */
   #allocated = 0;
+  /** The end of the frames that were written through `#handle`. Unlike `end`, it leaves out the steps that have not run. */
+  readonly #written = { file: 0, offset: 0 };
   #isClosed = false;
 
   /** @param aheadBytes how far the file is filled with zeros ahead of its frames. */
@@ -73,6 +75,7 @@ export class Log {
     this.#handle = await this.#files.open(this.pathOf(this.end.file));
     this.#allocated = this.end.offset;
     this.end = { file: this.end.file, offset };
+    Object.assign(this.#written, this.end);
   }
 
   /**
@@ -86,13 +89,18 @@ export class Log {
     this.end = { file, offset: headerBytes };
     return async () => {
       invariant(!this.#paths.has(file), "a new log file replaces no other");
+      invariant(
+        this.#handle === undefined || this.#isWrittenTo(left.file, left.offset),
+        "a file ends with all its frames",
+      );
       // The zeros after the frames are garbage too.
       if (this.#allocated > left.offset) this.sizes.set(left.file, this.#allocated);
       await this.#closeNewest();
       this.#paths.set(file, this.pathOf(file));
       this.#handle = await this.#files.open(this.pathOf(file));
       this.#handle.writeSync(encodeStartFrame(position, file), 0);
-      this.#allocated = headerBytes;
+      this.#written.file = file;
+      this.#allocated = this.#written.offset = headerBytes;
       await Promise.all([this.#handle.datasync(), this.#files.syncDirectory(this.#folder)]);
     };
   }
@@ -106,8 +114,10 @@ export class Log {
     return () => {
       const handle = this.#handle;
       invariant(handle !== undefined, "a frame is appended to an open log");
+      invariant(this.#isWrittenTo(file, offset), "the log has no gap, at which a replay would end");
       const at = writeParts(handle, [frame.head, ...frame.values], offset);
       invariant(at === offset + frame.length, "a frame ends where the next one begins");
+      this.#written.offset = at;
       // A sync within written blocks needs no write to the journal of the file system. For a large frame, the zeros
       // would cost more than that write.
       if (at > this.#allocated && frame.length < this.#zeros.length / 8) {
@@ -143,6 +153,10 @@ export class Log {
     this.#isClosed = true;
     for (const file of this.#readable.keys()) this.#closeReadable(file);
     await this.#closeNewest();
+  }
+
+  #isWrittenTo(file: number, offset: number): boolean {
+    return this.#written.file === file && this.#written.offset === offset;
   }
 
   async #closeNewest(): Promise<void> {

@@ -136,6 +136,14 @@ describe("the log", () => {
     const log = new Log((await tracedMemory()).files, "memory");
     expect(() => log.append(frameOf({ file: 0, offset: 1 }))).toThrow("broken invariant");
   });
+
+  it.each(["frame", "file"])("refuses a new %s while an earlier frame is not written", async (what) => {
+    const log = new Log((await tracedMemory()).files, "memory/log");
+    await log.roll(first)();
+    log.append(frameOf(log.end, "skipped"));
+    const step = what === "frame" ? log.append(frameOf(log.end, "v")) : log.roll(first);
+    await expect(async () => step()).rejects.toThrow("broken invariant");
+  });
 });
 
 describe("the high-water mark", () => {
