@@ -1,11 +1,11 @@
 /** The gate of the previous release's tests selects the right files, and excuses only what is listed. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { differences } from "./differences.mjs";
 import { complaintsAbout } from "./judge.mjs";
-import { movedModuleOf, publicTestsIn, withoutRepeats } from "./selection.mjs";
+import { followMoves, movedModuleOf, publicTestsIn, withoutRepeats } from "./selection.mjs";
 
 const known = { file: "a.test.ts", test: "prints" };
 const failed = { ...known, state: "failed" };
@@ -77,6 +77,38 @@ it.each(["a.test.ts", "b.ts", "c.ts", "program.mjs", "fixtures/charts/door.mjs"]
 it("skips an old test if only comments and unrelated files have changed", () => {
   const edits = { "test/other.ts": "changed();\n", "test/c.ts": '/** Reworded. */\nimport "#common/inner";\n' };
   expect(withoutRepeats(["test/a.test.ts"], treeWith(), treeWith(edits))).toEqual([]);
+});
+
+it.each([
+  ["skips an old test if it, its helper and a module have only moved", "", 0],
+  ["runs an old test that has moved and changed", "changed();\n", 1],
+])("%s", (_, addition, count) => {
+  const tree = treeWith({ "test/a.test.ts": 'import {\n  c,\n} from "./c.ts";\nstart("../dist/main.js");\n' });
+  const moves = new Map([
+    ["test/a.test.ts", "test/system/a.test.ts"],
+    ["test/c.ts", "test/support/c.ts"],
+    ["common/inner.ts", "protocol/inner.ts"],
+  ]);
+  const root = treeWith({
+    ...Object.fromEntries(Array.from(moves.keys(), (file) => [file, undefined])),
+    "test/system/a.test.ts": `import { c } from "#test/support/c";\nstart("../../dist/main.js");\n${addition}`,
+    "test/support/c.ts": 'import "#protocol/inner";\n',
+  });
+  expect(withoutRepeats(["test/a.test.ts"], tree, root, moves)).toHaveLength(count);
+});
+
+it("forwards a moved module whose folder is gone, and leaves the old tests' helpers alone", () => {
+  const tree = treeWith({ "test/c.ts": 'import "#machines/protocol/ports";\n' });
+  const moves = [
+    ["machines/protocol/ports.ts", "protocol/ports.ts"],
+    ["test/b.ts", "test/support/b.ts"],
+  ] as const;
+  followMoves(tree, new Map(moves));
+  expect(movedModuleOf(tree, "test/a.test.ts")).toBeUndefined();
+  expect(moves.map(([from]) => readFileSync(join(tree, from), "utf8"))).toEqual([
+    'export * from "#protocol/ports";\n',
+    old["test/b.ts"],
+  ]);
 });
 
 it("runs an unchanged test whose helper reads the manual", () => {

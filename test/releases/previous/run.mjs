@@ -14,12 +14,12 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { readArguments } from "../../../scripts/gate/arguments.mjs";
 import { commitOf, releases } from "../commits.mjs";
 import { differences } from "./differences.mjs";
 import { complaintsAbout } from "./judge.mjs";
-import { movedModuleOf, publicTestsIn, withoutRepeats } from "./selection.mjs";
+import { followMoves, movedModuleOf, publicTestsIn, withoutRepeats } from "./selection.mjs";
 
 const root = join(import.meta.dirname, "../../..");
 /** The tests run the examples of the manual, which are programs of that release too. */
@@ -34,33 +34,22 @@ function assemble(tree, release) {
   writeFileSync(join(tree, "scripts/build/build.mjs"), "");
   symlinkSync(join(root, "node_modules"), join(tree, "node_modules"), "junction");
   execFileSync("tar", ["-xf", "-"], { cwd: tree, input: git("archive", commitOf(release), ...ofTheRelease) });
-  followMoves(tree, release);
 }
 
-/** Lets the old tests find the internal modules that git knows to have moved. The forwarding files exist only in `tree`. */
-function followMoves(tree, release) {
-  const moves = git(
-    "diff",
-    "--name-status",
-    "--find-renames=30%",
-    "--diff-filter=R",
-    commitOf(release),
-    "--",
-    "*.ts",
-    ":!test",
-  );
-  for (const [, from, to] of moves.toString().matchAll(/^R\d+\t(.+)\t(.+)\.ts$/gm))
-    if (existsSync(dirname(join(tree, from)))) writeFileSync(join(tree, from), `export * from "#${to}";\n`);
+/** Returns the current path of each file that git knows to have moved since `release`, by its former path. */
+function movesSince(release) {
+  const lines = git("diff", "--name-status", "--find-renames=30%", "-l0", "--diff-filter=R", commitOf(release));
+  return new Map(Array.from(lines.toString().matchAll(/^R\d+\t(.+)\t(.+)$/gm), ([, from, to]) => [from, to]));
 }
 
-function select(tree, paths) {
+function select(tree, moves, paths) {
   const all = publicTestsIn(tree).filter((file) => {
     const moved = movedModuleOf(tree, file);
     if (moved !== undefined) console.log(`left out, because ${moved} has moved: ${file}`);
     return moved === undefined;
   });
   if (paths.length === 0) {
-    const chosen = withoutRepeats(all, tree, root);
+    const chosen = withoutRepeats(all, tree, root, moves);
     console.log(`${chosen.length} of ${all.length} files run; the other stages have the rest in the same form`);
     return chosen;
   }
@@ -78,8 +67,10 @@ const prefix = join(tmpdir(), "quorate-previous-").padEnd(join(root, "node_modul
 const tree = realpathSync(mkdtempSync(prefix));
 try {
   assemble(tree, values.release);
+  const moves = movesSince(values.release);
+  followMoves(tree, moves);
   const reporters = ["--reporter=default", `--reporter=${join(import.meta.dirname, "reporter.mjs")}`];
-  const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...select(tree, positionals)];
+  const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...select(tree, moves, positionals)];
   spawnSync(process.execPath, args, { cwd: tree, stdio: "inherit" });
   if (!existsSync(join(tree, "results.json"))) throw new Error("vitest has ended without results");
   const results = JSON.parse(readFileSync(join(tree, "results.json"), "utf8"));

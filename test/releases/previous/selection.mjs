@@ -1,6 +1,6 @@
 /** Chooses the tests of a release that stand for users' programs: those that need only public entries or commands. */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { join, posix } from "node:path";
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join, posix } from "node:path";
 
 /** These tests judge the repository and its own tools, or need the builds of further releases. */
 const aboutTheProject =
@@ -56,6 +56,18 @@ export function publicTestsIn(tree) {
     .filter((file) => alwaysPublic.test(file) || isPublic(file));
 }
 
+/**
+ * Lets the old tests in `tree` find the internal modules that have moved, through a forwarding file at each former path.
+ * @param moves the current path of each moved file, by its former path.
+ */
+export function followMoves(tree, moves) {
+  for (const [from, to] of moves) {
+    if (!to.endsWith(".ts") || [from, to].some((file) => /^(test|docs)\//.test(file))) continue;
+    mkdirSync(dirname(join(tree, from)), { recursive: true });
+    writeFileSync(join(tree, from), `export * from "#${to.slice(0, -".ts".length)}";\n`);
+  }
+}
+
 /** Returns an internal module that an old test imports and that has moved, if there is one. No program can notice that. */
 export function movedModuleOf(tree, test) {
   const entries = entriesOf(tree);
@@ -65,15 +77,29 @@ export function movedModuleOf(tree, test) {
 }
 
 /**
- * Leaves out the old tests that the checkout `root` runs in the same form: their code, helpers and fixtures are
- * unchanged, and they read no page of the manual.
+ * Returns a file's code in a form that moves do not change. Each path starts at the root and goes through `follow`, so
+ * `"./b.ts"` in test/a.ts equals `"#test/b"`. Imports lose their line breaks, which depend on the length of the path.
  */
-export function withoutRepeats(tests, tree, root) {
+function portableCodeOf(tree, file, follow) {
+  return withoutComments(read(tree, file))
+    .replaceAll(/^(?:import|export) (?:type )?\{[^}]*\}/gm, (names) => names.replaceAll(/,?\s*\}|\s/g, ""))
+    .replaceAll(/(?<=["`])(?:#\w+\/|\.\.?\/)[\w./-]*/g, (path) =>
+      follow(path.startsWith("#") ? `${path.slice(1)}.ts` : posix.join(file, "..", path)),
+    );
+}
+
+/**
+ * Leaves out the old tests that the checkout `root` runs in the same form: their code, helpers and fixtures are
+ * unchanged apart from `moves`, and they read no page of the manual.
+ */
+export function withoutRepeats(tests, tree, root, moves = new Map()) {
   const isFixture = (file) => file.includes("/fixtures/");
-  const contentOf = (dir, file) =>
-    isFixture(file) ? readFileSync(join(dir, file), "latin1") : withoutComments(read(dir, file));
+  const current = (file) => moves.get(file) ?? file;
+  const contentOf = (dir, file, follow = (path) => path) =>
+    isFixture(file) ? readFileSync(join(dir, file), "latin1") : portableCodeOf(dir, file, follow);
   const changed = filesIn(tree).filter(
-    (file) => !existsSync(join(root, file)) || contentOf(tree, file) !== contentOf(root, file),
+    (file) =>
+      !existsSync(join(root, current(file))) || contentOf(tree, file, current) !== contentOf(root, current(file)),
   );
   // A test also reads or starts files by their paths, and copies whole folders of fixtures.
   const names = changed.flatMap((file) => [posix.basename(file), ...(/fixtures\/[^/]+/.exec(file) ?? [])]);
