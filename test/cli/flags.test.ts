@@ -4,7 +4,7 @@ import { devNull } from "node:os";
 import { join } from "node:path";
 import { PassThrough, Readable } from "node:stream";
 import { beforeEach, expect, it } from "vitest";
-import type { UpOptions } from "#cli/commands/up";
+import type { UpOptions } from "#cli/up/options";
 import { runCli } from "#cli/program";
 import { QuorateError } from "#common/errors";
 import type { NodeOptions } from "#services/types/public-types";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { runCli } from "#cli/program";
-import type { UpOptions } from "#cli/commands/up";
+import type { UpOptions } from "#cli/up/options";
 import { QuorateError } from "#common/errors";
 import type { NodeOptions } from "#services/types/public-types";
 import { type FakeCluster, fakeCluster, fakeConnect, status } from "./fake-client.ts";

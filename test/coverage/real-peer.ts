@@ -230,7 +230,7 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         elections: new ElectionQueue(clock, { below: () => 0 }),
         budget: new ByteBudget(clock),
         backlogs: new Map(),
-        link: { extensionMs: () => 0 },
+        link: { extensionMs: () => 0, isFull: false },
         storage,
         tracer,
         log: { write: () => undefined },

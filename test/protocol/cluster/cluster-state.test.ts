@@ -24,7 +24,8 @@ import {
   wantedPeers,
   type ClusterState,
 } from "#protocol/cluster/cluster-state";
-import { applyRootCommand, type RootCommand, type RootOutcome } from "#protocol/cluster/root-operations";
+import { applyRootCommand, type RootCommand } from "#protocol/cluster/root-operations";
+import type { RootOutcome } from "#protocol/cluster/root-outcome";
 import { clusterState } from "#test/support/arbitraries";
 
 const instance = (letter: string): string => letter.repeat(8);

@@ -212,7 +212,7 @@ describe("the writes in flight", () => {
 
 describe("one line", () => {
   const write = (line: DataLine, isContinued = false) =>
-    restoreDataLine(client.ensemble("counts"), line, isContinued, recordingJob());
+    restoreDataLine(client.ensemble("counts"), line, isContinued, recordingJob(), []);
 
   it("can be written twice, and is written again if a client deletes its key", async () => {
     const store = client.ensemble("counts");

@@ -42,7 +42,7 @@ async function startPeer(self: string, clock: VirtualClock, network: MemoryNetwo
     elections: new ElectionQueue(clock, { below: () => 0 }),
     budget: new ByteBudget(clock),
     backlogs: new Map(),
-    link: { extensionMs: () => 0 },
+    link: { extensionMs: () => 0, isFull: false },
     storage,
     tracer,
     log: { write: () => undefined },

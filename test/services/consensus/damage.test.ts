@@ -119,7 +119,7 @@ describe("a peer's list of damaged keys", () => {
     const said: string[] = [];
     const note = (what: string) => said.push(`${what} ${(clock.now() - 1000) / 1000}`);
     const submit = ({ request, respond }: Operation) => (note(request.key), respond({} as never));
-    const [metrics, changed, write] = [{ damages: 0 }, vi.fn(), vi.fn()];
+    const [metrics, changed, write] = [{ damages: 0, repairs: 0 }, vi.fn(), vi.fn()];
     const damage = new PeerDamage({
       label: "demo/a",
       clock,

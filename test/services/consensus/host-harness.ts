@@ -63,7 +63,7 @@ export class HostHarness {
       elections: new ElectionQueue(this.clock, { below: () => 0 }),
       budget: new ByteBudget(this.clock),
       backlogs: new Map(),
-      link: { extensionMs: () => this.linkMs },
+      link: { extensionMs: () => this.linkMs, isFull: false },
       storage: this.storage,
       tracer,
       log: { write: (_, line) => void this.lines.push(line) },

@@ -275,7 +275,7 @@ describe("starting and stopping", () => {
     await stopped;
     expect(await started).toMatchObject({ code: "CLOSED" });
     expect([storage.opened, storage.closed]).toEqual([1, 1]);
-    expect(cluster.disks.get("n1")?.user).toBeUndefined();
+    await expect(cluster.disks.get("n1")!.attach().lock()).resolves.toBeTypeOf("function");
     expect(cluster.clock.armed).toBe(0);
   });
 
@@ -286,7 +286,7 @@ describe("starting and stopping", () => {
     const stopped = Promise.all([member?.node.stop(), member?.node.stop()]);
     await cluster.clock.advance(500);
     await stopped;
-    expect(cluster.disks.get("n1")?.user).toBeUndefined();
+    await expect(cluster.disks.get("n1")!.attach().lock()).resolves.toBeTypeOf("function");
     expect(cluster.clock.armed).toBe(0);
     expect(member?.storage.closed).toBe(1);
   });
