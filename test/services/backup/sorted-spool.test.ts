@@ -1,8 +1,11 @@
 /** The external sort of backups and imports: it loses no write, and its memory is bounded. */
-import fs from "node:fs";
+import fs, { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { merged, type SpooledEntry, SortedSpool } from "#services/backup/sorted-spool";
+import { compareKeys } from "#protocol/operations/key-order";
+import { merged, SortedSpool, type SpooledEntry } from "#services/backup/sorted-spool";
 import { replace, scratch } from "./steps.ts";
 
 type Write = readonly [key: string, value: string | null];
@@ -27,6 +30,7 @@ function watchReads(maxBytes = Infinity): number[] {
 }
 
 const long = (letter: string) => letter.repeat(5000);
+
 const writes: Write[] = [
   ...([
     ["b", "1"],
@@ -46,6 +50,7 @@ const writes: Write[] = [
     ["h", "8"],
   ] as const),
 ];
+
 const latest = [...new Map(writes)].sort(([a], [b]) => (a < b ? -1 : 1));
 
 it.each([1, 400, 700, 6000, 12_000, 2 ** 20])("with a buffer of %d bytes, the last write of each key wins", (bytes) => {
@@ -107,4 +112,24 @@ it("a merge takes each key from the last source that has it", () => {
       .flat()
       .join("");
   expect([0, 1, 2, 3, 4].map(textOf)).toEqual(["", "a0c0e0", "a0c0e0", "a0b2c2e0f2", "a3b2c2d3e0f2"]);
+});
+
+it("a spool gives the last write of each key in key order, and leaves no file", () => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-spool-"));
+  const key = fc.string({ unit: fc.constantFrom("a", "\u0000", "\ufeff", "\uffff", "😀"), maxLength: 3 });
+  const write = fc.tuple(key, fc.option(fc.oneof(fc.nat(10), fc.nat(9000))));
+  fc.assert(
+    fc.property(fc.array(write, { size: "medium" }), fc.nat(20_000), (sizes, bufferBytes) => {
+      const writes = sizes.map(([name, size], n) => [name, size === null ? null : Buffer.alloc(size, n)] as const);
+      const spool = new SortedSpool(directory, bufferBytes + 1);
+      for (const [name, value] of writes) spool.set(name, value);
+      const found = Array.from(spool.entries(), (entry) => [entry.key, entry.value()?.toString()]);
+      const expected = [...new Map(writes)].sort(([a], [b]) => compareKeys(a, b));
+      expect(found).toEqual(expected.map(([name, value]) => [name, value?.toString()]));
+      expect(readdirSync(directory)).toEqual([]);
+      spool.close();
+    }),
+  );
+  rmSync(directory, { recursive: true });
+  expect(() => new SortedSpool(directory, 1).set("k", null)).toThrow("set TMPDIR");
 });

@@ -26,7 +26,7 @@ export const parts: Readonly<Record<string, { readonly sources: string[]; readon
 
   backup: {
     sources: ["services/backup"],
-    tests: ["test/services/backup", "test/services/client/backup", "test/cli/bulk-parts"],
+    tests: ["test/services/backup", "test/services/client/backup", "test/cli/terminal/progress-bar"],
   },
 
   actors: {

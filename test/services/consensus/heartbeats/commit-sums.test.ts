@@ -1,7 +1,8 @@
 /** Two nodes compare what one leads and the other follows by sums. Source: PROTOCOL R22, docs/internals/decisions/0018. */
 import { expect, it } from "vitest";
 import { beatBuckets } from "#protocol/messages";
-import { bucketOf, Buckets, isEqualIn, textOf, type CarriedCommit } from "#services/consensus/heartbeats/commit-sums";
+import { bucketOf, Buckets, type CarriedCommit, isEqualIn, textOf } from "#services/consensus/heartbeats/commit-sums";
+import { commitOf } from "./commits.ts";
 
 const commit: CarriedCommit = { ensemble: "e", leader: "n1", member: "n2", ballot: { epoch: 3, seq: 1 } };
 
@@ -43,4 +44,10 @@ it("one bucket that differs says nothing about the others", () => {
 it("ensembles are spread over all buckets", () => {
   const met = new Set(Array.from({ length: 1000 }, (_, index) => bucketOf(`ensemble${index}`)));
   expect(met.size).toBe(beatBuckets);
+});
+
+it("names cannot be taken for one another", () => {
+  expect(textOf({ ...commitOf("e"), leader: "n", member: "1n2" })).not.toBe(
+    textOf({ ...commitOf("e"), leader: "n1", member: "n2" }),
+  );
 });

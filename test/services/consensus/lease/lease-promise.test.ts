@@ -1,5 +1,5 @@
 /** A follower's promise never ends early. PROTOCOL R11. */
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { LeasePromiseTimer } from "#services/consensus/lease/lease-promise";
 import { VirtualClock } from "#test/support/virtual-clock";
 
@@ -46,4 +46,36 @@ it("has no timer while heartbeats renew it, or after it is closed", () => {
   closed.timer.close();
   closed.timer.release(2000);
   expect([held.clock.armed, closed.clock.armed]).toEqual([0, 0]);
+});
+
+describe("the promise to a leader's lease", () => {
+  function promised() {
+    const clock = new VirtualClock();
+    const ended: number[] = [];
+    return { clock, ended, timer: new LeasePromiseTimer(clock, (id) => void ended.push(id)) };
+  }
+
+  it("is kept until the end that beats have promised, after they stand for no commit any more", async () => {
+    const { clock, ended, timer } = promised();
+    timer.promiseLease(1, 300);
+    timer.hold();
+    await clock.advance(1000);
+    expect(ended).toEqual([]);
+    timer.release(clock.now() + 200);
+    await clock.advance(199);
+    expect(ended).toEqual([]);
+    await clock.advance(1);
+    expect(ended).toEqual([1]);
+  });
+
+  it("ends when it is asked for, while beats renew it", async () => {
+    const { clock, ended, timer } = promised();
+    timer.promiseLease(1, 300);
+    timer.hold();
+    await clock.advance(400);
+    timer.check(clock.now() + 1);
+    expect(ended).toEqual([]);
+    timer.check(clock.now());
+    expect(ended).toEqual([1]);
+  });
 });

@@ -2,8 +2,8 @@
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { copyBytes, crcOfBytes, writeText } from "#services/storage/objects/bytes";
 import { crcOfText } from "#services/runtime/crc";
+import { copyBytes, crcOfBytes, viewOf, writeText } from "#services/storage/objects/bytes";
 
 it("texts are summed and written as by Node.js", () => {
   const unit = fc.constantFrom("a", "\0", "\x7f", "\x80", "é", "😀", "\ud800");
@@ -32,4 +32,14 @@ it("byte ranges are summed and copied as by Node.js", () => {
       },
     ),
   );
+});
+
+it("copies a range of any length between views, and nothing beside it", () => {
+  const source = Uint8Array.from({ length: 100 }, (_, n) => n + 1).subarray(3);
+  for (const length of [0, 1, 64, 65]) {
+    const target = new Uint8Array(length + 4);
+    copyBytes(source, 5, 5 + length, target, 2);
+    expect([...target]).toEqual([0, 0, ...viewOf(source, 5, 5 + length), 0, 0]);
+    expect(viewOf(source, 5, 5 + length)).toEqual(source.subarray(5, 5 + length));
+  }
 });

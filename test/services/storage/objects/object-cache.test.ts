@@ -1,8 +1,8 @@
 /** Objects that a store remembers. */
 import { expect, it } from "vitest";
+import { ObjectCache } from "#services/storage/objects/object-cache";
 import { inRecord, objectKeyOf } from "#services/storage/objects/object-codec";
 import { encodeObject } from "#test/support/stored";
-import { ObjectCache } from "#services/storage/objects/object-cache";
 import { makeObject } from "#test/support/suites/storage-parts";
 
 const bytes = (length: number) => new Uint8Array(length).fill(7);
@@ -48,4 +48,15 @@ it("keeps an object in its own record, not in the frame that it came with", () =
   expect(kept.value?.buffer).toBe(record.buffer);
   expect(kept.hash.buffer).toBe(record.buffer);
   expect(inRecord({ ...object, value: null }, record).value).toBeNull();
+});
+
+const object = makeObject("k", "value", 3, 4);
+
+it("caches by ensemble and segment, and weighs key and value together", () => {
+  const cache = new ObjectCache(16 * 4000);
+  expect(cache.isEmpty).toBe(true);
+  for (const ensemble of ["a", "b"]) cache.set(ensemble, 7, object);
+  cache.delete("a", 7);
+  cache.set("a", 8, makeObject("k".repeat(2000), "v".repeat(2001)));
+  expect([cache.isEmpty, cache.has("a", 7), cache.has("a", 8), cache.has("b", 7)]).toEqual([false, false, false, true]);
 });

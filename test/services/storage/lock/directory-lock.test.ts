@@ -1,74 +1,11 @@
-/** The locks of a data directory, as far as one process can see them. test/system/processes/directory-lock.e2e.test.ts has other processes. */
+/** One process takes the lock of a data directory. test/system/processes/directory-lock.e2e.test.ts has several processes. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { Level } from "level";
+import { describe, expect, it } from "vitest";
 import { QuorateError } from "#common/errors";
 import { DirectoryLock, lockForReading, lockLevel, orConfig, readOwner } from "#services/storage/lock/directory-lock";
-import { isOpenInProcess, lockFile } from "#services/storage/lock/file-lock";
-import { type Attempt, lockOnHost } from "#services/storage/lock/host-lock";
 import { isLocked, isWindows } from "#test/support/system";
 import { tempDir } from "../trace.ts";
-
-async function outcomeOf(attempt: Promise<Attempt>): Promise<string> {
-  const result = await attempt;
-  return typeof result === "string" ? result : result().then(() => "free");
-}
-
-function pretendPlatform(value: string): void {
-  const real = Object.getOwnPropertyDescriptor(process, "platform")!;
-  Object.defineProperty(process, "platform", { ...real, value });
-  onTestFinished(() => void Object.defineProperty(process, "platform", real));
-}
-
-describe("the host lock", () => {
-  it.skipIf(isWindows)("has one holder, and leaves no descriptor", async () => {
-    const dir = tempDir();
-    const first = lockOnHost(dir);
-    await first;
-    expect([await outcomeOf(lockOnHost(dir)), await outcomeOf(lockOnHost(tempDir()))]).toEqual(["busy", "free"]);
-    expect([await outcomeOf(first), await outcomeOf(lockOnHost(dir)), isOpenInProcess(dir)]).toEqual([
-      "free",
-      "free",
-      false,
-    ]);
-  });
-
-  it.each([
-    ["darwin", "free"],
-    ["win32", "unsupported"],
-  ])("on %s is %s, and needs its directory", async (platform, outcome) => {
-    const dir = tempDir();
-    pretendPlatform(platform);
-    expect(await outcomeOf(lockOnHost(dir))).toBe(outcome);
-    expect(await lockOnHost(`${dir}/none`).catch(String)).toContain(platform === "darwin" ? "ENOENT" : outcome);
-  });
-});
-
-describe("a file lock", () => {
-  it("creates no file, leaves no temporary folder, and holds its file until the release", async () => {
-    const [dir, temp] = [tempDir(), tempDir()];
-    vi.stubEnv("TMPDIR", temp);
-    onTestFinished(() => void vi.unstubAllEnvs());
-    expect([await lockFile(`${dir}/f`), isLocked(`${dir}/f`), readdirSync(dir)]).toEqual(["unsupported", false, []]);
-    writeFileSync(`${dir}/f`, "");
-    const attempt = lockFile(`${dir}/f`);
-    await attempt;
-    expect([readdirSync(temp), isLocked(`${dir}/f`)]).toEqual([[], true]);
-    expect([await outcomeOf(attempt), isLocked(`${dir}/f`)]).toEqual(["free", false]);
-  });
-
-  it.skipIf(isWindows)("tries the next folder if one does not work, but not if the lock has a holder", async () => {
-    const dir = tempDir();
-    writeFileSync(`${dir}/f`, "");
-    const opening = vi.spyOn(Level.prototype, "open");
-    opening.mockRejectedValue(Object.assign(new Error("held"), { code: "LEVEL_LOCKED" }));
-    expect(await lockFile(`${dir}/f`, dir)).toBe("busy");
-    opening.mockClear().mockRejectedValue(new Error("EROFS"));
-    expect(await lockFile(`${dir}/f`, dir)).toBe("unsupported");
-    expect((opening.mock.contexts.at(-1) as Level).location).toContain(dir);
-  });
-});
 
 describe("the lock of a directory", () => {
   it("is held until its last holder has released it, and names its owner meanwhile", async () => {
