@@ -62,11 +62,7 @@ it("the table has each installer and each runtime", () => {
   expect(new Set(rows.flatMap(({ installer, runtime }) => [installer, runtime]))).toEqual(new Set(tools));
 });
 
-it.each(rows)("installed with $installer, on $runtime", async (row) => {
-  const project = await projectWith(row.installer, row.runtime);
-  const name = row.installer.split(" ")[0]!.toLowerCase();
-  const [install = ""] = new RegExp(`^${name} (?:install|add) .*`, "m").exec(manual) ?? [];
-  await run(install.split(/ +/), project);
+async function expectThreeJobs(project: Required<Place>, row: (typeof rows)[number]): Promise<void> {
   for (const [, file = "", text = ""] of manual.matchAll(/```js (\w+\.mjs)\n([^]*?)```/g))
     writeFileSync(join(project.cwd, file), text);
   cpSync(join(root, "test/fixtures/platforms"), project.cwd, { recursive: true });
@@ -96,13 +92,24 @@ it.each(rows)("installed with $installer, on $runtime", async (row) => {
   const moody = door.replace('lock: "locked"', 'lock: process.argv.includes("coverage") ? "locked" : "shut"');
   writeFileSync(join(project.cwd, "moody.mjs"), moody);
   expect(await run(quorate("coverage moody.mjs --out other"), project)).toMatch(/"returns to shut .*" is skipped/);
+}
+
+it.each(rows)("installed with $installer, on $runtime", async (row) => {
+  const project = await projectWith(row.installer, row.runtime);
+  const name = row.installer.split(" ")[0]!.toLowerCase();
+  const [install = ""] = new RegExp(`^${name} (?:install|add) .*`, "m").exec(manual) ?? [];
+  await run(install.split(/ +/), project);
+  await expectThreeJobs(project, row);
 });
 
-it("npm 12 installs and builds a git URL with the page's command", async () => {
+it("installed with npm 12 from a git URL, by the page's command", async () => {
   const project = await projectWith("npm 12");
   const [install = ""] = /^npm install .*git\+file.*/m.exec(page) ?? [];
   await run(install.replace("/PATH/TO/CLONE", join(dir, "quorate")).split(" "), project);
-  expect(await run(["npx", "--no", "--", "quorate", "--version"], project)).toMatch(/^\d+\.\d+\.\d+$/m);
+  await expectThreeJobs(
+    project,
+    rows.find(({ installer }) => installer === "npm 12")!,
+  );
 });
 
 it("the command says what is missing after Bun has installed a git URL without building it", async () => {
