@@ -1,12 +1,12 @@
-/** The way of one `put` on docs/internals/ARCHITECTURE.md names functions that exist, all of them in the consensus core. */
+/** The ways of a `put` and of a `prepare` on docs/internals/ARCHITECTURE.md name code that exists. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 
 const root = join(import.meta.dirname, "../../..");
+const page = readFileSync(join(root, "docs/internals/ARCHITECTURE.md"), "utf8");
 
 it("every function on the way of a put exists", () => {
-  const page = readFileSync(join(root, "docs/internals/ARCHITECTURE.md"), "utf8");
   const steps = [...page.matchAll(/^\| \w* ?\| `([\w/-]+\.ts)` `(#?\w+)` \|/gm)];
   expect(steps.length).toBeGreaterThan(12);
   const missing = steps.filter(([, file = "", name = ""]) => {
@@ -15,4 +15,14 @@ it("every function on the way of a put exists", () => {
   });
   expect(missing.map(([row]) => row)).toEqual([]);
   expect(steps.filter(([, file = ""]) => !file.startsWith("services/consensus/"))).toEqual([]);
+});
+
+it("every declaration on the way of a prepare exists", () => {
+  const steps = [...page.matchAll(/^\| `n\d` \| `([\w/-]+\.ts)` `(#?\w+)` \|/gm)];
+  expect(steps.length).toBeGreaterThan(10);
+  const missing = steps.filter(([, file = "", name = ""]) => {
+    const declaration = new RegExp(`^(?:(?:export )?(?:function|const) | +)${name}(?:\\(| =|:)`, "m");
+    return !declaration.test(readFileSync(join(root, file), "utf8"));
+  });
+  expect(missing.map(([row]) => row)).toEqual([]);
 });
