@@ -75,6 +75,7 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     "While releases are mixed": differences,
     "Until finalize": differences,
     "Programs and their files": differences,
+    "Generated tests of earlier releases": differences,
     ...Object.fromEntries(releasesSince("19643699").map((one) => [`From ${versions.get(one)}`, rollingUpgrade])),
     "Durable actors of 0.4.0": differences,
   },
