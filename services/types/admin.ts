@@ -144,8 +144,8 @@ export interface AdminClient {
    */
   setAccess(user: string, rights: UserRights | null, options?: CallOptions): Promise<AccessRules>;
   /**
-   * Ends an upgrade by enabling the features of the new version. Nodes of the previous version cannot rejoin
-   * afterwards.
+   * Ends an upgrade by enabling the features of the new version. A node whose version lacks one of them cannot
+   * rejoin afterwards.
    * @returns the names of the enabled features.
    * @throws QuorateError CONFIG if a node runs an older version; UNAVAILABLE if a node has not reported its version.
    */
