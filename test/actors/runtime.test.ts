@@ -1,6 +1,6 @@
 /** Stored jobs are done one by one, without a worker, so that each repetition and failure is exact. */
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { assign, fromPromise } from "xstate";
+import { assign, fromPromise, spawnChild, stopChild } from "xstate";
 import { checkActors } from "#actors/calls/check";
 import { measureJobs } from "#actors/calls/metrics";
 import type { JobOf } from "#actors/storage/actor-record";
@@ -124,6 +124,24 @@ it("an expiry spares an actor that has taken the id since the expired record was
   });
   await runtime.serve(readWake(records.keys.wake("steps", 5, "a")), 5);
   expect((await read())?.life).toBe("next");
+});
+
+it("a new child marks only the stopped one with its id as replaced", async () => {
+  const spawn = (id: string) => spawnChild("kid", { id });
+  const PING = { actions: [stopChild("old"), stopChild("other"), spawn("old")] };
+  const machine = machineOf(
+    { entry: [spawn("old"), spawn("other")], on: { PING } },
+    { actors: { kid: machineOf({}) } },
+  );
+  const { runtime, call, read } = runtimeIn(store, machine);
+  await runtime.start("a", undefined, call);
+  const step = runtime.open("a", await read());
+  const { children } = runtime.apply(step, { ...stored(runtime.now), seq: 99 } as Input).record;
+  expect(children.map(({ id, state, isReplaced }) => [id, state, isReplaced])).toEqual([
+    ["old", "stopping", true],
+    ["other", "stopping", undefined],
+    ["old", "running", undefined],
+  ]);
 });
 
 it("a wake key is deleted only if its actor does not account for it", async () => {

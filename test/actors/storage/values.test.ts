@@ -17,7 +17,7 @@ it.each([error, refOf("a/L.1", "kid"), { $quorate: "actor", error }, null, new D
 );
 
 it("leaves plain values alone, and shows the others as plain ones", () => {
-  const value = { list: [{}], map: new Map([[1, {}]]), set: new Set([{}]) };
+  const value = { list: [{}, Number.NaN], map: new Map([[1, {}]]), set: new Set([{}]) };
   expect(pack(value)).toBe(value);
   expect(plain(pack([error, refOf("a", "kid"), { $quorate: 1 }, null]))).toEqual([
     { name: "TypeError", message: "bad", code: 7, cause: { name: "Own", message: "inner" } },

@@ -63,6 +63,18 @@ describe("a watch", () => {
     expect(told()).toEqual(["synced", "s/a=1"]);
   });
 
+  it("waits for a change that may only be late, before it fetches that from the history (W2)", async () => {
+    const { told } = await follow();
+    await whileLosing("change", () => writer.put("s/a", 1));
+    const times: number[] = [];
+    cluster.loses = (_, { messages }) => {
+      for (const one of messages) if (one.type === "request" && one.op === "watch") times.push(cluster.clock.now());
+      return false;
+    };
+    await cluster.until(() => told().includes("s/a=1"));
+    expect(times[1]! - times[0]!).toBeGreaterThanOrEqual(100);
+  });
+
   it("of every change reports a reset if a lost value has left the history (W2)", async () => {
     const { told } = await follow({ changes: "every" });
     await whileLosing("change", async () => {

@@ -91,6 +91,17 @@ it("hands out a late grant only after its session has caught up", async () => {
   expect(outcome()).toMatchObject({ fencingToken: (5n << 32n) + 1n });
 });
 
+it("passes a grant to the listener of its session, until that stops listening", async () => {
+  const { access } = await calling();
+  const heard: string[] = [];
+  const [stop] = ["s", "t"].map((session) => access.onGrant(session, () => heard.push(session)));
+  const grant = { ensemble: "demo", session: "s", id: "c", epoch: 5, seq: 1 } as never;
+  access.receive(grant);
+  stop!();
+  access.receive(grant);
+  expect(heard).toEqual(["s"]);
+});
+
 it.each([
   [{}, undefined],
   [{ timeoutMs: 100 }, "TIMEOUT"],
