@@ -19,7 +19,7 @@ async function feedOf(...keys: string[]) {
   const shown = ({ steps }: FeedPage) =>
     steps.map((step) => {
       const event = step.event();
-      if (event.type === "put") return `${event.entry.key.slice(prefix.length)}=${event.entry.value}`;
+      if (event.type === "put") return `${event.entry.key.slice(prefix.length)}=${String(event.entry.value)}`;
       return event.type === "delete" ? `${event.key.slice(prefix.length)} ${event.reason}` : event.type;
     });
   return { put, remove: (key: string) => store.delete(prefix + key), read, shown };
