@@ -171,6 +171,21 @@ describe.each([
   });
 });
 
+it.each([
+  ["starts", 3, false],
+  ["events for a large fan-out", 129, true],
+])("a send leaves old %s to the workers", async (_what, count, isStarted) => {
+  const ids = Array.from({ length: count }, (_, n) => `kid${n}`);
+  const on = { ASK: { actions: ids.map((id) => forwardTo(id)) }, NOTE: { actions: assign({ isNoted: true }) } };
+  const entry = ids.map((id) => spawnChild("kid", { id }));
+  const machine = machineOf({ context: {}, entry, on }, { actors: { kid: machineOf({}) } });
+  const one = await started(cluster(), machine);
+  if (isStarted) await one.actors.send("a", { type: "ASK" }, { timeoutMs: 60_000 });
+  await cluster().advance(1100);
+  await one.actors.send("a", { type: "NOTE" });
+  expect(messagesOf(await operatorOf(one).read())).toHaveLength(count);
+});
+
 it("a send delivers the silent messages that no worker has taken for a second, so that later sends read less", async () => {
   const machine = parentOf({});
   const { store, name } = await resting(machine);
