@@ -4,7 +4,6 @@ import { QuorateError } from "#common/errors";
 import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import type { Bus } from "#protocol/ports";
 import type { ClientOptions, ConnectedClient, QuorateClient, QuorateNode } from "#services/types/public-types";
-import type { MembershipStatus } from "#services/types/status";
 import type { Settings } from "#protocol/settings";
 import { untilReady } from "#services/node/join-cluster";
 import { checkName, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
@@ -19,7 +18,7 @@ import { ClusterClock } from "./clocks.ts";
 import { findLeader } from "./leader.ts";
 import { type Host, NodeProcess } from "./node-process.ts";
 import type { NodeFunctions } from "./options.ts";
-import { withReplicaCheck } from "./replica-check.ts";
+import { withNoMoreNodes } from "./no-more-nodes.ts";
 
 const clusterName = "test";
 /** The timeout for forming the cluster, which normally takes under a second. It is reached only with unusable settings, or on a stalled machine. */
@@ -64,7 +63,6 @@ export class InProcessCluster {
         functions,
         clock: this.#clock,
         network,
-        memberships: this.#memberships,
         disk: new MemoryDisk(),
         vnodeDisk: new Map(),
         // Entries expire by real time, so a stall counts for them like a call of `advance`.
@@ -138,9 +136,6 @@ export class InProcessCluster {
       for (const { worker } of all) worker.release();
     }
   }
-
-  readonly #memberships = (): MembershipStatus[] =>
-    [...this.#nodes.values()].flatMap(({ process }) => (process.isRunning ? process.node.status().membership : []));
 
   #reachesMajority(name: string): boolean {
     return 2 * [...this.#nodes.keys()].filter((node) => this.#canReach(name, node)).length > this.#nodes.size;
@@ -236,7 +231,7 @@ export class InProcessCluster {
       return link.bus;
     };
     const client = await assembleClient(options, makeBus, this.#clock);
-    Object.assign(client.admin, withReplicaCheck(client.admin, this.#memberships));
+    Object.assign(client.admin, withNoMoreNodes(client.admin));
     this.#clientLinks.set(client, link);
     this.#openClients.add(client);
     this.#shareTime(client, link);

@@ -4,7 +4,6 @@ import { QuorateError } from "#common/errors";
 import { type NodeName, nodesUser } from "#protocol/identifiers";
 import type { Bus, Clock, Log } from "#protocol/ports";
 import type { QuorateNode } from "#services/types/public-types";
-import type { MembershipStatus } from "#services/types/status";
 import type { Settings } from "#protocol/settings";
 import { createNode } from "#services/node/node";
 import type { RunningNode } from "#services/node/types";
@@ -16,7 +15,7 @@ import { toPublicNode } from "../wiring/public-node.ts";
 import { makeId, systemRandom } from "../wiring/system-ports.ts";
 import { HaltableClock } from "./clocks.ts";
 import type { NodeFunctions } from "./options.ts";
-import { withReplicaCheck } from "./replica-check.ts";
+import { withNoMoreNodes } from "./no-more-nodes.ts";
 
 /** What a node keeps from one boot to the next. */
 export interface Host {
@@ -29,7 +28,6 @@ export interface Host {
   readonly disk: MemoryDisk;
   readonly vnodeDisk: VnodeDisk;
   skippedMs(): number;
-  memberships(): readonly MembershipStatus[];
 }
 
 const debug = debuglog("quorate");
@@ -81,7 +79,7 @@ export class NodeProcess {
       vnodes: new MemoryVnodeStore({ disk: vnodeDisk, defer }),
     });
     const node = toPublicNode(this.#running, this.#bus, () => (this.#isStopping = true));
-    this.node = this.#killable({ ...node, ...withReplicaCheck(node, host.memberships) });
+    this.node = this.#killable({ ...node, ...withNoMoreNodes(node) });
   }
 
   get isRunning(): boolean {

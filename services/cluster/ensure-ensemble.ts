@@ -28,6 +28,8 @@ const defaultTimeoutMs = 60_000;
 /** The timeout of one attempt to create the ensemble. If the response is lost, the attempt is repeated. */
 export const attemptMs = 5000;
 const pauseMs = 100;
+/** With this key among its options, a call fails at once if the replicas need more nodes. Only the test cluster sets it. */
+export const noMoreNodes: unique symbol = Symbol("noMoreNodes");
 
 /** See `AdminClient.ensureEnsemble`. */
 export async function ensureEnsemble(
@@ -82,6 +84,7 @@ export async function untilServing(
       if (missing === null) return;
       lastProblem = missing;
     } catch (error) {
+      if (lacksNodes(error) && options !== undefined && noMoreNodes in options) throw error;
       // A retry is safe, because a second creation is rejected.
       if (!isRetryableWhileForming(error) && !lacksNodes(error)) throw error;
       // Keep the previous error if the deadline cut this attempt short, because that error is more informative.

@@ -23,6 +23,8 @@ describe.concurrent("a test cluster", () => {
     await cluster.node("n1").ensureEnsemble("test", { replicas: 3 });
     await cluster.node("n1").ensureKeyspace("b", { shards: 2, replicas: 1 });
     await cluster.node("n1").ensureKeyspace("b");
+    const { admin } = await cluster.connect();
+    expect(await codeOf(admin.ensureEnsemble("c", { replicas: 3 }, { signal: AbortSignal.abort() }))).toBe("CANCELLED");
   });
 
   it("is a managed cluster with every feature", async ({ expect, onTestFinished }) => {
