@@ -171,6 +171,18 @@ describe("a claim", () => {
     ).toEqual(new Set(["FORBIDDEN"]));
   });
 
+  it("that waits behind one whose session is closed gets the free permits before the next timer step", async () => {
+    const leader = new Leader();
+    expect([leader.take("a", 1, 2), leader.take("b", 2, 2), leader.take("c", 1, 2)]).toEqual([
+      "granted",
+      "waiting",
+      "waiting",
+    ]);
+    leader.renew("b", { ttlMs: 0 });
+    await leader.clock.settle();
+    expect(leader.notified).toEqual(["c"]);
+  });
+
   it("is not released through another session, and does not come back after its release", () => {
     const leader = contended();
     leader.command({ do: "release", session: "b", id: "a" });

@@ -72,6 +72,8 @@ describe("a watch", () => {
       return false;
     };
     await cluster.until(() => told().includes("s/a=1"));
+    await cluster.clock.advance(100);
+    expect(times).toHaveLength(2);
     expect(times[1]! - times[0]!).toBeGreaterThanOrEqual(100);
   });
 

@@ -1,9 +1,9 @@
-/** A snapshot whose first attempt fails after its timeout. */
+/** When a snapshot starts over, and when it gives up. */
 import { expect, it } from "vitest";
 import { QuorateError } from "#common/errors";
 import { internalsOf } from "#services/cluster/client-internals";
 import { readSnapshot } from "#services/features/watches/client/snapshot";
-import { clientOf, codeOf, ended, serving } from "../../locks/clients.ts";
+import { clientOf, codeOf, ended, serving, watched } from "../../locks/clients.ts";
 
 it.each([
   [0, "UNAVAILABLE", 1],
@@ -24,4 +24,25 @@ it.each([
   const begin = () => ((attempts += 1), { page, change: () => undefined });
   const reading = readSnapshot("demo", { ...ports, clock }, { timeoutMs: 5000, lateRestarts }, begin);
   expect([await codeOf(cluster, reading), attempts]).toEqual([code, count]);
+});
+
+it("ends as soon as its client closes, also while it waits for a change", async () => {
+  const cluster = await serving();
+  const [{ client }, writer] = [clientOf(cluster, "reader"), clientOf(cluster, "writer")];
+  let [writing, isWritten, isListed] = [undefined as Promise<unknown> | undefined, false, false];
+  // The listing gets no answer until a write is done, whose change is lost.
+  cluster.loses = (_, { messages }) =>
+    messages.some((one) => {
+      if (one.type !== "request" || one.op !== "list") return one.type === "change";
+      writing ??= writer.store.put("k", 1).then(() => (isWritten = true));
+      return !isWritten;
+    });
+  const sink = { page: () => void (isListed = true), change: () => undefined };
+  const reading = watched(readSnapshot("demo", internalsOf(client).ports, { timeoutMs: 60_000 }, () => sink));
+  await cluster.until(() => isListed);
+  await cluster.clock.advance(200);
+  expect(reading.isOver()).toBe(false);
+  await ended(cluster, client.close());
+  await cluster.clock.advance(200);
+  expect([reading.isOver(), await codeOf(cluster, reading.call)]).toEqual([true, "CLOSED"]);
 });
