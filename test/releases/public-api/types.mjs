@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { API, SignatureKind, SymbolFlags, TypeFlags } from "typescript/unstable/sync";
+import { API, SignatureKind, SymbolFlags, TypeFlags } from "typescript/sync";
 
 const primitive = TypeFlags.String | TypeFlags.Number | TypeFlags.BigInt | TypeFlags.Null | TypeFlags.Void;
 /** Types that the package does not export are listed down to this many steps. */
@@ -19,7 +19,7 @@ export function withTypes({ dir, entries }, use) {
   writeFileSync(file, source);
   const api = new API({ cwd: dir });
   try {
-    const { checker } = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const { checker } = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config);
     const roots = new Map();
     const symbols = new Set();
     for (const entry of entries) {
