@@ -42,7 +42,7 @@ export function addInspectCommand(program: Command, terminal: Terminal, inspect:
     )
     .option("--new-key", "with --app: replace the key in the server address, which otherwise stays the same")
     .option("--counts <file>", "show the counts of coverage --counts as heat on the charts")
-    .option("--controls", "let the page write keys and step leaders down")
+    .option("--controls", "let the page write keys, operate and delete actors, and step leaders down")
     .option("--show-values", "show the values of keys, not only their length")
     .option("--finding <id>", "with FILE: play this finding of quorate check", findingId)
     .option("--out <dir>", "with FILE: where a saved path is written as a test (else: beside FILE)")
