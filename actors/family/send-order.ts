@@ -11,8 +11,13 @@ import type { Change, Decision, Detour, Listed } from "../storage/records.ts";
 import { messagesOf } from "../storage/schedule.ts";
 import type { FamilyOrder } from "./family-order.ts";
 import { areMessagesSilent, type Stepper } from "./rehearsal.ts";
-import { hasFamily } from "./relatives.ts";
+import { hasFamily, maxWholeFamily } from "./relatives.ts";
 import { spareOf } from "./spare-event.ts";
+
+/** An event that has waited so long suggests that no worker runs. */
+const abandonedAfterMs = 1000;
+/** A send delivers only so many abandoned messages, because all of them could use up its timeout. */
+const abandonedPerSend = 4;
 
 /** A time, with the number of the line's sends that had been called by then. Each of them may have that time. */
 interface Moment {
@@ -143,6 +148,8 @@ export class SendTurn {
     const time = Math.ceil(moment.time);
     return {
       first: async () => {
+        if (stopped?.size === 0 && hasAbandonedEvents(actor.record, time))
+          await this.#order.hearInPart(actor, moment.time, this.#call, abandonedPerSend);
         const isSilent =
           stopped !== undefined && (await areMessagesSilent(this.#runtime, { actor, time, stopped }, this.#call));
         const silentSeq = isSilent ? actor.record.seq : 0;
@@ -178,6 +185,14 @@ export class SendTurn {
     };
     return { ...change, committed, ifRefused: fullHearing };
   }
+}
+
+/** Each send reads the receivers of such events again. That matters only in a family which it does not read in full. */
+function hasAbandonedEvents(record: ActorRecord, time: number): boolean {
+  return (
+    record.children.length > maxWholeFamily &&
+    messagesOf(record).some(({ message, due }) => message.type === "event" && time - due > abandonedAfterMs)
+  );
 }
 
 /** The mark changes with each step and each new job, but not when a worker removes a job that it has done. */

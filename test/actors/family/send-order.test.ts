@@ -171,30 +171,44 @@ describe.each([
   });
 });
 
-it.each([
-  ["starts", 3, false],
-  ["events for a large fan-out", 129, true],
-])("a send leaves old %s to the workers", async (_what, count, isStarted) => {
-  const ids = Array.from({ length: count }, (_, n) => `kid${n}`);
-  const on = { ASK: { actions: ids.map((id) => forwardTo(id)) }, NOTE: { actions: assign({ isNoted: true }) } };
-  const entry = ids.map((id) => spawnChild("kid", { id }));
-  const machine = machineOf({ context: {}, entry, on }, { actors: { kid: machineOf({}) } });
-  const one = await started(cluster(), machine);
-  if (isStarted) await one.actors.send("a", { type: "ASK" }, { timeoutMs: 60_000 });
-  await cluster().advance(1100);
-  await one.actors.send("a", { type: "NOTE" });
-  expect(messagesOf(await operatorOf(one).read())).toHaveLength(count);
-});
+describe("messages that no worker has taken for a second", () => {
+  async function abandoned(children: number, each: number) {
+    const ids = Array.from({ length: children }, (_, n) => `kid${n}`);
+    const on = {
+      ASK: { actions: ids.flatMap((id) => Array.from({ length: each }, () => forwardTo(id))) },
+      NOTE: { actions: assign({ isNoted: true }) },
+      STOP: { actions: ids.map((id) => stopChild(id)) },
+    };
+    const entry = ids.map((id) => spawnChild("kid", { id }));
+    const one = await started(cluster(), machineOf({ context: {}, entry, on }, { actors: { kid: machineOf({}) } }));
+    if (each > 0) await one.actors.send("a", { type: "ASK" }, { timeoutMs: 60_000 });
+    await cluster().advance(1100);
+    const waiting = async () =>
+      messagesOf(await operatorOf(one).read()).filter(({ message }) => message.type !== "stop").length;
+    /** Returns the number of messages that the send has delivered. */
+    const send = async (type: string) => {
+      const before = await waiting();
+      await one.actors.send("a", { type });
+      return before - (await waiting());
+    };
+    return { send, waiting };
+  }
 
-it("a send delivers the silent messages that no worker has taken for a second, so that later sends read less", async () => {
-  const machine = parentOf({});
-  const { store, name } = await resting(machine);
-  const get = vi.fn<typeof store.get>(store.get);
-  const actors = durable(machine, { store: { ...store, get } as typeof store, name });
-  const readsOfSend = async () => (get.mockClear(), await actors.send("a", { type: "NOTE" }), get.mock.calls.length);
-  const withoutMessage = await readsOfSend();
-  await actors.send("a", { type: "ASK" });
-  await cluster().advance(1100);
-  await readsOfSend();
-  expect(await readsOfSend()).toBeLessThanOrEqual(withoutMessage);
+  it.each([
+    { children: 1, each: 500, type: "NOTE", delivered: 0 },
+    { children: 32, each: 1, type: "NOTE", delivered: 0 },
+    { children: 33, each: 0, type: "NOTE", delivered: 0 },
+    { children: 33, each: 1, type: "STOP", delivered: 0 },
+    { children: 33, each: 10, type: "NOTE", delivered: 4 },
+    { children: 129, each: 1, type: "NOTE", delivered: 4 },
+  ])("$type delivers $delivered, with $each events for each of $children children", async (row) => {
+    const { send } = await abandoned(row.children, row.each);
+    expect(await send(row.type)).toBe(row.delivered);
+  });
+
+  it("sends deliver all those of a large family in the end, so that later ones need not read the receivers", async () => {
+    const { send, waiting } = await abandoned(40, 1);
+    for (let n = 0; n < 10; n += 1) await send("NOTE");
+    expect(await waiting()).toBe(0);
+  });
 });
