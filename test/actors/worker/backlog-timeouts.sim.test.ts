@@ -49,6 +49,9 @@ const cases = Object.keys(backlogs).flatMap((backlog) =>
 
 async function virtualStore(roundTripMs) {
   const cluster = startCluster(sources, roundTripMs, { seed: roundTripMs, nodes: 3 });
+  // With the simulator's short drain, a worker's long chains of awaits would wait for the next event, up to 50 ms away.
+  const settled = cluster.time.settled.bind(cluster.time);
+  cluster.time.settled = () => settled(100);
   await until(cluster, "a leader", () => cluster.leader() !== undefined);
   const client = connect(cluster, "c");
   const { clock } = client;

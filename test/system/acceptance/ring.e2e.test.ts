@@ -73,6 +73,11 @@ describe.skipIf(findNatsServer() === undefined)("the ring on four processes", ()
   let cluster: ProcessCluster;
   beforeAll(async () => {
     cluster = await ProcessCluster.start(["n1", "n2", "n3", "n4"]);
+    // A new node's replies count only after all other nodes have served it, which a killed one never does.
+    await eventually("no node is refilling", async () => {
+      const { ring = {} } = await cluster.status();
+      return cluster.nodes.every((node) => ring[node]?.state === "settled");
+    });
   });
   afterAll(() => cluster.stop());
 
