@@ -12,6 +12,7 @@ import { ensemble, until } from "./support.ts";
 const cluster = useTestCluster(ensemble);
 
 interface Plant {
+  readonly reminderMs?: number;
   /** Replaces a method of the library. */
   readonly patch?: () => void;
   /** Stands between the library and a commit whose answer is lost. */
@@ -23,7 +24,8 @@ interface Plant {
 let runs = 0;
 
 /** Runs 12 orders with two workers. Of five commits, one is lost, and one loses its answer. */
-async function faultsWith({ patch, afterLoss = (error) => error, stores = () => true }: Plant): Promise<string[]> {
+async function faultsWith(plant: Plant): Promise<string[]> {
+  const { patch, afterLoss = (error) => error, stores = () => true } = plant;
   vi.spyOn(process, "emitWarning").mockReturnValue();
   patch?.();
   const client = await cluster().connect();
@@ -42,8 +44,9 @@ async function faultsWith({ patch, afterLoss = (error) => error, stores = () => 
     return commit;
   };
   const [ledger, name] = [new Ledger(), `orders${(runs += 1)}`];
-  const open = () =>
-    durable(orderMachine(ledger.record), { store: { ...real, atomic }, name, onError: () => undefined });
+  ledger.reminderMs = plant.reminderMs ?? ledger.reminderMs;
+  const machine = orderMachine(ledger.record, ledger.reminderMs);
+  const open = () => durable(machine, { store: { ...real, atomic }, name, onError: () => undefined });
   const workers = [open(), open()].map((orders) => orders.work({ signal: new AbortController().signal }));
   const orders = open();
   await Promise.all(Array.from({ length: 12 }, (_, n) => ledger.place(orders, String(n))));
@@ -83,6 +86,8 @@ const plants: Record<string, Plant> = {
     afterLoss: () => new QuorateError("PRECONDITION_FAILED", "planted"),
   },
   "A3: an event fires timers that are not due": {
+    // On a slow machine, the usual reminder is due before the first event arrives.
+    reminderMs: 86_400_000,
     patch: () =>
       wrap(Runtime.prototype, "catchUp", (fire, step: Step, time: number, call: unknown) => {
         for (const job of step.record.jobs)
