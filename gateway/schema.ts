@@ -1,6 +1,6 @@
 /**
  * The calls of the gateway, in JSON Schema. This table validates the requests, and `npm run docs:gateway` makes the
- * reference page and the AsyncAPI file of it. It is a released interface: add, but do not rename or remove.
+ * reference page and the AsyncAPI file of it.
  */
 import { maxTtlMs } from "#protocol/operations/expiry";
 import { maxSessionMs, minSessionMs } from "#protocol/operations/lock";

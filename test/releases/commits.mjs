@@ -14,6 +14,7 @@ export const versions = new Map([
   ["580f914e", "0.6.0"],
   ["47e683c4", "0.7.0"],
   ["e4225970", "0.8.0"],
+  ["6883836b", "0.9.0"],
 ]);
 export const releases = [...versions.keys()];
 

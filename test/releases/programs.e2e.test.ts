@@ -1,6 +1,6 @@
 /** A program of a release runs with the built package. Source: docs/operations/UPGRADING.md, "Programs and their files". */
 import { execFile } from "node:child_process";
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { transformSync } from "esbuild";
@@ -9,7 +9,6 @@ import { findNatsServer } from "#test/support/cluster";
 import { startTestNats } from "#test/support/nats-server";
 import { releasesSince } from "./commits.mjs";
 import { fixtures, installed } from "./fixtures.ts";
-import { programs } from "./typed-programs.ts";
 
 /** Installs the program of a release beside a NATS server. `run` expects it to reach its end. */
 async function programOf(release: string) {
@@ -32,7 +31,7 @@ describe.skipIf(findNatsServer() === undefined)("the program", () => {
     await run(command);
   });
 
-  describe.each(releasesSince("996bc727").filter((release) => programs.includes(`${release}.ts`)))(
+  describe.each(releasesSince("996bc727").filter((release) => existsSync(join(fixtures, release, "shop"))))(
     "of %s",
     (release) => {
       it("runs", async () => {

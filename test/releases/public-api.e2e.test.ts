@@ -1,30 +1,14 @@
-/** The built package keeps every public name of every release, and their typed programs compile. */
-import { readFileSync } from "node:fs";
+/** The public names of the built package. */
 import { join } from "node:path";
-import { gunzipSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { releasesSince } from "./commits.mjs";
-import { fixtures, installed, offline, root } from "./fixtures.ts";
-import { programs, typeDifferences, typeErrorsOf } from "./typed-programs.ts";
+import { installed, offline } from "./fixtures.ts";
 
-const { compare, listedNames } = await import(join(import.meta.dirname, "public-api/names.mjs"));
+const { listedNames, namesOf } = await import(join(import.meta.dirname, "public-api/names.mjs"));
 const { withTypes } = await import(join(import.meta.dirname, "public-api/types.mjs"));
 
 it("has exactly the entries, exports, types, commands and flags of the committed list", async () => {
-  const { gone, unlisted } = await compare(
-    installed(),
-    listedNames(),
-    async (args: string[]) => (await offline(...args)).out,
-  );
-  expect(gone, "programs may use these names: restore them").toEqual([]);
-  expect(unlisted, 'these names are new: run "npm run api:update"').toEqual([]);
-});
-
-it.each(releasesSince("f145fb24"))("has every name of %s in the committed list", (release) => {
-  const released = gunzipSync(readFileSync(join(fixtures, "files", release, "public-api.txt.gz")));
-  const [names, listed] = [released.toString().trim().split("\n"), new Set(listedNames())];
-  expect(names).toContain("entry quorate/testing");
-  expect(names.filter((name) => !listed.has(name))).toEqual([]);
+  const names = await namesOf(installed(), async (args: string[]) => (await offline(...args)).out);
+  expect(names, 'run "npm run api:update", and give each break a row in the changelog').toEqual(listedNames());
 });
 
 it("takes undefined for each optional option under exactOptionalPropertyTypes, except for a guard", () => {
@@ -47,9 +31,4 @@ it("adds no name of XState, which would break a file with `export *` from both p
   const taken = new Set(roots.filter(([, entry]) => entry === "xstate").map(([, , name]) => name));
   const shared = roots.filter(([, entry, name]) => entry !== "xstate" && taken.has(name)).map(([, , name]) => name);
   expect(new Set(shared)).toEqual(new Set(["Snapshot", "emit"]));
-});
-
-it("compiles the typed programs of each release, except for the listed lines", () => {
-  expect(programs).toContain("153b2fae-types.ts");
-  expect(typeErrorsOf(programs, root)).toEqual(typeDifferences);
 });

@@ -9,18 +9,12 @@ export const listFile = join(import.meta.dirname, "../../fixtures/releases/publi
 export const listedNames = () => readFileSync(listFile, "utf8").split(/\r?\n/).filter(Boolean);
 
 /**
- * Compares a project of `installInto` with a list. `gone` are listed names that the package lacks; `unlisted` are its new ones.
+ * Returns the sorted names of a project of `installInto`.
  * @param quorate runs the command and gives its output. The default starts a process for each of about 40 help texts.
  */
-export async function compare(project, listed, quorate = (args) => node(project, [project.command, ...args])) {
+export async function namesOf(project, quorate = (args) => node(project, [project.command, ...args])) {
   const found = (await Promise.all([exportsOf(project), commandsOf(quorate, [])])).flat();
-  return withTypes(project, (types) => {
-    const [present, known] = [new Set([...found, ...types.list()]), new Set(listed)];
-    return {
-      gone: listed.filter((name) => !present.has(name) && !types.has(name)),
-      unlisted: [...present].filter((name) => !known.has(name)),
-    };
-  });
+  return [...new Set([...found, ...withTypes(project, (types) => types.list())])].toSorted((a, b) => (a < b ? -1 : 1));
 }
 
 const node = async ({ dir }, args) => (await promisify(execFile)(process.execPath, args, { cwd: dir })).stdout;

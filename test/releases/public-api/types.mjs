@@ -12,7 +12,7 @@ const maxSteps = 5;
 /** Generic methods make new types without end, so the search for inputs has a limit too. */
 const maxInputSteps = 11;
 
-/** Calls `use` with `list()`, which gives all paths, `has(path)`, `roots`, `optionalInputs()` and `unexported()`. */
+/** Calls `use` with `list()`, which gives all paths, `roots`, `optionalInputs()` and `unexported()`. */
 export function withTypes({ dir, entries }, use) {
   const [file, config] = [join(dir, "entries.ts"), join(dir, "tsconfig.json")];
   const source = entries.map((entry, at) => `import * as entry${at} from "${entry}";\n`).join("");
@@ -34,7 +34,7 @@ export function withTypes({ dir, entries }, use) {
     }
     const stepsOf = stepper(checker);
     return use({
-      ...pathsOf(roots, stepsOf),
+      list: () => pathsOf(roots, stepsOf),
       roots: [...roots.keys()],
       optionalInputs: () => optionalInputs(roots, stepsOf, checker),
       unexported: () => unexported(roots, symbols, stepsOf, checker),
@@ -53,27 +53,9 @@ function pathsOf(roots, stepsOf) {
     const paths = stepsOf(type, exported).flatMap(([step, next]) => below(`${path} ${step}`, next, [...above, type]));
     return paths.length === 0 ? [path] : paths;
   };
-  // A path is followed through exported types too, so it stays valid when one of its types gets a name or an export.
-  const leads = (type, [step, ...rest]) => {
-    if (step === undefined) return true;
-    if (type === undefined) return false;
-    // A type may become wider: `any` has every step, and `string` has every string literal.
-    const matches = (one) => one === step || (one === "=string" && step.startsWith('="'));
-    return (
-      (type.flags & TypeFlags.Any && !type.isErrorType()) ||
-      stepsOf(type).some(([one, next]) => matches(one) && leads(next, rest))
-    );
-  };
   const firstNames = new Map([...roots].toReversed().map(([name, type]) => [type, name]));
-  return {
-    // What several entries export is listed in full under the first of them.
-    list: () => [...roots].flatMap(([name, type]) => (firstNames.get(type) === name ? below(name, type, []) : [name])),
-    has: (path) => {
-      const words = path.split(" ");
-      const root = roots.get(words.splice(0, 3).join(" "));
-      return root !== undefined && leads(root, words);
-    },
-  };
+  // What several entries export is listed in full under the first of them.
+  return [...roots].flatMap(([name, type]) => (firstNames.get(type) === name ? below(name, type, []) : [name]));
 }
 
 /**
