@@ -100,6 +100,7 @@ const minBlockLength = 4096;
 /** The kind of a file is recognized from this many bytes at its start. */
 const sniffedBytes = 32;
 const gzipMark = "1f8b";
+const maxLineParts = 2 ** 19;
 
 /**
  * The last line. Gaps are known only at the end, and older releases ignore unknown fields here but no unknown line. So
@@ -354,9 +355,21 @@ async function* linesIn(name: string, chunks: AsyncIterable<Buffer>, { wording }
   }
 }
 
+/**
+ * A long line of a backup consists of a few strings. One with millions of arrays and objects is damaged, and parsing it
+ * would exhaust the heap.
+ */
+function hasTooManyParts(text: string): boolean {
+  if (text.length <= maxLineParts) return false;
+  const start = /[[{,]/g;
+  let count = 0;
+  while (count <= maxLineParts && start.test(text)) count += 1;
+  return count > maxLineParts;
+}
+
 function parsed(path: string, text: string, isFirst: boolean): object {
   try {
-    const line: unknown = JSON.parse(text);
+    const line: unknown = hasTooManyParts(text) ? undefined : JSON.parse(text);
     if (typeof line === "object" && line !== null) return line;
   } catch {
     // The error below also covers JSON that is not an object.

@@ -1,0 +1,21 @@
+/** Input past a limit gets a coded refusal in a heap of 256 MiB (docs/reference/LIMITS.md). */
+import { execFile } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { root, scratch } from "../releases/fixtures.ts";
+
+/** Runs a shell command in which `quorate` has that heap and `$FILE` the content. @returns its standard error. */
+function complaintOf(command: string, content: string): Promise<string> {
+  const FILE = join(scratch(), "input.json");
+  writeFileSync(FILE, content);
+  const script = `quorate() { "$NODE" --max-old-space-size=256 "$MAIN" "$@"; }; ${command}`;
+  const env = { ...process.env, FILE, NODE: process.execPath, MAIN: join(root, "dist/cli/main.js") };
+  return new Promise((resolve) => execFile("sh", ["-c", script], { env }, (_error, _out, err) => resolve(err)));
+}
+
+it.each(["{},", "[],", "[[]],"])("a backup's line of 15 MiB of %s is damage", async (part) => {
+  const line = `{"key":"k","value":[${part.repeat(15e6 / part.length)}0]}`;
+  const backup = `{"quorate":"backup","format":1}\n${line}\n`;
+  expect(await complaintOf('quorate verify "$FILE" 1>&2', backup)).toContain("is damaged");
+});
