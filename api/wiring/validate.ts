@@ -1,6 +1,7 @@
 /** Validates the options of `startNode` and `connect` before anything is opened. */
 import { rootEnsemble, rootModifierName } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
+import { maxMembers } from "#protocol/consensus/quorum";
 import { isName } from "#protocol/identifiers";
 import { redact, seedIn } from "#common/secrets";
 import type { ClientOptions, EnsembleConfig, NodeOptions } from "#services/types/public-types";
@@ -31,6 +32,8 @@ const nodeKeys = [
 const clientKeys = ["cluster", "servers", "connection", "user", "timeoutMs", "maxValueBytes", "nats", "config", "log"];
 const backends = ["level", "memory"];
 const logLevels = ["debug", "info", "warn", "error", "silent"];
+/** A starting node keeps asking each node of `members` or `join`. */
+const maxListedNodes = 1000;
 const nameRule = "1 to 64 letters, digits, - or _, beginning with a letter or digit";
 
 /** @throws QuorateError CONFIG that names the option and what it takes. */
@@ -41,9 +44,9 @@ export function checkNodeOptions(options: NodeOptions): void {
   checkConnection(options, "node");
   if (typeof options.dataDir !== "string" || options.dataDir === "") refuse("dataDir takes the path of a directory");
   if (redact(options.dataDir) !== options.dataDir) refuse("dataDir takes the path of a directory, not credentials");
-  if (options.members !== undefined) checkMembers("members", options.members);
+  if (options.members !== undefined) checkMembers("members", options.members, maxListedNodes);
   if (options.zone !== undefined) checkName("zone", options.zone);
-  if (options.join !== undefined) checkMembers("join", options.join);
+  if (options.join !== undefined) checkMembers("join", options.join, maxListedNodes);
   if (options.join !== undefined && options.members !== undefined) refuse("members and join exclude each other");
   for (const [ensemble, config] of Object.entries(options.ensembles ?? {})) checkEnsemble(ensemble, config);
   checkModifiers(options.modifiers);
@@ -99,11 +102,12 @@ export function checkName(option: string, value: unknown): void {
 function checkEnsemble(ensemble: string, config: EnsembleConfig): void {
   checkName("the name of an ensemble", ensemble);
   if (ensemble === rootEnsemble) refuse(`the ensemble name ${rootEnsemble} is the cluster's own`);
-  checkMembers(`ensemble ${ensemble}: members`, (config as EnsembleConfig | null)?.members);
+  checkMembers(`ensemble ${ensemble}: members`, (config as EnsembleConfig | null)?.members, maxMembers);
 }
 
-function checkMembers(option: string, members: unknown): void {
+function checkMembers(option: string, members: unknown, most: number): void {
   if (!Array.isArray(members) || members.length === 0) refuse(`${option} takes at least one node name`);
+  if (members.length > most) refuse(`${option} takes at most ${most} nodes, not ${members.length}`);
   for (const member of members as unknown[]) checkName(`a name in ${option}`, member);
   if (new Set(members).size !== members.length) refuse(`${option} names a node twice`);
 }

@@ -26,7 +26,10 @@ import { startRing } from "../../services/ring/ring-cluster.ts";
 import { TestCluster } from "../../services/node/cluster.ts";
 import { padIndex } from "#test/services/node/large-index";
 import { oneNode, throwFailures, times } from "./one-node.ts";
+import { checkNodeOptions } from "#api/wiring/validate";
 import { limit } from "./rows.ts";
+
+const nodeOptions = { name: "n0", cluster: "c", dataDir: "unused" };
 
 limit("members of an ensemble", async ({ figure, at, past }) => {
   const names = times(figure() + 1, (n) => `n${n}`);
@@ -38,6 +41,16 @@ limit("members of an ensemble", async ({ figure, at, past }) => {
   await at(cluster.result(client.ensemble("demo").put("k", 1)));
   await past(cluster.result(client.admin.createEnsemble("other", { members: names })));
   await past(cluster.result(client.admin.updateMembers("demo", [{ remove: "n0" }, { add: `n${figure()}` }])));
+  await at(() => checkNodeOptions({ ...nodeOptions, ensembles: { fixed: { members } } }));
+  await past(() => checkNodeOptions({ ...nodeOptions, ensembles: { fixed: { members: names } } }), figure(), "CONFIG");
+});
+
+limit("nodes in `members` or `join`", async ({ figure, at, past }) => {
+  for (const option of ["members", "join"]) {
+    const check = (count: number) => () => checkNodeOptions({ ...nodeOptions, [option]: times(count, (n) => `n${n}`) });
+    await at(check(figure()));
+    await past(check(figure() + 1));
+  }
 });
 
 limit("replicas of a placed ensemble", async ({ figure, at, past }) => {
