@@ -24,6 +24,7 @@ export interface ClusterFlags extends TargetOptions {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
   readonly clear?: true;
+  readonly open?: true;
   /** The value of `--timeout`, unless it is the default. */
   readonly givenTimeout?: number | undefined;
 }

@@ -173,7 +173,14 @@ const commands: readonly ClusterCommand[] = [
       command
         .option("--read <patterns>", 'what it may read, like "accounts/*,orders/open/"', patterns)
         .option("--write <patterns>", "what it may read and write", patterns)
-        .addOption(new Option("--clear", "remove the rule of this user").conflicts(["read", "write"])),
+        .addOption(new Option("--clear", "remove the rule of this user").conflicts(["read", "write"]))
+        .addOption(
+          new Option("--open", "remove all rules, so that everybody may read and write everything").conflicts([
+            "read",
+            "write",
+            "clear",
+          ]),
+        ),
     example: 'quorate cluster access alice --read "accounts/*" --write accounts/orders/',
     run: (client, [user], options) => access(client, user, options),
   },
@@ -230,20 +237,23 @@ function patterns(text: string, before: readonly string[] = []): readonly string
 }
 
 async function access(client: QuorateClient, user: string | undefined, options: ClusterFlags): Promise<Printed> {
-  const { read, write, clear, timeout } = options;
+  const { read, write, clear, open, timeout } = options;
   const isChange = read !== undefined || write !== undefined || clear === true;
   if (isChange && user === undefined) throw new UsageError("--read, --write and --clear need a user");
+  if (open === true && user !== undefined)
+    throw new UsageError("--open removes the rules of all users, so it takes no user");
+  if (open === true) await client.admin.openAccess(within(timeout));
   const rights = clear === true ? null : { read: read ?? [], write: write ?? [] };
   const rules =
     isChange && user !== undefined
-      ? await internalsOf(client.admin).setAccess(user, rights, within(timeout))
+      ? await client.admin.setAccess(user, rights, within(timeout))
       : await client.admin.access(within(timeout));
   const rows = Object.entries(rules)
     .filter(([name]) => user === undefined || name === user || isChange)
     .map(([name, may]) => [name, ...[may.read, may.write].map((list = []) => list.map(showText).join(", "))]);
   const note =
     Object.keys(rules).length === 0
-      ? "There are no rules: everybody may read and write everything."
+      ? "There are no rules: everybody may read and write everything, unless the nodes have the setting requireAccessRules."
       : "Users without a rule may read and write nothing. Without permissions on the NATS server, these rules protect nothing: " +
         'anybody can take any user name (see "quorate nats-config").';
   return { data: rules, words: `${rows.length === 0 ? "" : table([["USER", "READ", "WRITE"], ...rows])}${note}\n` };

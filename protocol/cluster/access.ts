@@ -22,6 +22,22 @@ export interface AccessRule extends Rights {
 }
 
 /**
+ * Nodes have all rights, so the rule of their user is free to serve as the _mark_ of a closed cluster. It stays when the
+ * last other rule is cleared, and every release enforces a list that is not empty.
+ */
+export const closedMark: Rights = { read: [], write: [] };
+/** The mark from the first rule on, until every node has stored a rule. */
+export const unconfirmedMark: Rights = { read: ["root/unconfirmed"], write: [] };
+
+export function markIn(rules: readonly AccessRule[]): AccessRule | undefined {
+  return rules.find(({ name }) => name === nodesUser);
+}
+
+export function isUnconfirmed(rules: readonly AccessRule[]): boolean {
+  return markIn(rules)?.read[0] === unconfirmedMark.read[0];
+}
+
+/**
  * The prefix of all ring scopes. In a ring scope, a bucket's name follows this prefix and takes the place of the
  * ensemble's name.
  */

@@ -59,8 +59,6 @@ export interface EnsembleInternals extends StoreInternals {
 }
 
 export interface AdminInternals {
-  /** Like `AdminClient.setAccess`, without a warning, for a caller that shows the remaining rules. */
-  readonly setAccess: AdminClient["setAccess"];
   /** Makes a pinned ensemble want the members that it has. */
   accept(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   setPaused(isPaused: boolean, options?: CallOptions): Promise<void>;

@@ -2,8 +2,8 @@
  * Checks the requests that reach a node against the access rules (docs/operations/ACCESS.md).
  *
  * The cluster's rules may have changed while a node was down. So after a start the node serves clients only once it has read the rules from the root
- * ensemble. A node that knows no rule waits for that read only briefly and then serves anyway, so that a cluster without rules does not depend on the
- * root ensemble. With the setting `requireAccessRules`, it refuses all users instead.
+ * ensemble. The first rule is stored by all nodes, so a node without one needs no root ensemble. It only asks the running nodes whether its directory
+ * is outdated. With the setting `requireAccessRules`, it refuses all users.
  */
 import {
   type AccessRule,
@@ -39,6 +39,8 @@ export interface AccessPorts {
   manager(): Pick<Manager, "access" | "state"> | undefined;
   /** Resolves when the manager has merged a linearizable read of the cluster state. */
   readRules(): Promise<unknown>;
+  /** Resolves with whether a node that answers within this time has newer members or rules. */
+  isBehind(windowMs: number): Promise<boolean>;
   /** Called when the rules are confirmed, and the node starts to serve clients. */
   confirmed(): void;
 }
@@ -82,15 +84,11 @@ export class AccessControl {
   }
 
   managerStarted(): void {
-    const { manager, settings } = this.#ports;
-    const members = manager()?.state?.members.nodes.length ?? 0;
+    const members = this.#ports.manager()?.state?.members.nodes.length ?? 0;
     // No confirmation is needed here: a node outside a cluster gets its rules when it joins, and a lone node's rules cannot change while it is down.
     if (members <= 1) return this.#confirm();
     this.#read(this.#start);
-    // If any running node has rules, gossip delivers them within this timeout. If there are still none, assume that the cluster has none.
-    return this.#after(settings().quorumTimeoutMs, () => {
-      if (this.rules.length === 0) this.#confirm();
-    });
+    return this.#confirmIfOpen(this.#start);
   }
 
   /** Saves the manager's rules, so that they stay in force while the manager restarts. Call this before the reference to the manager is cleared. */
@@ -187,6 +185,17 @@ export class AccessControl {
       () => void (start === this.#start && this.#confirm()),
       () => void (start === this.#start && this.#after(settings().tickMs, () => this.#read(start))),
     );
+  }
+
+  /** A node that is behind may have been removed, or run on an old copy of its directory. Gossip brings it the newer state. */
+  #confirmIfOpen(start: number): void {
+    const { isBehind, settings } = this.#ports;
+    const decide = (mustWait: boolean): void => {
+      if (start !== this.#start || this.rules.length > 0) return;
+      if (mustWait) this.#after(settings().tickMs, () => this.#confirmIfOpen(start));
+      else this.#confirm();
+    };
+    if (this.rules.length === 0) isBehind(settings().quorumTimeoutMs).then(decide, () => decide(true));
   }
 
   #confirm(): void {

@@ -134,15 +134,27 @@ export interface AdminClient {
    * await client.admin.updateMembers("orders", [{ add: "n4" }, { remove: "n1" }]);
    */
   updateMembers(ensemble: EnsembleName, changes: readonly MemberChange[], options?: CallOptions): Promise<void>;
-  /** Returns the access rules. While there are none, every user may do everything. */
+  /**
+   * Returns the access rules. While there are none, every user may do everything. A closed cluster in which no user has
+   * a rule returns one without rights for `nodes`.
+   */
   access(options?: CallOptions): Promise<AccessRules>;
   /**
-   * Replaces the rights of a user. Null removes the user's rule. As soon as one rule exists, users without a rule have
-   * no rights. A change reaches the leaders in about a second. The rules protect nothing if the NATS server lets a
-   * client choose any user name (docs/operations/ACCESS.md).
+   * Replaces the rights of a user. Null removes the user's rule. The first rule closes the cluster: users without a rule
+   * have no rights until `openAccess`. It needs all nodes, and resolves when each has stored it. A later change reaches
+   * the leaders in about a second. The rules protect nothing if the NATS server lets a client choose any user name
+   * (docs/operations/ACCESS.md).
    * @returns all rules.
+   * @throws QuorateError UNAVAILABLE if a node cannot store the first rule; UNKNOWN_OUTCOME if it fails during the call,
+   *   and then for each change until it has a rule or is removed.
    */
   setAccess(user: string, rights: UserRights | null, options?: CallOptions): Promise<AccessRules>;
+  /**
+   * Removes all access rules, so that everybody may read and write everything. A node with the setting
+   * `requireAccessRules` refuses everybody instead.
+   * @throws QuorateError CONFIG if a node of an older release has handled the call.
+   */
+  openAccess(options?: CallOptions): Promise<void>;
   /**
    * Ends an upgrade by enabling the features of the new version. A node whose version lacks one of them cannot
    * rejoin afterwards.

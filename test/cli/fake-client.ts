@@ -2,7 +2,7 @@
 import { onlySingleKeys } from "#test/support/single-keys";
 import { QuorateError } from "#common/errors";
 import { ownVersions } from "#protocol/cluster/features";
-import { type AdminInternals, type ClientInternals, withInternals } from "#services/cluster/client-internals";
+import { type ClientInternals, withInternals } from "#services/cluster/client-internals";
 import type { ClientOptions, ClusterStatus, EnsembleClient, Entry, QuorateClient } from "#services/types/public-types";
 
 export interface FakeCluster {
@@ -78,6 +78,7 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
           note(cluster, "setAccess", `${user} ${JSON.stringify(rights)}`);
           return { [user]: rights ?? {} };
         },
+        openAccess: async () => note(cluster, "openAccess", ""),
         stepDown: async (name) => note(cluster, "stepDown", name),
         recover: async (name, node) => note(cluster, "recover", `${name} ${node}`),
       },
@@ -93,7 +94,6 @@ export function fakeConnect(cluster: FakeCluster): (options: ClientOptions) => P
       watchLeader: () => () => undefined,
       close: async () => void (cluster.closed += 1),
     };
-    withInternals(client.admin, { setAccess: client.admin.setAccess } as AdminInternals);
     return withInternals(client, { isKeyspace: async () => false } as unknown as ClientInternals);
   };
 }

@@ -286,5 +286,5 @@ it.skipIf(process.platform === "win32").each(commands)("the examples of quorate 
     const cluster = await clusterFor(command, index);
     await run(await adapted(example), cwd, cluster);
   }
-  if (command === "cluster access") await demo.admin.setAccess("alice", null);
+  if (command === "cluster access") await demo.admin.openAccess();
 });

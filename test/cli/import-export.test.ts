@@ -209,7 +209,7 @@ describe("what the nodes would refuse", () => {
     const probe = () => to.safeDelete(forbidden, "none");
     await admin.setAccess("any", { read: ["*"], write });
     onTestFinished(async () => {
-      await admin.setAccess("any", null);
+      await admin.openAccess();
       await vi.waitFor(() => expect(probe()).rejects.toMatchObject({ code: "PRECONDITION_FAILED" }), patience);
       await vi.waitFor(() => from.clear({ prefix: "" }), patience);
     });

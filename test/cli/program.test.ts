@@ -240,6 +240,7 @@ describe("cluster", () => {
     );
     expect((await run(["cluster", "access", ...target])).out).toMatch(/^There are no rules/);
     expect((await run(["cluster", "access", "--clear", ...target])).code).toBe(2);
+    expect((await run(["cluster", "access", "alice", "--open", ...target])).code).toBe(2);
   });
 
   it("warns of a new member that does not answer", async () => {

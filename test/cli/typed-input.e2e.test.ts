@@ -229,7 +229,7 @@ it("no output for people has a control character or a forged line", async () => 
     const { out, err } = await run(args);
     expect([args, out + err]).toEqual([args, expect.not.stringMatching(/[^\n -~]|^forged/m)]);
   }
-  await quorate("cluster access u --clear");
+  await quorate("cluster access --open");
   await lock.release();
 });
 

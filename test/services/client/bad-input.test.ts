@@ -170,6 +170,7 @@ const calls: Readonly<
     recover: ["name", "name", "options"],
     access: ["options"],
     finalize: ["options"],
+    openAccess: ["options"],
     setAccess: ["name", "rights", "options"],
   },
   ensemble: { ...storeCalls, snapshot: ["options"] },

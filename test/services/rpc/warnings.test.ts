@@ -132,17 +132,14 @@ describe("Keyv", () => {
 });
 
 describe("access rules", () => {
-  it("the first rule ends a mirror, and clearing the last one opens the cluster", async () => {
+  it("the first rule ends a mirror", async () => {
     const client = await newClient();
     const { signal } = await client.ensemble("e").mirror({ prefix: "flags/" });
     for (const user of ["one", "other"]) await client.admin.setAccess(user, { read: ["*"], write: [] });
     await vi.waitUntil(() => signal.aborted, patience);
     await client.admin.setAccess("one", null);
     expect(warnings.splice(0)).toEqual(once("a mirror has ended"));
-    await client.admin.setAccess("other", null);
-    expect(warnings.splice(0)).toEqual(once("no access rule"));
-    await (await newClient()).admin.setAccess("other", null);
-    expect(await quorate("cluster access other --clear --json")).toEqual({ code: 0, out: "{}\n", err: "" });
+    expect(await quorate("cluster access --open --json")).toEqual({ code: 0, out: "{}\n", err: "" });
     expect(warnings).toEqual([]);
     await vi.waitUntil(
       () =>

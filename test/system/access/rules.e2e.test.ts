@@ -66,7 +66,9 @@ it("are all there while there is no rule; then a user may do what its rule says,
     await expect(alice.ring(bucket).get("k")).rejects.toMatchObject(forbidden("ring:"));
   await operator.admin.setAccess("alice", null);
   await expect(accounts.get("orders/1")).rejects.toMatchObject(forbidden("alice"));
-  expect(await operator.admin.setAccess("bob", null)).toEqual({});
+  expect(await operator.admin.setAccess("bob", null)).toEqual({ nodes: { read: [], write: [] } });
+  await expect(bob.ensemble("stock").get("k")).rejects.toMatchObject(forbidden("bob"));
+  await operator.admin.openAccess();
   expect((await accounts.get("orders/1"))?.value).toBe("c");
 });
 

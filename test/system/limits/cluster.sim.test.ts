@@ -175,7 +175,7 @@ limit("all access rules", async ({ figure, at, past }) => {
   for (const { most, read, sizeOf } of cases) {
     const setAccess = await accessSetter();
     const set = (rule: Rule) => setAccess(rule.name, { read: rule.read.map((scope) => scope || "*") });
-    const rules: Rule[] = [];
+    const rules: Rule[] = [{ name: "nodes", read: [], write: [] }];
     while (most - sizeOf(rules) > 4000) {
       rules.push({ name: `u${rules.length}`, read: [...read, ...read, ...read], write: [] });
       await set(rules.at(-1) as Rule);

@@ -158,7 +158,7 @@ it(
     await expect(site.runLines(restore.lines.slice(0, 1))).rejects.toThrow(/requireAccessRules.*FORBIDDEN/s);
     await site.run(...blocks);
     site.ledger.excuseFailures("SPLIT_CLUSTER");
-    await site.runLines(["quorate cluster access ops --clear --cluster shop"]);
+    await site.runLines(["quorate cluster access --open --cluster shop"]);
   }),
 );
 

@@ -5,15 +5,12 @@ import { codeOf } from "../../features/locks/clients.ts";
 import { startNodes } from "../../ring/ring-cluster.ts";
 import { names, secured } from "./secured.ts";
 
-it.each([
-  ["a right was taken away", { carol: { write: ["*"] } }],
-  ["the first rule was made", null],
-])("a node refuses a user from its first moment if %s while it was down", async (_, rules) => {
-  const { cluster, clientOf, setAccess } = await secured(rules, ["n3"]);
+it("a node refuses a user from its first moment if a right was taken away while it was down", async () => {
+  const { cluster, clientOf, setAccess } = await secured({ carol: { write: ["*"] } }, ["n3"]);
   await cluster.clock.advance(3000);
   cluster.kill("n3");
   await cluster.clock.advance(3000);
-  await (rules === null ? setAccess("ops", { write: ["*"] }) : setAccess("carol", null));
+  await setAccess("carol", null);
   const carol = clientOf("carol");
   // The restarted node hears the other nodes late.
   cluster.meddle = (from, channel) => (channel.kind === "peer" && channel.node === "n3" && from !== "n3" ? [60] : [0]);
@@ -49,18 +46,11 @@ it.each([
   expect(await codeOf(cluster, ops.ensemble("demo").put("k", 2))).toBe("ok");
 });
 
-it("with requireAccessRules, neither a cluster without rules nor a node that has missed them allows a call", async () => {
+it("with requireAccessRules, a cluster without rules allows no call", async () => {
   const { cluster, clientOf, setAccess, end, store } = await secured(null, ["n3"], { requireAccessRules: true });
   const carol = clientOf("carol");
   await expect(end(carol.ensemble("demo").get("k"))).rejects.toThrow("requireAccessRules");
   expect(await codeOf(cluster, carol.ring("b").put("k", 1))).toBe("FORBIDDEN");
-  await cluster.clock.advance(3000);
-  cluster.kill("n3");
-  await cluster.clock.advance(3000);
   await setAccess("ops", { write: ["*"] });
-  for (const name of ["n1", "n2"]) cluster.kill(name);
-  await startNodes(cluster, "n3");
-  expect(await codeOf(cluster, carol.ensemble("demo").get("k", { timeoutMs: 2000 }))).toBe("UNAVAILABLE");
-  await startNodes(cluster, "n1", "n2");
   expect(await codeOf(cluster, store.put("k", 1))).toBe("ok");
 });
