@@ -2,8 +2,8 @@
 import { QuorateError } from "#common/errors";
 import { seedIn } from "#common/secrets";
 import { tlsFiles } from "#common/tls-files";
-import { isStream, readInput, textOf } from "#common/input/input-files";
-import { encodingOf } from "#common/input/lines";
+import { isStream, readInput } from "#common/input/input-files";
+import { decodeText } from "#common/input/lines";
 
 /** The maximum size of a configuration, credentials or certificate file. */
 const maxFileBytes = 4 * 2 ** 20;
@@ -48,7 +48,9 @@ function normalized(contents: string): string {
  */
 export function credentialReader(option: string, value: string): () => Uint8Array {
   const read = (): Uint8Array =>
-    Buffer.from(normalized(isContents(value) ? value : textOf(readNamedFile(option, value))));
+    Buffer.from(
+      normalized(isContents(value) ? value : decodeText(`the file of ${option}`, readNamedFile(option, value))),
+    );
   read();
   return read;
 }
@@ -65,9 +67,10 @@ export function tlsOptions(given: object): object {
     if (value === undefined) continue;
     const isInline = typeof value === "string" && isContents(value);
     const bytes = isInline ? undefined : readNamedFile(`tls.${file}`, value);
-    loaded[contents] = normalized(bytes === undefined ? (value as string) : textOf(bytes));
-    // OpenSSL cannot read UTF-16, so such a file is passed on as its decoded contents.
-    if (bytes !== undefined && encodingOf(bytes) === "utf-8" && !isStream(value as string)) continue;
+    const text = bytes === undefined ? (value as string) : decodeText(`the file of tls.${file}`, bytes);
+    loaded[contents] = normalized(text);
+    // The transport reads a file anew for each connection, which needs a regular file whose PEM OpenSSL can read.
+    if (bytes !== undefined && Buffer.from(bytes).includes("-----BEGIN ") && !isStream(value as string)) continue;
     options[contents] = loaded[contents];
     delete options[file];
   }

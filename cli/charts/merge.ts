@@ -10,8 +10,9 @@ import { UsageError } from "#common/coded-error";
 import { CoverageRecorder, type Recorded } from "#coverage/coverage";
 import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { type Terminal, toJson } from "../terminal/output.ts";
-import { isStream, maxDocumentBytes, readInput, textOf } from "#common/input/input-files";
+import { isStream, maxDocumentBytes, readInput } from "#common/input/input-files";
 import { parseJson } from "#common/input/json-text";
+import { decodeText } from "#common/input/lines";
 
 export interface MergeOptions {
   /** The path of a file of counts. The command adds to it, and writes it again. */
@@ -78,7 +79,7 @@ export function writeCounts(recorder: CoverageRecorder, counts: string | undefin
 
 function readCounts(path: string): Recorded {
   try {
-    const counts = parseJson("it", textOf(readInput(path, maxDocumentBytes))) as Recorded;
+    const counts = parseJson("it", decodeText("it", readInput(path, maxDocumentBytes))) as Recorded;
     for (const { states, transitions, cells } of Object.values(counts)) {
       for (const part of [states, transitions, cells])
         if (typeof part !== "object" || Object.values(part).some((count) => typeof count !== "number"))

@@ -21,8 +21,9 @@ import { runSeeds } from "../simulate/pool.ts";
 import { linesOf } from "../simulate/schedule.ts";
 import { minutesOf, nodesOf, optionsOf, toRun, type Seed, type SeedFlags, type SeedRun } from "#api/simulation-seed";
 import { Tally } from "../simulate/totals.ts";
-import { isStream, maxDocumentBytes, readInput, textOf } from "#common/input/input-files";
+import { isStream, maxDocumentBytes, readInput } from "#common/input/input-files";
 import { parseJson } from "#common/input/json-text";
+import { decodeText } from "#common/input/lines";
 import { refuseFlags, warnOfFlags, warnOfRepeatedLists } from "../input/unused-flags.ts";
 
 interface SimulateFlags extends SeedFlags {
@@ -284,7 +285,7 @@ function readSchedule(path: string): Schedule {
 
 function readJson(path: string): unknown {
   try {
-    return parseJson("it", textOf(readInput(path, maxDocumentBytes)));
+    return parseJson("it", decodeText("it", readInput(path, maxDocumentBytes)));
   } catch (error) {
     throw new UsageError(`${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }

@@ -1,7 +1,7 @@
 /** Starts the inspector: for a cluster on some NATS server, for a recording, for applications, or for a source file. */
 import { dirname, resolve as resolvePath } from "node:path";
 import { Readable } from "node:stream";
-import { readLines } from "#common/input/lines";
+import { decodeText, readLines } from "#common/input/lines";
 import { runnerAt } from "#coverage/project/runners";
 import { catalogue } from "#machines/catalogue";
 import { QuorateError } from "#common/errors";
@@ -21,7 +21,7 @@ import { healthCommands } from "./health-command.ts";
 import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
 import { placementCommands } from "./placement-command.ts";
 import { type Terminal, toJson } from "../terminal/output.ts";
-import { maxDocumentBytes, openInput, readInput, textOf } from "#common/input/input-files";
+import { maxDocumentBytes, openInput, readInput } from "#common/input/input-files";
 import { makeLog } from "#api/wiring/log";
 import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
 import { findTarget } from "../input/target.ts";
@@ -131,7 +131,7 @@ async function openRecording(options: InspectOptions): Promise<OpenedInspector> 
 /** @throws QuorateError CONFIG */
 async function readCounts(path: string | undefined, drawn: readonly string[]): Promise<CountsFile | null> {
   if (path === undefined) return null;
-  const counts = await readCountsFile(path, (file) => textOf(readInput(file, maxDocumentBytes)));
+  const counts = await readCountsFile(path, (file) => decodeText("it", readInput(file, maxDocumentBytes)));
   const counted = Object.keys(counts.machines);
   if (counted.some((name) => drawn.includes(name))) return counts;
   const all = drawn.join(", ");

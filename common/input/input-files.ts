@@ -5,7 +5,6 @@
 import { closeSync, createReadStream, openSync, readSync } from "node:fs";
 import type { Readable } from "node:stream";
 import { isRegularFile } from "./regular-files.ts";
-import { encodingOf } from "./lines.ts";
 
 const standardStreams = new Map([
   ["/dev/stdin", 0],
@@ -93,11 +92,6 @@ function readSome(fd: number, buffer: Buffer): number {
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pollMs);
     }
   }
-}
-
-/** Like `decodeText`, but invalid bytes become U+FFFD, so that a comment in a legacy encoding does no harm. */
-export function textOf(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
 }
 
 /**

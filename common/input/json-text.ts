@@ -1,5 +1,5 @@
 /** Parses the JSON that people write, and locates its faults. No message quotes the text, which may hold a secret. */
-import type * as Jsonc from "jsonc-parser";
+import { type JSONVisitor, printParseErrorCode, visit } from "jsonc-parser";
 import { QuorateError } from "../errors.ts";
 
 export interface JsonFault {
@@ -8,8 +8,8 @@ export interface JsonFault {
   readonly reason: string;
 }
 
-/** `JSON.parse` builds all values before a fault, so it does not locate the faults of a longer text. */
-const maxReparsedLength = 2 ** 20;
+/** The parser is recursive. No configuration and no stored value has more levels. */
+const maxDepth = 100;
 
 const reasons: Readonly<Record<string, string>> = {
   InvalidSymbol: "names and strings need double quotes",
@@ -40,30 +40,68 @@ export function parseJson(what: string, text: string): unknown {
 }
 
 /**
- * Like `parseJson`, but it accepts trailing commas and comments: those of JavaScript, and lines that begin with `#`.
+ * Like `parseJson`, but it accepts comments and trailing commas. It refuses a repeated name, which would hide a field.
  */
 export function parseJsonWithComments(what: string, text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    // A JSON string cannot span lines, so such a line is never part of one.
-    const source = text.replaceAll(/^[ \t]*#.*/gm, "");
-    const parsed = parseWithJsonc(source, { allowTrailingComma: true });
-    if (parsed !== undefined && parsed.fault === undefined) return parsed.value;
-    throw notJson(what, parsed?.fault ?? jsonFaultIn(source));
-  }
+  const json = withoutComments(text, { hasUniqueNames: true });
+  if (typeof json !== "string") throw notJson(what, json);
+  return JSON.parse(json) as unknown;
 }
 
-/** Returns the first violation of strict JSON. The result is undefined if there is none, or if it cannot be located. */
-export function jsonFaultIn(text: string): JsonFault | undefined {
-  const fault = firstStrictFault(text);
-  if (fault !== undefined || text.length > maxReparsedLength) return fault;
+/**
+ * Returns strict JSON, with spaces in place of comments and trailing commas, or else the first fault. The result is text,
+ * so that the caller can read long numbers exactly, and long arrays piece by piece.
+ */
+export function withoutComments(text: string, rules: Rules = {}): string | JsonFault {
+  const units = Buffer.from(text, "utf16le");
+  const onExtra = (offset: number, length: number): void =>
+    void units.fill(" ", 2 * offset, 2 * (offset + length), "utf16le");
+  return jsonFaultIn(text, { ...rules, onExtra }) ?? units.toString("utf16le");
+}
+
+interface Rules {
+  readonly hasUniqueNames?: boolean;
+  /** Receives each comment and trailing comma. Without it, they are faults. */
+  readonly onExtra?: (offset: number, length: number) => void;
+}
+
+/** Returns the first fault, if there is one. The parser builds no tree, so a long text does not exhaust the heap. */
+export function jsonFaultIn(text: string, { hasUniqueNames = false, onExtra }: Rules = {}): JsonFault | undefined {
+  /** The names of each open array or object. */
+  const open: (Set<string> | undefined)[] = [];
+  /** The offset of a comma that no value has followed yet. */
+  let comma: number | undefined;
+  const begin = (offset: number): void => {
+    comma = undefined;
+    if (open.push(hasUniqueNames ? new Set() : undefined) > maxDepth)
+      throw new Stop(offset, `it is nested deeper than ${maxDepth} levels`);
+  };
+  const end = (): void => {
+    if (comma !== undefined) onExtra?.(comma, 1);
+    comma = undefined;
+    open.pop();
+  };
+  const visitor: JSONVisitor = {
+    ...{ onArrayBegin: begin, onObjectBegin: begin, onArrayEnd: end, onObjectEnd: end },
+    onLiteralValue: () => (comma = undefined),
+    onSeparator: (sign, offset) => (comma = sign === "," ? offset : undefined),
+    onComment: (offset, length) => onExtra?.(offset, length),
+    onObjectProperty: (name, offset) => {
+      if (open.at(-1)?.has(name) === true) throw new Stop(offset, "the object has this name twice");
+      open.at(-1)?.add(name);
+    },
+    onError: (code, offset) => {
+      const isAfterComma = comma !== undefined && /[\]}]/.test(text.charAt(offset));
+      const reason = isAfterComma ? "remove the comma before the bracket" : reasonAt(text.slice(offset, offset + 10));
+      throw new Stop(offset, reason ?? reasons[printParseErrorCode(code)] ?? "the character is unexpected");
+    },
+  };
   try {
-    JSON.parse(text);
+    visit(text, visitor, { allowTrailingComma: onExtra !== undefined, disallowComments: onExtra === undefined });
     return undefined;
   } catch (error) {
-    const [, position] = /(?:in|after) JSON at position (\d+)(?: \(.*\))?$/.exec((error as Error).message) ?? [];
-    return position === undefined ? undefined : faultAt(text, Number(position), "the character is unexpected");
+    if (error instanceof Stop) return faultAt(text, error.offset, error.message);
+    throw error;
   }
 }
 
@@ -85,47 +123,21 @@ function faultAt(text: string, offset: number, reason: string): JsonFault {
   return { line, column: before.length - lineStart + 1, reason };
 }
 
-/**
- * The parser is required at its first use, so that valid JSON does not pay for loading it, and because esbuild cannot
- * bundle its UMD modules.
- */
-function loadJsonc(): typeof Jsonc {
-  return process.getBuiltinModule("node:module").createRequire(import.meta.url)("jsonc-parser") as typeof Jsonc;
+/** Ends the parser's run, which would otherwise go on after a fault. */
+class Stop extends Error {
+  readonly offset: number;
+
+  constructor(offset: number, reason: string) {
+    super(reason);
+    this.offset = offset;
+  }
 }
 
-/** The search builds no tree and ends at the first fault, so that a long text does not exhaust the heap. */
-function firstStrictFault(text: string): JsonFault | undefined {
-  let fault: JsonFault | undefined;
-  try {
-    const jsonc = loadJsonc();
-    const onError = (code: Jsonc.ParseErrorCode, offset: number): never => {
-      fault = faultAt(text, offset, reasons[jsonc.printParseErrorCode(code)] ?? "the character is unexpected");
-      throw new SyntaxError(fault.reason);
-    };
-    jsonc.visit(text, { onError }, { disallowComments: true });
-  } catch {
-    // Without a fault, the parser is not installed, or the nesting has overflowed its stack.
-  }
-  return fault;
-}
-
-/** @returns undefined if the parser is not installed, as beside a bundle, or if the nesting overflows its stack. */
-function parseWithJsonc(
-  text: string,
-  options: Jsonc.ParseOptions,
-): { readonly value: unknown; readonly fault: JsonFault | undefined } | undefined {
-  try {
-    const jsonc = loadJsonc();
-    const errors: Jsonc.ParseError[] = [];
-    const tree = jsonc.parseTree(text, errors, options);
-    const [first] = errors;
-    // The parser's objects have no prototype. A clone is made of ordinary ones. Jest's jsdom has no `structuredClone`.
-    const { deserialize, serialize } = process.getBuiltinModule("node:v8");
-    if (first === undefined)
-      return { value: tree && deserialize(serialize(jsonc.getNodeValue(tree))), fault: undefined };
-    const reason = reasons[jsonc.printParseErrorCode(first.error)] ?? "the character is unexpected";
-    return { value: undefined, fault: faultAt(text, first.offset, reason) };
-  } catch {
-    return undefined;
-  }
+/** Names what other languages and editors leave in JSON. @param rest is the text from the fault on. */
+function reasonAt(rest: string): string | undefined {
+  const [word] = /^(?:[-+]?(?:NaN|Infinity)|undefined)\b/.exec(rest) ?? [];
+  if (word !== undefined) return `JSON has no ${word}: write null, or a string`;
+  if (/^(?:True|False|None)\b/.test(rest)) return "JSON has true, false and null, in lower case";
+  if (rest.startsWith("#")) return "# begins no comment: remove the line, or write // where comments are allowed";
+  return rest.startsWith("```") ? "remove the Markdown fence (```)" : undefined;
 }

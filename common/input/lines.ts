@@ -54,9 +54,9 @@ function tooLong(name: string, line: number, maxLength: number): MalformedText {
 }
 
 /**
- * Decodes UTF-8 or UTF-16, with or without a byte order mark. Decoding is strict, because a replacement character would
- * change a key or a value.
- * @throws MalformedText for invalid text, and for compressed data.
+ * Decodes UTF-8, or the UTF-16 that a byte order mark declares. Decoding is strict, because a replacement character
+ * would change a key or a value.
+ * @throws MalformedText
  */
 export async function* readText(name: string, chunks: AsyncIterable<Uint8Array | string>): AsyncGenerator<string> {
   const decode = strictDecoder(name);
@@ -64,7 +64,7 @@ export async function* readText(name: string, chunks: AsyncIterable<Uint8Array |
   for await (const chunk of chunks) {
     const part = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
     const bytes = head.length === 0 ? part : Buffer.concat([head, part]);
-    // The encoding shows in the first two bytes, which a pipe may deliver one by one.
+    // A pipe may deliver the two bytes of a mark one by one.
     isStarted ||= bytes.length >= 2;
     head = isStarted ? new Uint8Array() : bytes;
     if (isStarted) yield decode(bytes, true);
@@ -77,34 +77,28 @@ export function decodeText(name: string, bytes: Uint8Array): string {
   return strictDecoder(name)(bytes, false);
 }
 
+const encodingByMark: Readonly<Record<string, string>> = { "255,254": "utf-16le", "254,255": "utf-16be" };
+
 function strictDecoder(name: string): (bytes: Uint8Array, stream: boolean) => string {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   let linesRead = 0;
+  const notText = (): MalformedText =>
+    new MalformedText(
+      linesRead === 0
+        ? `${name} is not valid UTF-8: save it as UTF-8 text, without compression`
+        : `${name} is not valid UTF-8 after line ${linesRead}: save it as UTF-8`,
+    );
   return (bytes, stream) => {
-    if (decoder === undefined) checkUncompressed(name, bytes);
-    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
+    decoder ??= new TextDecoder(encodingByMark[`${bytes[0]},${bytes[1]}`], { fatal: true });
+    let text: string;
     try {
-      const text = decoder.decode(bytes, { stream });
-      for (let end = text.indexOf("\n"); end !== -1; end = text.indexOf("\n", end + 1)) linesRead += 1;
-      return text;
+      text = decoder.decode(bytes, { stream });
     } catch {
-      const place = linesRead === 0 ? "" : ` after line ${linesRead}`;
-      throw new MalformedText(`${name} is not valid ${decoder.encoding.toUpperCase()}${place}: save it as UTF-8`);
+      throw notText();
     }
+    // UTF-16 without a mark can be valid UTF-8, but it has this character, which no text has.
+    if (text.includes("\u0000")) throw notText();
+    for (let end = text.indexOf("\n"); end !== -1; end = text.indexOf("\n", end + 1)) linesRead += 1;
+    return text;
   };
-}
-
-function checkUncompressed(name: string, bytes: Uint8Array): void {
-  const mark = Buffer.from(bytes.subarray(0, 4)).toString("hex");
-  if (mark.startsWith("1f8b"))
-    throw new MalformedText(`${name} is compressed: pipe it through gunzip -c, and name - as the file`);
-  if (mark === "504b0304")
-    throw new MalformedText(`${name} is a ZIP archive or a workbook: unpack it, or save it as CSV`);
-}
-
-/** Without a byte order mark, one zero byte in the first character identifies UTF-16. */
-export function encodingOf(bytes: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  const mark = Buffer.from(bytes.subarray(0, 2)).toString("hex");
-  if (mark === "0000") return "utf-8";
-  return /^(?:fffe|..00)$/.test(mark) ? "utf-16le" : /^(?:feff|00..)$/.test(mark) ? "utf-16be" : "utf-8";
 }

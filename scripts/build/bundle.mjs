@@ -66,6 +66,26 @@ function preludesFirst() {
   };
 }
 
+const jsonParser = join(root, "node_modules/jsonc-parser");
+
+/**
+ * Builds the parser of JSON with comments into the package, with its licence. Node.js cannot load its ES modules, whose
+ * imports have no extensions, and users' bundlers cannot follow the imports of its UMD modules.
+ * @type {import("rolldown").Plugin}
+ */
+const builtInJsonParser = {
+  name: "built-in-json-parser",
+  resolveId(specifier, importer) {
+    if (specifier === "jsonc-parser") return { id: join(jsonParser, "lib/esm/main.js"), moduleSideEffects: false };
+    if (importer?.startsWith(jsonParser) !== true) return null;
+    return { id: join(importer, "..", `${specifier}.js`), moduleSideEffects: false };
+  },
+  generateBundle() {
+    const source = readFileSync(join(jsonParser, "LICENSE.md"), "utf8");
+    this.emitFile({ type: "asset", fileName: "common/input/jsonc-parser.LICENSE", source });
+  },
+};
+
 /**
  * Leaves packages, and the modules in `missing`, to be resolved at run time.
  * @type {(missing: readonly string[]) => import("rolldown").Plugin}
@@ -119,6 +139,7 @@ function bundleAs(format, { dir, entries, missing = [], define = {} }) {
     checks: { pluginTimings: false },
     plugins: [
       format === "esm" && [wrappers(), preludesFirst()],
+      builtInJsonParser,
       externals(missing),
       jsonAsText,
       traceablePaths(format),

@@ -50,10 +50,14 @@ const namedInStacks = /^coverage\/|^cli\/terminal\/standard-output$/;
 /** @type {(name: string) => boolean} */
 const hasOwnFile = (name) => singles.has(name) || namedInStacks.test(name) || name.startsWith("bench/");
 
-/** @type {(id: string) => string} */
+/**
+ * The built-in parser of JSON counts as a part of the layer that uses it.
+ * @type {(id: string) => string}
+ */
 export const nameOf = (id) =>
   relative(root, id)
     .replaceAll("\\", "/")
+    .replace("node_modules/jsonc-parser/lib/esm/", "common/input/jsonc-parser/")
     .replace(/\.\w+$/, "");
 
 /**

@@ -66,7 +66,7 @@ export function fromTagged(json: unknown, warn: Warn): unknown {
   const value = typeof content === "string" ? fromText(tag, content, warn) : undefined;
   if (value === undefined && tag === "$date" && typeof content === "string")
     throw invalid(
-      `the tag "$date" is malformed: it takes a date such as "2026-01-31T12:00:00Z", not ${formatArgument(content)}. The text must name an existing day, in which day and month cannot be confused, and whose zone, if any, is UTC or an offset`,
+      `the tag "$date" is malformed: it takes a date such as "2026-01-31T12:00:00Z", not ${formatArgument(content)}. The text must name an existing day, with a year of four digits, in which day and month cannot be confused, and whose zone, if any, is UTC, GMT or an offset`,
     );
   if (value === undefined) throw invalid(`the tag ${formatArgument(tag)} is unknown, or its content is malformed`);
   return value;

@@ -58,6 +58,5 @@ export function savedForms(text: string): [string, Buffer][] {
     ["with empty lines around it", Buffer.from(`\n${text}\n\n`)],
     ["in UTF-16LE", Buffer.from(`\ufeff${text}`, "utf16le")],
     ["in UTF-16BE", Buffer.from(`\ufeff${text}`, "utf16le").swap16()],
-    ["in UTF-16 without a BOM", Buffer.from(text, "utf16le")],
   ];
 }

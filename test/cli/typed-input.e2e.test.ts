@@ -16,7 +16,7 @@ beforeAll(async () => void (store = await storeOf(cluster(), "e")));
 const valueOf = async (key: string) => (await store.get(key))?.value;
 
 describe("a configuration", () => {
-  const text = '# ours\n{\n  // where\n  "servers": "nats://a:1", /* é */\n  "nats": { "timeout": "1.5s", },\n}\n';
+  const text = '// ours\n{\n  // where\n  "servers": "nats://a:1", /* é */\n  "nats": { "timeout": "1.5s", },\n}\n';
 
   it.each(savedForms(text))("has comments, trailing commas and durations: %s", (_, bytes) => {
     expect(readConfiguration(save("c.json", bytes), {})).toEqual({ servers: "nats://a:1", nats: { timeout: 1500 } });
@@ -30,6 +30,11 @@ describe("a configuration", () => {
     ['{"nats": {"password": "a"}}', 'did you mean "pass"?'],
   ])("an error names its place or the nearest field: %j", (content, message) => {
     expect(() => readConfiguration(save("c.json", content), {})).toThrow(message);
+  });
+
+  it("is refused in another encoding, whose letters would become U+FFFD", () => {
+    const file = save("c.json", Buffer.from('{"node":{"data":"données"}}', "latin1"));
+    expect(() => readConfiguration(file, {})).toThrow(/c.json is not valid UTF-8: save it as UTF-8/);
   });
 
   it("a node's variables take spaces, and its unknown fields and settings name the nearest one", () => {
@@ -79,7 +84,7 @@ describe("arguments", () => {
 
 describe("a value", () => {
   it.each([
-    ['{"a":1,}', "(line 1, column 8): a name in double quotes is expected"],
+    ['{"a":1,}', "(line 1, column 8): remove the comma before the bracket"],
     ["{balance:10}", "(line 1, column 2): names and strings need double quotes"],
   ])("%s is stored as text with a warning, unless --type says what it is", async (text, fault) => {
     expect(await quorate("kv put e v", text)).toMatchObject({ code: 0, err: expect.stringContaining(fault) });

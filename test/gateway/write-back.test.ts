@@ -103,20 +103,17 @@ it.each([
   "Sun, 01 Mar 2026 00:00:00 GMT",
   "Sat Feb 28 2026 19:00:00 GMT-0500 (Eastern Standard Time)",
   "March 1, 2026",
-  "Sat, 28 Feb 2026 19:00:00 EST",
   "Sat, 28 Feb 2026 16:00:00 -0800 (PST)",
   "Feb 28, 2026, 4:00 PM GMT-8",
   "Mar 1, 2026 12:00 AM",
   "Sun Mar  1 00:00:00 2026",
-  "Sat Feb 28 17:00:00 PDT 2026",
+  "Sat Feb 28 17:00:00 -0700 2026",
   "01-Mar-2026 UTC",
   " 2026-03-01T00:00:00,000Z ",
-  "2/28/2026, 4:00:00\u202FPM PST",
-  "March 2026",
-  "Sunday, 01-Mar-26 00:00:00 GMT",
+  "2/28/2026, 4:00:00\u202FPM UTC-8",
   "Sun Mar 1 01:00:00 2026 +0100",
   "Sun 1 Mar 00:00:00 UTC 2026",
-  "19:00 EST Feb 28, 2026",
+  "19:00 -05:00 Feb 28, 2026",
 ])("the date %s does not depend on the gateway's zone", async (text) => {
   vi.stubEnv("TZ", "Asia/Tokyo");
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -127,9 +124,8 @@ it.each([
 it.each([
   "12/31/2026",
   "12-31-2026",
+  "31 Dec 2026",
   "12.31.2026",
-  "12/31/26",
-  "1/13/99",
   "03/3/2026",
   "12/12/2026",
   "Thu 12/31/2026",
@@ -163,12 +159,14 @@ it.each([
   "2026-03-01T12:00:00Z+01:00",
   "1 March 2026 13:00 PM",
   "1 March 2026 12:00 IST",
+  "Sat, 28 Feb 2026 19:00:00 CST",
+  "Mar 1 2026 14:30 (CET)",
+  "Mar 1 2026 14:30 GMT (CET)",
+  "Sunday, 01-Mar-26 00:00:00 GMT",
+  "12/31/26",
+  "March 2026",
 ])("%s is no date", async (text) => {
   await expect(putDate(text)).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
-});
-
-it("a date warns if only a comment names its zone", async () => {
-  expect(await putDate("Mar 1 2026 14:30 (CET)")).toMatchObject({ warnings: [expect.stringContaining("read as UTC")] });
 });
 
 it("each kind of write warns once if a date loses its microseconds", async () => {

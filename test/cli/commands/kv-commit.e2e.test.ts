@@ -123,7 +123,6 @@ const document = '{\r\n"writes": [{"key": "é😀", "value": {"key": "}\\":", "v
 it.each([
   ["UTF-8", Buffer.from(document)],
   ["UTF-8 with a BOM", Buffer.from(`\ufeff${document}`)],
-  ["UTF-16LE", Buffer.from(document, "utf16le")],
   ["UTF-16LE with a BOM", Buffer.from(`\ufeff${document}`, "utf16le")],
   ["UTF-16BE with a BOM", Buffer.from(`\ufeff${document}`, "utf16le").swap16()],
 ])("reads CRLF in %s", (_, bytes) => {

@@ -16,9 +16,7 @@ const text = "aé😀\r\n\nb\u2028\ufeff\nlast";
 it.each([
   ["UTF-8", Buffer.from(text)],
   ["UTF-8 with a mark", Buffer.from(`\ufeff${text}`)],
-  ["UTF-16LE", utf16(text)],
   ["UTF-16LE with a mark", utf16(`\ufeff${text}`)],
-  ["UTF-16BE", utf16(text).swap16()],
   ["UTF-16BE with a mark", utf16(`\ufeff${text}\r\n`).swap16()],
 ])("reads %s, however it is cut into chunks", async (_, bytes) => {
   for (const chunks of [[bytes], Array.from(bytes, (byte) => Buffer.of(byte))])
@@ -47,7 +45,9 @@ it("accepts a line of the greatest length, and refuses an endless one", async ()
 it.each([
   ["is not valid UTF-8", Buffer.from("caf\xe9\n", "latin1")],
   ["is not valid UTF-8", Buffer.from("ab😀").subarray(0, 4)],
-  ["is compressed", gzipSync("a\n")],
-])("refuses what %s", async (message, bytes) => {
+  ["without compression", gzipSync("a\n")],
+  ["save it as UTF-8", utf16("key,value\n")],
+  ["save it as UTF-8", utf16("ключ,значение\n").swap16()],
+])("refuses other bytes: %s", async (message, bytes) => {
   await expect(linesOf([bytes])).rejects.toMatchObject({ code: "CONFIG", message: expect.stringContaining(message) });
 });

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { inspect } from "#cli/inspect/inspect";
+import { parseJsonWithComments } from "#common/input/json-text";
 import { describeLong } from "#test/support/long";
 import { type Surroundings, useCommandLine } from "../../cli/in-process.ts";
 import { limit } from "./rows.ts";
@@ -90,6 +91,12 @@ limit("file with credentials", async ({ figure, at, past }) => {
   const get = (bytes: number) => quorate(["kv", "get", "e", "k", "--config", save("config", "{}".padEnd(bytes))]);
   await at(get(figure()));
   await past(get(figure() + 1));
+});
+
+limit("nesting of a configuration", async ({ figure, at, past }) => {
+  const parse = (levels: number) => () => parseJsonWithComments("it", "[".repeat(levels) + "]".repeat(levels));
+  await at(parse(figure()));
+  await past(parse(figure() + 1));
 });
 
 limit("statement of the shell", async ({ figure, at, past }) => {
