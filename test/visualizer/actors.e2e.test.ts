@@ -93,7 +93,7 @@ it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one
   await page.getByRole("button", { name: "1 failing" }).click();
   await page.getByRole("button", { name: markup, exact: true }).click();
   await page.locator('[data-job="action"] .problem', { hasText: markup }).waitFor();
-  expect(await page.locator("[data-context]").textContent()).toContain(markup);
+  await expect.poll(() => page.locator("[data-context]").textContent()).toContain(markup);
   await page.locator('.on[data-state="paid.packing"]').waitFor();
   await page.getByRole("button", { name: "Replay" }).click();
   await page.locator("[data-transcript] li button").last().click();

@@ -157,7 +157,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     // A row has the time of its step, and not the time at which the inspector received it.
     await page.locator('[data-label="put alice"]').first().click();
     const when = await page.locator('dt:text-is("when") + dd').textContent();
-    expect(await page.locator(".chosen .seq-time").textContent()).toBe(when);
+    await expect.poll(() => page.locator(".chosen .seq-time").textContent()).toBe(when);
     await goLive();
     await filter("");
   });
@@ -180,7 +180,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await page.locator('input[name="version"]').fill("0.0");
     await eventually("refused", async () => (await operate("update")) === "PRECONDITION_FAILED");
     await eventually("read", async () => (await operate("get")) === "ok");
-    expect(await page.locator("[data-result]").first().innerText()).toContain('{"balance":10}');
+    await expect.poll(() => page.locator("[data-result]").first().innerText()).toContain('{"balance":10}');
     // Keys and values are text, whatever they hold.
     await page.locator('input[name="key"]').fill("<b class=foreign>bob</b>");
     await page.locator('input[name="value"]').fill("<img class=foreign src=x>");
@@ -382,7 +382,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
       await player.locator('[data-story-line="lead"]').first().click();
       await show("cluster", player);
       await player.locator("[data-token]").first().waitFor();
-      expect(await player.locator(".connection").innerText()).toContain("recording");
+      await expect.poll(() => player.locator(".connection").innerText()).toContain("recording");
       await player.close();
     } finally {
       child.kill("SIGTERM");

@@ -78,10 +78,10 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     await (await openApplication(server, gated("a"))).evaluate("mount()");
     await page.goto(url);
     await see('[data-state="idle"]');
-    expect(await page.locator("body").textContent()).toContain('hasKey(key: "a")');
+    await expect.poll(() => page.locator("body").textContent()).toContain('hasKey(key: "a")');
     await (await openApplication(server, gated("b"))).evaluate("mount()");
     await see("svg", "[hasKey]");
-    expect(await page.locator("body").textContent()).not.toContain('key: "a"');
+    await expect.poll(() => page.locator("body").textContent()).not.toContain('key: "a"');
   });
 
   it("sends the same chart for any params, because 0.7.0 keeps each different one", async () => {
@@ -114,7 +114,7 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     await page.reload();
     await see("[data-notice]", "last state");
     await see('.on.failed[data-state="idle"]');
-    expect(await page.locator("[data-event]").count()).toBe(0);
+    await expect.poll(() => page.locator("[data-event]").count()).toBe(0);
     await checkLook(page, "crash");
     await tab.evaluate("mount()");
     await see('[data-event="scan"]');
@@ -186,7 +186,7 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     expect(runs).toBe(2);
     await see(".log .count", "3");
     await page.locator('[data-event="add"]').click();
-    expect(await page.getByLabel("Payload").inputValue()).toBe('{"item":{"cents":5}}');
+    await expect.poll(() => page.getByLabel("Payload").inputValue()).toBe('{"item":{"cents":5}}');
     await page.keyboard.press("Enter");
     await see('[data-field="cents"][data-changed="true"]', "5 10");
     expect(await page.locator('[data-field="name"]').count()).toBe(0);
@@ -207,13 +207,15 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     await tab.evaluate("mount()");
     await page.goto(url);
     await see('[data-field="chosen"]', "4711");
-    expect(await page.locator(".context [data-field]").allInnerTexts()).toEqual([
-      "rows: [120 items]",
-      'node: "(DOM <video#film>)"',
-      'document: "(DOM HTMLDocument)"',
-      'window: "(Window)"',
-      "chosen: 4711",
-    ]);
+    await expect
+      .poll(() => page.locator(".context [data-field]").allInnerTexts())
+      .toEqual([
+        "rows: [120 items]",
+        'node: "(DOM <video#film>)"',
+        'document: "(DOM HTMLDocument)"',
+        'window: "(Window)"',
+        "chosen: 4711",
+      ]);
     await page.locator('[data-field="rows"] button').press("Enter");
     await see("[data-cut-off]", "more items, not shown");
   });
@@ -235,7 +237,7 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
       name.selectNodeContents(document.querySelector(".difference tbody th"));
       return name.getClientRects().length;
     })()`;
-    expect(await page.evaluate(lines)).toBe(1);
+    await expect.poll(() => page.evaluate(lines)).toBe(1);
   });
 
   it("says what each step has changed, and walks through the log by keys", async () => {

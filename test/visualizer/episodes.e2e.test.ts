@@ -92,7 +92,7 @@ async function savePictures(name: string): Promise<void> {
 async function checkReplay(kind: string, sentence: RegExp): Promise<string> {
   await see(`[data-replay="${kind}"][data-layout="final"] [data-scene="0"]`);
   await see(".connection", "replay");
-  expect(await page.locator(".reason").innerText()).toMatch(sentence);
+  await expect.poll(() => page.locator(".reason").innerText()).toMatch(sentence);
   const frames = (await recording()).trim().split("\n");
   const trace = frames.flatMap((line) => (JSON.parse(line) as { entries?: StreamEntry[] }).entries ?? []);
   const drawn = await attributes(".chart [data-state]", "data-state");
@@ -166,7 +166,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
   it("fits a laptop, with seven tabs in one line", async () => {
     await savePictures("live");
     await expectWholeChart();
-    expect(await page.locator(".views button").count()).toBe(7);
+    await expect.poll(() => page.locator(".views button").count()).toBe(7);
     expect((await page.locator("header").boundingBox())?.height).toBeLessThan(50);
   });
 
@@ -327,7 +327,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
   it("calls no node gone when only the inspector is known to have stopped", async () => {
     await stopUp?.();
     await see('[data-connection="unreachable"]');
-    expect(await page.locator(".nodes").count()).toBe(0);
+    await expect.poll(() => page.locator(".nodes").count()).toBe(0);
   });
 
   it("offers none of this with --no-controls", async () => {

@@ -63,7 +63,7 @@ async function moveLeadersToN1(): Promise<void> {
 async function checkScreen(name: string): Promise<void> {
   await checkLook(page, `first-${name}`);
   const cut = `[...document.querySelectorAll("[data-health] .link")].filter((one) => one.scrollWidth > one.clientWidth)`;
-  expect(await page.evaluate(`${cut}.map((one) => one.textContent)`)).toEqual([]);
+  await expect.poll(() => page.evaluate(`${cut}.map((one) => one.textContent)`)).toEqual([]);
 }
 
 describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)("the first screen", () => {
@@ -99,7 +99,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     for (const key of own) await putSurely(shop, key, 1);
     await showView(page, "keys");
     await see('[data-key="basket"]', "--show-values");
-    expect(await page.locator("[data-key] th").allInnerTexts()).toEqual(own);
+    await expect.poll(() => page.locator("[data-key] th").allInnerTexts()).toEqual(own);
     await checkLook(page, "first-keys");
     await page.getByLabel("Prefix").fill("a");
     await page.locator('[data-key="basket"]').waitFor({ state: "detached" });

@@ -155,7 +155,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     await page.locator("[data-log] button").first().click();
     await expectInView("[data-detail] .headline-record");
     await page.locator("[data-actor]").last().press("Tab");
-    expect(await page.locator(".detail :focus").count()).toBe(1);
+    await expect.poll(() => page.locator(".detail :focus").count()).toBe(1);
   });
 
   it("of a source file", async () => {
@@ -208,7 +208,9 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
         await page.locator(`[data-episode="${kind}"]`).first().click();
         await expectReplayInView(kind);
       }
-      expect(await page.locator("[data-token] text").allTextContents()).toContainEqual(expect.stringMatching(/n\d/));
+      await expect
+        .poll(() => page.locator("[data-token] text").allTextContents())
+        .toContainEqual(expect.stringMatching(/n\d/));
     });
   });
 });

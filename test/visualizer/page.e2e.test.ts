@@ -123,8 +123,8 @@ describe.skipIf(chromium === undefined)(
         .locator("[data-state]")
         .evaluateAll((all) => all.map((each) => each.getAttribute("data-state")));
       expect(new Set(states)).toEqual(new Set(Object.keys(peerMachine.states)));
-      expect(await page.locator("[data-token]").count()).toBe(3);
-      expect(await page.locator("[data-node-state=live]").count()).toBe(3);
+      await expect.poll(() => page.locator("[data-token]").count()).toBe(3);
+      await expect.poll(() => page.locator("[data-node-state=live]").count()).toBe(3);
       elect(nodes[0]!, nodes.slice(1));
       await page.locator('[data-token="n1"][data-at="leading"]').waitFor();
       for (const [node, state] of [
@@ -167,7 +167,7 @@ describe.skipIf(chromium === undefined)(
       n1.step("election|xstate.after.electionTimeout.peer.election|0", ["prepare"]);
       await page.locator('[data-token="n1"][data-at="prepare"]').waitFor();
       await page.locator('.edge.last[data-edge="election->prepare"]').waitFor({ state: "attached" });
-      expect(await marked.count()).toBe(1);
+      await expect.poll(() => marked.count()).toBe(1);
       n2.step("|prepare|1", ["prefollow"]);
       // This record arrives last, but happened before the election.
       const late = n3.record({
@@ -252,7 +252,7 @@ describe.skipIf(chromium === undefined)(
       await eventually("no token", async () => (await page.locator("[data-token]").count()) === 0);
       inspector = await start({ port });
       await page.locator("[data-notice]", { hasText: "from an earlier start" }).waitFor();
-      expect(await page.locator('[data-connection="refused"]').count()).toBe(1);
+      await expect.poll(() => page.locator('[data-connection="refused"]').count()).toBe(1);
     });
 
     it("says what to do with a wrong key", async () => {
@@ -350,8 +350,8 @@ describe.skipIf(chromium === undefined)(
       const lines = page.locator("[data-transcript] li button");
       await page.locator("[data-episode]").click();
       await lines.first().waitFor();
-      expect(await lines.count()).toBe(6);
-      expect(await lines.nth(2).innerText()).toMatch(/n2\s*n3\s*probe → prefollow\s+.*promises/);
+      await expect.poll(() => lines.count()).toBe(6);
+      await expect.poll(() => lines.nth(2).innerText()).toMatch(/n2\s*n3\s*probe → prefollow\s+.*promises/);
       await lines.nth(4).click();
       await page.locator('[data-replay] [data-token="n1"][data-at="prelead"]').waitFor();
       expect(await lines.nth(4).getAttribute("aria-current")).toBe("step");
@@ -363,7 +363,7 @@ describe.skipIf(chromium === undefined)(
       await page.locator("[data-episode]:focus").waitFor();
       expect([await lines.count(), await page.locator("[data-replay]").count()]).toEqual([6, 0]);
       await page.getByRole("button", { name: "Close the transcript" }).click();
-      expect(await lines.count()).toBe(0);
+      await expect.poll(() => lines.count()).toBe(0);
     });
 
     it("switches between three live charts, and keeps the chart of a transcript", async () => {
@@ -380,8 +380,8 @@ describe.skipIf(chromium === undefined)(
       await page.locator('[data-machine="manager"]').press("Enter");
       await page.locator('[data-token="n1"][data-at="joining"]').waitFor();
       await page.locator(".inner-state", { hasText: "asking" }).waitFor();
-      expect(await page.locator(".arrow-words").count()).toBe(8);
-      expect(await page.locator('[data-seat="n1"]').innerText()).toContain("leading");
+      await expect.poll(() => page.locator(".arrow-words").count()).toBe(8);
+      await expect.poll(() => page.locator('[data-seat="n1"]').innerText()).toContain("leading");
 
       await page.locator('[data-machine="exchange"]').click();
       await page.locator('[data-last-run=""]').waitFor();
@@ -398,14 +398,14 @@ describe.skipIf(chromium === undefined)(
       await page.locator('[data-episode="election"]').click();
       await page.getByRole("button", { name: "Back to live" }).click();
       expect(await chosen()).toBe("peer");
-      expect(await page.locator("[data-transcript] time").innerText()).toMatch(/\d\d:\d\d:\d\d/);
+      await expect.poll(() => page.locator("[data-transcript] time").innerText()).toMatch(/\d\d:\d\d:\d\d/);
       await page.locator('[data-machine="manager"]').click();
       expect([await chosen(), await page.locator("[data-transcript]").count()]).toEqual(["manager", 1]);
     });
 
     it("labels the arrows of an election, and drops a label once the pointer is elsewhere", async () => {
       const page = await openElection();
-      expect(await page.locator(".arrow-words").count()).toBe(7);
+      await expect.poll(() => page.locator(".arrow-words").count()).toBe(7);
       // Each element leaves the document under the pointer, and so gets no `pointerleave`.
       await page.locator('[data-edge="*->repair"] .head').hover({ force: true });
       await page.locator(".arrow-name").waitFor();
@@ -417,7 +417,7 @@ describe.skipIf(chromium === undefined)(
       await page.locator('[data-term="epoch"]').focus();
       await page.locator(".tip").waitFor();
       await page.locator(".connection").hover();
-      expect(await page.locator(".tip").count()).toBe(0);
+      await expect.poll(() => page.locator(".tip").count()).toBe(0);
     });
 
     it("moves a dot only for a traced message, and keeps the lanes of many clients on the screen", async () => {
@@ -429,7 +429,7 @@ describe.skipIf(chromium === undefined)(
         clients.map((from) => nodes[0]!.record({ machine: "messages", event: "request", data: call(from) })),
       );
       await page.locator("[data-last-call]", { hasText: "put c6" }).waitFor();
-      expect(await page.locator("[data-traffic]").getAttribute("data-traffic")).toBe("request (client) n1");
+      await expect.poll(() => page.locator("[data-traffic]").getAttribute("data-traffic")).toBe("request (client) n1");
       await showView(page, "sequence");
       await page.locator('[data-arrow="c6>n1"]').waitFor();
       const pane = (await page.locator(".sequence-scroll").boundingBox())!;

@@ -30,7 +30,7 @@ it("follows the replicas and leaders of a cluster, and shows a node that is down
   await page.locator('[data-placed-node="n1"][data-replicas="3"]:not([data-leaders="0"])').waitFor();
   nodes.get("n3")!.kill();
   await page.locator('[data-placed-node="n3"][data-state="down"][data-leaders="0"]').waitFor();
-  expect(await page.getByRole("region", { name: "Moves" }).innerText()).toContain("No replica is moving.");
+  await expect.poll(() => page.getByRole("region", { name: "Moves" }).innerText()).toContain("No replica is moving.");
 });
 
 it("shows a keyspace as one row that opens, and its keys as one list", async () => {
@@ -83,7 +83,9 @@ it("groups the nodes by zone, and shows each move with its progress", async () =
     "orders from n3 to n4 its node is lost, 42 % copied",
     "users from n2 <b>new</b>",
   ]);
-  expect(await page.getByRole("progressbar", { name: "Copy of orders" }).getAttribute("value")).toBe("0.426");
+  await expect
+    .poll(() => page.getByRole("progressbar", { name: "Copy of orders" }).getAttribute("value"))
+    .toBe("0.426");
 });
 
 it("shows the whole name of each node", async () => {
@@ -103,7 +105,7 @@ it("shows the whole name of each node", async () => {
   await showView(page, "nodes");
   await page.locator("[data-placed-node]").first().waitFor();
   const cut = `[...document.querySelectorAll(".zone .badge")].filter((one) => one.scrollWidth > one.clientWidth).length`;
-  expect(await page.evaluate(cut)).toBe(0);
+  await expect.poll(() => page.evaluate(cut)).toBe(0);
 });
 
 it("keeps the minimap off the leader", async () => {
@@ -159,7 +161,7 @@ it("fits 12 nodes and 200 ensembles into the table, with a lost ensemble first",
   const timer = setInterval(() => nodes.forEach(report), 500);
   onTestFinished(() => clearInterval(timer));
   await page.locator('.grid tr:first-child .gone[data-cell="peer users n12"]').waitFor();
-  expect(await page.locator(".grid tbody tr").count()).toBe(200);
+  await expect.poll(() => page.locator(".grid tbody tr").count()).toBe(200);
   const [table, frame] = [await page.locator(".grid").boundingBox(), await page.locator(".scroll-x").boundingBox()];
   expect(table!.width).toBeLessThanOrEqual(frame!.width);
   await page.getByLabel("Find in the table").fill("orders-19");

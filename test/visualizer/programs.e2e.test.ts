@@ -83,8 +83,10 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.goto(await inspect.url);
     for (const path of ["track.loading", "sound.volume.audible", "sound.output.speaker"]) await active(path);
     await page.locator("[data-log]", { hasText: "stopped → loading" }).waitFor();
-    expect(await page.locator("[data-actor] strong").allInnerTexts()).toEqual(["player", "cover", "remote"]);
-    expect(await page.locator("[data-event]").allInnerTexts()).toEqual(["loaded", "fail", "mute", "setLevel", "plug"]);
+    await expect.poll(() => page.locator("[data-actor] strong").allInnerTexts()).toEqual(["player", "cover", "remote"]);
+    await expect
+      .poll(() => page.locator("[data-event]").allInnerTexts())
+      .toEqual(["loaded", "fail", "mute", "setLevel", "plug"]);
     for (const [payload, answer] of [
       ["[", "as a JSON object"],
       ['{"level":11}', "caused no transition"],
@@ -103,7 +105,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
 
     await page.getByRole("button", { name: "States within track", exact: true }).press("Enter");
     await page.locator('.collapsed.on[data-state="track"]').waitFor();
-    expect(await page.locator('[data-state^="track."]').count()).toBe(0);
+    await expect.poll(() => page.locator('[data-state^="track."]').count()).toBe(0);
     await page.locator('[data-actor="player/remote"]').press("Enter");
     await sendNew("pair");
     await active("paired");
@@ -144,7 +146,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await active("p299");
     await inSight("p299");
     const motion = "getComputedStyle(document.querySelector('.pulse')).animationDuration";
-    expect(await page.evaluate(motion)).toBe("0.2s");
+    await expect.poll(() => page.evaluate(motion)).toBe("0.2s");
     await page.emulateMedia({ reducedMotion: "reduce" });
     await eventually("nothing moves", async () => (await page.evaluate(motion)) !== "0.2s");
 

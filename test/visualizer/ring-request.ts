@@ -24,8 +24,8 @@ export async function followRingRequest(page: Page, client: QuorateClient): Prom
   // From the moment in which it was sent on: one reply more with each.
   await rows.filter({ hasText: "execute → waiting" }).getByRole("button").click();
   await page.locator('[data-request][data-remaining="3"]').waitFor();
-  expect(await page.locator("[data-partition]").count()).toBe(3);
-  expect(await page.locator('[data-reply="…"]').count()).toBe(3);
+  await expect.poll(() => page.locator("[data-partition]").count()).toBe(3);
+  await expect.poll(() => page.locator('[data-reply="…"]').count()).toBe(3);
   const inside = page.getByLabel("steps inside states too");
   await inside.check();
   await setFilter(page, "machine:request event:reply");
@@ -37,7 +37,7 @@ export async function followRingRequest(page: Page, client: QuorateClient): Prom
       .getByRole("button")
       .click();
     await page.locator(`[data-request][data-remaining="${remaining}"]`).waitFor();
-    expect(await page.locator('[data-reply="ok"]').count()).toBe(3 - remaining);
+    await expect.poll(() => page.locator('[data-reply="ok"]').count()).toBe(3 - remaining);
   }
   await inside.uncheck();
   await page.getByRole("button", { name: "Live", exact: true }).click();

@@ -31,8 +31,8 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.locator('[data-actor="form/upload"]').click();
     actor.send({ type: "DONE" });
     await page.locator('[data-actor="form/upload"]').waitFor({ state: "detached" });
-    expect(await page.locator("[data-event]").count()).toBe(0);
-    expect(await page.locator("main").innerText()).toContain("form/upload does not run");
+    await expect.poll(() => page.locator("[data-event]").count()).toBe(0);
+    await expect.poll(() => page.locator("main").innerText()).toContain("form/upload does not run");
     expect(await faultsOf(page)).toEqual([]);
     await page.locator('[data-actor="form"]').click();
     await page.getByRole("heading", { name: "Send an event to form" }).waitFor();
@@ -83,6 +83,6 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     nodes.get("n3")!.kill();
     await page.goto(inspector.url);
     await page.locator('.gone[data-cell="peer demo n3"]').waitFor();
-    expect(await page.locator('[data-node="n3"].gone').count()).toBe(1);
+    await expect.poll(() => page.locator('[data-node="n3"].gone').count()).toBe(1);
   });
 });

@@ -64,7 +64,7 @@ describe.skipIf(findChromium() === undefined)("quorate coverage --report recordi
     expect(await seen("forgotten->planning")).toBe("0");
     await page.locator('[data-state="forgotten"]', { hasText: "never" }).waitFor();
     await page.locator('.heat0[data-state="planning.lost"]').waitFor();
-    expect(await page.locator('.heat0[data-state^="planning."]').count()).toBe(1);
+    await expect.poll(() => page.locator('.heat0[data-state^="planning."]').count()).toBe(1);
     await page.getByText(/^Not covered: 4$/).click();
     await page.getByText("transition forgotten|remember|0").waitFor();
   });

@@ -44,5 +44,5 @@ it.skipIf(findChromium() === undefined)("an application connects through Stately
   const shown = await browser.context.newPage();
   await shown.goto(url);
   await shown.locator('.on[data-state="locked"]').waitFor();
-  expect(await shown.locator("[data-actor] strong").allInnerTexts()).toEqual(["door"]);
+  await expect.poll(() => shown.locator("[data-actor] strong").allInnerTexts()).toEqual(["door"]);
 });

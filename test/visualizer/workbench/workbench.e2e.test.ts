@@ -87,7 +87,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
       });`);
     await press("PAY");
     await active("shipping");
-    expect(await page.locator(".inputs").innerText()).toContain("Resolve bill");
+    await expect.poll(() => page.locator(".inputs").innerText()).toContain("Resolve bill");
     await checkLook(page, "file-children");
     for (const [state, child] of Object.entries({ shipping: "parcel", cart: "bill", lost: "mail" })) {
       await page.locator(`[data-child-of="${state}"]`).click();
@@ -97,7 +97,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     }
     await press("Reject parcel");
     await active("lost");
-    expect(await page.locator("[data-last-transition] code").innerText()).toBe("parcel failed");
+    await expect.poll(() => page.locator("[data-last-transition] code").innerText()).toBe("parcel failed");
   });
 
   it("opens each child of a state that invokes several", async () => {
@@ -125,7 +125,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     const violation = page.locator("[data-invariant]", { hasText: "a worn gate stays shut" });
     await violation.waitFor();
     await active("open");
-    expect(await page.locator(".step-name").allInnerTexts()).toEqual(["start", "push", "push", "pay"]);
+    await expect.poll(() => page.locator(".step-name").allInnerTexts()).toEqual(["start", "push", "push", "pay"]);
     await checkLook(page, "file-invariant");
     await press("Step back");
     await violation.waitFor({ state: "detached" });
@@ -153,7 +153,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.goto(await inspect.url);
     await press("dim");
     await page.getByText("Your step follows").waitFor();
-    expect(await page.locator("li:has([data-waiting]) [data-input]").allInnerTexts()).toEqual(["dim"]);
+    await expect.poll(() => page.locator("li:has([data-waiting]) [data-input]").allInnerTexts()).toEqual(["dim"]);
     await checkLook(page, "file-waiting");
     await press("flip");
     await press("Save as test");
@@ -166,7 +166,9 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await inspected(
       createMachine({ id: "trip", initial: "a", states: { a: { invoke: { src: "book" } } } }, { actors: { book } }),
     );
-    expect(await page.locator("[data-failure]").innerText()).toMatch(/^trip failed because book failed: .*sold out/);
+    await expect
+      .poll(() => page.locator("[data-failure]").innerText())
+      .toMatch(/^trip failed because book failed: .*sold out/);
     expect(await page.locator("#app").innerHTML()).not.toContain("xstate.");
   });
 
@@ -188,7 +190,9 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.locator(".chart text", { hasText: "[event.total > limit]" }).click();
     await active("paying");
     await page.getByText("not run: mail").waitFor();
-    expect(await page.locator("[data-source] a").getAttribute("href")).toBe(`vscode://file${root}/order.mjs:12`);
+    await expect
+      .poll(() => page.locator("[data-source] a").getAttribute("href"))
+      .toBe(`vscode://file${root}/order.mjs:12`);
     await page.locator('[data-state="shipped"] .title').click();
     await page.locator("[data-source]", { hasText: "order.mjs:15" }).waitFor();
     await press("Reject charge");
@@ -259,9 +263,9 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await logged(/ignored.*NOPE/);
     await logged(/refused by \[event.*n.* > 0\].*ORDER/);
     await logged(/failed: no \\u202estock.*PACK/);
-    expect(await page.locator("[data-failure]").innerText()).toBe("shop failed on PACK: no \\u202estock");
+    await expect.poll(() => page.locator("[data-failure]").innerText()).toBe("shop failed on PACK: no \\u202estock");
     await page.locator('.failed[data-state="packing"]').waitFor();
-    expect(await page.locator("[data-event]").count()).toBe(0);
+    await expect.poll(() => page.locator("[data-event]").count()).toBe(0);
     expect(await faultsOf(page)).toEqual([]);
     await press("Sequence");
     await page.locator('[data-arrow="shop>shop/bell"][data-label="ring"]').waitFor();
@@ -320,7 +324,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
   it("opens a huge flat chart whole, with every name", async () => {
     await inspected(ring(300));
     await page.locator('[data-layout="final"]:not(:has(.minimap)) .on[data-state="step0"]').waitFor();
-    expect(await page.locator(".chart text", { hasText: /^step\d+$/ }).count()).toBe(300);
+    await expect.poll(() => page.locator(".chart text", { hasText: /^step\d+$/ }).count()).toBe(300);
   });
 
   it("opens a tall chart of 13 states whole, with its event names", async () => {
@@ -330,7 +334,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     ]);
     await inspected(createMachine({ initial: "step0", states: Object.fromEntries(states) }));
     await page.locator('[data-layout="final"]:not(:has(.minimap)) .edge-label', { hasText: "NEXT_12" }).waitFor();
-    expect(await page.locator(".edge-label").count()).toBe(13);
+    await expect.poll(() => page.locator(".edge-label").count()).toBe(13);
   });
 
   it.each([5, 6, 7])("opens a chart of %i states whole, with its guards", async (count) => {
@@ -422,7 +426,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.locator('input[name="key"]').fill("after");
     await press("get");
     await page.locator('[data-result="ok"]').waitFor();
-    expect(await page.locator("[data-key]").count()).toBe(1);
+    await expect.poll(() => page.locator("[data-key]").count()).toBe(1);
     await press("Live");
     await page.locator('[data-key="after"]').waitFor();
 
@@ -460,7 +464,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await logged(/ignored.*knock/);
     await logged(/refused by \[inline guard\].*open/);
     await logged(/opening → opened.*motor done/);
-    expect(await page.locator("[data-actor] strong").allInnerTexts()).toEqual(["door", "motor"]);
+    await expect.poll(() => page.locator("[data-actor] strong").allInnerTexts()).toEqual(["door", "motor"]);
     expect(warnings).toEqual([]);
     await expect(once(new WebSocket(`ws://127.0.0.1:${inspector.port}`), "open")).rejects.toThrow("403");
     expect(warnings).toEqual([expect.stringContaining("with its token")]);
