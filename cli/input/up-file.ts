@@ -36,6 +36,7 @@ export interface ClusterFile {
 const upName = "up.json";
 const clusterName = "cluster.json";
 const lockName = "up.lock";
+const startOver = "name another directory with --data, or in .quorate start over with --fresh";
 
 /** @throws QuorateError CONFIG when the file is there but is not one that `up` writes. */
 export function readUpFile(directory: string): UpFile | undefined {
@@ -60,11 +61,11 @@ export function readClusterFile(directory: string): ClusterFile | undefined {
   const data = readJson(path) as Partial<ClusterFile> | undefined | null;
   if (data === undefined) return undefined;
   if (!isName(data?.cluster) || !Array.isArray(data.nodes) || data.nodes.length === 0 || !data.nodes.every(isName))
-    throw new QuorateError("CONFIG", `${path} does not name a cluster and its nodes; start over with --fresh`);
+    throw new QuorateError("CONFIG", `${path} does not name a cluster and its nodes: ${startOver}`);
   const { cluster, nodes, added } = data;
   if (added === undefined) return { cluster, nodes };
   if (!Array.isArray(added) || !added.every(isName) || new Set([...nodes, ...added]).size < nodes.length + added.length)
-    throw new QuorateError("CONFIG", `"added" in ${path} is no list of further nodes; start over with --fresh`);
+    throw new QuorateError("CONFIG", `"added" in ${path} is no list of further nodes: ${startOver}`);
   return { cluster, nodes, added };
 }
 
