@@ -1,6 +1,7 @@
 // @module-tag keyspace
 /** Keyv's own test suite over an ensemble. */
 import keyvTestSuite, { keyvIteratorTests } from "@keyv/test-suite";
+import fc from "fast-check";
 import Keyv from "keyv";
 import * as vitest from "vitest";
 import { createMachine } from "xstate";
@@ -107,15 +108,28 @@ vitest.test(
   },
 );
 
-vitest.test("clear without a namespace spares durable actors, and warns", async () => {
-  const warn = vitest.vi.spyOn(process, "emitWarning").mockReturnValue();
-  vitest.onTestFinished(() => warn.mockRestore());
+vitest.test("without a namespace, clear and iterator reach all that Keyv has written, and nothing else", async () => {
   await store.clear({ prefix: "" });
   await durable(createMachine({ id: "order", after: { 60_000: {} } }), { store }).start("o1");
-  const records = await store.list().toArray();
-  const cache = made();
-  for (const key of ["a", "actors/42", "actors0", "z"]) await cache.set(key, 1);
-  await cache.clear();
-  vitest.expect((await store.list().toArray()).map(({ key }) => key)).toEqual(records.map(({ key }) => key));
-  vitest.expect(warn).toHaveBeenCalledWith(vitest.expect.stringContaining("namespace"), "QuorateWarning");
+  const lookalikes = ["{}", '{"value":1,"unit":"kg"}', '{"value":', '{"expires":1}', { value: 1 }, { expires: 1 }];
+  const serializers = [
+    {},
+    { serialize: undefined, deserialize: undefined },
+    { serialize: (data) => `v1 ${JSON.stringify(data)}`, deserialize: (text) => JSON.parse(text.slice(3)) },
+  ];
+  const values = fc.array(fc.oneof(fc.string(), fc.integer(), fc.constantFrom(...lookalikes)), { maxLength: 6 });
+  const law = fc.asyncProperty(fc.constantFrom(...serializers), values, values, async (serializer, own, cached) => {
+    for (const [at, value] of own.entries()) await store.put(`own/${at}`, value);
+    const before = await store.list().toArray();
+    const cache = Object.assign(new Keyv({ store: made(), namespace: undefined }), serializer);
+    const entries = cached.map((value, at) => [`page::${at}`, value] as const);
+    for (const [key, value] of entries) await cache.set(key, value);
+    vitest.expect(await cache.get(entries.map(([key]) => key))).toEqual(cached);
+    const listed: unknown[] = [];
+    for await (const [key] of made().iterator()) listed.push(key);
+    vitest.expect(listed).toEqual(entries.map(([key]) => key));
+    await cache.clear();
+    vitest.expect(await store.list().toArray()).toEqual(before);
+  });
+  await fc.assert(law, { numRuns: 30 });
 });
