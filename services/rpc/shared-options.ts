@@ -3,8 +3,8 @@
  * calls, because ignoring them cannot surprise the caller. Any other unknown option fails with INVALID_ARGUMENT.
  */
 
-/** These options choose how an ensemble or the ring reaches its replicas. Every call accepts them. */
-export const ignoredByAll: readonly string[] = ["readRepair", "n", "r", "w", "pr", "pw", "resolve"];
+/** A read repair changes no result, so every call accepts its option. */
+export const ignoredByAll: readonly string[] = ["readRepair"];
 
 /** These options set a condition or a lifetime for a write. Only reads may ignore them: a write that did so would not do what its caller expects. */
 const changeOptions = ["guard", "ttlMs", "session", "mode", "ifAvailable", "weight", "value", "once"];

@@ -1,4 +1,4 @@
-/** Warnings about calls that work, but probably not as their caller intends. Rejecting such calls would break working programs. */
+/** The channels for what a client has to report outside the result of a call. */
 import type { Log, LogLevel } from "#protocol/ports";
 
 /** Reports each distinct message once. */
@@ -17,14 +17,4 @@ export function warnOnce(log: Log | undefined): Warn {
     reported.add(message);
     log?.write("warn", message);
   };
-}
-
-/**
- * Warns if a call received an options object or a function where it takes no argument. The index and the array that `Array.prototype.map` passes to
- * its callback cause no warning.
- */
-export function warnOfSurplus(warn: Warn, call: string, surplus: readonly unknown[], advice: string): void {
-  const isIntentional = (argument: unknown): boolean =>
-    typeof argument === "function" || Object.prototype.toString.call(argument) === "[object Object]";
-  if (surplus.some(isIntentional)) warn(`${call} ignores further arguments: ${advice}`);
 }

@@ -11,8 +11,8 @@ import { repeat, type Timing } from "../backup/job.ts";
 import type { SourceEntry } from "./source.ts";
 import type { StagedEntry } from "./staged-entries.ts";
 
-/** A real version is two numbers in base 36 with a dot between them. */
-const impossibleVersion = "import-probe";
+/** No leader has the epoch 0. */
+const impossibleVersion = "0.0";
 
 export class WriteProbe {
   readonly #store: Store;

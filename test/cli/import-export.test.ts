@@ -206,7 +206,7 @@ describe("what the nodes would refuse", () => {
   /** Sets the rights, and waits until the leader applies them. */
   async function allow(write: string[], forbidden: string): Promise<void> {
     const { admin } = await cluster().connect();
-    const probe = () => to.safeDelete(forbidden, "none");
+    const probe = () => to.safeDelete(forbidden, "0.0");
     await admin.setAccess("any", { read: ["*"], write });
     onTestFinished(async () => {
       await admin.openAccess();

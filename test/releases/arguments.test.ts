@@ -35,7 +35,7 @@ it("accepts the options of another call where ignoring them cannot mislead", asy
     client.ensemble("main"),
     client.ring("bucket", { ...contents.oneReplica, timeoutMs: undefined } as never),
   ];
-  const shared = { timeoutMs: 60_000, readRepair: true, r: 1, w: 1, ttlMs: undefined, anything: undefined } as never;
+  const shared = { timeoutMs: 60_000, readRepair: true, ttlMs: undefined, anything: undefined } as never;
   const { version } = await store.put("k", 1, shared);
   await store.safeDelete("k", version, shared);
   await store.modify("k", () => 2, shared);

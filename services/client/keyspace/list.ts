@@ -7,14 +7,12 @@ import { userKeyOf } from "#protocol/operations/stored-key";
 import { encodeCursor, type ListArguments, readPage } from "../../features/lists/client/list.ts";
 import type { RequestSender } from "../../rpc/requests.ts";
 import { entryOf } from "../../rpc/values/entry.ts";
-import { type Warn, warnOfSurplus } from "../../rpc/warnings.ts";
 import type { Entry, Listing } from "../../types/public-types.ts";
 import type { Directory } from "./directory.ts";
 
 export interface KeyspaceListPorts {
   readonly requests: RequestSender;
   readonly directory: Directory;
-  readonly warn: Warn;
 }
 
 /** The pages of all shards together have at most this many entries. */
@@ -34,7 +32,7 @@ interface Head {
 export function mergedListing<T>(
   keyspace: string,
   { range, first, limit, reverse, values, call }: ListArguments,
-  { requests, directory, warn }: KeyspaceListPorts,
+  { requests, directory }: KeyspaceListPorts,
 ): Listing<T> {
   let after = first;
   let pageCount = 0;
@@ -97,8 +95,7 @@ export function mergedListing<T>(
       return pageCount <= 1;
     },
     [Symbol.asyncIterator]: entries,
-    toArray: async (...surplus: unknown[]) => {
-      warnOfSurplus(warn, "toArray()", surplus, "pass options to list()");
+    toArray: async () => {
       const all: Entry<T>[] = [];
       for await (const entry of entries()) all.push(entry);
       return all;

@@ -29,10 +29,14 @@ export class RingBackupCalls {
   readonly #scans = new PendingCalls<PendingScan, RingPage | null>();
   #isClosed = false;
 
-  constructor(ring: QuorateClient["ring"], ports: RingRequestPorts, requests: RingRequests) {
+  constructor(ports: RingRequestPorts, requests: RingRequests) {
     this.#ports = ports;
     this.#requests = requests;
-    byRing.set(ring, this);
+  }
+
+  /** Lets `of` find these calls for the client, and for a wrapper that spreads it. */
+  attachTo(client: QuorateClient): void {
+    byRing.set(client.ring, this);
   }
 
   /** Returns undefined for an object that `connect` has not made. */

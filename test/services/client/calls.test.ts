@@ -75,13 +75,13 @@ describe("modify", () => {
     const cluster = new FakeCluster();
     let version = 1;
     cluster.three((request) => {
-      if (request.op === "get") return { value: bytes(version), version: `v${version}` };
+      if (request.op === "get") return { value: bytes(version), version: `1.${version}` };
       version += 1;
-      return version < 4 ? { code: "PRECONDITION_FAILED" } : { version: `v${version}` };
+      return version < 4 ? { code: "PRECONDITION_FAILED" } : { version: `1.${version}` };
     });
     const call = outcomeOf(cluster.client.ensemble<number>("demo").modify("k", (n) => (n ?? 0) * 10));
     await cluster.clock.advance(1000);
-    expect(call).toEqual({ end: "ok", value: { key: "k", value: 30, version: "v4" } });
+    expect(call).toEqual({ end: "ok", value: { key: "k", value: 30, version: "1.4" } });
   });
 
   test("creates an absent key", async () => {

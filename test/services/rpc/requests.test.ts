@@ -23,22 +23,24 @@ describe("the way of a call", () => {
 
   test("each operation sends what it says and returns what the node answered", async () => {
     const cluster = new FakeCluster();
-    cluster.three((request) => (request.op === "get" ? { value: bytes({ n: 1 }), version: "v7" } : { version: "v8" }));
+    cluster.three((request) =>
+      request.op === "get" ? { value: bytes({ n: 1 }), version: "1.7" } : { version: "1.8" },
+    );
     const demo = cluster.client.ensemble("demo");
     const ends = [
       outcomeOf(demo.get("k", { readRepair: true })),
       outcomeOf(demo.put("k", 1)),
       outcomeOf(demo.create("k", 2)),
-      outcomeOf(demo.update("k", "v7", 3)),
+      outcomeOf(demo.update("k", "1.7", 3)),
       outcomeOf(demo.delete("k")),
-      outcomeOf(demo.safeDelete("k", "v7")),
+      outcomeOf(demo.safeDelete("k", "1.7")),
     ];
     await cluster.clock.advance(50);
     expect(ends).toEqual([
-      { end: "ok", value: { key: "k", value: { n: 1 }, version: "v7" } },
-      { end: "ok", value: { key: "k", value: 1, version: "v8" } },
-      { end: "ok", value: { key: "k", value: 2, version: "v8" } },
-      { end: "ok", value: { key: "k", value: 3, version: "v8" } },
+      { end: "ok", value: { key: "k", value: { n: 1 }, version: "1.7" } },
+      { end: "ok", value: { key: "k", value: 1, version: "1.8" } },
+      { end: "ok", value: { key: "k", value: 2, version: "1.8" } },
+      { end: "ok", value: { key: "k", value: 3, version: "1.8" } },
       { end: "ok", value: undefined },
       { end: "ok", value: undefined },
     ]);
@@ -56,9 +58,9 @@ describe("the way of a call", () => {
       ["n1", 1, "get", "", true, "n1-boot1", 3, 1],
       ["n1", 2, "put", "", false, "n1-boot1", 3, 1],
       ["n1", 3, "create", "", false, "n1-boot1", 3, 1],
-      ["n1", 4, "update", "v7", false, "n1-boot1", 3, 1],
+      ["n1", 4, "update", "1.7", false, "n1-boot1", 3, 1],
       ["n1", 5, "delete", "", false, "n1-boot1", 3, 1],
-      ["n1", 6, "safeDelete", "v7", false, "n1-boot1", 3, 1],
+      ["n1", 6, "safeDelete", "1.7", false, "n1-boot1", 3, 1],
     ]);
   });
 
@@ -167,10 +169,10 @@ describe("refused: definitely not executed, so it may be sent again, as a new re
     test(`${refusal}: a put is sent again until it is taken`, async () => {
       const cluster = new FakeCluster();
       let refusals = 6;
-      cluster.three(() => (refusals-- > 0 ? { code: refusal } : { version: "v2" }));
+      cluster.three(() => (refusals-- > 0 ? { code: refusal } : { version: "1.2" }));
       const call = outcomeOf(cluster.client.ensemble("demo").put("k", 1));
       await cluster.clock.advance(3000);
-      expect(call).toMatchObject({ end: "ok", value: { version: "v2" } });
+      expect(call).toMatchObject({ end: "ok", value: { version: "1.2" } });
       expect(cluster.requests.map(({ request }) => request.id)).toEqual([1, 2, 3, 4, 5, 6, 7]);
     });
 
@@ -255,14 +257,14 @@ describe("silence", () => {
     await cluster.clock.advance(100);
     cluster.lead("n2", 4);
     await cluster.clock.advance(320 - 100);
-    cluster.respond("n1", { id: 1, epoch: 3, version: "v5" });
+    cluster.respond("n1", { id: 1, epoch: 3, version: "1.5" });
     await cluster.clock.advance(10);
-    expect(call).toMatchObject({ end: "ok", value: { version: "v5" } });
+    expect(call).toMatchObject({ end: "ok", value: { version: "1.5" } });
   });
 
   test("a read is asked again, elsewhere when the leader changed, and the first answer counts", async () => {
     const cluster = new FakeCluster();
-    const { n1, n2 } = cluster.three(() => ({ value: bytes("new"), version: "v2" }));
+    const { n1, n2 } = cluster.three(() => ({ value: bytes("new"), version: "1.2" }));
     n1.answer = () => "silence";
     const call = outcomeOf(cluster.client.ensemble("demo").get("k"));
     await cluster.clock.advance(100);
@@ -351,7 +353,7 @@ describe("answers that are none", () => {
     test(`${code} is handed on with the node's words, and names ensemble, key and call`, async () => {
       const cluster = new FakeCluster();
       cluster.three(() => ({ code, message: "what the node said" }));
-      const call = outcomeOf(cluster.client.ensemble("demo").update("k", "v1", 1));
+      const call = outcomeOf(cluster.client.ensemble("demo").update("k", "1.1", 1));
       await cluster.clock.advance(50);
       expect(call).toEqual({ end: code, message: 'update "k" in ensemble demo: what the node said' });
       expect(cluster.requests.length).toBe(1);

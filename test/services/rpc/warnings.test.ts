@@ -26,18 +26,6 @@ beforeEach(() => {
   onTestFinished(() => spy.mockRestore());
 });
 
-it.each([
-  ["atomic", (store, options) => store.atomic().put("paid", true).commit(options)],
-  ["transaction", (store, options) => store.transaction((tx) => tx.put("paid", true), options)],
-])("%s warns of guard: undefined", async (_, write) => {
-  const store = (await newClient()).ensemble("e");
-  await write(store, {});
-  await store.lock("payout", (guard) => write(store, { guard }));
-  expect(warnings).toEqual([]);
-  await Promise.all([1, 2].map(() => write(store, { guard: undefined })));
-  expect(warnings).toEqual(once("guard: undefined"));
-});
-
 it("a rewrite warns exactly if it makes an expiring entry permanent, and does not say so", async () => {
   const rewrites = {
     modify: (store, options) => store.modify("k", (n) => n + 1, options),
@@ -95,6 +83,17 @@ it("each listener that throws is reported once, with its error", async () => {
   ]);
 });
 
+it.each([0, 1])("a failed mirror with %i listeners is reported as often", async (count) => {
+  const client = await newClient();
+  const name = `doomed${count}`;
+  await client.admin.ensureEnsemble(name, { members: ["n1"] });
+  const mirror = await client.ensemble(name).mirror();
+  if (count > 0) mirror.onChange(() => undefined);
+  await client.admin.deleteEnsemble(name);
+  await vi.waitUntil(() => mirror.signal.aborted, patience);
+  expect(warnings).toHaveLength(count);
+});
+
 describe("Keyv", () => {
   it.each(["set", "get", "delete", "clear"])("warns if %s finds no ensemble", async (call) => {
     const cache = new Keyv({ store: new KeyvQuorate((await newClient()).ensemble("cahce")), namespace: "codes" });
@@ -132,25 +131,6 @@ describe("Keyv", () => {
 });
 
 describe("access rules", () => {
-  it("the first rule ends a mirror", async () => {
-    const client = await newClient();
-    const { signal } = await client.ensemble("e").mirror({ prefix: "flags/" });
-    for (const user of ["one", "other"]) await client.admin.setAccess(user, { read: ["*"], write: [] });
-    await vi.waitUntil(() => signal.aborted, patience);
-    await client.admin.setAccess("one", null);
-    expect(warnings.splice(0)).toEqual(once("a mirror has ended"));
-    expect(await quorate("cluster access --open --json")).toEqual({ code: 0, out: "{}\n", err: "" });
-    expect(warnings).toEqual([]);
-    await vi.waitUntil(
-      () =>
-        client
-          .ensemble("e")
-          .put("k", 1)
-          .catch(() => false),
-      patience,
-    );
-  });
-
   const rules = { access: { alice: { read: ["*"], write: [] } } };
   const backupOf = (header: object, lacks?: string[]) =>
     backupText([{ ensemble: "restored", members: ["n1"], epoch: 1.8e9 }], header, lacks).text;

@@ -13,12 +13,13 @@ export interface Candidacy {
   readonly options: RunOptions;
   /** Campaigns once. With `ifAvailable`, it resolves with `undefined` if another candidate leads. */
   readonly campaign: () => Promise<Term | undefined>;
+  readonly isClosed: () => boolean;
   readonly work: (term: Term) => Promise<void>;
 }
 
-/** Resolves when `signal` has aborted and the last term is released. @throws the error of `onError`, or without it that of `work`, or an error of a campaign that is not retried. */
+/** Resolves when `signal` has aborted or the client has closed, and the last term is released. @throws the error of `onError`, or without it that of `work`, or an error of a campaign that is not retried. */
 export async function runCandidate(
-  { name, options: { signal, session, timeoutMs, onError }, campaign, work }: Candidacy,
+  { name, options: { signal, session, timeoutMs, onError }, campaign, isClosed, work }: Candidacy,
   clock: Clock,
   claimOf: (term: Term) => ClientClaim,
 ): Promise<void> {
@@ -39,7 +40,7 @@ export async function runCandidate(
   };
   // A lost session or a missing leader is transient, so the candidate campaigns again, unless the caller set a timeout or its own session has ended.
   const notElected = (error: unknown): void => {
-    if (signal?.aborted === true) send("stop");
+    if (signal?.aborted === true || isClosed()) send("stop");
     else if (!isRetryable(error)) fail(error);
     else if (session?.signal.aborted === true) fail(withAdvice(error as QuorateError));
     else if (timeoutMs === undefined) send("failed");

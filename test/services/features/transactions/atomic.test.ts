@@ -56,9 +56,9 @@ describe("sends nothing", () => {
     ["the commit is empty", (commit) => commit],
     ["check takes undefined, not null", (commit) => commit.check("a", null)],
     ["is none that get", (commit) => commit.check("a", "no version")],
-    ["check has one argument too many", (commit) => commit.check("a", "1.1", {})],
-    ["put has one argument too many", (commit) => commit.put("a", 1, {}, {})],
-    ["delete has one argument too many", (commit) => commit.delete("a", "1.1")],
+    ["check(key, version) has too many", (commit) => commit.check("a", "1.1", {})],
+    ["put(key, value, options) has too many", (commit) => commit.put("a", 1, {}, {})],
+    ["delete(key) has too many", (commit) => commit.delete("a", "1.1")],
     ["must be an object, not null", (commit) => commit.put("a", 1, null)],
     ["the options must be an object", (commit) => commit.put("a", 1, 5)],
     ['has no option "guard"', (commit) => commit.put("a", 1, { ttlMs: 1000, session: undefined, guard: {} })],
@@ -91,7 +91,7 @@ describe("sends nothing", () => {
     expect([calls.map(({ code }) => code), sent.length]).toEqual([["ok", "INVALID_ARGUMENT"], 1]);
   });
 
-  it("if its guard is no lock, or its options are given to atomic()", async () => {
+  it("if its guard is no lock", async () => {
     const { atomic, sent, answer, follow } = scriptedClient();
     const call = follow(
       atomic()
@@ -100,12 +100,11 @@ describe("sends nothing", () => {
     );
     await answer();
     expect([call.code, sent]).toEqual(["INVALID_ARGUMENT", []]);
-    expect(() => Reflect.apply(atomic, null, [{ timeoutMs: 1 }])).toThrow("atomic takes no argument");
   });
 });
 
 it("tolerates the index that forEach passes", () => {
   const { atomic, sent } = scriptedClient();
-  void (atomic() as unknown as Untyped).delete("a", 0).commit();
+  void (atomic() as unknown as Untyped).delete("a", 0, ["a"]).commit();
   expect(sent).toHaveLength(1);
 });

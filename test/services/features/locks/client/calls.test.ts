@@ -9,11 +9,10 @@ const work = async () => "worked";
 
 async function calling() {
   const leader = scriptedLeader();
-  const warnings: string[] = [];
   const access = new LockAccess(leader.ports);
   await access.get();
   const grant = () => leader.answer("renew").then(() => leader.answer("acquire", granted));
-  return { leader, access, warnings, grant, store: lockCalls("demo", access, (text) => warnings.push(text)) };
+  return { leader, access, grant, store: lockCalls("demo", access) };
 }
 
 const unknown = { timeout: 5 } as never;
@@ -43,16 +42,12 @@ it.each<(store: LockCalls) => unknown>([
   expect([outcome(), leader.unanswered()]).toEqual(["INVALID_ARGUMENT", []]);
 });
 
-it("takes the longest id and session, and warns of what it ignores", async () => {
-  const { leader, store, warnings } = await calling();
+it("takes the longest id and session", async () => {
+  const { leader, store } = await calling();
   void store.counter("c").add(1, { once: "x".repeat(256) });
   void store.session({ ttlMs: 86_400_000 });
-  void store.election("e").campaign({ mode: "shared" });
-  void store.semaphore("s", 1).acquire({ mode: "shared" });
-  void Reflect.apply(store.lock, null, ["job", work, {}, { timeoutMs: 5 }]);
-  void Reflect.apply(store.election("e").run, null, [work, {}, { timeoutMs: 5 }]);
   await leader.clock.settle();
-  expect([leader.unanswered(), warnings.length]).toEqual([["add", "renew", "renew"], 4]);
+  expect(leader.unanswered()).toEqual(["add", "renew"]);
 });
 
 it.each([

@@ -116,8 +116,8 @@ describe("an attempt refuses", () => {
 
   it("a surplus argument, which could be meant as a condition", () => {
     const { attempt, tx } = start();
-    expect(() => Reflect.apply(tx.put, tx, ["a", 1, {}, { guard: 1 }])).toThrow("put has one argument too many");
-    expect(() => Reflect.apply(tx.delete, tx, ["a", "1.1"])).toThrow("delete has one argument too many");
+    expect(() => Reflect.apply(tx.put, tx, ["a", 1, {}, { guard: 1 }])).toThrow("has too many arguments");
+    expect(() => Reflect.apply(tx.delete, tx, ["a", "1.1"])).toThrow("has too many arguments");
     expect(attempt.writes).toEqual([]);
   });
 

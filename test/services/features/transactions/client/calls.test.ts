@@ -185,7 +185,7 @@ describe("transaction", () => {
 
   it("writes nothing if the function has misplaced an option, or has not awaited a read", async () => {
     const { store, codeOf, balances } = await bank("{t}");
-    expect(() => Reflect.apply(store.atomic, store, [{ guard: {} }])).toThrow(/takes no argument/);
+    expect(() => Reflect.apply(store.atomic, store, [{ guard: {} }])).toThrow(/too many arguments/);
     const misplaced = store.transaction((tx) => Reflect.apply(tx.delete, tx, ["{t}a", { guard: {} }]));
     expect(await codeOf(misplaced)).toBe("INVALID_ARGUMENT");
     const forgetful = store.transaction((tx) => {

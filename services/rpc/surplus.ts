@@ -1,0 +1,26 @@
+/** Refuses arguments after the last one of a call, because an ignored `guard`, `once` or `ttlMs` changes what the call does. */
+import type { QuorateError } from "#common/errors";
+import { invalid } from "./arguments.ts";
+
+/**
+ * Returns the error for a call with too many arguments, or null.
+ * @param parameters are the names of the call's parameters.
+ */
+export function surplusIn(call: string, parameters: readonly string[], args: readonly unknown[]): QuorateError | null {
+  if (args.length <= parameters.length) return null;
+  if (args.slice(parameters.length).every((argument) => argument === undefined)) return null;
+  // `names.map(store.counter)` also passes the index and the array.
+  const [element, index, array] = args;
+  if (parameters.length === 1 && typeof index === "number" && Array.isArray(array) && array[index] === element)
+    return null;
+  const remedy = parameters.includes("options")
+    ? "pass all options in one object"
+    : "pass options to the call that waits, such as acquire(), add(), commit() or list()";
+  return invalid(`${call}(${parameters.join(", ")}) has too many arguments: ${remedy}`);
+}
+
+/** @throws QuorateError INVALID_ARGUMENT */
+export function refuseSurplus(call: string, parameters: readonly string[], args: readonly unknown[]): void {
+  const error = surplusIn(call, parameters, args);
+  if (error !== null) throw error;
+}
