@@ -1,7 +1,7 @@
 /** The entry `quorate/gateway`: answers JSON requests over NATS. See docs/guides/GATEWAY.md. */
 import "./wiring/text-globals.ts";
 import "./wiring/bundled-require.ts";
-import type { ClientOptions, WithServers } from "#services/types/public-types";
+import type { ClientOptions } from "#services/types/public-types";
 import { logOf } from "./wiring/assemble-client.ts";
 import { serveGateway } from "./wiring/gateway-wiring.ts";
 import { findTestCluster } from "./wiring/test-clusters.ts";
@@ -35,7 +35,7 @@ export interface Gateway {
  * const gateway = await startGateway({ cluster: "shop", servers: "nats://127.0.0.1:4222" });
  * await gateway.stop();
  */
-export async function startGateway(options: WithServers<GatewayOptions>): Promise<Gateway> {
+export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   checkClientOptions(options, "startGateway", ["maxReplyBytes"]);
   if (findTestCluster(options) !== undefined) refuse("a gateway needs a NATS server, and a test cluster has none");
   return serveGateway(options, logOf(options.log));

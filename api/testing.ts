@@ -3,9 +3,9 @@ import "./wiring/text-globals.ts";
 import { InProcessCluster } from "./test-cluster/cluster.ts";
 import { readOptions } from "./test-cluster/options.ts";
 import { checkRealTimers } from "./test-cluster/real-clock.ts";
-import type { StartedTestCluster, TestClusterOptions } from "./test-cluster/types.ts";
+import type { TestCluster, TestClusterOptions } from "./test-cluster/types.ts";
 
-export type { StartedTestCluster, TestCluster, TestClusterOptions } from "./test-cluster/types.ts";
+export type { TestCluster, TestClusterOptions } from "./test-cluster/types.ts";
 
 /**
  * Starts a cluster inside this process: the real nodes and clients, with no NATS server, port or file. Resolves when every ensemble is ready on
@@ -18,7 +18,7 @@ export type { StartedTestCluster, TestCluster, TestClusterOptions } from "./test
  * await cluster.kill(await cluster.leader("test"));
  * await store.get("key");
  */
-export async function startTestCluster(options: TestClusterOptions = {}): Promise<StartedTestCluster> {
+export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const { names, ensembles, settings, functions } = readOptions(options);
   await checkRealTimers();
   const cluster = new InProcessCluster(names, settings, functions);

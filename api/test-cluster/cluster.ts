@@ -3,7 +3,7 @@ import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import type { Bus } from "#protocol/ports";
-import type { ClientOptions, ConnectedClient, QuorateClient, QuorateNode } from "#services/types/public-types";
+import type { ClientOptions, QuorateClient, QuorateNode } from "#services/types/public-types";
 import type { Settings } from "#protocol/settings";
 import { untilReady } from "#services/node/join-cluster";
 import { checkName, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
@@ -97,7 +97,7 @@ export class InProcessCluster {
    * @param surplus the arguments of the public call, which takes none. Options are refused, because a test whose `user` was silently ignored would
    * check the wrong rights.
    */
-  async connect(surplus: readonly unknown[]): Promise<ConnectedClient> {
+  async connect(surplus: readonly unknown[]): Promise<QuorateClient> {
     if (surplus.some((argument) => typeof argument === "object"))
       throw invalid('cluster.connect() takes no options: call connect({ ...cluster.clientOptions, … }) of "quorate"');
     return this.#connect(this.clientOptions);
@@ -216,7 +216,7 @@ export class InProcessCluster {
     await this.#clock.whenIdle();
   }
 
-  async #connect(options: ClientOptions): Promise<ConnectedClient> {
+  async #connect(options: ClientOptions): Promise<QuorateClient> {
     this.#requireRunning();
     if (options.cluster !== clusterName)
       throw new QuorateError(

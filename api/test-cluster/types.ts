@@ -2,7 +2,6 @@
 import type { Optional } from "#common/options";
 import type {
   ClientOptions,
-  ConnectedClient,
   Modifier,
   QuorateClient,
   QuorateNode,
@@ -60,10 +59,4 @@ export interface TestCluster extends AsyncDisposable {
   advance(ms: number): Promise<void>;
   /** Closes all clients of this cluster, ends its nodes and discards their data. Safe to call twice. */
   stop(): Promise<void>;
-}
-
-/** What `startTestCluster` returns: a `TestCluster` whose clients have all the calls of those from `connect`. */
-export interface StartedTestCluster extends TestCluster {
-  /** The same as `connect(cluster.clientOptions)`. */
-  connect(): Promise<ConnectedClient>;
 }

@@ -6,7 +6,7 @@ import { redact } from "#common/secrets";
 import type { Bus, Clock, Log } from "#protocol/ports";
 import { createClient } from "#services/client/client";
 import type { FailureLog } from "#services/rpc/warnings";
-import type { ClientOptions, Logger, ConnectedClient } from "#services/types/public-types";
+import type { ClientOptions, Logger, QuorateClient } from "#services/types/public-types";
 import { makeId, systemClock, systemRandom } from "./system-ports.ts";
 import { findOpenTelemetry } from "./open-telemetry.ts";
 
@@ -22,7 +22,7 @@ export async function assembleClient(
   makeBus: MakeBus,
   clock: Clock = systemClock,
   idPrefix: string = "c",
-): Promise<ConnectedClient> {
+): Promise<QuorateClient> {
   const id = makeId(idPrefix, systemRandom);
   const boot = makeId("b", systemRandom);
   const log = logOf(options.log);

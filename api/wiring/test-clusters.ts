@@ -1,9 +1,9 @@
 /** Lets `connect` find a cluster of `quorate/testing` by the URL in its `clientOptions`, without importing any of it. */
 import process from "node:process";
 import { QuorateError } from "#common/errors";
-import type { ClientOptions, ConnectedClient } from "#services/types/public-types";
+import type { ClientOptions, QuorateClient } from "#services/types/public-types";
 
-type Connect = (options: ClientOptions) => Promise<ConnectedClient>;
+type Connect = (options: ClientOptions) => Promise<QuorateClient>;
 
 export const testClusterScheme = "quorate-test://";
 

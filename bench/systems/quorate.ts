@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { forEachOf } from "#cli/bench/load";
 import { findNatsServer, startNatsServer } from "#cli/up/nats-server";
-import type { EnsembleClient, ConnectedClient, QuorateError } from "#api/quorate";
+import type { EnsembleClient, QuorateClient, QuorateError } from "#api/quorate";
 import type { Checkout } from "../checkout.ts";
 import { firstPutAfter } from "../writer.ts";
 import type { Links } from "./links.ts";
@@ -59,15 +59,15 @@ async function startNats(dir: string, links: Links | undefined): Promise<Nats> {
 
 class Watch implements Cluster {
   readonly members: readonly Member[];
-  readonly #client: ConnectedClient;
+  readonly #client: QuorateClient;
   readonly #ensembles: readonly string[];
-  readonly #connectAt: (node: string) => Promise<ConnectedClient>;
+  readonly #connectAt: (node: string) => Promise<QuorateClient>;
 
   constructor(
     members: readonly Member[],
-    client: ConnectedClient,
+    client: QuorateClient,
     ensembles: readonly string[],
-    connectAt: (node: string) => Promise<ConnectedClient>,
+    connectAt: (node: string) => Promise<QuorateClient>,
   ) {
     this.#connectAt = connectAt;
     this.members = members;
@@ -126,7 +126,7 @@ function namesOf(count: number): string[] {
 
 /** @returns when it began to create them. */
 async function create(
-  client: ConnectedClient,
+  client: QuorateClient,
   ensembles: readonly string[],
   members: readonly string[],
 ): Promise<number> {
@@ -150,7 +150,7 @@ function unlessItExists(error: unknown): void {
 
 export interface RunningQuorate extends Running {
   readonly cluster: Watch;
-  readonly client: ConnectedClient;
+  readonly client: QuorateClient;
   /** The folder that has the data directory of each node, under its name. */
   readonly dir: string;
   /** Of its NATS server. */
@@ -175,7 +175,7 @@ export async function startQuorate(
   const { nodes = 3, ensembles = 1 } = options;
   const { connect } = await checkout.load<typeof import("#api/quorate")>(".");
   const nats = await startNats(dir, options.links);
-  const connectAt = (node?: string): Promise<ConnectedClient> =>
+  const connectAt = (node?: string): Promise<QuorateClient> =>
     connect({ cluster: clusterName, servers: nats.urlOf(node), timeoutMs: requestTimeoutMs });
   // The client connects before the nodes start, like an application that is already running.
   const client = await connectAt();

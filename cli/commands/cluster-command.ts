@@ -15,8 +15,6 @@ export interface ClusterFlags extends TargetOptions {
   readonly empty?: true;
   readonly to?: string;
   readonly reuseName?: boolean;
-  readonly backend?: string;
-  readonly options?: Readonly<Record<string, unknown>>;
   readonly add?: readonly string[];
   readonly remove?: readonly string[];
   readonly node?: string;

@@ -7,7 +7,7 @@ import { internalsOf } from "#services/cluster/client-internals";
 import type { ClusterStatus, MemberChange, QuorateClient } from "#services/types/public-types";
 import { confirm, withYesFlag } from "../terminal/confirm.ts";
 import { type Terminal, table, toJson } from "../terminal/output.ts";
-import { jsonObject, name as nodeName, nameList } from "../input/parse.ts";
+import { name as nodeName, nameList } from "../input/parse.ts";
 import { type Connect, withClient, within, withTargetOptions } from "../input/target.ts";
 import { showText } from "#services/rpc/values/value-text";
 import { type ClusterCommand, type ClusterFlags, done, type Printed } from "./cluster-command.ts";
@@ -82,22 +82,15 @@ const commands: readonly ClusterCommand[] = [
       command
         .addOption(replicasOption().conflicts("members"))
         .option("--members <nodes>", "pin it to these nodes, like n1,n2,n3", nameList)
-        .option("--reuse-name", "take the name even if a deleted ensemble had it")
-        .option("--backend <name>", "the kind of ensemble; kv is the only one", "kv")
-        .option("--options <json>", "a JSON object for the backend; kv ignores it", jsonObject),
+        .option("--reuse-name", "take the name even if a deleted ensemble had it"),
     example: "quorate cluster create-ensemble accounts --replicas 3",
     check: (_, { members, replicas }) => {
       if (members === undefined && replicas === undefined) throw new UsageError("give --replicas or --members");
     },
-    run: async (
-      client,
-      [ensemble = ""],
-      { members = [], replicas, backend = "kv", options = {}, reuseName, timeout },
-      terminal,
-    ) => {
+    run: async (client, [ensemble = ""], { members = [], replicas, reuseName, timeout }, terminal) => {
       await client.admin.createEnsemble(
         ensemble,
-        { ...(replicas === undefined ? { members } : { replicas }), backend, options, ...(reuseName && { reuseName }) },
+        { ...(replicas === undefined ? { members } : { replicas }), ...(reuseName && { reuseName }) },
         within(timeout),
       );
       warnOfEvenCount(terminal, replicas);

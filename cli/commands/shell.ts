@@ -6,7 +6,7 @@ import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
 import { maxPartitions } from "#protocol/ring/ring";
 import { redact } from "#common/secrets";
-import type { ConnectedClient } from "#services/types/public-types";
+import type { QuorateClient } from "#services/types/public-types";
 import { type ErrorCode, QuorateError } from "#common/errors";
 import { isRetryable } from "#services/rpc/call-errors";
 import { escapeControls } from "#common/control-characters";
@@ -93,7 +93,7 @@ function failureOfScript(codes: readonly ErrorCode[]): QuorateError {
 
 /** @returns the error codes of the lines that failed. */
 async function converse(
-  client: ConnectedClient,
+  client: QuorateClient,
   commands: ShellCommands,
   options: ShellOptions,
   terminal: Terminal,
@@ -177,7 +177,7 @@ async function converse(
 
 /** Returns the flags that each line gets, and the `connect` that gives it the shell's client. */
 function sharedConnection(
-  client: ConnectedClient,
+  client: QuorateClient,
   options: ShellOptions,
   terminal: Terminal,
 ): { readonly cluster: string; readonly target: readonly string[]; readonly shared: Connect } {

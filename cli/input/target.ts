@@ -2,14 +2,14 @@
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
 import { type ErrorCode, QuorateError } from "#common/errors";
-import type { ClientOptions, ConnectionOptions, ConnectedClient } from "#services/types/public-types";
+import type { ClientOptions, ConnectionOptions, QuorateClient } from "#services/types/public-types";
 import { type Environment, localServer, readConfiguration } from "#api/wiring/nats-target";
 import { parseServers } from "#api/wiring/nats-urls";
 import type { Terminal } from "../terminal/output.ts";
 import { duration, name } from "./parse.ts";
 import { readClusterFile, readUpFile, type UpFile } from "./up-file.ts";
 
-export type Connect = (options: ClientOptions) => Promise<ConnectedClient>;
+export type Connect = (options: ClientOptions) => Promise<QuorateClient>;
 
 /** How a command reaches NATS. */
 export interface NatsFlags {
@@ -178,7 +178,7 @@ export async function withClient<T>(
   connect: Connect,
   options: TargetOptions,
   env: Terminal["env"],
-  work: (client: ConnectedClient) => Promise<T>,
+  work: (client: QuorateClient) => Promise<T>,
 ): Promise<T> {
   const target = findTarget(options, env);
   const client = await connect(target);

@@ -4,7 +4,7 @@
  */
 import { type ErrorCode, QuorateError } from "#common/errors";
 import { isAtomText, type RingTerm } from "#protocol/ring/ring-key";
-import type { ConnectedClient, RingCallOptions, RingClient, VnodeAnswer } from "#services/types/public-types";
+import type { QuorateClient, RingCallOptions, Ring, VnodeAnswer } from "#services/types/public-types";
 import { RingError } from "#services/ring/client/ring-error";
 import { suggestionFor } from "#common/nearest-name";
 import { type ShellExpression, parseStatements, type Statement, SyntaxFault, Unfinished } from "./parser.ts";
@@ -26,7 +26,7 @@ export type ShellCommands = Readonly<Record<string, readonly string[]>>;
 
 export interface ShellSessionOptions {
   readonly commands: ShellCommands;
-  readonly client: ConnectedClient;
+  readonly client: QuorateClient;
   /** The default n, r and w of a call. */
   readonly counts: { readonly n: number; readonly r: number; readonly w: number };
   readonly timeoutMs?: number;
@@ -252,7 +252,7 @@ function isForget(expression: ShellExpression): boolean {
 }
 
 function called(
-  ring: RingClient,
+  ring: Ring,
   name: string,
   key: RingTerm,
   value: ShellTerm | undefined,

@@ -37,10 +37,10 @@ export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
   options: string;
   reuseName?: true;
 } {
-  const usage = "a new ensemble takes { members or replicas, firstEpoch?, reuseName?, backend?, options? }";
+  const usage = "a new ensemble takes { members or replicas, firstEpoch?, reuseName? }";
   if (typeof config !== "object" || config === null) throw invalid(usage);
   const given: Partial<NewEnsemble & NewPlacedEnsemble> = config;
-  const { members, replicas, firstEpoch, reuseName = false, backend = "kv", options = {}, ...others } = given;
+  const { members, replicas, firstEpoch, reuseName = false, ...others } = given;
   if (replicas === undefined) checkNames("members", members);
   else if (members === undefined) checkReplicaCount({ replicas });
   else throw invalid("members and replicas exclude each other: name the nodes, or let the cluster choose them");
@@ -49,8 +49,6 @@ export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
   if (firstEpoch !== undefined && !isFirstEpoch(firstEpoch))
     throw invalid(`firstEpoch takes a whole number from 0 to ${maxFirstEpoch}, not ${formatNumber(firstEpoch)}`);
   if (typeof reuseName !== "boolean") throw invalid(`reuseName takes true or false, not ${formatArgument(reuseName)}`);
-  if (backend !== "kv") throw invalid(`there is no backend ${formatArgument(backend)}: the only one is "kv"`);
-  checkBackendOptions(options);
   const optional = { ...(replicas !== undefined && { replicas }), ...(reuseName && { reuseName }) };
   return { members: members ?? [], options: JSON.stringify({ firstEpoch }), ...optional };
 }
@@ -88,15 +86,6 @@ export function checkReplicaCount(count: ReplicaCount): number {
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > maxReplicas)
     throw invalid(`replicas takes a whole number from 1 to ${maxReplicas}, not ${formatNumber(replicas)}`);
   return replicas;
-}
-
-/**
- * Checks only that `options` is an object, because the backend `kv` reads no options. The options are not sent to the nodes, because nodes of 0.1.0
- * refuse every field but `firstEpoch`.
- */
-function checkBackendOptions(options: unknown): void {
-  if (typeof options !== "object" || options === null || Array.isArray(options))
-    throw invalid(`options must be an object, not ${Array.isArray(options) ? "an array" : formatArgument(options)}`);
 }
 
 function checkNames(what: string, names: unknown): asserts names is readonly NodeName[] {

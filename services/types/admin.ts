@@ -18,10 +18,6 @@ export interface NewEnsemble {
    * are above the old one's. Default: false, which refuses the last 1,000 deleted names with ENSEMBLE_EXISTS.
    */
   readonly reuseName?: boolean | undefined;
-  /** The kind of ensemble. The only one is `kv`, the default. */
-  readonly backend?: string | undefined;
-  /** Options for the backend. The backend `kv` has none, so they are ignored. */
-  readonly options?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** The number of replicas of a placed ensemble, whose members the cluster chooses (docs/operations/PLACEMENT.md). */

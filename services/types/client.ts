@@ -15,16 +15,10 @@ import type {
 import type { CallOptions } from "./calls.ts";
 import type { ConnectionOptions } from "./connection.ts";
 import type { EnsembleClient, Keyspace } from "./ensemble.ts";
-import type { Ring, RingClient, RingOptions } from "./ring.ts";
+import type { Ring, RingOptions } from "./ring.ts";
 import type { ClusterStatus } from "./status.ts";
 
 export interface ClientOptions extends ConnectionOptions {
-  /**
-   * See `ConnectionOptions.servers`. Its type is `any` here, so that a program can omit it and still read it without a
-   * check for `undefined`.
-   */
-  // oxlint-disable-next-line typescript/no-explicit-any
-  readonly servers?: any;
   readonly cluster: string;
   /**
    * The timeout of calls that have none of their own, in milliseconds. Default: the nodes' setting `requestTimeoutMs`.
@@ -53,29 +47,7 @@ export interface LeaderEvent {
   readonly epoch: number;
 }
 
-/** What `connect` returns: a `QuorateClient` whose rings also have `command` and `keys`. */
-export interface ConnectedClient extends QuorateClient {
-  /**
-   * Returns the calls for one bucket of the eventually consistent ring (docs/guides/RING.md). `options` are the
-   * defaults of these calls.
-   * @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION.
-   */
-  ring<T = unknown, Loose = never>(
-    bucket: RingTerm,
-    options?: RingOptions,
-  ): Ring<T> | (Ring<T> & [Loose][Loose extends unknown ? 0 : never]);
-  // A program of 0.5.0 may pass a `QuorateClient` where the result of `connect` is expected, and may implement
-  // `RingClient` without `command` and `keys`. TypeScript compares overloaded methods with `any` for their type
-  // parameters, which makes this result `any`. In a call, `Loose` is `never`, and the result is exactly `Ring<T>`.
-  // The indexed tuple stands for `NoInfer<Loose>`, which TypeScript before 5.4 lacks.
-  /** This overload and `Loose` only let a `QuorateClient` be assigned to this type. Never pass `Loose`. */
-  ring<T = unknown, Loose = never>(
-    bucket: RingTerm,
-    options?: RingOptions,
-  ): Ring<T> | (Ring<T> & [Loose][Loose extends unknown ? 0 : never]);
-}
-
-/** A connection to a cluster. `connect` returns a `ConnectedClient`, which adds `command` and `keys` to its rings. */
+/** A connection to a cluster, which `connect` returns. */
 export interface QuorateClient {
   /**
    * Returns the calls for one ensemble, without sending a request. `T` is the type of its values, which is not checked
@@ -97,8 +69,7 @@ export interface QuorateClient {
    * defaults of these calls.
    * @throws QuorateError INVALID_ARGUMENT, N_VAL_VIOLATION.
    */
-  // oxlint-disable-next-line no-unused-vars -- a union with `ConnectedClient` is callable only with equal type parameters
-  ring<T = unknown, Loose = never>(bucket: RingTerm, options?: RingOptions): RingClient<T>;
+  ring<T = unknown>(bucket: RingTerm, options?: RingOptions): Ring<T>;
   /**
    * Returns the sorted names of the ensembles that the responding nodes know, without the cluster's own root ensemble.
    * The shards of keyspaces are among them.

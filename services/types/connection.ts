@@ -93,6 +93,3 @@ export interface ConnectionOptions {
   /** Receives the log entries. Without it, a node logs to stderr. Exceptions from the logger are ignored. */
   readonly log?: Logger | undefined;
 }
-
-/** The options of `connect` or `startNode`, with a checked type for `servers`. */
-export type WithServers<Options> = Omit<Options, "servers"> & Pick<ConnectionOptions, "servers">;

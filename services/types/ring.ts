@@ -58,7 +58,7 @@ export type VnodeAnswer<T = unknown> =
  * replies of the vnodes. A request that misses its quorum rejects with a `RingError`, and impossible quorum sizes give
  * N_VAL_VIOLATION.
  */
-export interface RingClient<T = unknown> {
+export interface Ring<T = unknown> {
   readonly bucket: RingTerm;
   /**
    * Returns the newest value among `r` answers, or `undefined` if the newest answer is a deletion or there is none.
@@ -90,34 +90,6 @@ export interface RingClient<T = unknown> {
    * @throws RingError UNAVAILABLE, TIMEOUT.
    */
   ping(key: RingTerm, options?: RingCallOptions): Promise<VnodeAnswer<T>[]>;
-}
-
-/**
- * Runs once on each vnode that is asked, and again if the request is repeated. Its result, or what its promise resolves
- * with, is that vnode's reply. It may keep state of its own, but cannot write the ring's entries.
- */
-export type VnodeCommandHandler = (request: {
-  readonly bucket: RingTerm;
-  readonly key: RingTerm;
-  readonly argument: unknown;
-  /** What this vnode has stored under the key, or undefined. */
-  readonly value: unknown;
-  /** The partition's id, in decimal. */
-  readonly partition: string;
-  readonly node: string;
-  /** Whether this node stands in for the partition's owner. */
-  readonly fallback: boolean;
-  /** The same on all vnodes of one call, and in each repetition of it. */
-  readonly requestId: string;
-  /** Aborts if the handler still runs at the call's deadline, or when the node stops. */
-  readonly signal: AbortSignal;
-}) => unknown;
-
-/** The reply of one vnode to `Ring.command`. */
-export type VnodeResult<R = unknown> = VnodePlace & { readonly status: "ok"; readonly result: R };
-
-/** What `client.ring(bucket)` returns: the calls of `RingClient`, the application's own commands, and a list of keys. */
-export interface Ring<T = unknown> extends RingClient<T> {
   /**
    * Sends a command of `startNode({ vnodeCommands })` to the key's `n` vnodes, and resolves with `w` replies, ordered
    * by the `stamp` of the value that each handler has seen, newest first. With the default quorums and an `n` of 3 or
@@ -143,3 +115,27 @@ export interface Ring<T = unknown> extends RingClient<T> {
    */
   keys(options?: CallOptions): AsyncIterable<RingTerm>;
 }
+
+/**
+ * Runs once on each vnode that is asked, and again if the request is repeated. Its result, or what its promise resolves
+ * with, is that vnode's reply. It may keep state of its own, but cannot write the ring's entries.
+ */
+export type VnodeCommandHandler = (request: {
+  readonly bucket: RingTerm;
+  readonly key: RingTerm;
+  readonly argument: unknown;
+  /** What this vnode has stored under the key, or undefined. */
+  readonly value: unknown;
+  /** The partition's id, in decimal. */
+  readonly partition: string;
+  readonly node: string;
+  /** Whether this node stands in for the partition's owner. */
+  readonly fallback: boolean;
+  /** The same on all vnodes of one call, and in each repetition of it. */
+  readonly requestId: string;
+  /** Aborts if the handler still runs at the call's deadline, or when the node stops. */
+  readonly signal: AbortSignal;
+}) => unknown;
+
+/** The reply of one vnode to `Ring.command`. */
+export type VnodeResult<R = unknown> = VnodePlace & { readonly status: "ok"; readonly result: R };

@@ -271,7 +271,6 @@ describe("cluster", () => {
     ["create-ensemble", "a"],
     ["create-ensemble", "a", "--members", ""],
     ["create-ensemble", "a", "--members", "n1,n1"],
-    ["create-ensemble", "a", "--members", "n1", "--options", "{"],
     ["members", "a", "--add", "n 4"],
     ["join", "n4"],
   ])("refuses %j %j %j %j as usage", async (...args) => {

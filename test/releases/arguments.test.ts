@@ -9,26 +9,6 @@ const codeOf = (call: Promise<unknown>) =>
     ({ code }) => code,
   );
 
-it("creates an ensemble with a backend and options, which cannot set its first epoch", async () => {
-  const { client, quorate } = await startOn(copyOf("format-3"));
-  const members = ["n1"];
-  await client.admin.ensureEnsemble("a", {
-    members,
-    backend: "kv",
-    options: { firstEpoch: 5000, owner: "billing" },
-    other: undefined,
-  } as never);
-  expect((await client.pingQuorum("a")).epoch).toBeLessThan(5000);
-  const wrong = [{ backend: "sql" }, { options: [] }, { options: "a" }, { option: {} }];
-  for (const more of wrong)
-    expect(await codeOf(client.admin.createEnsemble("b", { members, ...more } as never))).toBe("INVALID_ARGUMENT");
-  const create = (...flags: string[]) => quorate("cluster", "create-ensemble", "b", "--members", "n1", ...flags);
-  expect((await create("--options", "[]")).code).toBe(2);
-  expect((await create("--backend", "sql")).err).toContain("there is no backend");
-  expect(await create("--backend", "kv", "--options", '{"a":1}')).toMatchObject({ code: 0, err: "" });
-  expect(await client.ensembles()).toEqual(expect.arrayContaining(["a", "b"]));
-});
-
 it("accepts the options of another call where ignoring them cannot mislead", async () => {
   const { client } = await startOn(copyOf("format-3"));
   const [store, ring] = [

@@ -1,6 +1,6 @@
 /** Clients that write, delete and read keys of the ring, one write of a key at a time, and the checker for lost and returned keys. */
 import { QuorateError } from "#common/errors";
-import type { RingClient } from "#services/types/public-types";
+import type { Ring } from "#services/types/public-types";
 import type { Cluster, SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
 import { absent, mayStandFor, type RingWrite, watchStamps } from "./judge.ts";
@@ -134,7 +134,7 @@ export class KeyHistory {
 
   #call(
     key: string,
-    call: (ring: RingClient<string>) => Promise<unknown>,
+    call: (ring: Ring<string>) => Promise<unknown>,
     ended: (isOk: boolean, code?: string) => void,
   ): void {
     const { api, clock } = this.#random.pick(this.#clients);

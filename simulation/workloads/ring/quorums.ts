@@ -3,7 +3,7 @@
  * any time. One node at a time is down, paused or cut off.
  */
 import { QuorateError } from "#common/errors";
-import type { RingClient, VnodeAnswer } from "#services/types/public-types";
+import type { Ring, VnodeAnswer } from "#services/types/public-types";
 import type { Cluster, SimulatedClient } from "../../cluster.ts";
 import { type FaultKind, warmUpMs } from "../../faults.ts";
 import type { Setup } from "../../plan.ts";
@@ -63,7 +63,7 @@ class RingWorkload implements Workload {
   fallbackReplies = 0;
   readonly #cluster: Cluster;
   readonly #random: SeededRandom;
-  readonly #clients: { readonly client: SimulatedClient; readonly bucket: RingClient<string> }[];
+  readonly #clients: { readonly client: SimulatedClient; readonly bucket: Ring<string> }[];
   readonly #keys: readonly string[];
   /**
    * Whether several clients may write a key in turns. If W is more than half of N, two consecutive writes share a
@@ -204,7 +204,7 @@ class RingWorkload implements Workload {
     });
   }
 
-  #clientAt(index: number): { readonly client: SimulatedClient; readonly bucket: RingClient<string> } {
+  #clientAt(index: number): { readonly client: SimulatedClient; readonly bucket: Ring<string> } {
     const found = this.#clients[index];
     if (found === undefined) throw new RangeError(`no client ${index}`);
     return found;

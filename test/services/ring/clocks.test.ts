@@ -1,7 +1,7 @@
 /** RING_RULES.md, "Conflicts": a wrong clock stops a client's writes only while it is wrong, and a write after a read or an acknowledged write wins. */
 import { expect, it } from "vitest";
 import type { Clock } from "#protocol/ports";
-import type { RingClient } from "#services/types/public-types";
+import type { Ring } from "#services/types/public-types";
 import { startRing } from "./ring-cluster.ts";
 
 const hourMs = 3_600_000;
@@ -13,7 +13,7 @@ async function started() {
   const aheadMs: Record<string, number> = {};
   const wallOf = (name: string) => (): number => cluster.clock.wall() + 24 * hourMs + (aheadMs[name] ?? 0);
   for (const name of three) cluster.member(name).clock.wall = wallOf(name);
-  const ringOf = (name: string): RingClient => {
+  const ringOf = (name: string): Ring => {
     const clock: Clock = {
       wall: wallOf(name),
       now: () => cluster.clock.now(),

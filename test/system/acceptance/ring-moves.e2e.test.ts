@@ -3,7 +3,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import type { QuorateClient, RingClient } from "#services/types/public-types";
+import type { QuorateClient, Ring } from "#services/types/public-types";
 import { atom, decodeRingKey } from "#protocol/ring/ring-key";
 import { readRingEntries } from "#services/ring/ring-dump";
 import { eventually, findNatsServer, ProcessCluster } from "#test/support/cluster";
@@ -31,7 +31,7 @@ async function forKeys<T>(act: (key: string) => Promise<T>): Promise<T[]> {
 /** Writes ascending numbers, and deletes some keys. Each key has one writer, so its last acknowledged write is known. */
 class Workload {
   readonly wrong: string[] = [];
-  readonly #ring: RingClient<number>;
+  readonly #ring: Ring<number>;
   /** The last acknowledged value of each key, and those of later writes with an unknown outcome. */
   readonly #allowed = new Map<string, (number | undefined)[]>();
   #next = 0;

@@ -1,5 +1,5 @@
 /** How the ledger writes and checks each kind of stored data. Every value is a tick, so no two writes have the same. */
-import type { EnsembleClient, QuorateClient, RingClient } from "#services/types/public-types";
+import type { EnsembleClient, QuorateClient, Ring } from "#services/types/public-types";
 import { eventually } from "#test/support/cluster";
 import { allowedValues, append, type History, record, setbacks, tick, wrongValues } from "./history.ts";
 
@@ -118,7 +118,7 @@ const tokens: DataKind = {
   stock: 1,
 };
 
-export const ringOf = (client: QuorateClient): RingClient<number> => client.ring<number>("ledger");
+export const ringOf = (client: QuorateClient): Ring<number> => client.ring<number>("ledger");
 
 /** The clients of releases without `read` get the answers of all replicas, of which one must be right. */
 async function readRing({ client, history }: Place, key: string): Promise<bigint | undefined> {
