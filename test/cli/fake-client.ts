@@ -110,7 +110,7 @@ function fakeEnsemble(cluster: FakeCluster, name: string): EnsembleClient {
     if (failure !== undefined) throw failure;
   };
   const write = (key: string, value: unknown): Entry<unknown> => {
-    const entry = { key, value, version: `v${cluster.calls.length}` };
+    const entry = { key, value, version: `1.${cluster.calls.length}` };
     cluster.entries.set(key, entry);
     return entry;
   };

@@ -61,7 +61,7 @@ describe("kv", () => {
   it("puts JSON, and answers key, value and version", async () => {
     expect(await kv("put", "demo", "alice", '{"balance":10}', "--json")).toEqual({
       code: 0,
-      out: '{"key":"alice","value":{"balance":10},"version":"v1"}\n',
+      out: '{"key":"alice","value":{"balance":10},"version":"1.1"}\n',
       err: "",
     });
     expect(cluster.closed).toBe(1);
@@ -91,8 +91,8 @@ describe("kv", () => {
 
   it("carries out all six operations, and read repair", async () => {
     await kv("create", "demo", "k", "1");
-    await kv("update", "demo", "k", "2", "--version", "v1");
-    await kv("safe-delete", "demo", "k", "--version", "v2");
+    await kv("update", "demo", "k", "2", "--version", "1.1");
+    await kv("safe-delete", "demo", "k", "--version", "1.2");
     await kv("put", "demo", "k", "3");
     await kv("delete", "demo", "k");
     await kv("get", "demo", "k", "--read-repair");
@@ -103,7 +103,7 @@ describe("kv", () => {
 
   it("ends a wrong version with PRECONDITION_FAILED and exit code 1", async () => {
     await kv("put", "demo", "k", "1");
-    const { code, out, err } = await kv("update", "demo", "k", "2", "--version", "nope", "--json");
+    const { code, out, err } = await kv("update", "demo", "k", "2", "--version", "9.9", "--json");
     expect({ code, out, err: json(err) }).toEqual({
       code: 1,
       out: "",
@@ -207,10 +207,7 @@ describe("cluster", () => {
     [["join", "n4", "n1"], "join n4 n1"],
     [["remove", "n4"], "remove n4"],
     [["remove", "n4", "--timeout", "1m"], "remove n4 within 60000"],
-    [
-      ["create-ensemble", "a", "--members", "n1,n2"],
-      'createEnsemble a {"members":["n1","n2"],"backend":"kv","options":{}}',
-    ],
+    [["create-ensemble", "a", "--members", "n1,n2"], 'createEnsemble a {"members":["n1","n2"]}'],
     [["delete-ensemble", "a"], "deleteEnsemble a"],
     [
       ["members", "a", "--add", "n4,n5", "--remove", "n1"],
