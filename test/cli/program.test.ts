@@ -86,7 +86,7 @@ describe("kv", () => {
 
   it("prints aligned columns for people", async () => {
     await kv("put", "demo", "alice", "hello");
-    expect((await kv("get", "demo", "alice")).out).toBe("key      alice\nvalue    hello\nversion  v1\n");
+    expect((await kv("get", "demo", "alice")).out).toBe("key      alice\nvalue    hello\nversion  1.1\n");
   });
 
   it("carries out all six operations, and read repair", async () => {
