@@ -229,8 +229,9 @@ function decodeAll(wire: readonly unknown[]): { readonly decoded: Message[]; rea
 export class FrameReader {
   readonly #parts: PartJoiner;
 
-  constructor(clock: Pick<Clock, "now">) {
-    this.#parts = new PartJoiner(clock);
+  /** @param isAdmitted as for `PartJoiner`. */
+  constructor(clock: Pick<Clock, "now">, isAdmitted?: (batch: Batch) => boolean) {
+    this.#parts = new PartJoiner(clock, isAdmitted);
   }
 
   /** As `decodeFrame`. A frame with a part gives no messages, but for the last one: it gives the whole. */

@@ -12,6 +12,8 @@
  *   quorate.<cluster>.reply.<user>.<connection>    answers to one process
  *   quorate.<cluster>.lost.<user>.<connection>.>   where the server says that a frame met no subscriber
  *
+ * The subjects `client` and `reply` also exist with `~room` behind the node or the connection, for flow control (room/).
+ *
  * Who needs which permission for them: permissions.ts. `<connection>` is a random number. A process tells it only to those that it asks, so nobody else can answer.
  */
 import { QuorateError } from "#common/errors";
@@ -57,6 +59,9 @@ const channelKinds: readonly Channel["kind"][] = [
 ];
 
 type InboxKind = "peer" | "client" | "admin" | "trace" | "reply";
+
+/** No name has this character, and the wildcards of the permissions cover it. */
+const roomSuffix = "~room";
 
 export class Subjects {
   readonly user: string;
@@ -107,6 +112,18 @@ export class Subjects {
       case "reply":
         return this.of(channel);
     }
+  }
+
+  /** Where this user asks the receiver of a channel for room, and answers its requests. */
+  room(channel: Extract<Channel, { kind: "peer" | "client" | "admin" | "reply" }>): string {
+    if (channel.kind === "reply") return this.of(channel) + roomSuffix;
+    return `${this.#prefix}.client.${checkName("node", channel.node)}${roomSuffix}.${this.user}`;
+  }
+
+  /** What the owner of an inbox subscribes to for flow control. */
+  roomInbox(inbox: Extract<Channel, { kind: "client" | "reply" }>): string {
+    const subject = this.room(inbox);
+    return inbox.kind === "reply" ? subject : `${subject.slice(0, subject.lastIndexOf("."))}.*`;
   }
 
   /** Whose frame it is that came on `subject` of that channel. Null: nobody whom anyone could answer. */

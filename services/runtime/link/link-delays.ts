@@ -10,7 +10,7 @@
  */
 import type { NodeName } from "#protocol/identifiers";
 import type { LinkMark, Message } from "#protocol/messages";
-import type { Bus, Clock, TimerHandle } from "#protocol/ports";
+import type { Bus, Clock, Subscription, TimerHandle } from "#protocol/ports";
 import { messageBytes } from "./message-bytes.ts";
 
 const tickMs = 100;
@@ -49,6 +49,7 @@ export class LinkDelays {
   readonly bus: Bus;
   readonly #inner: Bus;
   readonly #clock: Clock;
+  readonly #held: Subscription;
   readonly #heard = new Map<NodeName, HeardMark>();
   /** The bytes in each direction since they last reached `markEveryBytes`, and the time at which they did. */
   readonly #unmarked = { sent: { bytes: 0, atMs: 0 }, received: { bytes: 0, atMs: 0 } };
@@ -65,6 +66,7 @@ export class LinkDelays {
   constructor(bus: Bus, clock: Clock) {
     this.#inner = bus;
     this.#clock = clock;
+    this.#held = bus.listen({ sendingHeld: (bytes) => this.#announce(bytes) });
     this.bus = {
       address: bus.address,
       maxMessageBytes: bus.maxMessageBytes,
@@ -82,6 +84,7 @@ export class LinkDelays {
         if (this.#isBulk("sent", bytes)) this.#announce(bytes);
         return bus.publish(channel, messages);
       },
+      heldBytes: (channel) => bus.heldBytes?.(channel) ?? 0,
       listen: (events) => bus.listen(events),
       identify: (id) => bus.identify(id),
       flush: () => bus.flush(),
@@ -125,6 +128,7 @@ export class LinkDelays {
 
   close(): void {
     this.#isClosed = true;
+    this.#held.close();
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
     this.#timer = null;
   }
