@@ -1,4 +1,6 @@
 /** Where credentials go, and what a connection takes from its peer (docs/operations/NATS.md, "Protections"). All secrets here are made up. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -8,10 +10,11 @@ import { inspect } from "node:util";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { natsTarget } from "#api/wiring/nats-target";
 import { systemClock as clock, systemRandom as random } from "#api/wiring/system-ports";
+import { findNatsServer } from "#cli/up/nats-server";
 import type { Bus, BusStatus } from "#protocol/ports";
 import { eventually } from "#test/support/suites/bus";
-import { listen, type Listener } from "#test/support/gate";
-import { startTestNats } from "#test/support/nats-server";
+import { listen, type Listener, relay } from "#test/support/gate";
+import { freePort } from "#test/support/ports";
 import { connectNatsBus } from "#transport/nats-bus";
 
 const file = (name: string): string => join(import.meta.dirname, "../fixtures/tls", name);
@@ -33,12 +36,20 @@ async function connectBus(servers: string, nats: object = { token }): Promise<Bu
   return bus;
 }
 
+/** Waits for the server's log, because one with `handshake_first` sends no greeting, and a probe would take a connection. */
 async function realServer(config: string): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), "quorate-protections-"));
-  writeFileSync(join(directory, "nats.conf"), config);
-  const server = await startTestNats({ args: ["-c", join(directory, "nats.conf")] });
-  open.push({ close: () => server.stop().then(() => rmSync(directory, { recursive: true })) });
-  return server.url;
+  const address = `127.0.0.1:${await freePort()}`;
+  writeFileSync(join(directory, "nats.conf"), `listen: "${address}"\n${config}`);
+  const bin = (await findNatsServer({ progress: () => undefined })) ?? "nats-server";
+  const server = spawn(bin, ["-c", join(directory, "nats.conf")], { stdio: ["ignore", "ignore", "pipe"] });
+  const ended = once(server, "close").then(() => rmSync(directory, { recursive: true }));
+  open.push({ close: () => (server.kill("SIGKILL"), ended) });
+  let log = "";
+  server.stderr.on("data", (chunk: Buffer) => (log += String(chunk)));
+  await eventually(() => expect(log.includes("Server is ready") || server.exitCode !== null).toBe(true));
+  expect(log).toContain("Server is ready");
+  return `nats://${address}`;
 }
 
 const info = (fields: object): string =>
@@ -229,6 +240,69 @@ describe("TLS", () => {
     await expect(connectBus(`tls://${peer.address}`, { token, tls: null })).rejects.toMatchObject({ code: "CONFIG" });
     expect(peer.heard).toBe("");
   });
+});
+
+describe("a failed handshake", () => {
+  const serverTls = (more = ""): string =>
+    `tls { cert_file: "${file("server.pem")}", key_file: "${file("server.key")}", timeout: 600, ${more} }`;
+  const first = { ...tls, handshakeFirst: true };
+  const failure = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
+
+  it.each([
+    ["after the greeting", serverTls(), tls],
+    ["that is optional", `${serverTls()}\nallow_non_tls: true`, tls],
+    ["before the greeting", serverTls("handshake_first: true"), first],
+    ["before the greeting, with a fallback", serverTls('handshake_first: "10m"'), first],
+  ])("of a full server with TLS %s is UNAVAILABLE, and names the limit", async (_, config, options) => {
+    const url = await realServer(`max_connections: 1\n${config}`);
+    await connectBus(url, { tls: options });
+    for (let attempt = 0; attempt < 10; attempt += 1)
+      await expect(connectBus(url, { tls: options })).rejects.toMatchObject(
+        failure("UNAVAILABLE", "maximum connections exceeded"),
+      );
+  });
+
+  it.each(["maximum connections exceeded", "no TLS certificate for ssl", "Authorization Violation"])(
+    "is not classed by the unencrypted words %j that answer it",
+    async (words) => {
+      const refuse = (socket: Socket) => socket.once("data", () => socket.end(`-ERR '${words}'\r\n`));
+      const peer = await listen((socket) => refuse(socket).write(info({ tls_required: true })));
+      open.push(peer);
+      await expect(connectBus(peer.url, { tls })).rejects.toMatchObject(failure("UNAVAILABLE", words));
+    },
+  );
+
+  it("is UNAVAILABLE if the server has room again when it is asked for the reason", async () => {
+    const { port } = new URL(await realServer(serverTls('handshake_first: "10m"')));
+    const refusals = ["-ERR 'maximum connections exceeded'\r\n"];
+    const peer = await listen((socket) =>
+      refusals.length > 0 ? socket.resume().end(refusals.pop() as string) : relay(socket, Number(port)),
+    );
+    open.push(peer);
+    await expect(connectBus(peer.url, { tls: first })).rejects.toMatchObject({ code: "UNAVAILABLE" });
+    await connectBus(peer.url, { tls: first });
+  });
+
+  it.each([
+    ["handshakeFirst and a server without TLS", "", first, "handshakeFirst is set"],
+    ["handshakeFirst and a server that greets first", serverTls(), first, "handshakeFirst is set"],
+    ["no common version", serverTls(), { ...tls, minVersion: "TLSv1", maxVersion: "TLSv1.1" }, "protocol"],
+    ["an own check of the name", serverTls(), { ...tls, checkServerIdentity: () => new Error("timeout") }, "timeout"],
+  ])("with %s is CONFIG, and says so", async (_, config, options, text) => {
+    await expect(connectBus(await realServer(config), { tls: options })).rejects.toMatchObject(failure("CONFIG", text));
+  });
+});
+
+it.each([
+  ["Authentication Timeout", "UNAVAILABLE"],
+  ["maximum account active connections exceeded", "UNAVAILABLE"],
+  ["the TLS proxy is busy", "UNAVAILABLE"],
+  ["Authorization Violation", "CONFIG"],
+])("a login that is answered with %j is %s", async (reason, code) => {
+  const refuse = (socket: Socket) => socket.once("data", () => socket.end(`-ERR '${reason}'\r\n`));
+  const peer = await listen((socket) => refuse(socket).write(info({})));
+  open.push(peer);
+  await expect(connectBus(peer.url)).rejects.toMatchObject({ code, message: expect.stringContaining(reason) });
 });
 
 describe("an authenticator", () => {
