@@ -27,6 +27,13 @@ export function mismatch(address: Address, { value }: ActorRecord, why: string, 
   return new QuorateError("ACTOR_MISMATCH", `${message}: ${why}`, cause === undefined ? undefined : { cause });
 }
 
+/** Ends a list that has passed over `count` actors, the first of them with the error `cause`. */
+export function incompleteList(cause: Error, count: number): QuorateError {
+  const actors = count === 1 ? "an actor" : `${count} actors`;
+  const message = `the list is incomplete, because this code cannot read ${actors}: ${cause.message}`;
+  return new QuorateError("ACTOR_MISMATCH", message, { cause });
+}
+
 /** A worker leaves such an actor to the others, and does not mark its jobs as failing (A9). */
 export class NewerActorError extends QuorateError {
   constructor(address: Address, { value }: ActorRecord, why: string) {

@@ -39,8 +39,8 @@ export type {
 /**
  * Returns the calls for the actors of a machine, without sending a request.
  * @typeParam _Indexed has no effect. Programs of release 0.6 can pass it.
- * @throws QuorateError INVALID_ARGUMENT for a bad option, a machine of an XState before 5.31, or one that needs a live
- *   process.
+ * @throws QuorateError INVALID_ARGUMENT for a bad option, a machine of an XState before 5.31, one that needs a live
+ *   process, or one with an inline action.
  * @example
  * const orders = durable(orderMachine, { store: client.ensemble("orders") });
  * void orders.work({ signal });

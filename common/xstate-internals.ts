@@ -181,6 +181,43 @@ export function withResolve(action: object, resolve: Resolve): unknown {
   return Object.defineProperty(copy, "name", { value: (action as { name?: string }).name });
 }
 
+/** A `raise`, an `after` or a `sendTo` whose delay has resolved to no number, which XState takes for no delay. */
+export interface MissingDelay {
+  readonly isRaised: boolean;
+  readonly event: AnyEventObject;
+  /** The name, the function or the value that the action has as its delay. */
+  readonly delay: unknown;
+}
+
+const missingDelayKey = Symbol.for("quorate.onMissingDelay");
+const revealing = new WeakSet<object>();
+
+/**
+ * Makes an action report a missing delay to a hosted scope, because its resolved parameters equal those of an action
+ * without a delay. The action is changed in place, but behaves as before in every other scope.
+ */
+export function revealDelays(action: unknown): void {
+  if (typeof action !== "function" || !isBuiltInAction(action) || revealing.has(action)) return;
+  const { type, delay, collect, resolve } = action as BuiltInAction & {
+    readonly type?: string;
+    readonly delay?: unknown;
+    readonly resolve?: Resolve;
+  };
+  if (delay === undefined && collect === undefined) return;
+  revealing.add(action);
+  const reveal: Resolve = (scope, ...rest) => {
+    const result = resolve?.(scope, ...rest) as [unknown, RaiseParams | undefined, unknown[] | undefined];
+    const report = (scope as { [missingDelayKey]?: (missing: MissingDelay) => void })[missingDelayKey];
+    if (report === undefined) return result;
+    const [, params, enqueued = []] = result;
+    for (const one of enqueued) revealDelays(one);
+    if (params !== undefined && typeof params.delay !== "number")
+      report({ isRaised: type === "xstate.raise", event: params.event, delay });
+    return result;
+  };
+  Reflect.set(action, "resolve", reveal);
+}
+
 /** An action of a step, with its resolved parameters. */
 export interface ReportedAction {
   readonly type: string;
@@ -309,7 +346,13 @@ export interface StepHost<Ref> {
   readonly stopChild: (child: Ref) => void;
   /** Receives a new child before XState runs any of its logic. */
   readonly onChild: (child: NewActor) => void;
-  readonly onMicrostep: (snapshot: AnyMachineSnapshot, transitions: readonly AnyTransitionDefinition[]) => void;
+  readonly onMicrostep: (
+    snapshot: AnyMachineSnapshot,
+    transitions: readonly AnyTransitionDefinition[],
+    event: AnyEventObject,
+  ) => void;
+  /** Hears from the actions that have passed through `revealDelays`. */
+  readonly onMissingDelay?: (missing: MissingDelay) => void;
 }
 
 /** Makes a scope that passes all effects of a step to `host`. It needs XState 5.19 or later. */
@@ -322,7 +365,7 @@ export function hostedScope<Ref>(host: StepHost<Ref>): never {
     _sendInspectionEvent: (event: InspectionEvent) => {
       if (event.type === "@xstate.actor") host.onChild(event.actorRef as unknown as NewActor);
       else if (event.type === "@xstate.microstep")
-        host.onMicrostep(event.snapshot as AnyMachineSnapshot, transitionsTaken(event));
+        host.onMicrostep(event.snapshot as AnyMachineSnapshot, transitionsTaken(event), event.event);
     },
     scheduler: {
       schedule: (_source: unknown, to: unknown, event: AnyEventObject, delayMs: number, id?: string) =>
@@ -341,6 +384,7 @@ export function hostedScope<Ref>(host: StepHost<Ref>): never {
     emit: host.emit ?? ignore,
     logger: host.log,
     actionExecutor: host.execute,
+    [missingDelayKey]: host.onMissingDelay,
   } as never;
 }
 

@@ -13,26 +13,26 @@ export interface JobFigures {
   readonly oldestDueMs: number;
   /** The number of actors that have a failing job or an alert. */
   readonly failing: number;
-  /** The drops of the actors that had one in the last 24 hours, if there are any. */
+  /** The number of drops that are not acknowledged, if there are any. */
   readonly dropped?: number;
   /** The number of shards that have not answered, if there are any. The other figures lack their actors. */
   readonly unavailableShards?: number;
 }
 
 async function measureShard(
-  { keys, clock }: Records,
+  { keys, clock, drops }: Records,
   shard: Shard,
   options: Parameters<Shard["list"]>[1],
 ): Promise<JobFigures> {
   const now = Math.ceil(clock.wall());
   const read = (selector: Parameters<Shard["list"]>[0]) => shard.list(selector, options).toArray();
-  const [steps, effects, paced, failures, alerts, drops] = await Promise.all([
+  const [steps, effects, paced, failures, alerts, dropped] = await Promise.all([
     read({ start: keys.dueAt("steps", 0), end: keys.dueAt("steps", now + 1) }),
     read({ start: keys.dueAt("effects", 0), end: keys.dueAt("effects", latestTime) }),
     read({ prefix: keys.paced }),
     read({ prefix: keys.failures }),
     read({ prefix: keys.alerts }),
-    read({ prefix: keys.drops }),
+    drops.countIn(shard.list({ prefix: keys.dropLists }, options)),
   ]);
   const waiting = new Map<string, number>();
   for (const { key, value } of [
@@ -49,7 +49,7 @@ async function measureShard(
     due: waiting.size,
     oldestDueMs: now - [...waiting.values()].reduce((a, b) => Math.min(a, b), now),
     failing: new Set([...failures, ...alerts].map(({ key }) => addressIn(key))).size,
-    dropped: drops.reduce((sum, { value }) => sum + Number(value), 0),
+    dropped,
   };
 }
 
@@ -104,7 +104,7 @@ export function metricsText(ensemble: string, kinds: ReadonlyMap<string, JobFigu
       (one) => one.oldestDueMs / 1000,
     ),
     ...gauge("quorate_actors_failing", "Actors that have a failing job, or have failed.", ({ failing }) => failing),
-    ...gauge("quorate_actors_dropped", "Drops of the actors that had one in 24 hours.", ({ dropped = 0 }) => dropped),
+    ...gauge("quorate_actors_dropped", "Drops that are not acknowledged.", ({ dropped = 0 }) => dropped),
     ...gauge(
       "quorate_actors_unavailable_shards",
       "Shards that have not answered.",

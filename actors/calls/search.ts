@@ -1,10 +1,12 @@
 /** Finds all actors of a kind, or those with a term of their index, without the machine. */
-import { invalid } from "#services/rpc/arguments";
+import { QuorateError } from "#common/errors";
+import { formatArgument } from "#services/rpc/arguments";
 import type { CallOptions, ListOptions } from "#services/types/public-types";
-import { NewerActorError } from "../errors.ts";
+import { describeActor, NewerActorError } from "../errors.ts";
 import { type Address, addressIn } from "../storage/keys.ts";
 import { type ActorRecord, unlessExpired } from "../storage/actor-record.ts";
 import { type Listed, recordOf, type Records } from "../storage/records.ts";
+import { readSeal } from "../storage/seal.ts";
 import { checkTerm } from "../step/terms.ts";
 
 const readAtOnce = 32;
@@ -14,8 +16,8 @@ export interface Search extends Pick<ListOptions, "cursor"> {
   readonly next?: () => CallOptions;
   /** Gets the error for each record of a later release, which is then left out. */
   readonly onNewer?: ((error: NewerActorError, address: Address) => void) | undefined;
-  /** The caller has the option `index`, so an empty result needs no proof that the kind is indexed. */
-  readonly hasIndex?: boolean;
+  /** The caller has made sure that the index lacks no actor with the term. */
+  readonly isChecked?: boolean;
 }
 
 export interface Hit extends Listed {
@@ -39,21 +41,19 @@ export async function* allActors({ store, keys }: Records, { cursor, next, onNew
 
 /**
  * Yields the unexpired actors with a term, in the order of their keys.
- * @throws QuorateError INVALID_ARGUMENT for a bad term, and if the kind's actors are not indexed.
+ * @throws QuorateError INVALID_ARGUMENT for a bad term, and if an actor is not indexed.
  */
 export async function* actorsWithTerm(records: Records, term: string, search: Search): AsyncGenerator<Hit> {
   checkTerm(term);
-  const { cursor, next, hasIndex = false } = search;
+  const { cursor, next, isChecked = false } = search;
+  if (!isChecked) await requireIndex(records, term, search);
   const listing = records.store.list({ prefix: records.keys.withTerm(term) }, { ...next?.(), cursor, values: false });
   const batch: Omit<Hit, "record">[] = [];
-  let isIndexed = hasIndex || cursor !== undefined;
   for await (const { key } of listing) {
-    isIndexed = true;
     batch.push({ address: addressIn(key), cursor: listing.cursor });
     if (batch.length === readAtOnce) yield* readHits(records, term, batch.splice(0), search);
   }
   yield* readHits(records, term, batch, search);
-  if (!isIndexed) await requireIndex(records, search);
 }
 
 async function* readHits(
@@ -75,13 +75,39 @@ async function* readHits(
   }
 }
 
-/** A kind without an index must not look like one without matches. If no actor has a term, the first one decides. */
-async function requireIndex({ store, keys, clock }: Records, { next }: Search): Promise<void> {
-  if ((await store.list({ prefix: keys.index }, { ...next?.(), limit: 1, values: false }).toArray()).length > 0) return;
-  for await (const entry of store.list({ prefix: keys.roots }, { ...next?.(), limit: readAtOnce })) {
-    const record = unlessExpired(recordOf(entry), clock.wall());
-    if (record?.terms !== undefined) return;
-    if (record !== undefined)
-      throw invalid("the actors of this kind are not indexed: pass the option index to durable(), and call migrateAll");
+const sealed = new WeakSet<Records>();
+
+/** Without the function `index`, a caller can only tell whether each actor is indexed at all. */
+async function requireIndex(records: Records, term: string, search: Search): Promise<void> {
+  if (sealed.has(records)) return;
+  if ((await readSeal(records, search.next?.()))?.isComplete === true) sealed.add(records);
+  else await hasAllTerms(records, term, search, () => undefined);
+}
+
+/**
+ * Reads all actors, and returns whether each is stored with its current terms.
+ * @param termsOf returns undefined if it cannot compute them.
+ * @throws QuorateError INVALID_ARGUMENT or ACTOR_MISMATCH if a search for `term` could miss an actor.
+ */
+export async function hasAllTerms(
+  records: Records,
+  term: string,
+  { next }: Search,
+  termsOf: (actor: Listed) => readonly string[] | undefined,
+): Promise<boolean> {
+  let hasAll = true;
+  for await (const hit of allActors(records, { ...(next && { next }), onNewer: () => undefined })) {
+    if (unlessExpired(hit.record, records.clock.wall()) === undefined) continue;
+    const stored = hit.record.terms;
+    const missing = (termsOf(hit) ?? stored ?? [term]).filter((one) => stored?.includes(one) !== true);
+    // An actor that is not indexed can get a term from a process that does not store it.
+    hasAll &&= stored !== undefined && missing.length === 0;
+    if (!missing.includes(term)) continue;
+    const why = stored === undefined ? "is not indexed" : "is indexed under the terms of other code";
+    throw new QuorateError(
+      stored === undefined ? "INVALID_ARGUMENT" : "ACTOR_MISMATCH",
+      `${describeActor(hit.address)} ${why}, so a search for ${formatArgument(term)} could miss it: call migrateAll in a process with the option index`,
+    );
   }
+  return hasAll;
 }

@@ -97,7 +97,7 @@ export class Census {
     const [count, failing, dropped] = await Promise.all([
       this.#latest(records, query.index === "" ? undefined : query.index),
       failingAddresses(records, maxRows).then(idsOf),
-      addressesBelow(records, [records.keys.drops], maxRows).then(idsOf),
+      addressesBelow(records, [records.keys.dropLists], maxRows).then(idsOf),
     ]);
     const { filter, state, text } = query;
     const passes = ({ id, status }: ActorRow): boolean =>

@@ -1,10 +1,10 @@
 /** "Dates" in docs/guides/ACTORS.md. */
+import fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createActor, raise, SimulatedClock, waitFor } from "xstate";
-import { checkActors } from "#actors/calls/check";
-import { at } from "#api/actors";
+import { type AnyActorRef, createActor, enqueueActions, raise, sendTo, SimulatedClock, waitFor } from "xstate";
+import { at, stepTime } from "#api/actors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
-import { all, day, ensemble, machineOf, operatorOf, processOf, started } from "./support.ts";
+import { day, ensemble, machineOf, operatorOf, processOf, started } from "./support.ts";
 
 const cluster = useTestCluster(ensemble);
 const endsAt = Date.now() + 1000 * day;
@@ -82,12 +82,59 @@ it.each([{}, { after: { [30 * day]: "billed" } }])("a sleeping actor in %j gets 
   expect((await operatorOf(next).read()).jobs).toMatchObject([{ due: endsAt }]);
 });
 
-it("check and migrateAll name an added timer whose delay is a plain function", async () => {
-  const { name } = await started(cluster(), trial(1, {}));
-  const machine = trial(() => endsAt - Date.now());
-  const next = await processOf(cluster(), machine, { name });
-  const message = expect.stringContaining('the added timer "end" of the state "m.free"');
-  const checked = await all(checkActors(operatorOf(next).records, { machine, version: 1, migrate: undefined }));
-  expect(checked).toEqual([{ id: "a", doubts: [message] }]);
-  expect([await next.actors.migrateAll(), next.errors]).toMatchObject([{ migrated: 1 }, [{ code: "CONFIG", message }]]);
+it("an added delay function counts from its call, however long ago the last step was", async () => {
+  const law = fc.asyncProperty(fc.integer({ min: 0, max: 29 }), async (days) => {
+    const first = await started(cluster(), trial(1, {}));
+    const { clock } = operatorOf(first).records;
+    const paidUntil = clock.wall() + 30 * day;
+    await cluster().advance(days * day);
+    const next = await processOf(
+      cluster(),
+      trial(() => paidUntil - stepTime()),
+      { name: first.name },
+    );
+    expect([await next.actors.migrateAll(), next.errors]).toEqual([{ migrated: 1, failed: [] }, []]);
+    expect((await operatorOf(next).read()).jobs[0]?.due).toBeGreaterThanOrEqual(paidUntil);
+  });
+  await fc.assert(law, { numRuns: 4, seed: 1 });
+});
+
+const end = { type: "END" };
+const self = (args: { self: AnyActorRef }): AnyActorRef => args.self;
+const waits: Record<string, (delay: never) => object> = {
+  after: () => ({ after: { end: "billed" } }),
+  "a raise with a name": () => ({ entry: raise(end, { delay: "end" }) }),
+  "a raise with a function": (delay) => ({ entry: raise(end, { delay }) }),
+  "a sendTo": (delay) => ({ entry: sendTo(self, end, { delay }) }),
+  "an enqueued raise": (delay) => ({ entry: enqueueActions(({ enqueue }) => enqueue.raise(end, { delay })) }),
+};
+
+it.each(Object.entries(waits))("%s whose delay is no number fails its step", async (_, wait) => {
+  let value: unknown;
+  const delay = (): unknown => value;
+  const machine = trial(delay, { ...wait(delay as never), on: { END: "billed" } });
+  const { actors } = await processOf(cluster(), machine);
+  const values = fc.oneof(fc.constantFrom(undefined, null, "1000"), fc.date(), fc.bigInt(), fc.boolean());
+  const law = fc.asyncProperty(values, async (drawn) => {
+    value = drawn;
+    await expect(actors.start("a")).rejects.toMatchObject({
+      code: "STEP_FAILED",
+      message: expect.stringContaining("return 0"),
+    });
+    expect(createActor(machine).start().getSnapshot().value).toBe("billed");
+  });
+  await fc.assert(law, { numRuns: 10, seed: 1, examples: [[undefined]] });
+  value = day;
+  expect((await actors.start("a")).value).toBe("free");
+});
+
+it("a delay that is not implemented fails its step, unless no transition takes its event", async () => {
+  const { actors } = await processOf(cluster(), trial(undefined));
+  await expect(actors.start("a")).rejects.toThrow('the delay "end" has no number');
+  const guarded = { after: { end: { guard: () => false, target: "billed" } } };
+  for (const [free, state] of [
+    [guarded, "free"],
+    [{ after: { end: "free" }, always: "billed" }, "billed"],
+  ] as const)
+    expect((await (await started(cluster(), trial(undefined, free))).actors.get("a"))?.value).toBe(state);
 });

@@ -3,8 +3,8 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { fromPromise } from "xstate";
 import { durable } from "#api/actors";
 import type { Session } from "#services/types/public-types";
-import { codeOf, useTestCluster } from "#test/support/test-cluster";
-import { all, deferred, ensemble, gauge, machineOf, paying, processOf, started } from "./support.ts";
+import { useTestCluster } from "#test/support/test-cluster";
+import { deferred, ensemble, gauge, machineOf, paying, processOf, started } from "./support.ts";
 
 const cluster = useTestCluster(ensemble);
 
@@ -35,14 +35,4 @@ it("durable warns of inline logic in a child, and its mismatch names bundling", 
   const { name } = await started(cluster(), inline);
   const other = await processOf(cluster(), machineOf({ invoke: { src: fromPromise(async () => 2) } }), { name });
   await expect(other.actors.get("a")).rejects.toThrow(/bundling.*same build/);
-});
-
-it.each([{}, { state: "unpaid" }])("a strict list of %j leaves out no actor of a renamed state", async (selector) => {
-  const { name } = await started(cluster(), machineOf({ initial: "open", states: { open: {} } }));
-  const { actors } = await processOf(cluster(), machineOf({ initial: "unpaid", states: { unpaid: {} } }), { name });
-  await actors.start("b");
-  expect(await all(actors.list(selector))).toMatchObject([{ id: "b" }]);
-  expect(await codeOf(all(actors.list({ ...selector, strict: true })))).toBe("ACTOR_MISMATCH");
-  await actors.delete("a");
-  expect(await all(actors.list({ ...selector, strict: true }))).toMatchObject([{ id: "b" }]);
 });

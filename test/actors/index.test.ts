@@ -73,7 +73,8 @@ it("a search reads only its hits, and leaves out an actor that has lost the term
     return store.get(key);
   });
   const reader = durable(machine, { store: { ...store, get }, name, index });
-  expect([(await idsOf({ actors: reader }, "bob")).length, get.mock.calls.length]).toEqual([39, 40]);
+  // The first search of an object also reads the seal.
+  expect([(await idsOf({ actors: reader }, "bob")).length, get.mock.calls.length]).toEqual([39, 41]);
 });
 
 it.each([[["bob"]], [[]]])("a process without the option reads an actor with %j, but makes no step", async (input) => {
@@ -116,7 +117,7 @@ it("migrateAll adds, changes and removes an index, also for finished actors", as
   await deploy({ index, version: 2, migrate: ({ value }) => ({ value, context: { terms: ["eve"] } }) });
   const next = await processOf(cluster(), machine, { name: old.name, version: 3 });
   expect([await idsOf(next, "bob"), await idsOf(next, "eve")]).toEqual([[], ["a", "b"]]);
-  expect(await codeOf(idsOf(old, "eve", { strict: true }))).toBe("ACTOR_MISMATCH");
+  expect(await codeOf(idsOf(old, "eve"))).toBe("ACTOR_MISMATCH");
   expect((await next.actors.migrateAll()).failed).toHaveLength(1);
 
   await deploy({ index: () => [], version: 2 });

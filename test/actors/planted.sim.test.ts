@@ -1,7 +1,7 @@
 /** The judge of the survival test finds planted bugs in the rules A1 to A4, and nothing without them. */
 import { expect, it, vi } from "vitest";
 import { Runtime } from "#actors/runtime";
-import { Step } from "#actors/step/step";
+import type { Step } from "#actors/step/step";
 import { QuorateError } from "#common/errors";
 import type { Atomic } from "#services/types/public-types";
 import { useTestCluster } from "#test/support/test-cluster";
@@ -26,7 +26,6 @@ let runs = 0;
 /** Runs 12 orders with two workers. Of five commits, one is lost, and one loses its answer. */
 async function faultsWith(plant: Plant): Promise<string[]> {
   const { patch, afterLoss = (error) => error, stores = () => true } = plant;
-  vi.spyOn(process, "emitWarning").mockReturnValue();
   patch?.();
   const client = await cluster().connect();
   const real = client.ensemble(ensemble);
@@ -74,14 +73,6 @@ function wrap<T extends object>(
 
 const plants: Record<string, Plant> = {
   "A1: the jobs of a step are not in its commit": { stores: (key) => !/\/(steps|effects)\/.*\d$/.test(key) },
-  "A1: inline actions run before the commit": {
-    patch: () =>
-      wrap(Step.prototype, "apply", (apply, ...args) => {
-        const step = apply(...args) as Step;
-        step.committed();
-        return Object.assign(step, { committed: () => undefined });
-      }),
-  },
   "A2: an unknown outcome counts as a conflict": {
     afterLoss: () => new QuorateError("PRECONDITION_FAILED", "planted"),
   },

@@ -1,8 +1,8 @@
 // @module-tag slow
 // @module-tag keyspace
-/** The rules of docs/internals/ACTORS.md for steps and timers: A1, A2, A3, A6, A8 and A10. */
+/** The rules of docs/internals/ACTORS.md for steps and timers: A1, A2, A3, A8 and A10. */
 import { describe, expect, it, vi } from "vitest";
-import { assign, cancel, createMachine, emit, raise, sendTo, setup } from "xstate";
+import { assign, cancel, createMachine, emit, log, raise, sendTo, setup } from "xstate";
 import { QuorateError } from "#common/errors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
 import { all, day, ensemble, processOf, until, untilIdle } from "./support.ts";
@@ -63,6 +63,7 @@ describe("the calls", () => {
     ]);
     await actors.send("b", { type: "NOTE", item: 1 });
     for (const id of ["a", "b", "never"]) await actors.delete(id);
+    for await (const { id } of actors.drops()) await actors.acknowledgeDrop(id);
     expect(await keys()).toEqual([]);
   });
 
@@ -111,9 +112,9 @@ describe("A1: a step is stored whole or not at all", () => {
   it("runs no action of a step whose commit has failed", async () => {
     const ran: unknown[] = [];
     const machine = setup({ actions: { named: () => void ran.push("named") } }).createMachine({
-      on: { GO: { actions: ["named", () => void ran.push("inline")] } },
+      on: { GO: { actions: ["named", log("logged")] } },
     });
-    vi.spyOn(process, "emitWarning").mockReturnValue();
+    vi.spyOn(console, "log").mockImplementation((text) => void ran.push(text));
     const one = await processOf(cluster(), machine);
     await one.actors.start("a");
     const before = await one.keys();
@@ -124,7 +125,7 @@ describe("A1: a step is stored whole or not at all", () => {
     one.intercept = (send, keys) => (commits.push(keys.map((key) => key.split("/")[2] ?? "").sort()), send());
     await one.actors.send("a", { type: "GO" }, { once: "x" });
     expect(commits).toEqual([["action", "actor", "effects", "history", "once"]]);
-    expect(ran).toEqual(["inline"]);
+    expect(ran).toEqual(["logged"]);
   });
 });
 
@@ -288,24 +289,6 @@ describe("A3: timers", () => {
     await until(async () => (await all(actors.list({ status: "done" }))).length === 600);
     const [first = 0, second = 0, third = 0] = (await all(actors.history("7"))).map(({ at }) => at.getTime());
     expect([second - first >= 30, third - second >= 30, errors]).toEqual([true, true, []]);
-  });
-});
-
-describe("A6: an inline action", () => {
-  it("runs after the commit, reports its error, and causes one warning that names its state", async () => {
-    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-    let runs = 0;
-    const fail = (): never => {
-      throw new Error(`run ${(runs += 1)}`);
-    };
-    const machine = createMachine({ id: "m", initial: "idle", states: { idle: { on: { GO: { actions: fail } } } } });
-    const { actors, errors, keys } = await processOf(cluster(), machine);
-    await actors.start("a");
-    for (const type of ["GO", "GO"]) await actors.send("a", { type });
-    await until(() => errors.length === 2);
-    expect(errors).toMatchObject([{ message: "run 1" }, { message: "run 2" }]);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('"m.idle" has an inline action'), "QuorateWarning"]]);
-    expect((await keys()).filter((key) => key.startsWith("effects"))).toEqual([]);
   });
 });
 

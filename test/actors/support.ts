@@ -36,7 +36,7 @@ export interface Process<M extends AnyStateMachine> {
   intercept: Interceptor | undefined;
   /** Starts a worker, and returns the function that stops it. */
   work(options?: Omit<WorkOptions, "signal">): () => Promise<void>;
-  /** Returns the keys of this kind, without their common prefix and the chart. */
+  /** Returns the keys of this kind, without their common prefix, the chart and the seal. */
   keys(): Promise<string[]>;
 }
 
@@ -75,7 +75,7 @@ export async function processOf<M extends AnyStateMachine>(
     keys: async () =>
       (await store.list({ prefix }).toArray())
         .map(({ key }) => key.slice(prefix.length))
-        .filter((key) => key !== "chart"),
+        .filter((key) => key !== "chart" && key !== "indexed"),
   };
   return self;
 }

@@ -26,7 +26,7 @@ export async function decide(documents: Documents, id: string, decision: Decisio
 /** Returns the ids of the documents that wait for a reviewer, the most urgent first. It reads no other document. */
 export async function waitingFor(documents: Documents, reviewer: string): Promise<string[]> {
   const found: { id: string; dueAt: number }[] = [];
-  for await (const { id, snapshot } of documents.list({ index: `reviewer:${reviewer}`, strict: true }))
+  for await (const { id, snapshot } of documents.list({ index: `reviewer:${reviewer}` }))
     found.push({ id, dueAt: snapshot.context.dueAt });
   return found.sort((a, b) => a.dueAt - b.dueAt).map(({ id }) => id);
 }

@@ -1,6 +1,7 @@
 /**
  * The workload `actors`: accounts pay through a bank, while workers and callers die, effects fail, and changed code is
  * rolled out. In the end all work has finished, and the bank's ledger equals what the accounts say or report.
+ * A deleted account leaves a drop for all that it still owed.
  * In half of the runs, the same processes also bill subscriptions: see billing.ts. In half, the accounts are indexed.
  */
 import type { AnyStateMachine } from "xstate";
@@ -22,6 +23,7 @@ import { accountMachine, chargingStates, declinedStatus, type Edition } from "./
 import { type Account, audit, type Evidence, unfinishedWork } from "./audit.ts";
 import { Billing } from "./billing.ts";
 import { Customer, type Shop } from "./customer.ts";
+import { auditDeletions } from "./deletion-audit.ts";
 import { auditIndex, termsOf } from "./index-audit.ts";
 import { loseCommits } from "./lost-commits.ts";
 import { Outside } from "./outside.ts";
@@ -57,6 +59,7 @@ class Accounts implements Workload, Shop {
   readonly stage: Stage;
   readonly counts: Record<string, number> = {};
   readonly accounts = new Map<string, Account>();
+  readonly deleted: Account[] = [];
   readonly outside: Outside;
   readonly #billing: Billing | undefined;
   readonly #workers: Fleet;
@@ -168,8 +171,18 @@ class Accounts implements Workload, Shop {
             ?.audit(auditor)
             .catch((error: unknown) => `vanished: the subscriptions cannot be read: ${codeOf(error)}`)) ?? "";
     });
-    await cluster.runUntil(cluster.nowMs + finishWithinMs, () => waiting.size === 0 && unbilled === "");
-    for (const left of [unbilled, ...waiting.values()])
+    let unlisted = "progress: the deleted accounts are never audited";
+    stage.run(auditor, async () => {
+      for (let pauseMs = 1000; unlisted !== ""; await pause(auditor, (pauseMs *= 1.2)))
+        unlisted = await auditDeletions(this, records).catch(
+          (error: unknown) => `vanished: the drops cannot be read: ${codeOf(error)}`,
+        );
+    });
+    await cluster.runUntil(
+      cluster.nowMs + finishWithinMs,
+      () => waiting.size === 0 && unbilled === "" && unlisted === "",
+    );
+    for (const left of [unbilled, unlisted, ...waiting.values()])
       if (left !== "") stage[left.startsWith("progress:") ? "missed" : "found"]("actors", left);
     if (this.#isIndexed) await this.#checkIndex(auditor, records);
     auditor.clock.kill();
@@ -203,7 +216,7 @@ class Accounts implements Workload, Shop {
   }
 
   #excuse({ keys }: Loss): void {
-    for (const account of this.accounts.values()) {
+    for (const account of [...this.accounts.values(), ...this.deleted]) {
       if (![...keys].some((key) => key.includes(account.id))) continue;
       account.isRolledBack = true;
       for (const input of account.inputs) input.state = "open";

@@ -43,7 +43,7 @@ export function unfinishedWork({ details, isFailing }: Evidence): string {
 }
 
 /** The dropped result of a child names the common prefix of its effects' ids. */
-const childOf = (effect: string): string => effect.slice(0, effect.lastIndexOf(".") + 1);
+export const childOf = (effect: string): string => effect.slice(0, effect.lastIndexOf(".") + 1);
 
 /** Yields each contradiction. */
 export function* audit(account: Account, evidence: Evidence, orders: ReadonlyMap<string, Order>): Generator<string> {

@@ -16,6 +16,8 @@ export interface Shop {
   readonly outside: Outside;
   /** The accounts that nobody has tried to delete, by id. */
   readonly accounts: Map<string, Account>;
+  /** The accounts that somebody has tried to delete. */
+  readonly deleted: Account[];
   readonly counts: Record<string, number>;
 }
 
@@ -56,8 +58,9 @@ export class Customer {
 
   /** Opens and uses an account, deletes it, and opens another one with the same id and the same idempotency keys. */
   async #reuse(id: string): Promise<void> {
-    const { stage, accounts, counts } = this.#shop;
+    const { stage, accounts, deleted, counts } = this.#shop;
     if (!(await this.#open(id))) return;
+    deleted.push(accounts.get(id) as Account);
     accounts.delete(id);
     const { losses } = stage;
     if ((await this.#actors.delete(id).catch(codeOf)) !== undefined || losses !== stage.losses) return;

@@ -21,7 +21,7 @@ export async function auditIndex(records: Records): Promise<string[]> {
   const doubts = new Map<string, string>();
   for (const term of new Set([...roots.values()].flatMap(termsOf))) {
     const found = new Set<string>();
-    for await (const { address } of actorsWithTerm(records, term, { hasIndex: true })) found.add(address);
+    for await (const { address } of actorsWithTerm(records, term, { isChecked: true })) found.add(address);
     for (const [address, record] of roots)
       if (unlessExpired(record, clock.wall()) !== undefined && found.has(address) !== termsOf(record).includes(term))
         doubts.set(address, `index: ${address} is ${found.has(address) ? "wrongly" : "not"} found under ${term}`);

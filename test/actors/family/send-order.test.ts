@@ -5,6 +5,7 @@ import {
   type AnyStateMachine,
   assign,
   forwardTo,
+  log,
   sendParent,
   spawnChild,
   stopChild,
@@ -122,10 +123,9 @@ it("a silent message that takes the event's room among the jobs is delivered fir
 });
 
 it("a rehearsal runs no action and reports no error", async () => {
-  vi.spyOn(process, "emitWarning").mockReturnValue();
-  const entry = vi.fn<() => void>();
+  const entry = vi.spyOn(console, "log").mockReturnValue();
   const broken = assign(() => JSON.parse("{") as object);
-  const one = await started(cluster(), parentOf({ entry: () => entry(), on: { ASK: { actions: broken } } }));
+  const one = await started(cluster(), parentOf({ entry: log("begun"), on: { ASK: { actions: broken } } }));
   for (const type of ["NOTE", "ASK", "NOTE"]) await one.actors.send("a", { type });
   expect(entry).toHaveBeenCalledOnce();
   expect(one.errors).toMatchObject([{ code: "STEP_FAILED" }]);

@@ -3,6 +3,8 @@
 import { expect, it } from "vitest";
 import { type AnyActorRef, enqueueActions, sendParent, sendTo } from "xstate";
 import { Runtime } from "#actors/runtime";
+import type { Room } from "#actors/storage/drop-list";
+import type { Drop } from "#actors/storage/drops";
 import { currentEffect } from "#api/actors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
 import {
@@ -10,6 +12,7 @@ import {
   day,
   deferred,
   ensemble,
+  gauge,
   machineOf,
   operatorOf,
   paying,
@@ -45,10 +48,32 @@ it("an ignored event from outside is listed until it is acknowledged or too old,
   expect(await codeOf(processOf(cluster(), machineOf({}), { keepDropsMs: -1 }))).toBe("INVALID_ARGUMENT");
 });
 
+it("by default, lost work and its overflow are listed and counted until they are acknowledged", async () => {
+  const one = await started(cluster(), machineOf(ending), { keepMs: 0 });
+  const { records, call } = operatorOf(one);
+  const add = async (drop: Drop, room: Room): Promise<unknown> => {
+    const commit = one.store.atomic();
+    await records.drops.add(commit, { address: "a", drops: [drop], keepMs: undefined, room }, call());
+    return commit.commit();
+  };
+  for (const room of ["values", "count"] as const) {
+    await add({ kind: "result", name: "charge", reason: "late" }, room);
+    await add({ kind: "event", name: "PING", reason: "ignored", list: "ignored" }, room);
+  }
+  expect(await gauge(one.actors, "dropped")).toBe(4);
+  await one.actors.delete("a");
+  await cluster().advance(400 * day);
+  const drops = await all(one.actors.drops());
+  expect(drops.map(({ kind, name }) => `${kind} ${name}`)).toEqual(["result quorate.overflow", "result charge"]);
+  expect(await gauge(one.actors, "dropped")).toBe(2);
+  for (const { id } of drops) await one.actors.acknowledgeDrop(id);
+  expect([await gauge(one.actors, "dropped"), await one.keys()]).toEqual([0, []]);
+});
+
 it("the result of a child's promise is listed although its family was deleted", async () => {
   const began = deferred<string>();
   const answer = deferred<string>();
-  const charge = (args: object) => (began.resolve(currentEffect(args)!.id), answer.promise);
+  const charge = (args: { self: object }) => (began.resolve(currentEffect(args)!.id), answer.promise);
   const one = await started(cluster(), paying(paying(charge)));
   one.work();
   const effect = await began.promise;

@@ -25,10 +25,11 @@ it("keeps actions and messages, stops each child once, and tells the parent last
 it.each([
   ["active", ["delete a/L.1/1", "end a"]],
   ["done", []],
-])("the deletion of an actor that is %s keeps only its stops, and records no drop", (status, sent) => {
+])("the deletion of an actor that is %s keeps only its stops, and records its work as drops", (status, sent) => {
   const record = busy({ status });
   discardActor(record, "a/L.1", 5);
-  expect([jobsOf(record), takeDrops(record, 5).drops]).toEqual([["stop a/L.1/2", ...sent], []]);
+  expect(jobsOf(record)).toEqual(["stop a/L.1/2", ...sent]);
+  expect(takeDrops(record, 5).drops.map(({ kind }) => kind)).toEqual(["event", "action", "message"]);
 });
 
 it.each([

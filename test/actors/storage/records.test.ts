@@ -93,7 +93,7 @@ it("writes the keys of a record's jobs, and deletes them and its history with it
   ];
   expect(await listed()).toEqual([...wakes, ...others].toSorted());
   await records.update("a", call, () => ({ record: null }));
-  expect(await listed()).toEqual([]);
+  expect(await listed()).toEqual([keys.dropList("a", "work")]);
 });
 
 it("shows only the last 100 steps of this life, in their order", async () => {

@@ -41,7 +41,7 @@ async function formerProcess(machine: AnyStateMachine, name: string) {
   return { actors, client, store, name, work };
 }
 
-const effects: Record<string, (run: () => unknown) => AnyStateMachine> = {
+const effects: Record<string, (run: (args: { self: object }) => unknown) => AnyStateMachine> = {
   promise: (run) => paying(run),
   action: (run) => machineOf({ entry: "run" }, { actions: { run } }),
   "promise of a child": (run) => paying(paying(run)),
@@ -52,9 +52,10 @@ const cases = Object.keys(effects).flatMap((effect) =>
 
 it.each(cases)("the $effect of a $sender sender keeps its id when a $first worker dies", async (which) => {
   const ids: unknown[] = [];
-  const machine = effects[which.effect]!(() => ids.push(currentEffect()?.id) > 1 || deferred().promise);
-  const next = await processOf(cluster(), machine);
-  const old = await formerProcess(machine, next.name);
+  const machineWith = (effectOf: typeof currentEffect) =>
+    effects[which.effect]!((args) => ids.push(effectOf(args)?.id) > 1 || deferred().promise);
+  const next = await processOf(cluster(), machineWith(currentEffect));
+  const old = await formerProcess(machineWith(former.currentEffect), next.name);
   await (which.sender === "new" ? next : old).actors.start("a");
   const [dying, heir] = which.first === "new" ? [next, old] : [old, next];
   dying.work({ sessionTtlMs: 3000 });

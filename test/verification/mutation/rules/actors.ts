@@ -40,6 +40,12 @@ export const actors: readonly Break[] = [
   },
   {
     rule: "A3",
+    what: "a delay without a value ends at once",
+    edit: ["actors/step/step.ts", "this.#undelayed.push(missing);", ""],
+    test: "test/actors/dates.test.ts",
+  },
+  {
+    rule: "A3",
     what: "a cancelled timer stays",
     edit: ["actors/step/step.ts", "|| job.id !== id", "|| true"],
     test: "test/actors/dates.test.ts",
@@ -112,19 +118,21 @@ export const actors: readonly Break[] = [
   },
   {
     rule: "A6",
-    what: "an inline action runs before its commit",
-    edit: [
-      "actors/step/step.ts",
-      "this.#afterCommit.push(() => this.#around.runInline(",
-      "void (this.#around.runInline(",
-    ],
+    what: "a machine with an inline action is accepted",
+    edit: ["actors/step/logic.ts", "isInline(member, action)", "false"],
     test: "test/actors/invariants.test.ts",
   },
   {
     rule: "A6",
-    what: "an inline action does not warn",
-    edit: ["actors/runtime.ts", "!this.#warnedActions.has(exec)", "false"],
+    what: "a step takes an inline action for a named one",
+    edit: ["actors/step/step.ts", "exec !== this.machine.implementations.actions[name]", "false"],
     test: "test/actors/invariants.test.ts",
+  },
+  {
+    rule: "A6",
+    what: "a deletion does not list its pending actions",
+    edit: ["actors/storage/records.ts", "lossesOf(record, address)", "[]"],
+    test: "test/actors/storage/delete.test.ts",
   },
   {
     rule: "A7",
@@ -191,6 +199,12 @@ export const actors: readonly Break[] = [
     what: "a commit does not write the index",
     edit: ["actors/storage/records.ts", "record.terms ?? []", "[]"],
     test: "test/actors/index.test.ts",
+  },
+  {
+    rule: "A11",
+    what: "a process without the index starts an actor",
+    edit: ["actors/runtime.ts", "await admit?.();", ";"],
+    test: "test/actors/calls/list.test.ts",
   },
   {
     rule: "A11",

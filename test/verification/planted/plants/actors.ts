@@ -1,4 +1,4 @@
-/** A bug in each of the five rules of docs/reference/ACTOR_RULES.md, and in dates, rates, drops and the index. */
+/** A bug in each of the five rules of docs/reference/ACTOR_RULES.md, and in dates, rates, drops, deletions and the index. */
 import { alone, type Edit, type Plant, seedsFrom } from "../plant.ts";
 
 const run = alone("actors", { minutes: 0.1 });
@@ -37,6 +37,9 @@ export const actors: readonly Plant[] = [
   ]),
   plant("index", "the last step keeps the terms of the one before", 1, /^\w+: index:/, [
     ["actors/step/terms.ts", "const { index, version } = code;", 'if (snapshot.status !== "active") return; $&'],
+  ]),
+  plant("deletions", "a deletion does not list the pending actions", 1, /^\w+: deletion:/, [
+    ["actors/storage/drops.ts", 'return job.kind !== "timer";', 'return job.kind === "event";'],
   ]),
   plant("drops", "an ignored event is only in the history", 1, /^\w+: drop:/, [
     ["actors/storage/drop-list.ts", "const valueBytes =", 'drops = drops.filter(({ list }) => list !== "ignored"); $&'],
