@@ -3,6 +3,7 @@
  *
  * JSON is not sufficient: it throws on BigInt and turns every Map into `{}`, which would silently merge different states.
  */
+import { escapeControls } from "#common/control-characters";
 import { isError } from "#common/realms";
 
 /** Thrown for a value that cannot be compared structurally, such as a function. The message contains the value's path. */
@@ -364,9 +365,9 @@ export function keyLiteral(name: string): string {
   return name === "__proto__" ? '["__proto__"]' : plainName.test(name) ? name : quoted(name);
 }
 
-/** Prints a string. It escapes the separators of lines, so that no text can look like the start of a test. */
+/** Prints a string. It escapes control characters, so that no text can look like the start of a test, or reorder one. */
 export function quoted(text: string): string {
-  return JSON.stringify(text).replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029");
+  return escapeControls(JSON.stringify(text));
 }
 
 function scalarLiteral(value: unknown): string {

@@ -1,3 +1,5 @@
+import { escapeControls } from "#common/control-characters";
+
 /** Escapes text for HTML and XML. */
 export function escape(text: string): string {
   const named: Readonly<Record<string, string>> = {
@@ -7,8 +9,9 @@ export function escape(text: string): string {
     '"': "&quot;",
     "'": "&#39;",
   };
-  // XML does not allow control characters, even as character references.
-  return text
-    .replaceAll(/[^\n\t\u0020-\uffff]/g, "")
-    .replaceAll(/[&<>"']/g, (character) => named[character] ?? character);
+  // XML does not allow these characters, even as character references.
+  return escapeControls(text.replaceAll(/[^\n\t\u0020-\ufffd]/g, "")).replaceAll(
+    /[&<>"']/g,
+    (character) => named[character] ?? character,
+  );
 }

@@ -1,5 +1,6 @@
 /** Formats a coverage report for a terminal. */
 import { withoutCommands } from "#common/ci-commands";
+import { controlCharacters, unicodeEscape } from "#common/control-characters";
 import type { MutationReport } from "../mutate/mutate.ts";
 import { counted, listed, listedStubbed, caveatsOf, percent, type Report, scoreText, sizeOf } from "./report.ts";
 import { withNames } from "./transition-names.ts";
@@ -51,9 +52,7 @@ export function toText(found: Report): string {
  * Escapes control characters, so that a name cannot move the terminal's cursor, forge a line or command a CI runner.
  */
 export function printable(text: string): string {
-  return withoutCommands(
-    text.replaceAll(/[\p{Cc}\u2028\u2029]/gu, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`),
-  );
+  return withoutCommands(text.replace(controlCharacters, unicodeEscape));
 }
 
 /** Lists all differences between the chart and its earlier tests, below a line that counts them. */
