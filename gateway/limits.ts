@@ -12,8 +12,7 @@ export const maxPages = { store: 16, user: 32, total: 64 };
 export const maxUnsentBytes = 64 * 2 ** 20;
 /** It leaves room for the deepest value in its tagged form, where a Map takes three levels. */
 export const maxDepth = 320;
-/** The longest number literal. An integer of 1,024 bytes, the largest that a value can hold, has 2,467 digits. */
-export const maxNumberLength = 2500;
+export { maxNumberLength } from "#services/rpc/values/value-text";
 /** The highest `waitMs`, and the highest `timeoutMs`. */
 export const maxWaitMs = 300_000;
 export const maxListLimit = 10_000;

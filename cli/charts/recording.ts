@@ -19,7 +19,7 @@ import { addEarlier, type MergeOptions, reportMerged, writeCounts } from "./merg
 import { makeLog } from "#api/wiring/log";
 import { makeId, systemClock, systemRandom } from "#api/wiring/system-ports";
 import { type Terminal, toJson } from "../terminal/output.ts";
-import { isStream, maxDocumentBytes, openInput } from "#common/input/input-files";
+import { isStream, maxDocumentBytes, readInput } from "#common/input/input-files";
 import { parseJson } from "#common/input/json-text";
 import { readLines } from "#common/input/lines";
 import { describeTarget, findTarget, namedCluster, type NatsFlags, upDirectory } from "../input/target.ts";
@@ -118,17 +118,20 @@ export async function readRecording(path: string): Promise<TraceRecord[]> {
   return records;
 }
 
-/** All records are held in memory, so the size of the file is limited too. An array may fill a single line. */
+async function* piecesOf(bytes: Buffer): AsyncGenerator<Buffer> {
+  for (let start = 0; start < bytes.length; start += 2 ** 16) yield bytes.subarray(start, start + 2 ** 16);
+}
+
+/**
+ * All records are held in memory, so the size of the file is limited. Its bytes, which lie outside the heap, are read
+ * first, so that a pipe above the limit is refused before anything is parsed. An array may fill a single line.
+ */
 async function readValues(path: string): Promise<unknown[]> {
   const values: unknown[] = [];
   let arrayText: string | undefined;
   let number = 0;
-  let length = 0;
-  for await (const line of readLines("it", openInput(path), maxDocumentBytes)) {
+  for await (const line of readLines("it", piecesOf(readInput(path, maxDocumentBytes)), maxDocumentBytes)) {
     number += 1;
-    length += line.length + 1;
-    // The last line may lack its line break.
-    if (length - 1 > maxDocumentBytes) throw new Error(`it has more than ${maxDocumentBytes} characters`);
     if (arrayText !== undefined) arrayText += `\n${line}`;
     else if (values.length === 0 && line.trimStart().startsWith("[")) arrayText = line;
     else if (line.trim() !== "") values.push(parseJson(`line ${number}`, line));

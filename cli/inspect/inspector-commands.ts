@@ -8,7 +8,8 @@ import type { QuorateClient } from "#services/types/public-types";
 import { type Store, storeNamed } from "#services/client/stores";
 import type { CommandArgs, CommandPort } from "#visualizer/server/commands";
 import type { NodeFaults } from "../node/fault-bus.ts";
-import { parseValue, valueJson } from "#services/rpc/values/value-text";
+import { valueJson } from "#services/rpc/values/value-text";
+import { typedValueOf } from "#services/transfer/value-types";
 import { listedEntries } from "./listed-entries.ts";
 
 export type CommandsByName = Readonly<Record<string, CommandPort>>;
@@ -29,7 +30,7 @@ function whole(args: CommandArgs, name: string, most: number): number {
 
 /** The page sends the text that was typed, because its own JSON parser would round long numbers. */
 function valueIn({ typed, value }: CommandArgs): unknown {
-  return typeof typed === "string" ? parseValue(typed) : (value ?? null);
+  return typeof typed === "string" ? typedValueOf(typed) : (value ?? null);
 }
 
 /** Values may be anything that msgpack carries; the page is shown what JSON makes of them. */

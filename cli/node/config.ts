@@ -1,11 +1,11 @@
 /** Completes a node's options: the command line comes first, then the environment, then the configuration file. */
-import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Command, CommanderError, InvalidArgumentError } from "commander";
 import { UsageError } from "#common/coded-error";
+import { QuorateError } from "#common/errors";
 import { directoryOf, type Environment, isInlineConfiguration, readConfiguration } from "#api/wiring/nats-target";
 import { suggestionFor } from "#common/nearest-name";
-import { metadataFileNames } from "#services/storage/metadata/metadata-file";
+import { isRecord } from "#services/transfer/tagged-json";
 import { objectionTo } from "../input/places.ts";
 
 /** The options that say how a node enters its cluster. The first source that has one of them decides. */
@@ -22,19 +22,21 @@ interface Source {
   readonly textsFor: (name: string) => readonly string[];
   /** Names an option in messages. */
   readonly nameIn: (name: string) => string;
+  /** Makes the error for a fault of this source. */
+  readonly fault: (message: string) => Error;
   /** The directory in which a relative path begins, unless it is the current one. */
   readonly directory?: string;
 }
 
-/**
- * @returns the warnings.
- * @throws UsageError when something is missing, invalid, or has no use.
- */
-export function completeOptions(command: Command, env: Environment): string[] {
+const fileFault = (message: string): Error => new QuorateError("CONFIG", message);
+
+/** @throws QuorateError CONFIG for a fault of the file, and UsageError for one of the environment or a missing option. */
+export function completeOptions(command: Command, env: Environment): void {
   const { config } = command.opts<{ readonly config?: string }>();
   const file = readConfiguration(config, env);
   const path = config ?? env["QUORATE_CONFIG"] ?? "";
   const source = isInlineConfiguration(path) ? "the configuration" : path;
+  if (!isRecord(file.node ?? {})) throw fileFault(`node in ${source} takes an object of options`);
   const { data, ...others } = file.node ?? {};
   const inFile = {
     ...others,
@@ -45,6 +47,7 @@ export function completeOptions(command: Command, env: Environment): string[] {
   const ofFile: Source = {
     textsFor: (name) => textsOf(inFile[name as keyof typeof inFile], nameInFile(name)),
     nameIn: nameInFile,
+    fault: fileFault,
     directory: directoryOf(path),
   };
   // As in every command, the cluster of --config overrides the environment.
@@ -53,30 +56,32 @@ export function completeOptions(command: Command, env: Environment): string[] {
       ...ofFile,
       textsFor: (name) => (name === "cluster" ? textsOf(file.cluster, nameInFile(name)) : []),
     });
-  const ofEnvironment: Source = { textsFor: (name) => textsIn(env[variableOf(name)], name), nameIn: variableOf };
-  const warnings = [ofEnvironment, ofFile].flatMap((one) => take(command, one));
+  const ofEnvironment: Source = {
+    textsFor: (name) => textsIn(env[variableOf(name)], name),
+    nameIn: variableOf,
+    fault: (message) => new UsageError(message),
+  };
+  for (const one of [ofEnvironment, ofFile]) take(command, one);
   const known = optionsOf(command).map((option) => option.attributeName());
   const unknown = Object.keys(others).find((name) => !known.includes(name));
   if (unknown !== undefined)
-    throw new UsageError(`${source}: a node has no option ${JSON.stringify(unknown)}${suggestionFor(unknown, known)}`);
+    throw fileFault(`${source}: a node has no option ${JSON.stringify(unknown)}${suggestionFor(unknown, known)}`);
   const missing = required.find((name) => command.getOptionValue(name) === undefined);
   if (missing === "data" && data !== undefined)
-    throw new UsageError(`${nameInFile("data")} takes a directory as a string, such as "data/n1"`);
+    throw fileFault(`${nameInFile("data")} takes a directory as a string, such as "data/n1"`);
   if (missing !== undefined)
     throw new UsageError(`the node needs --${missing}, or ${variableOf(missing)}, or a configuration file that has it`);
-  return warnings;
 }
 
 function optionsOf(command: Command): Command["options"] {
   return command.options.filter((option) => !ofNats.includes(option.attributeName()));
 }
 
-/** Sets the options that are still missing, with the parsers and checks of their flags. @returns the warnings. */
-function take(command: Command, { textsFor, nameIn, directory }: Source): string[] {
-  const warnings: string[] = [];
+/** Sets the options that are still missing, with the parsers and checks of their flags. */
+function take(command: Command, { textsFor, nameIn, fault, directory }: Source): void {
   const hasEntrance = entrances.some((name) => command.getOptionValue(name) !== undefined);
   const given = hasEntrance ? [] : entrances.filter((name) => textsFor(name).length > 0);
-  if (given.length > 1) throw new UsageError(`${given.map(nameIn).join(" and ")} exclude each other`);
+  if (given.length > 1) throw fault(`${given.map(nameIn).join(" and ")} exclude each other`);
   for (const option of optionsOf(command)) {
     const name = option.attributeName();
     const isGiven = !["default", undefined].includes(command.getOptionValueSource(name));
@@ -87,26 +92,17 @@ function take(command: Command, { textsFor, nameIn, directory }: Source): string
         value = option.isBoolean() ? switchedOn(text) : (option.parseArg?.(text, value as never) ?? text);
     } catch (error) {
       if (!(error instanceof CommanderError)) throw error;
-      throw new UsageError(`${nameIn(name)}: ${error.message}`);
+      throw fault(`${nameIn(name)}: ${error.message}`);
     }
     if (value === undefined) continue;
     const objection = objectionTo(option, value);
+    if (objection !== undefined) throw fault(`${nameIn(name)} ${objection}`);
+    // Node.js has decoded the environment already, so this character is the only trace of other bytes.
+    if (typeof value === "string" && value.includes("\ufffd"))
+      throw fault(`${nameIn(name)} is not valid UTF-8, or has U+FFFD: save it as UTF-8`);
     if (name === "data" && directory !== undefined) value = resolve(directory, value as string);
-    if (objection !== undefined) {
-      const problem = `${nameIn(name)} ${objection}`;
-      // Releases up to 0.6.0 accepted such a directory, and a node that has its data there must still start.
-      if (name !== "data" || !hasNodeData(value as string)) throw new UsageError(problem);
-      warnings.push(
-        `${problem}. The node starts only because its data is there already: name that directory, such as "."`,
-      );
-    }
     command.setOptionValueWithSource(name, value, "config");
   }
-  return warnings;
-}
-
-function hasNodeData(directory: string): boolean {
-  return metadataFileNames.some((file) => existsSync(resolve(directory, file)));
 }
 
 /** Accepts only a value that means "on", because `QUORATE_ENABLE=0` must not create a cluster. */
@@ -129,17 +125,16 @@ function textsIn(text = "", name: string): readonly string[] {
 /**
  * Converts a JSON value to the syntax of the command line: `{ "tickMs": 50 }` becomes `tickMs=50`, and a list gets
  * commas. Null, which a template leaves for an unset variable, counts as a missing field.
- * @throws UsageError for null inside the value, where leaving it out would give a node other members than its peers.
+ * @throws QuorateError CONFIG for null inside the value, where leaving it out would give a node other members than its
+ *   peers, and for a deeper nesting than any option has.
  */
 function textsOf(value: unknown, what: string): readonly string[] {
   if (value === undefined || value === null || value === false) return [];
-  if (hasNull(value)) throw new UsageError(`${what} contains null: put a value in its place, or remove it`);
-  if (Array.isArray(value)) return [value.join(",")];
-  if (typeof value === "string") return [value];
-  if (typeof value !== "object") return [JSON.stringify(value)];
-  return Object.entries(value).map(([name, one]) => `${name}=${Array.isArray(one) ? one.join(",") : String(one)}`);
-}
-
-function hasNull(value: unknown): boolean {
-  return value === null || (typeof value === "object" && Object.values(value).some(hasNull));
+  const textOf = (item: unknown): string => {
+    if (item === null) throw fileFault(`${what} contains null: put a value in its place, or remove it`);
+    if (typeof item === "object") throw fileFault(`${what} is nested too deeply: put a value or a list of names there`);
+    return typeof item === "string" ? item : JSON.stringify(item);
+  };
+  const listOf = (items: unknown): string => (Array.isArray(items) ? items.map(textOf).join(",") : textOf(items));
+  return isRecord(value) ? Object.entries(value).map(([name, one]) => `${name}=${listOf(one)}`) : [listOf(value)];
 }

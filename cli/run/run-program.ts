@@ -22,7 +22,7 @@ export async function runProgram(
     .version(version, "--version", "print the version")
     .enablePositionalOptions()
     .exitOverride()
-    .hook("preAction", (_, command) => checkArguments(command))
+    .hook("preAction", (_, command) => checkArguments(command, args))
     .configureOutput({ writeOut: terminal.out, writeErr: (text) => void usageErrors.push(text) });
   await addCommands(program);
   ignoreCaseOfChoices(program);
@@ -96,7 +96,15 @@ function excessHint(command: Command): string {
   return usesDefault ? `(To name an ensemble, use ${formWithEnsemble(command)})\n` : "";
 }
 
-function checkArguments(command: Command): void {
+/** These commands only read or remove what their arguments name, so a key that has U+FFFD stays within reach. */
+const readersAndRemovers = /^(?:get|read|settle|list|keys|watch|export|locks|history|delete|safe-delete|clear)$/;
+
+function checkArguments(command: Command, args: readonly string[]): void {
+  // Node.js has decoded the arguments already, so this character is the only trace of other bytes.
+  if (!readersAndRemovers.test(command.name()) && args.some((argument) => argument.includes("\ufffd")))
+    throw new UsageError(
+      "an argument is not valid UTF-8, or has U+FFFD: save the script as UTF-8. A value can also come from --file",
+    );
   for (const option of command.options) {
     const objection = objectionTo(option, command.getOptionValue(option.attributeName()));
     if (objection !== undefined) throw new UsageError(`${option.long} ${objection}`);

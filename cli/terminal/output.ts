@@ -68,7 +68,7 @@ export function printError(terminal: Terminal, error: unknown, json: boolean, ar
 
 /** Converts any value to JSON. Bytes become base64, big integers become text, and maps and sets become arrays. */
 export function toJson(value: unknown): string {
-  return JSON.stringify(value, jsonable) ?? "null";
+  return withoutCommands(escapeControls(JSON.stringify(value, jsonable) ?? "null"));
 }
 
 function jsonable(this: unknown, key: string, value: unknown): unknown {
@@ -82,7 +82,7 @@ function jsonable(this: unknown, key: string, value: unknown): unknown {
 
 /** Rows as aligned columns, two spaces apart. Each row is one line, whatever its cells contain. */
 export function table(cells: readonly (readonly string[])[]): string {
-  const rows = cells.map((row) => row.map((cell) => escapeControls(cell).replaceAll("\n", "\\n")));
+  const rows = cells.map((row) => row.map((cell) => withoutCommands(escapeControls(cell).replaceAll("\n", "\\n"))));
   const widths: number[] = [];
   for (const row of rows) row.forEach((cell, n) => (widths[n] = Math.max(widths[n] ?? 0, cell.length)));
   return rows

@@ -2,7 +2,7 @@
  * Reads the files that users name. Such a file may be a pipe, `-` for standard input, or `/dev/fd/N` of a process
  * substitution.
  */
-import { closeSync, createReadStream, openSync, readSync } from "node:fs";
+import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node:fs";
 import type { Readable } from "node:stream";
 import { isRegularFile } from "./regular-files.ts";
 
@@ -65,12 +65,14 @@ export function readInput(path: string, maxBytes: number): Buffer {
 }
 
 function readToEnd(fd: number, maxBytes: number): Buffer {
+  const tooLarge = (): Error => Object.assign(new Error(`it has more than ${maxBytes} bytes`), { code: "EFBIG" });
+  if (isRegularFile(fd) === true && fstatSync(fd).size > maxBytes) throw tooLarge();
   const buffer = Buffer.alloc(2 ** 16);
   const chunks: Buffer[] = [];
   let total = 0;
   for (let length = readSome(fd, buffer); length > 0; length = readSome(fd, buffer)) {
     total += length;
-    if (total > maxBytes) throw Object.assign(new Error(`it has more than ${maxBytes} bytes`), { code: "EFBIG" });
+    if (total > maxBytes) throw tooLarge();
     chunks.push(Buffer.from(buffer.subarray(0, length)));
   }
   return Buffer.concat(chunks);

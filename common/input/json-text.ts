@@ -11,6 +11,9 @@ export interface JsonFault {
 /** The parser is recursive. No configuration and no stored value has more levels. */
 const maxDepth = 100;
 
+/** No configuration is longer, so the names that must be unique are never masked. */
+const maxUnmaskedLength = 2 ** 22;
+
 const reasons: Readonly<Record<string, string>> = {
   InvalidSymbol: "names and strings need double quotes",
   InvalidNumberFormat: "the number is malformed",
@@ -97,7 +100,10 @@ export function jsonFaultIn(text: string, { hasUniqueNames = false, onExtra }: R
     },
   };
   try {
-    visit(text, visitor, { allowTrailingComma: onExtra !== undefined, disallowComments: onExtra === undefined });
+    visit(text.length > maxUnmaskedLength ? masked(text) : text, visitor, {
+      allowTrailingComma: onExtra !== undefined,
+      disallowComments: onExtra === undefined,
+    });
     return undefined;
   } catch (error) {
     if (error instanceof Stop) return faultAt(text, error.offset, error.message);
@@ -121,6 +127,13 @@ function faultAt(text: string, offset: number, reason: string): JsonFault {
   let lineStart = 0;
   for (; lineBreak.test(before); line += 1) lineStart = lineBreak.lastIndex;
   return { line, column: before.length - lineStart + 1, reason };
+}
+
+/** Overwrites the short escape sequences, of which the parser would hold each as a piece of its string on the heap. */
+function masked(text: string): string {
+  const units = Buffer.from(text, "utf16le");
+  for (const { index } of text.matchAll(/\\["\\/bfnrt]/g)) units.writeUInt32LE(0x5f_005f, 2 * index);
+  return units.toString("utf16le");
 }
 
 /** Ends the parser's run, which would otherwise go on after a fault. */

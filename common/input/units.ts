@@ -32,6 +32,11 @@ export function durationMsOf(text: string): number | undefined {
   return quantityOf(text, timeUnits);
 }
 
+/** Like `durationMsOf`, for a time that may well be months. So `1M` is undefined, and `1H30M` is not. */
+export function lifetimeMsOf(text: string): number | undefined {
+  return /^\s*[\d.]+ ?M(?![A-Za-z])/.test(text) ? undefined : durationMsOf(text);
+}
+
 /**
  * Returns the bytes of a size with a unit. `MB` is 10^6 bytes and `MiB` is 2^20. The result is undefined for any other
  * text.

@@ -1,7 +1,7 @@
 /** Reads the output of `consul kv export`, and that of Consul's HTTP API, whose fields begin with a capital. */
 import { invalid } from "../rpc/arguments.ts";
 import type { Fields } from "./records.ts";
-import { type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
+import { keepsLeased, type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
 import { fromBase64 } from "./tagged-json.ts";
 
 /** Consul Enterprise keeps equal keys apart by these fields. */
@@ -16,23 +16,29 @@ function bytesOf(fields: Fields): Buffer | undefined {
   return fromBase64(value === null ? "" : value);
 }
 
-/** Other records can have these fields too, so the result is only good for a warning. */
+/** Other records can have these fields too, so the user must say which they are. */
 export function resemblesConsul(fields: Fields): boolean {
   const flags = fields["flags"] ?? fields["Flags"];
-  return (typeof flags === "number" || typeof flags === "bigint") && bytesOf(fields) !== undefined;
+  return (
+    ("key" in fields || "Key" in fields) &&
+    (typeof flags === "number" || typeof flags === "bigint") &&
+    bytesOf(fields) !== undefined
+  );
 }
 
 /**
- * @returns undefined for a folder under `--type json`. Consul's page makes a folder as a key without a value.
+ * @returns undefined for a skipped key of a session, and for a folder under `--type json`. Consul's page makes a
+ *   folder as a key without a value.
  * @throws QuorateError INVALID_ARGUMENT
  */
-export function consulEntry(fields: Fields, { type, warn }: SourceOptions): Omit<SourceEntry, "place"> | undefined {
+export function consulEntry(fields: Fields, options: SourceOptions): Omit<SourceEntry, "place"> | undefined {
+  const { type, warn } = options;
   const key = fields["key"] ?? fields["Key"];
   const bytes = bytesOf(fields);
   if (typeof key !== "string" || bytes === undefined)
     throw invalid('an entry of Consul has a "key", and a "value" in base64; for other JSON, leave out --format');
+  if (fields["Session"] && !keepsLeased(key, options)) return undefined;
   if (fields["flags"] ?? fields["Flags"]) warn("some keys have flags in Consul, which are not imported");
-  if (fields["Session"]) warn("some keys are locked by a session in Consul, and are imported as plain entries");
   for (const [name, capitalized] of scopes)
     if (![undefined, null, "", "default"].includes((fields[name] ?? fields[capitalized]) as string))
       warn(

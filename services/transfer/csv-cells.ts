@@ -1,8 +1,8 @@
 /**
- * The cells of an exported CSV file. An apostrophe marks a cell that a spreadsheet would run as a formula, or that a
- * CSV file cannot hold as it is.
+ * The cells of an exported CSV file. An apostrophe marks a cell that a spreadsheet would run as a formula, that a CSV
+ * file cannot hold as it is, or that would act on a terminal or a CI runner.
  */
-import { valueJson } from "../rpc/values/value-text.ts";
+import { isActive, valueJson } from "../rpc/values/value-text.ts";
 
 /** The characters that start a formula (OWASP, "CSV Injection"), also after spaces and in their full-width forms. */
 const formulaStart = /^\s*[=+\-@＝＋－＠]/;
@@ -14,7 +14,7 @@ export function csvRow(texts: readonly string[]): string {
 }
 
 function guarded(text: string): string {
-  if (/\p{Cc}/u.test(text)) return `'${valueJson(text)}`;
+  if (isActive(text)) return `'${valueJson(text)}`;
   return text.startsWith("'") || (formulaStart.test(text) && !number.test(text)) ? `'${text}` : text;
 }
 

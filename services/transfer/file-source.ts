@@ -42,6 +42,8 @@ export async function* fileEntries(
     }
     if (head.startsWith('{"quorate":"backup"'))
       throw new MalformedText(`${options.name} is a backup: use quorate restore`);
+    if (/^\s*```/.test(head))
+      throw new MalformedText(`${options.name} is in a Markdown fence: remove the lines with \`\`\``);
     if (format === "csv" || (format === undefined && !isJson(head))) {
       const { csvEntries } = await import("./csv-source.ts");
       yield* csvEntries(splitLines(options.name, chunks), options);

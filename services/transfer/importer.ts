@@ -5,7 +5,7 @@ import { QuorateError } from "#common/errors";
 import type { Entry } from "../types/public-types.ts";
 import type { Store } from "../client/stores.ts";
 import { formatArgument } from "../rpc/arguments.ts";
-import { asDecoded } from "../rpc/values/values.ts";
+import { asDecoded, encodeValue, isEncoded } from "../rpc/values/values.ts";
 import { type ProgressSink, repeat, type Timing } from "../backup/job.ts";
 import type { SourceEntry } from "./source.ts";
 import type { StagedEntries } from "./staged-entries.ts";
@@ -167,6 +167,8 @@ function outcomeOf(entry: SourceEntry, present: Entry<unknown> | undefined, { ex
  */
 function isSame({ key, value, ttlMs }: SourceEntry, present: Entry<unknown>): boolean {
   const isExpiryAlike = (ttlMs === undefined) === (present.expiresInMs === undefined);
+  // A large value is decoded only if the stored one is as large, because its objects may not fit into the heap.
+  if (isEncoded(value) && value.length !== encodeValue(present.value, Infinity).length) return false;
   return isExpiryAlike && isDeepStrictEqual(toTagged(asDecoded(value, key)), toTagged(present.value));
 }
 

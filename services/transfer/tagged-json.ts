@@ -3,6 +3,7 @@
  * "$date": "2026-01-01T00:00:00.000Z" }`.
  */
 import { formatArgument, invalid } from "../rpc/arguments.ts";
+import { exactNumber } from "../rpc/values/value-text.ts";
 import { dateOf } from "./date-text.ts";
 
 const views = [
@@ -73,7 +74,7 @@ export function fromTagged(json: unknown, warn: Warn): unknown {
 }
 
 function fromText(tag: string, text: string, warn: Warn): unknown {
-  if (tag === "$bigint") return /^-?\d+$/.test(text) ? BigInt(text) : undefined;
+  if (tag === "$bigint") return /^-?\d+$/.test(text) ? BigInt(exactNumber(text)) : undefined;
   if (tag === "$number") return text === "-0" || String(Number(text)) === text ? Number(text) : undefined;
   if (tag === "$date") return dateOf(text, warn);
   const bytes = fromBase64(text);

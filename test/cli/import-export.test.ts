@@ -77,7 +77,6 @@ describe("every format", () => {
     for await (const entry of jsonEntries(characters, "object", {
       name: "f",
       warn: expect.unreachable,
-      doubt: expect.unreachable,
     }))
       entries.push([entry.key, entry.value]);
     expect(Object.fromEntries(entries)).toEqual(JSON.parse(text));
@@ -102,10 +101,15 @@ it("leaves out an unnamed index column, with a warning", async () => {
 });
 
 it("warns of what it leaves out", async () => {
-  expect((await load('{"key":"a","value":1,"ttl":5}')).err).toContain('"ttl" is not imported; did you mean "ttlMs"?');
-  const { err } = await load('{"header":{"member_id":1},"kvs":[{"key":"Yg==","lease":7}],"more":true}');
-  expect(err).toMatch(/lease[^]*--limit/);
-  expect((await to.get("b"))?.value).toBe("");
+  expect((await load('{"key":"a","value":1,"comment":5}')).err).toContain('"comment" is not imported');
+  expect((await load('{"kvs":[{"key":"Yg==","value":"Yg=="}],"more":true}')).err).toContain("--limit");
+});
+
+it("imports etcd's keys with a lease only as --leased says", async () => {
+  const text = '{"kvs":[{"key":"YQ==","value":"YQ=="},{"key":"Yg==","value":"Yg==","lease":7}]}';
+  expect([(await load(text)).code, (await contents()).size]).toEqual([1, 0]);
+  expect((await load(text, "--leased", "skip")).out).toMatch(/^1 entries/);
+  expect((await load(text, "--leased", "keep")).out).toMatch(/^2 entries: 1 created/);
 });
 
 it.each([
@@ -128,6 +132,9 @@ it.each([
   ["must be base64", '{"key":"a","value":"no!","type":"bytes"}'],
   ['the tag "$when"', '{"key":"a","value":{"$when":"1"},"type":"tagged"}'],
   ["is not UTF-8, which a key must be", '{"header":{"member_id":1},"kvs":[{"key":"YQ=="},{"key":"/w=="}]}'],
+  ["JSON has no NaN", '{"key":"a","value":1}\n{"key":"b","value":NaN}\n'],
+  ["Markdown fence", "```csv\nkey,value\na,1\n```\n"],
+  ["a number has at most 2500 characters", `{"key":"a","type":"tagged","value":{"$bigint":"${"7".repeat(2501)}"}}`],
   ["use quorate restore", '{"quorate":"backup","format":1}\n'],
 ])("writes nothing, and names the cause: %s", async (cause, text) => {
   expect(await load(text)).toEqual({ code: 1, out: "", err: expect.stringContaining(cause) });
@@ -184,8 +191,8 @@ describe("the output of etcdctl", () => {
   const kvs = [{ key: base64("a"), create_revision: 2 }];
   const response = JSON.stringify({ header: { member_id: 1 }, kvs, count: 1 });
 
-  it.each([response, JSON.stringify(kvs)])("with --keys-only warns, and replaces nothing: %s", async (text) => {
-    expect(await load(text)).toMatchObject({ code: 0, err: expect.stringMatching(/^warning: .*--keys-only/) });
+  it.each([response, JSON.stringify(kvs)])("with --keys-only is refused: %s", async (text) => {
+    expect(await load(text)).toMatchObject({ code: 1, err: expect.stringContaining("--keys-only") });
     await to.put("a", "stored");
     expect(await load(text, "--replace")).toMatchObject({ code: 1, err: expect.stringContaining("--keys-only") });
     expect((await to.get("a"))?.value).toBe("stored");
@@ -234,6 +241,19 @@ describe("what the nodes would refuse", () => {
     expect((await contents()).size).toBe(0);
   });
 
+  it("an export that may not look for counters needs --no-counters", async () => {
+    const { admin } = await cluster().connect();
+    await admin.setAccess("any", { read: ["from/a"], write: [] });
+    onTestFinished(async () => {
+      await admin.openAccess();
+      await vi.waitFor(() => Promise.all([to, from].map((store) => store.clear({ prefix: "" }))), patience);
+    });
+    await vi.waitFor(() => expect(from.get("b")).rejects.toMatchObject({ code: "FORBIDDEN" }), patience);
+    const args = ["kv export from a --out", path("a.jsonl")] as const;
+    expect(await quorate(...args)).toMatchObject({ code: 1, err: expect.stringMatching(/--no-counters.*FORBIDDEN/) });
+    expect(await quorate(...args, "--no-counters")).toMatchObject({ code: 0, err: "" });
+  });
+
   it("says how far it has come if a right is revoked after the check", async () => {
     await to.put("a", 0);
     const ask = () => allow(["to/a"], "b").then(() => "y");
@@ -258,6 +278,9 @@ const texts = [
   '"',
   "a\r\nb",
   "\ufeff",
+  "::error::x",
+  "a ##[error]x",
+  "a\u202eb",
   "key",
 ];
 const values = [

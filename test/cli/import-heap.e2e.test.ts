@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from "vitest";
 const stage = `
 import { fileEntries } from "#services/transfer/file-source";
 import { StagedEntries } from "#services/transfer/staged-entries";
-const options = { name: "f", warn() {}, doubt() {} };
+const options = { name: "f", warn() {} };
 const staged = new StagedEntries(options, false);
 try {
   for await (const entry of fileEntries(process.argv[1], undefined, options)) staged.add(entry);

@@ -21,7 +21,7 @@ import { useCommandLine } from "./in-process.ts";
 
 const { cluster, path, quorate, run, save } = useCommandLine("to");
 const hourMs = 3_600_000;
-const quiet = { name: "b", warn: () => undefined, doubt: () => undefined };
+const quiet = { name: "b", warn: () => undefined };
 let to: EnsembleClient;
 let server: TestNats;
 let connection: NatsConnection;

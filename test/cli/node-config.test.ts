@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { beforeEach, expect, it, vi } from "vitest";
 import { runCli } from "#cli/program";
 import type { NodeOptions } from "#services/types/public-types";
-import { copyOf, scratch } from "../releases/fixtures.ts";
+import { scratch } from "../releases/fixtures.ts";
 
 // A node never removes its handlers of signals, which would keep this process from being stopped.
 beforeEach(() => void vi.spyOn(process, "on").mockReturnThis());
@@ -51,16 +51,34 @@ it("an empty directory is refused by its name in the file, unless a flag overrid
   expect((await attempt(scratch(), { data: "" }, "--data", "other")).options?.dataDir).toBe("other");
 });
 
-it.each(["format-2", "580f914e"])(
-  "a node whose data of %s is beside the file starts with a warning",
-  async (release) => {
-    const dataDir = copyOf(release);
-    expect(await attempt(dataDir, { data: "" })).toMatchObject({
-      options: { dataDir },
-      err: expect.stringMatching(/^warning: data in /),
-    });
-  },
-);
+it("whatever a file holds, the node gets its options or the error is CONFIG", async () => {
+  const dir = scratch();
+  const names = fc.constantFrom(
+    "name",
+    "data",
+    "zone",
+    "members",
+    "join",
+    "set",
+    "ensemble",
+    "metrics",
+    "gateway",
+    "x",
+  );
+  const values = fc.anything({ key: fc.constantFrom("toString", "length", "tickMs", "a"), maxDepth: 3 });
+  await fc.assert(
+    fc.asyncProperty(names, values, async (name, value) => {
+      const { options, err } = await attempt(dir, { [name]: value });
+      if (options === undefined) expect(err).toMatch(/\(CONFIG\)\n$|the node needs --/);
+    }),
+    {
+      examples: [
+        ["set", { tickMs: { toString: 1 } }],
+        ["set", JSON.parse("[".repeat(500) + "]".repeat(500))],
+      ],
+    },
+  );
+});
 
 it("the clients' user is no option of the node", async () => {
   const { options } = await attempt(scratch(), {});

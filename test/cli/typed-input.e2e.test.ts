@@ -84,44 +84,18 @@ describe("arguments", () => {
 
 describe("a value", () => {
   it.each([
-    ['{"a":1,}', "(line 1, column 8): remove the comma before the bracket"],
-    ["{balance:10}", "(line 1, column 2): names and strings need double quotes"],
-  ])("%s is stored as text with a warning, unless --type says what it is", async (text, fault) => {
-    expect(await quorate("kv put e v", text)).toMatchObject({ code: 0, err: expect.stringContaining(fault) });
-    expect(await valueOf("v")).toBe(text);
-    expect((await quorate("ring put b v", text)).err).toContain(fault);
-    expect(await quorate("kv put e v --type text", text)).toMatchObject({ code: 0, err: "" });
-    expect(await quorate("kv put e v --type json", text)).toMatchObject({
-      code: 2,
-      err: expect.stringContaining(fault),
-    });
-  });
-
-  it.each([
     [Buffer.from('\ufeff{"a":1}\r\n', "utf16le"), [], { a: 1 }],
     ["\ufeffhello\n", [], "hello\n"],
     ["42", ["--type", "text"], "42"],
     ["\ufeffa", ["--type", "bytes"], Buffer.from("\ufeffa")],
-    [Buffer.of(255, 254, 0, 0, 1, 0), [], Buffer.of(255, 254, 0, 0, 1, 0)],
-    [Buffer.of(97, 0), [], Buffer.of(97, 0)],
-    [Buffer.of(31, 139, 8), [], Buffer.of(31, 139, 8)],
   ])("comes from a file: %j", async (content, flags, value) => {
     expect((await quorate("kv put e f --file", save("v", content), ...flags)).code).toBe(0);
     expect(await valueOf("f")).toEqual(value);
   });
 
-  it("gives a warning if bytes that may be binary are read as UTF-16", async () => {
-    const file = save("v", Buffer.of(254, 255, 18, 52));
-    expect((await quorate("kv put e f --file", file)).err).toContain("--type bytes");
-    expect((await quorate("kv put e f --type text --file", file)).err).toBe("");
-  });
-
-  it("has exactly one source, and a dash is a dash", async () => {
+  it("has exactly one source", async () => {
     for (const words of ["kv put e d", "kv put e d 1 --stdin", "kv put e d --stdin --config -"])
       expect((await quorate(words)).code).toBe(2);
-    expect((await run(["kv", "put", "e", "d", "-"], { stdin: "terminal" })).err).toBe("");
-    expect((await run(["kv", "put", "e", "d", "-"], { stdin: "redirected" })).err).toContain("--stdin");
-    expect(await valueOf("d")).toBe("-");
   });
 
   it("is printed exactly by --raw, and its absence is a failure", async () => {

@@ -4,20 +4,15 @@
  */
 import { randomUUID } from "node:crypto";
 import { invalid, formatArgument } from "../arguments.ts";
+import { withoutCommands } from "#common/ci-commands";
 import { controlCharacters, unicodeEscape } from "#common/control-characters";
 
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /**
- * Reads JSON, or a plain string if the text is not JSON. An integer that a number cannot hold becomes a bigint.
+ * Reads JSON. The result is undefined for other text. An integer that a number cannot hold becomes a bigint.
  * @throws QuorateError INVALID_ARGUMENT if another number would change.
  */
-export function parseValue(text: string): unknown {
-  const value = parseJsonValue(text);
-  return value === undefined ? text : value;
-}
-
-/** Like `parseValue`, but the result is undefined if the text is not JSON. */
 export function parseJsonValue(text: string): unknown {
   let parsed: unknown;
   try {
@@ -25,6 +20,16 @@ export function parseJsonValue(text: string): unknown {
   } catch {
     return undefined;
   }
+  try {
+    return withBigints(text, parsed);
+  } catch (error) {
+    // Millions of escape sequences in one string overflow the stack of a regular expression, as deep nesting does that
+    // of a reviver.
+    throw error instanceof RangeError ? invalid("the value is too long or nested too deeply") : error;
+  }
+}
+
+function withBigints(text: string, parsed: unknown): unknown {
   // The reviver of Node.js 20 cannot see the source of a number, so each bigint passes through the parser as a marked
   // string.
   const mark = randomUUID();
@@ -37,6 +42,9 @@ export function parseJsonValue(text: string): unknown {
   );
 }
 
+/** The longest number literal. An integer of 1,024 bytes, the largest that a value can hold, has 2,467 digits. */
+export const maxNumberLength = 2500;
+
 /** The most significant digits that programs print for a 64-bit float. */
 const floatDigits = 17;
 
@@ -45,6 +53,9 @@ const floatDigits = 17;
  * @throws QuorateError INVALID_ARGUMENT if neither a number nor a bigint can hold it.
  */
 export function exactNumber(literal: string): number | bigint {
+  // The time of a conversion to a bigint grows faster than its length.
+  if (literal.length > maxNumberLength)
+    throw invalid(`a number has at most ${maxNumberLength} characters: to keep it as text, put it in double quotes`);
   const value = Number(literal);
   const digits = significantDigits(literal);
   const isPrintedAlike = Number.isFinite(value) && significantDigits(String(value)) === digits;
@@ -87,13 +98,19 @@ export function showValue(value: unknown): string {
   return typeof value === "string" ? showText(value) : (print(value, (literal) => literal) ?? "undefined");
 }
 
-/** A key or string as it is. It is quoted if a terminal would act on a character, or hide one. */
+/** A key or string as it is. It is quoted if a terminal or a CI runner would act on a part of it, or hide one. */
 export function showText(text: string): string {
-  return text.search(controlCharacters) !== -1 || text !== text.trim() ? quoted(text) : text;
+  return isActive(text) || text !== text.trim() ? quoted(text) : text;
+}
+
+/** Whether a terminal, an editor or a CI runner would act on a part of the text. */
+export function isActive(text: string): boolean {
+  return text.search(controlCharacters) !== -1 || withoutCommands(text) !== text;
 }
 
 function quoted(text: string): string {
-  return JSON.stringify(text).replace(controlCharacters, unicodeEscape).replaceAll("\ufeff", unicodeEscape);
+  const json = JSON.stringify(text).replace(controlCharacters, unicodeEscape).replaceAll("\ufeff", unicodeEscape);
+  return json.includes("##") ? withoutCommands(json) : json;
 }
 
 /** @param special prints a number that readers of JSON would refuse or round. */

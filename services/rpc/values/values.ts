@@ -21,7 +21,7 @@ export function asDecoded(value: unknown, key: string): unknown {
   return isEncoded(value) ? decodeValue(value, key) : value;
 }
 
-function isEncoded(value: unknown): value is Uint8Array {
+export function isEncoded(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && encodedMark in value;
 }
 

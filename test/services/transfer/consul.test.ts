@@ -23,14 +23,15 @@ const served: typeof exported = (Key, value) => ({ LockIndex: 0, Key, Flags: 0, 
 it.each([
   ["the command", exported],
   ["the HTTP API", served],
-])("the output of %s gives its texts and bytes, and a warning without the format", async (_, recordOf) => {
+])("the output of %s gives its texts and bytes, and is refused without the format", async (_, recordOf) => {
   const text = fc.string({ unit: "grapheme" });
   const bytes = fc.uint8Array().map((rest) => Buffer.from([0xff, ...rest]));
   await fc.assert(
     fc.asyncProperty(fc.array(fc.tuple(text, fc.oneof(text, bytes)), { minLength: 1 }), async (pairs) => {
       const records = pairs.map(([key, value]) => recordOf(key, value));
       expect(await read(records, "consul")).toEqual({ pairs, said: "" });
-      expect((await read(records)).said).toContain("--format consul");
+      await expect(read(records)).rejects.toThrow(/--format consul.*--format jsonl/);
+      expect((await read(records, "jsonl")).pairs).toHaveLength(pairs.length);
     }),
     { examples: [[[["largest", "x".repeat(512 * 1024)]]]] },
   );
@@ -70,4 +71,8 @@ it.each([
   const { pairs, said } = await read([{ ...exported("db/host", "a"), ...scope }], "consul");
   expect(pairs).toEqual([["db/host", "a"]]);
   expect(/have a (\w+) in Consul/.exec(said)?.[1]).toBe(name);
+});
+
+it("refuses a key that a session has locked", async () => {
+  await expect(read([{ ...served("leader", "a"), Session: "adf4" }], "consul")).rejects.toThrow("--leased skip");
 });

@@ -1,4 +1,5 @@
 /** The CSV input of `kv import` (docs/reference/FORMATS.md): no cell is changed or left out without a word. */
+import fc from "fast-check";
 import { expect, it } from "vitest";
 import { csvEntries } from "#services/transfer/csv-source";
 import type { SourceOptions } from "#services/transfer/source";
@@ -27,7 +28,10 @@ it.each<[string, number, unknown, string[]?, Partial<SourceOptions>?]>([
   ["Title\n\nkey,value\nk,v", 4, "v", ["the header is in line 3"]],
   ['5" disks\nkey,value\nk,v', 3, "v", ["the header is in line 2"]],
   ['5" disks\nkey,value\nk,"v\nw"', 3, "v\nw", ["the header is in line 2"]],
-  ["key,note\nkey,value\nk,v", 3, "v", ["the header is in line 2"]],
+  ["Our users,\nkey,value\nk,v", 3, "v", ["the header is in line 2"]],
+  ["Users,\n,\nkey,value\nk,v", 4, "v", ["the header is in line 3"]],
+  ["Exported on Jan 5, 2027\nkey,value\nk,v", 3, "v", ["the header is in line 2"]],
+  ["# name,value\nkey,value\nk,v", 3, "v", ["the header is in line 2"]],
   [",key,value\n0,k,v", 2, "v", ["a column without a name"]],
   ["key,,value\nk,0,v", 2, "v", ["a column without a name"]],
   ["key,value,type,ttlMs\nk,'=1,,", 2, "=1"],
@@ -58,6 +62,25 @@ it.each([
   ["a,b\n1,2", /CSV with "key" and "value" in a header among its first 50 lines: add the header key,value/],
 ])("%j is refused: %s", async (text, message) => {
   await expect(read(text)).rejects.toThrow(message);
+});
+
+it("a file that was sorted with its header loses no row", async () => {
+  const keys = fc.stringMatching(/^[a-z\d#][a-z\d/.]{0,5}$/).filter((key) => key !== "key");
+  const values = fc.constantFrom("", "1", "two words", " padded", '"a, b"', '"a\nb"');
+  const headers = fc.constantFrom("key,value", "key,value,type,ttlMs");
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(fc.tuple(keys, values)),
+      headers,
+      fc.constantFrom(",", ";"),
+      async (rows, header, separator) => {
+        const lines = [header.replaceAll(",", separator), ...rows.map((row) => row.join(separator))].sort();
+        const reading = read(lines.join("\n"));
+        if (lines[0]?.startsWith(`key${separator}`) === true) expect((await reading).entries).toHaveLength(rows.length);
+        else await expect(reading).rejects.toThrow(/line 1: .*move the header to the top/);
+      },
+    ),
+  );
 });
 
 it("a key in quotes keeps its white space", async () => {

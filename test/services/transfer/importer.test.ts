@@ -283,22 +283,18 @@ describe("a whole import", () => {
 
   it("gives each warning once, and at most 20", async () => {
     const texts = Array.from({ length: 21 }, (_, index) => `w${index}`);
-    const { counts, job } = run([], {}, ({ warn, doubt }) => {
-      for (const text of ["w0", ...texts.slice(0, 19)]) warn(text);
-      texts.slice(19).forEach(doubt);
+    const { counts, job } = run([], {}, ({ warn }) => {
+      for (const text of ["w0", ...texts]) warn(text);
     });
     await counts;
     expect(job.warnings).toEqual(texts.slice(0, 20).map((text) => `warning: ${text}`));
   });
 
-  it("replaces a value only with the option, without a doubt, outside a dry run, and after the confirmation", async () => {
+  it("replaces a value only with the option, outside a dry run, and after the confirmation", async () => {
     await store.put("k", "old");
     const [entries, existing] = [keyed("a", "k"), "replace"] as const;
     await expect(run(entries).counts).rejects.toThrow(
       /for 1 of the keys, such as "k"; 1 are new\. Nothing was written/,
-    );
-    await expect(run(entries, { existing }, ({ doubt }) => doubt("Odd?")).counts).rejects.toThrow(
-      "Odd? Nothing was written",
     );
     await expect(
       run(entries, { existing, confirmReplacing: () => Promise.reject(new Error("no")) }).counts,

@@ -99,18 +99,17 @@ describe("the output of etcdctl", () => {
   const header = '"header":{"cluster_id":1}';
   const full = '{"key":"YQ==","create_revision":2,"value":"WzFd","lease":0}';
   const bare = '{"key":"Yg==","create_revision":2}';
-  const keysOnly = expect.stringMatching(/^doubt: .*--keys-only/);
+  const leased = '{"key":"Yg==","create_revision":2,"value":"eA==","lease":7587848875553470000}';
 
   it.each<[string, Flags, Record<string, unknown>, unknown[]]>([
     [`{${header},"kvs":[${full},${bare}],"more":false,"count":2}`, {}, { a: "[1]", b: "" }, []],
     [`{"count":1,"kvs":[${full}]}`, { type: "json" }, { a: [1] }, []],
-    [`{${header},"kvs":[${full}]}\n{${header},"kvs":[${bare}]}`, {}, { a: "[1]", b: "" }, [keysOnly]],
+    [`{${header},"kvs":[${full}]}\n{${header},"kvs":[${bare}]}`, { type: "text" }, { a: "[1]", b: "" }, []],
     [`{${header},"kvs":[${full}],"more":true}`, {}, { a: "[1]" }, [expect.stringContaining("--limit")]],
-    [`{"kvs":[${full.replace(":0", ":7")}]}`, {}, { a: "[1]" }, [expect.stringContaining("lease")]],
-    [`{${header}}`, {}, {}, []],
-    [`{${header},"count":0}`, {}, {}, []],
+    [`{"kvs":[${full},${leased}]}`, { leased: "keep" }, { a: "[1]", b: "x" }, []],
+    [`{"kvs":[${full},${leased}]}`, { leased: "skip" }, { a: "[1]" }, []],
+    [`[${leased}]`, { leased: "skip" }, {}, []],
     [`[${bare},${full}]`, {}, { b: "", a: "[1]" }, []],
-    [`[${bare}]`, {}, { b: "" }, [keysOnly]],
   ])("%s with %j gives %j", async (text, flags, values, said) => {
     const entries = Object.entries(values).map((pair) => [expect.any(String), ...pair]);
     expect(await read(text, flags)).toEqual({ entries, said });
@@ -118,6 +117,12 @@ describe("the output of etcdctl", () => {
 
   it.each<[string, string, Flags?]>([
     [`{${header},"count":1}`, "etcd counts 1 keys, but this output has none"],
+    [`{${header}}`, 'has no entry in "kvs"'],
+    [`{${header},"count":0}`, 'has no entry in "kvs"'],
+    [`[${bare}]`, "without --keys-only, or pass --type text"],
+    [`{"kvs":[${bare}]}`, "--keys-only", { type: "bytes" }],
+    [`{"kvs":[${full},${leased}]}`, 'the key "b" ends with a lease'],
+    [`[${leased}]`, "--leased skip"],
     [`{${header},"extra":1}`, 'has no field "extra"'],
     [`{${header},"kvs":[null]}`, '"key" and "value" in base64'],
     ['{"kvs":[{"key":"no!","value":"YQ=="}]}', '"key" and "value" in base64'],

@@ -55,6 +55,10 @@ it("--type overrides the field, and every field that is left out is named", () =
   });
 });
 
+it.each([null, "", 0, -1, "-1"])("a field ttl with %j means no expiry, and is left out", (ttl) => {
+  expect(read({ key: "k", value: 1, ttl })).toEqual({ key: "k", value: 1, said: ['the field "ttl" is not imported'] });
+});
+
 it("an integer is a key", () => {
   expect([7, 2n ** 70n].map((key) => read({ key, value: 1 }).key)).toEqual(["7", "1180591620717411303424"]);
 });
@@ -81,6 +85,11 @@ it.each<[Fields, Flags, string]>([
   [{ key: "k", value: "no!", type: "bytes" }, {}, "must be base64"],
   [{ key: "k", value: "a", type: "json" }, cells, "the value is not JSON"],
   [{ key: "k", value: 1, ttlMs: "soon" }, {}, "the expiry must be"],
+  [{ key: "k", value: 1, ttlMs: "1M" }, {}, "the expiry must be"],
+  [{ key: "k", value: 1, ttl: 60 }, {}, 'pass --value-field "value"'],
+  [{ key: "k", value: 1, type: "json", ttl: 60 }, {}, "remove the field"],
+  [{ key: "k", value: "1", "Expires at": "2027-01-01" }, cells, '"Expires at" looks like an expiry'],
+  [{ key: "k", value: 1, ttlMs: null, session_ttl: 5 }, {}, '"session_ttl" looks like an expiry'],
   [{ key: "k", value: 1, ttlMs: true }, {}, "the expiry must be"],
 ])("the record %j with %j is refused: %s", (fields, flags, cause) => {
   expect(() => read(fields, flags)).toThrow(cause);

@@ -1,11 +1,11 @@
 /** What the tests of an import's sources share. */
 import type { SourceOptions } from "#services/transfer/source";
 
-/** Returns the options of a source named "f", and the list that receives its warnings and doubts. */
+/** Returns the options of a source named "f", and the list that receives its warnings. */
 export function listening(more: Partial<SourceOptions> = {}): { options: SourceOptions; said: string[] } {
   const said: string[] = [];
   const warn = (text: string): void => void said.push(text);
-  return { said, options: { name: "f", warn, doubt: (text) => warn(`doubt: ${text}`), ...more } };
+  return { said, options: { name: "f", warn, ...more } };
 }
 
 export async function* streamOf<T>(items: Iterable<T>): AsyncGenerator<T> {

@@ -99,6 +99,12 @@ limit("nesting of a configuration", async ({ figure, at, past }) => {
   await past(parse(figure() + 1));
 });
 
+limit("number in a value", async ({ figure, at, past }) => {
+  const put = (length: number) => quorate(["kv", "put", "e", "n", `[${"1.5".padEnd(length, "0")}]`]);
+  await at(put(figure()));
+  await past(put(figure() + 1));
+});
+
 limit("statement of the shell", async ({ figure, at, past }) => {
   const statements = [
     (length: number) => `${"X = 1".padEnd(length - 1)}.`,

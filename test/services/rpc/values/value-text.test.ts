@@ -2,7 +2,8 @@
 import { expect, it } from "vitest";
 import { parseStatements, SyntaxFault } from "#cli/shell/parser";
 import { fromValue, printTerm, type ShellTerm, toValue } from "#cli/shell/terms";
-import { parseValue, showValue, valueJson } from "#services/rpc/values/value-text";
+import { showValue, valueJson } from "#services/rpc/values/value-text";
+import { typedValueOf } from "#services/transfer/value-types";
 
 it.each<[string, unknown]>([
   ["1234567890123456789", 1_234_567_890_123_456_789n],
@@ -13,10 +14,15 @@ it.each<[string, unknown]>([
   ["[9007199254740992,1e300,1.50,0.10000000000000001,-0,0e999]", [2 ** 53, 1e300, 1.5, 0.1, -0, 0]],
   ["007", "007"],
   ["1e999 and more", "1e999 and more"],
-])("%s is read exactly", (text, value) => expect(parseValue(text)).toStrictEqual(value));
+])("%s is read exactly", (text, value) => expect(typedValueOf(text)).toStrictEqual(value));
 
 it.each(["1234e5678", '{"a":[1e-400]}', "3.141592653589793238", "9007199254740993.0"])("%s is refused", (text) => {
-  expect(() => parseValue(text)).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT" }));
+  expect(() => typedValueOf(text)).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT" }));
+});
+
+it("a long integer in absurd nesting is a fault of the value", () => {
+  const text = `${"[".repeat(50_000)}12345678901234567891${"]".repeat(50_000)}`;
+  expect(() => typedValueOf(text)).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT" }));
 });
 
 it("prints what JSON lacks, and no control character", () => {

@@ -1,0 +1,145 @@
+/** A write stores what its user meant, or nothing (docs/reference/CLI.md, "quorate kv"). */
+import fc from "fast-check";
+import { beforeAll, beforeEach, expect, it } from "vitest";
+import { showValue } from "#services/rpc/values/value-text";
+import { typedValueOf } from "#services/transfer/value-types";
+import type { EnsembleClient } from "#services/types/public-types";
+import { storeOf } from "#test/support/test-cluster";
+import { useCommandLine } from "../in-process.ts";
+
+const { cluster, quorate, save } = useCommandLine("e");
+let store: EnsembleClient;
+beforeAll(async () => void (store = await storeOf(cluster(), "e")));
+beforeEach(() => store.put("k", "old"));
+const stored = async (): Promise<unknown> => (await store.get("k"))?.value;
+
+async function expectRefusal(remedy: string, words: string, ...more: string[]): Promise<void> {
+  expect(await quorate(words, ...more)).toEqual({ code: 2, out: "", err: expect.stringContaining(remedy) });
+  expect(await store.get("k")).toEqual({ key: "k", value: "old", version: expect.any(String) });
+}
+
+it("a bare number is printed back as it was typed, or refused", () => {
+  fc.assert(
+    fc.property(fc.stringMatching(/^-?\d{1,22}(\.\d{1,3})?([eE]\d{1,2})?$/), (text) => {
+      let value: unknown;
+      try {
+        value = typedValueOf(text);
+      } catch (error) {
+        return void expect(error).toMatchObject({ code: "INVALID_ARGUMENT" });
+      }
+      expect(showValue(value)).toBe(text);
+    }),
+  );
+});
+
+it("JSON with one character left out never becomes text", () => {
+  const values = fc.array(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 2 })), { minLength: 1 });
+  const preambles = fc.constantFrom("", "// ours\n", "/* a\nb */ ", "# ours\n\n", "```json\n");
+  fc.assert(
+    fc.property(values, fc.nat(), preambles, fc.boolean(), (list, position, preamble, isList) => {
+      const json = JSON.stringify(isList ? list : { list }, null, 1);
+      const cut = 2 + (position % (json.length - 2));
+      let value: unknown;
+      try {
+        value = typedValueOf(preamble + json.slice(0, cut) + json.slice(cut + 1));
+      } catch (error) {
+        value = error;
+      }
+      expect(typeof value).toBe("object");
+    }),
+  );
+});
+
+it.each([
+  ["1.10", "--type json"],
+  ["1234e56", "--type text"],
+  ["-", "--stdin"],
+  ['{"a":1,}', "(line 1, column 8): remove the comma"],
+  ["{balance:10}", "names and strings need double quotes"],
+  ["'{\"a\":1}'", "--type text"],
+  ["[a,b]", "--type text"],
+  ["[NaN]", "JSON has no NaN"],
+  ['"C:\\dir"', "a backslash"],
+  ['"a": 1,\n"b": 2', "--type text"],
+])("%j is refused, unless --type text keeps it", async (text, remedy) => {
+  for (const command of ["kv put e k", "kv create e new", "ring put b k"]) await expectRefusal(remedy, command, text);
+  expect(await quorate("kv put e k --type text", text)).toMatchObject({ code: 0, err: "" });
+  expect(await stored()).toBe(text);
+});
+
+it.each([
+  "1.2.0",
+  "007",
+  "[INFO] started",
+  "[server]\nports = [1, 2]\n",
+  '# ours\n[remote "origin"]\nurl = a\n',
+  "[::1]:80",
+  "{{ name }}",
+  '"id","name"\n1,Ann\n',
+  "# Title\n\n[link](a)\n",
+])("the ordinary text %j is stored as it is", async (text) => {
+  expect(await quorate("kv put e k --file", save("text", text))).toMatchObject({ code: 0, err: "" });
+  expect(await stored()).toBe(text);
+});
+
+it("a file *.json is read as a configuration is, with exact numbers", async () => {
+  const put = (text: string) => ["kv put e k --file", save("settings.JSON", text)] as const;
+  await expectRefusal("JSON has no Infinity", ...put('{"a": Infinity}'));
+  await expectRefusal("is not JSON", ...put("retries = 5"));
+  expect(await quorate(...put('// ours\n{"id": 12345678901234567891, "a": [1.10,], /* é */}'))).toMatchObject({
+    err: "",
+  });
+  expect(await stored()).toEqual({ id: 12345678901234567891n, a: [1.1] });
+});
+
+it.each([Buffer.from("Müller", "latin1"), Buffer.of(97, 0), Buffer.of(255, 254, 0, 0, 1, 0), Buffer.of(31, 139, 8)])(
+  "%j is no text, and needs --type bytes",
+  async (bytes) => {
+    await expectRefusal("save it as UTF-8", "kv put e k --file", save("bytes", bytes));
+    await quorate("kv put e k --type bytes --file", save("bytes", bytes));
+    expect(await stored()).toEqual(bytes);
+  },
+);
+
+it("a dash is no byte either", () => expectRefusal("--stdin", "kv put e k - --type bytes"));
+
+it.each(["60", "1M", "6 M", "1.5"])("the time %j needs a clear unit", async (time) => {
+  for (const command of ["kv put e k v --ttl", "kv touch e k --ttl", "kv import e --ttl"])
+    await expectRefusal("with a unit", command, time);
+  await expectRefusal("with a unit", "lock job --ensemble e --wait", time, "--", "true");
+});
+
+it("the value of an election follows the same rule", () =>
+  expectRefusal("double quotes", "elect job --ensemble e --value 1.10 -- true"));
+
+it("an argument that was not UTF-8 names nothing new, but an existing key can be read and deleted", async () => {
+  const key = "M\ufffdller";
+  for (const words of [
+    `kv put e ${key} 1`,
+    `kv put e k ${key}`,
+    `ring put ${key} k 1`,
+    `kv import e --add-prefix ${key}`,
+  ])
+    await expectRefusal("as UTF-8", words);
+  await store.put(key, "x");
+  expect((await quorate(`kv get e ${key} --raw`)).out).toBe("x");
+  expect(await quorate(`kv delete e ${key}`)).toEqual({ code: 0, out: "deleted\n", err: "" });
+});
+
+it("no output has a command for a CI runner, or reorders its line", async () => {
+  const parts = fc.constantFrom("::error::", "##[error]", "##vso[task]", "\u202e", " ", "\n", "a");
+  const texts = fc.sample(fc.string({ unit: parts, minLength: 1, maxLength: 3 }), 30);
+  await Promise.all(texts.map((text) => store.put(text, text)));
+  const lock = await store.acquire("##[error]\u202e");
+  const commands = [
+    ...["", " --keys", " --json"].map((flags) => `kv list e${flags}`.split(" ")),
+    ...["", " --json"].map((flags) => `locks --ensemble e${flags}`.split(" ")),
+    ["kv", "import", "e", "--dry-run", save("odd", '{"key":"z","value":1,"##[error]":1}')],
+    ...texts.flatMap((text) => ["get", "delete", "delete"].map((name) => ["kv", name, "e", text])),
+  ];
+  for (const [command = "", ...args] of commands) {
+    const { code, out, err } = await quorate(command, ...args);
+    expect([args, code, out + err]).toEqual([args, 0, expect.not.stringMatching(/^\s*::|##[a-z]*\[|\u202e/m)]);
+  }
+  await lock.release();
+});
