@@ -55,7 +55,7 @@ const portFiles = [
   "visualizer/application/opaque-values.ts", // formats the user's dates, and reads no clock
   "coverage/{freeze.ts,frozen/*}", // makes time and chance of others stand still
   "services/storage/database/abstract-level-adapter.ts", // implements the port Database
-  "services/backup/{file-format,sorted-spool}.ts", // give temporary files unique names, and a backup its date
+  "services/backup/{file-format,replaced-files,sorted-spool}.ts", // give temporary files unique names, and a backup its date
   "services/transfer/{tagged-json,date-text}.ts", // convert dates that are users' values, and read no clock
   "docs/examples/**", // are users' programs
   "actors/{storage/drop-list,calls/durable,calls/overview,step/at}.ts", // turn stored times into dates, and read no clock

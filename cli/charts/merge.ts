@@ -2,7 +2,7 @@
  * `quorate coverage --merge`: reports the transitions that processes have recorded under QUORATE_COVERAGE
  * (api/record.ts).
  */
-import { existsSync, readdirSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withoutCommands } from "#common/ci-commands";
 import type { AnyStateMachine } from "xstate";
@@ -11,6 +11,7 @@ import { CoverageRecorder, type Recorded } from "#coverage/coverage";
 import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { type Terminal, toJson } from "../terminal/output.ts";
 import { isStream, maxDocumentBytes, readInput } from "#common/input/input-files";
+import { draftOf, fileBehind } from "#services/backup/replaced-files";
 import { parseJson } from "#common/input/json-text";
 import { decodeText } from "#common/input/lines";
 
@@ -68,10 +69,11 @@ export function addEarlier(recorder: CoverageRecorder, counts: string | undefine
 export function writeCounts(recorder: CoverageRecorder, counts: string | undefined): void {
   if (counts === undefined) return;
   // A full disk must not cost the counts of earlier runs.
-  const unfinished = `${counts}.${process.pid}.unfinished`;
+  const file = fileBehind(counts);
+  const unfinished = draftOf(file);
   try {
     writeFileSync(unfinished, `${toJson(recorder.toJSON())}\n`);
-    renameSync(unfinished, existsSync(counts) ? realpathSync(counts) : counts);
+    renameSync(unfinished, file);
   } finally {
     rmSync(unfinished, { force: true });
   }

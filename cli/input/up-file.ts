@@ -5,6 +5,7 @@
 import { chmodSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QuorateError } from "#common/errors";
+import { draftOf } from "#services/backup/replaced-files";
 import { isName } from "#protocol/identifiers";
 import { processIdentity } from "./process-identity.ts";
 
@@ -160,7 +161,7 @@ function holderOf(text: string): Holder | undefined {
 
 /** Removes a stale lock, unless another process has just replaced it by its own. */
 function takeAway(path: string, stale: string): void {
-  const aside = `${path}.${process.pid}`;
+  const aside = draftOf(path);
   try {
     renameSync(path, aside);
   } catch {
@@ -197,7 +198,7 @@ function readJson(path: string): unknown {
 
 /** Readers see the old file or the new one, never half of one. */
 function writeWhole(path: string, content: object): void {
-  const next = `${path}.${process.pid}`;
+  const next = draftOf(path);
   // Only the owner may read the file, because the inspector's URL contains its token.
   writeFileSync(next, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
   renameSync(next, path);

@@ -8,6 +8,7 @@ import { dirname, isAbsolute, join } from "node:path";
 import { systemRandom } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
+import { draftOf } from "#services/backup/replaced-files";
 import { randomSecret } from "#visualizer/server/access";
 import type { Terminal } from "../terminal/output.ts";
 
@@ -49,7 +50,7 @@ function readKey(file: string, err: Terminal["err"]): string | undefined {
 
 function writeKey(file: string, key: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  const draft = `${file}.${process.pid}`;
+  const draft = draftOf(file);
   try {
     writeFileSync(draft, `${key}\n`, { mode: 0o600, flag: "wx" });
     renameSync(draft, file);

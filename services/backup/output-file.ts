@@ -3,13 +3,14 @@
  * stream such as standard output or a pipe.
  */
 import { createWriteStream, existsSync, fstatSync, fsyncSync, writeFileSync } from "node:fs";
-import { open, realpath, rename, rm, stat } from "node:fs/promises";
+import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname, join, relative, sep } from "node:path";
 import type { Writable } from "node:stream";
 import { isRegularFile } from "#common/input/regular-files";
 import { QuorateError } from "#common/errors";
 import { isError } from "#common/realms";
 import { descriptorOf } from "#common/input/input-files";
+import { draftOf, fileBehind } from "./replaced-files.ts";
 
 /** Resolves when the operating system has taken all of `text`. */
 export type WriteText = (text: string) => Promise<void>;
@@ -17,8 +18,8 @@ export type WriteText = (text: string) => Promise<void>;
 /** Runs `produce`, and resolves when everything that it has written is delivered. */
 export type Output = <T>(produce: (write: WriteText) => Promise<T>) => Promise<T>;
 
-/** Is called just before the complete file `successor` takes the name `path`, which may be in use. */
-export type BeforeReplacing = (path: string, successor: string) => Promise<void>;
+/** Is called just before the complete file takes the real path `path`, which may be in use. */
+export type BeforeReplacing = (path: string) => Promise<void>;
 
 /** Whether `path` is the pipe or file that standard output goes to. Then nothing else may be printed there. */
 export async function isStandardOutput(path: string): Promise<boolean> {
@@ -41,9 +42,8 @@ export async function writeOutput<T>(
     const fd = descriptorOf(path, 1);
     if (fd !== undefined) return await toDescriptor(fd, produce);
     const present = await stat(path).catch(() => undefined);
-    if (present === undefined) return await toNewFile(path, produce, beforeReplacing);
-    // Renaming onto a symbolic link would leave the file behind it as it was.
-    if (present.isFile()) return await toNewFile(unlessInStore(await realpath(path)), produce, beforeReplacing);
+    if (present === undefined || present.isFile())
+      return await toNewFile(unlessInStore(fileBehind(path)), produce, beforeReplacing);
     if (!present.isFIFO() && !present.isCharacterDevice())
       throw new QuorateError("CONFIG", `${path} is neither a regular file nor a pipe: name another`);
     const device = await open(path, "w");
@@ -99,15 +99,14 @@ async function toNewFile<T>(
   produce: (write: WriteText) => Promise<T>,
   beforeReplacing: BeforeReplacing | undefined,
 ): Promise<T> {
-  // Two processes with the same destination must not write into one file.
-  const unfinished = `${path}.${process.pid}.unfinished`;
-  const file = await open(unfinished, "w", 0o600);
+  const unfinished = draftOf(path);
+  const file = await open(unfinished, "wx", 0o600);
   try {
     // `FileHandle.write` is not used, because on a full disk it can write only a part and report no error.
     const result = await produce((text) => file.appendFile(text));
     await file.sync();
     await file.close();
-    await beforeReplacing?.(path, unfinished);
+    await beforeReplacing?.(path);
     await rename(unfinished, path);
     await syncDirectory(dirname(path));
     return result;

@@ -99,12 +99,11 @@ it("access rules, and a ring that the user may not read, are named", async () =>
   await client.admin.setAccess("any", { write: ["*"] });
   await expectGaps(await backup(site), [/access rules, which only quorate backup --access saves/]);
   await client.admin.setAccess("any", { write: ["orders/*"] });
-  const saved = await backup(site, "--access");
-  expect(JSON.parse(saved.out).omits).toContain("ring");
-  await expectGaps(saved, [/the ring is not in this backup.*may not read/]);
+  const refused = await backup(site);
+  expect(JSON.parse(refused.err).error).toMatchObject({ code: "FORBIDDEN", message: expect.stringMatching(/--no-ring$/) });
 
   const text = readFileSync(site.path("backup"), "utf8");
-  for (const changed of [text.replace("is not in", "is now in"), text.replace('"lacks":', '"locks":')]) {
+  for (const changed of [text.replace("backup lacks", "backup locks"), text.replace('"lacks":', '"locks":')]) {
     writeFileSync(site.path("backup"), changed);
     expect((await site.quorate("restore", site.path("backup"))).err).toContain("CORRUPT");
   }

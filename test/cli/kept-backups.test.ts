@@ -24,27 +24,44 @@ function beside(file: string): Record<string, string> {
   return Object.fromEntries(others.map((name) => [name, readFileSync(join(dirname(file), name), "utf8")]));
 }
 
-async function write(file: string, { count = 0, ring = 0, lacks = [] as string[] }) {
+async function write(file: string, { count = 0, other = -1, ring = 0, hasRules = false, lacks = [] as string[] }) {
   const job = recordingJob();
   const gaps = new Gaps(job);
   for (const gap of lacks) gaps.add(gap);
-  const replacement = new Replacement(gaps, job.progress);
+  const access = hasRules ? { ada: { read: ["*"], write: [] } } : {};
+  const replacement = new Replacement(gaps, job.progress, access);
   const lines = (async function* () {
+    if (other >= 0) yield* [{ ...head, ensemble: "other" }, ...entries(other)];
     yield* [head, ...entries(count), ...Array.from({ length: ring }, () => ringLine)] as never[];
   })();
-  await writeBackup(replacement.outputTo(file), "shop", gaps.notingMarks(lines), { omits: [] }, ring > 0, gaps.list);
+  await writeBackup(
+    replacement.outputTo(file),
+    "shop",
+    gaps.notingMarks(lines),
+    { omits: [], access },
+    ring > 0,
+    gaps.list,
+  );
   return replacement.report().kept;
 }
 
 it("in any series of backups, exactly those before a worse one are kept, and stay as they are", async () => {
-  const drawn = fc.record({ count: fc.nat(9), ring: fc.nat(9), lacks: fc.subarray(["one gap", "another gap"]) });
+  const drawn = fc.record({
+    count: fc.integer({ min: 5, max: 30 }),
+    other: fc.integer({ min: -1, max: 5 }),
+    ring: fc.nat(9),
+    hasRules: fc.boolean(),
+    lacks: fc.subarray(["one gap", "another gap"]),
+  });
   const law = fc.asyncProperty(fc.array(drawn, { minLength: 2, maxLength: 6 }), async (series) => {
     const file = newFile();
     const expected: Record<string, string> = {};
     await write(file, series[0]);
     for (const [at, newer] of series.slice(1).entries()) {
       const [earlier, text] = [series[at], readFileSync(file, "utf8")];
-      const hasFewer = newer.count < earlier.count / 2 || newer.count + newer.ring < (earlier.count + earlier.ring) / 2;
+      const hasFewer =
+        (["count", "other", "ring"] as const).some((part) => Math.max(0, newer[part]) < earlier[part] / 2) ||
+        (earlier.hasRules && !newer.hasRules);
       const kept = await write(file, newer);
       expect(kept !== undefined).toBe(hasFewer || newer.lacks.some((gap) => !earlier.lacks.includes(gap)));
       if (kept !== undefined) expected[basename(kept)] ??= text;
@@ -58,23 +75,15 @@ const whole = backupText([head, ...entries(50)]).text;
 
 it.each([
   ["is cut off", whole.slice(0, -30), true],
-  ["is of a later release", whole.replace('"format":1', '"format":3'), true],
+  ["is of a later release", whole.replace('"format":2', '"format":3'), true],
+  ["is compressed", gzipSync(whole), true],
   ["is empty", "", false],
   ["is no backup", "a note\n".repeat(1000), false],
 ])("an earlier file that %s is kept: %s", async (_, text, isKept) => {
   const file = newFile();
   writeFileSync(file, text);
-  await write(file, { lacks: ["a gap"] });
-  expect(Object.values(beside(file))).toEqual(isKept ? [text] : []);
-});
-
-it.each([
-  ["the backup lacks the cluster's access rules, which only --access saves", false],
-  ["the backup lacks all data of invoices, which was unavailable", true],
-])("a file that was compressed in place is kept if %s: %s", async (gap, isKept) => {
-  const file = newFile();
-  writeFileSync(file, gzipSync(whole));
-  expect((await write(file, { count: 50, lacks: [gap] })) !== undefined).toBe(isKept);
+  await write(file, { count: 50 });
+  expect(Object.values(beside(file))).toEqual(isKept ? [text.toString()] : []);
 });
 
 it("keeps the file behind a link, also on a file system without hard links", async () => {

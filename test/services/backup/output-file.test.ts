@@ -1,7 +1,8 @@
 /** The file of `--out` has its name only when it is complete and durable, and a failure leaves the former file as it was. */
 import fs from "node:fs";
 import files from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
+import fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { isStandardOutput, writeOutput, type WriteText } from "#services/backup/output-file";
 import { canLink, isWindows, shownMode } from "#test/support/system";
@@ -92,6 +93,41 @@ describe("a regular file", () => {
     fs.symlinkSync(file, join(directory, "link"));
     await writeOutput(join(directory, "link"), produce);
     expect(contents()).toEqual(["new text", "new text"]);
+  });
+
+  it.runIf(canLink())("is created where the system would create it, behind any chain of links", async () => {
+    const hop = fc.record({ folder: fc.constantFrom("a", "a/b", "short", "short/.."), isAbsolute: fc.boolean() });
+    const law = fc.asyncProperty(fc.array(hop, { minLength: 1, maxLength: 4 }), async (hops) => {
+      const root = scratch();
+      fs.mkdirSync(join(root, "a/b"), { recursive: true });
+      fs.symlinkSync("a/b", join(root, "short"));
+      let path = `${root}/out`;
+      for (const [at, { folder, isAbsolute }] of hops.entries()) {
+        const start = isAbsolute ? root : relative(fs.realpathSync.native(dirname(path)), root) || ".";
+        fs.symlinkSync(`${start}/${folder}/${at}`, path);
+        path = `${root}/${folder}/${at}`;
+      }
+      await writeOutput(`${root}/out`, produce);
+      expect([fs.lstatSync(path).isFile(), fs.readFileSync(`${root}/out`, "utf8")]).toEqual([true, "new text"]);
+    });
+    await fc.assert(law, { numRuns: 30 });
+  });
+
+  it.runIf(canLink()).each(["unmounted/file", "link"])("is refused behind a link to %s", async (target) => {
+    const link = join(scratch(), "link");
+    fs.symlinkSync(target, link);
+    await expect(writeOutput(link, produce)).rejects.toMatchObject({ code: "CONFIG" });
+    expect(fs.readlinkSync(link)).toBe(target);
+  });
+
+  it("is whole after two overlapping writes with one pid", async () => {
+    const file = join(scratch(), "out");
+    await writeOutput(file, async (write) => {
+      await write("the outer ");
+      await writeOutput(file, produce);
+      await write("one");
+    });
+    expect(fs.readFileSync(file, "utf8")).toBe("the outer one");
   });
 });
 

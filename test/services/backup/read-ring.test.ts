@@ -207,12 +207,9 @@ describe("pages that do not cover the ring", () => {
 describe("a ring that is not read", () => {
   const outdated = (text: string, nodes: string) =>
     expect.stringContaining(`${text}: ${nodes} cannot give it before an upgrade`);
-  const lacksRing = "lacks the ring, if it has data";
 
   it.each<[Partial<RingSurvey>, unknown, unknown[]]>([
     [{ isEmpty: true, silent: ["n3"] }, "empty", [lacking("n3")]],
-    [{ calls: undefined }, "omitted", [expect.stringContaining(lacksRing)]],
-    [{ outdated: ["n1", "n2"], silent: ["n3"] }, "omitted", [outdated(lacksRing, "n1, n2")]],
     [{ outdated: ["n1"] }, ["a1 n=3"], [outdated("may lack keys of the ring", "n1")]],
     [{ silent: three }, ["a1 n=3"], []],
   ])("after the survey %j gives %j", async (survey, result, expected) => {
@@ -223,9 +220,19 @@ describe("a ring that is not read", () => {
     expect([await found, gaps]).toEqual([result, expected]);
   });
 
-  it("is left out if the user may not read it, but after no other error", async () => {
-    const { found, gaps } = backUp((node) => (node === "n2" ? { end: "FORBIDDEN", message: "no right" } : one));
-    expect([await found, gaps]).toEqual(["omitted", ["the ring is not in this backup: no right"]]);
+  it("fails the backup if no node can give it, and names the option that leaves it out", async () => {
+    await expect(backUp(() => one, { outdated: ["n1", "n2"], silent: ["n3"] }).found).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      message: expect.stringMatching(/n1, n2 cannot give it .*add <noRing>$/),
+    });
+  });
+
+  it("fails the backup if the user may not read it, and after any other error", async () => {
+    const { found } = backUp((node) => (node === "n2" ? { end: "FORBIDDEN", message: "no right" } : one));
+    await expect(found).rejects.toMatchObject({
+      code: "FORBIDDEN",
+      message: expect.stringMatching(/^no right\. .*add <noRing>$/),
+    });
     const error = new QuorateError("CLOSED", "closed");
     const failing = backUp(() => {
       throw error;
