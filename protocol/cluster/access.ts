@@ -69,6 +69,15 @@ export function patternOf(scope: string): string {
   return scope === "" || scope === ringScope || /^[^/]*\/$|\*$/.test(scope) ? `${scope}*` : scope;
 }
 
+/** Converts stored rules to those that users see. The mark appears only if it alone keeps the cluster closed. */
+export function shownRules(rules: readonly AccessRule[]): Record<string, { read: string[]; write: string[] }> {
+  const users = rules.filter(({ name }) => name !== nodesUser);
+  if (users.length === 0 && rules.length > 0) return { [nodesUser]: { read: [], write: [] } };
+  return Object.fromEntries(
+    users.map(({ name, read, write }) => [name, { read: read.map(patternOf), write: write.map(patternOf) }]),
+  );
+}
+
 /**
  * Returns the FORBIDDEN message if `user` lacks this right on the scope, and otherwise null. Nodes have all rights. The
  * caller must handle an empty list of rules, which allows everything.

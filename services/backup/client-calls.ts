@@ -7,7 +7,7 @@ import { QuorateError } from "#common/errors";
 import { isStream, openInput } from "#common/input/input-files";
 import type { Clock } from "#protocol/ports";
 import { closed } from "../rpc/call-errors.ts";
-import type { FailureLog, Warn } from "../rpc/warnings.ts";
+import type { FailureLog } from "../rpc/warnings.ts";
 import type {
   BackupCallOptions,
   BackupOptions,
@@ -29,7 +29,6 @@ export interface BackupPorts {
   readonly cluster: string;
   readonly clock: Clock;
   readonly log: FailureLog | undefined;
-  readonly warn: Warn;
   /** Aborts when the client is closed. */
   readonly closing: AbortSignal;
 }
@@ -93,7 +92,7 @@ export async function restoreFrom(
  */
 async function run<T>(
   what: "backup" | "restore",
-  { clock, log, closing, warn: warnClient }: BackupPorts,
+  { clock, log, closing }: BackupPorts,
   options: BackupCallOptions & { readonly timeoutMs: number },
   work: (job: Job, stop: (error: QuorateError) => void) => Promise<T>,
 ): Promise<T> {
@@ -109,8 +108,7 @@ async function run<T>(
   const onWarning = guarded("onWarning", options.onWarning, log);
   const warn = (text: string, label = "warning"): void => onWarning(label === "warning" ? text : `${label}: ${text}`);
   try {
-    const advise = options.onWarning === undefined ? warnClient : warn;
-    const job = { clock, timeoutMs, signal: stopping.signal, progress, warn, advise, wording: optionWording };
+    const job = { clock, timeoutMs, signal: stopping.signal, progress, warn, wording: optionWording };
     const result = await work(job, stop);
     progress.flush();
     return result;

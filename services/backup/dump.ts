@@ -1,5 +1,6 @@
 /** Writes the data directory of a stopped node as a backup file. */
 import { QuorateError } from "#common/errors";
+import { shownRules } from "#protocol/cluster/access";
 import { hasRingEntries, readRingEntries } from "../ring/ring-dump.ts";
 import { findLosses, readDirectory } from "../storage/check/dump.ts";
 import { allOmissions, type BackupLine, entryLine, writeBackup } from "./file-format.ts";
@@ -69,13 +70,14 @@ export async function dump(dir: string, out: string, job: DumpJob): Promise<Dump
       gaps.add("the data directory was damaged, so keys of the dump may be missing or old");
   }
   try {
-    const omits = allOmissions.filter((kind) => kind !== "ring" && kind !== "once");
-    const replacement = new Replacement(gaps, progress);
+    const omits = allOmissions.filter((kind) => kind !== "ring" && kind !== "once" && kind !== "access");
+    const access = shownRules(directory.access);
+    const replacement = new Replacement(gaps, progress, access);
     const count = await writeBackup(
       replacement.outputTo(out),
       directory.cluster,
       gaps.notingMarks(lines()),
-      { omits },
+      { omits, access },
       hasRing,
       gaps.list,
     );
@@ -83,6 +85,7 @@ export async function dump(dir: string, out: string, job: DumpJob): Promise<Dump
       ensembles,
       entries: count - ensembles.length - ringEntries,
       ...(ringEntries > 0 && { ringEntries }),
+      accessRules: Object.keys(access),
       damaged: damaged.size,
       omits,
       ...gaps.report(),

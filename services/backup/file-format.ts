@@ -42,6 +42,8 @@ export interface BackupScope {
   /** What the source had, or may have had, that the file lacks. */
   readonly omits: readonly Omission[];
   readonly access?: AccessRules;
+  /** The file has no rules, but its cluster had some, or may have had some. */
+  readonly isProtected?: true;
 }
 
 export interface BackupHeader extends Partial<BackupScope> {
@@ -234,8 +236,9 @@ export async function openBackup(source: BackupSource, reading: Reading = {}): P
       if (again !== sha256)
         throw new QuorateError("CORRUPT", `${name} has changed during the restore, which is not complete`);
     }
-    const { omits = allOmissions, access } = scope;
-    return { ensembles, sha256, lacks, omits, ...(access && { access }), lines, close: () => file.close() };
+    const { omits = allOmissions, access, isProtected } = scope;
+    const rules = { ...(access && { access }), ...(isProtected && { isProtected }) };
+    return { ensembles, sha256, lacks, omits, ...rules, lines, close: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;

@@ -25,8 +25,6 @@ export interface Job extends Timing {
   readonly progress: ProgressSink;
   /** @param label introduces the text in place of the word "warning". */
   readonly warn: (text: string, label?: string) => void;
-  /** Receives a warning that is not about the data. A command does not print it beside JSON. */
-  readonly advise?: ((text: string) => void) | undefined;
   readonly wording: Wording;
 }
 

@@ -32,6 +32,8 @@ export async function* ensembleLines(
   job: Job,
 ): AsyncGenerator<BackupLine> {
   const { timeoutMs, signal, progress } = job;
+  // An unfinished restore must not stop the backups. Its mark is saved too, and closes each copy of the ensemble.
+  const store = internalsOf(internalsOf(client.ensemble(ensemble)).pastMark());
   let spools: SortedSpool[] = [];
   let totalBytes = 0;
   const damaged = new Set<string>();
@@ -56,14 +58,12 @@ export async function* ensembleLines(
     };
   };
   try {
-    const epoch = await step(job, () => internalsOf(client.ensemble(ensemble)).readSnapshot(begin, timeoutMs, signal));
-    const semaphores = await repeat(job, (call) => internalsOf(client.ensemble(ensemble)).readResized(call)).catch(
-      (error: unknown) => {
-        if (!(error instanceof QuorateError) || error.code !== "CORRUPT") throw error;
-        onDamaged(`the list of semaphores of ${ensemble}`);
-        return [];
-      },
-    );
+    const epoch = await step(job, () => store.readSnapshot(begin, timeoutMs, signal));
+    const semaphores = await repeat(job, (call) => store.readResized(call)).catch((error: unknown) => {
+      if (!(error instanceof QuorateError) || error.code !== "CORRUPT") throw error;
+      onDamaged(`the list of semaphores of ${ensemble}`);
+      return [];
+    });
     yield { ensemble, ...(await readPlacement(client, ensemble, job)), epoch, ...keyspaceField(ensemble, keyspace) };
     yield* semaphores;
     progress.begin(`writing ${ensemble}`, totalBytes);

@@ -5,31 +5,43 @@
 import { isDeepStrictEqual } from "node:util";
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import type { EnsembleName } from "#protocol/identifiers";
 import type { SavedCounter } from "#protocol/operations/saved-locks";
 import { internalsOf } from "../cluster/client-internals.ts";
-import type { CallOptions, EnsembleClient, Keyspace } from "../types/public-types.ts";
+import type { CallOptions, EnsembleClient } from "../types/public-types.ts";
+import { shardIn } from "../rpc/tags.ts";
 import { decodeValue } from "../rpc/values/values.ts";
 import type { DataLine, EntryLine } from "./file-format.ts";
 import { repeat, type Timing } from "./job.ts";
+import { isClosingKey, markedHashOf } from "./restore-mark.ts";
+
+/** Where the lines of one saved ensemble go. */
+export interface Destination {
+  /** The name of the ensemble or keyspace. */
+  readonly name: string;
+  /** The ensemble, or all shards of the keyspace in their order. */
+  readonly stores: readonly EnsembleClient[];
+  /** Those of `stores` that can get keys of the saved ensemble. */
+  readonly receivers: readonly EnsembleClient[];
+}
 
 /**
  * @param isContinued whether an interrupted restore may have written the line.
- * @param receivers the ensembles that can hold the counter of a receipt, whose key does not name it.
  * @returns false if a client has written the key, so that it does not have the value of the backup.
  */
 export function restoreDataLine(
-  store: EnsembleClient | Keyspace,
+  { name: target, stores, receivers }: Destination,
   line: DataLine,
   isContinued: boolean,
   timing: Timing,
-  receivers: readonly EnsembleName[],
 ): Promise<boolean> {
   const write = async (call: CallOptions): Promise<boolean> => {
-    if ("key" in line) return writeEntry(store, line, call);
-    if ("semaphore" in line) await store.semaphore(line.semaphore, line.permits).resize(line.permits, call);
-    else if (!("receipt" in line)) return writeCounter(store, line, isContinued, call);
-    else for (const name of receivers) await internalsOf(internalsOf(store).open(name)).restoreCount(line, call);
+    if ("key" in line && !isClosingKey(line.key)) return writeEntry(shardIn(stores, line.key), line, call);
+    // The saved ensemble was half restored itself, so all that gets its data stays closed.
+    if ("key" in line) for (const store of receivers) await store.put(line.key, markedHashOf(line.key), call);
+    else if ("semaphore" in line) await internalsOf(shardIn(stores, line.semaphore)).restoreSize(line, call);
+    // The key of a receipt does not name its counter, which can lie in any of the receivers.
+    else if ("receipt" in line) for (const store of receivers) await internalsOf(store).restoreCount(line, call);
+    else return writeCounter(shardIn(stores, line.counter), line, isContinued, call);
     return true;
   };
   return repeat(timing, write).catch((cause: unknown) => {
@@ -38,12 +50,12 @@ export function restoreDataLine(
       "key" in line ? line.key : "semaphore" in line ? line.semaphore : "receipt" in line ? "once keys" : line.counter,
     );
     if (message.includes(name)) throw cause;
-    throw new QuorateError(code, `writing ${name} to ${store.name} failed: ${message}`, { cause });
+    throw new QuorateError(code, `writing ${name} to ${target} failed: ${message}`, { cause });
   });
 }
 
 async function writeEntry(
-  store: EnsembleClient | Keyspace,
+  store: EnsembleClient,
   { key, value: text, ttlMs }: EntryLine,
   call: CallOptions,
 ): Promise<boolean> {
@@ -62,15 +74,15 @@ async function writeEntry(
 
 /** The saved count is added to whatever clients have added, so a counter never goes back. */
 async function writeCounter(
-  store: EnsembleClient | Keyspace,
+  store: EnsembleClient,
   line: SavedCounter,
   isContinued: boolean,
   call: CallOptions,
 ): Promise<boolean> {
   const { counter: name, count, once } = line;
   // A release up to 0.3.0 may have added the total, and has then forgotten that after a day.
-  const mayBeDone = async (): Promise<boolean> => isContinued && (await store.counter(name).get(call)) === count;
+  const mayBeDone = async (): Promise<boolean> =>
+    isContinued && (await internalsOf(store).readCount(name, call)) === count;
   if (once === undefined && (count === 0 || (await mayBeDone()))) return true;
-  const { open, ensembleOf } = internalsOf(store);
-  return (await internalsOf(open(await ensembleOf(name, call))).restoreCount(line, call)) === count;
+  return (await internalsOf(store).restoreCount(line, call)) === count;
 }

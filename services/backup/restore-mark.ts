@@ -8,12 +8,25 @@ import type { EntryLine } from "./file-format.ts";
 export const olderUnfinishedKey = "quorate restore is not finished";
 
 /**
- * The key of an entry that an ensemble has while a restore writes to it. No file contains its own hash, so no restored
- * entry has this key.
+ * The key of an entry that an ensemble has while a restore writes to it beside its clients: a merge, or any restore of
+ * a release up to 0.9.0. No file contains its own hash, so no restored entry has this key.
  */
 export function unfinishedKey(sha256: string): string {
   return `${olderUnfinishedKey}: ${sha256}`;
 }
+
+export const closingPrefix = `${olderUnfinishedKey} (closed): `;
+
+/** The mark of every other restore. While an ensemble has it, its leader serves only requests with `restorePass`. */
+export function closingKey(sha256: string): string {
+  return closingPrefix + sha256;
+}
+
+/**
+ * A restore or a backup sends this as the `version` of requests that compare no version. It needs no field of its own
+ * therefore, and leaders of 0.9.0 ignore it.
+ */
+export const restorePass = "restore";
 
 /**
  * The name of a semaphore whose stored size records that a restore has filled an emptied ensemble. Unlike an entry, it
@@ -23,13 +36,19 @@ export const filledMark = "quorate restore has filled this ensemble";
 
 export function isMark({ key, value }: EntryLine): boolean {
   if (!key.startsWith(olderUnfinishedKey)) return false;
-  // The value of a mark is the hash as a string, and the encoding of a string ends with its text.
+  // The value of a mark is a string that ends with the hash, and the encoding of a string ends with its text.
   const sha256 = Buffer.from(value, "base64").toString("latin1").slice(-64);
-  return /^[0-9a-f]{64}$/.test(sha256) && (key === olderUnfinishedKey || key === unfinishedKey(sha256));
+  return /^[0-9a-f]{64}$/.test(sha256) && (key === olderUnfinishedKey || markedHashOf(key) === sha256);
 }
 
-/** The inverse of `unfinishedKey`. It returns undefined for any other key. */
+/** The inverse of `unfinishedKey` and `closingKey`. It returns undefined for any other key. */
 export function markedHashOf(key: string): string | undefined {
   const sha256 = key.slice(-64);
-  return /^[0-9a-f]{64}$/.test(sha256) && key === unfinishedKey(sha256) ? sha256 : undefined;
+  return /^[0-9a-f]{64}$/.test(sha256) && (key === unfinishedKey(sha256) || key === closingKey(sha256))
+    ? sha256
+    : undefined;
+}
+
+export function isClosingKey(key: string): boolean {
+  return key.startsWith(closingPrefix) && markedHashOf(key) !== undefined;
 }

@@ -10,8 +10,8 @@ import {
   closedMark,
   isUnconfirmed,
   markIn,
-  patternOf,
   type Rights,
+  shownRules,
   unconfirmedMark,
 } from "#protocol/cluster/access";
 import { formatList } from "#protocol/cluster/root-operations";
@@ -60,15 +60,6 @@ export async function openAccess(steps: AccessSteps): Promise<void> {
   throw new QuorateError(
     "CONFIG",
     "the cluster was not opened, because a node runs an older release: upgrade it first",
-  );
-}
-
-/** Converts stored rules to those that users see. The mark appears only if it alone keeps the cluster closed. */
-export function shownRules(rules: readonly AccessRule[]): AccessRules {
-  const users = rules.filter(({ name }) => name !== nodesUser);
-  if (users.length === 0 && rules.length > 0) return { [nodesUser]: { read: [], write: [] } };
-  return Object.fromEntries(
-    users.map(({ name, read, write }) => [name, { read: read.map(patternOf), write: write.map(patternOf) }]),
   );
 }
 

@@ -56,6 +56,14 @@ export interface EnsembleInternals extends StoreInternals {
   readResized(options: CallOptions): Promise<SavedSemaphore[]>;
   /** Writes a counter or a receipt of a backup at most once, and returns the count after that write. */
   restoreCount(line: SavedCounter | SavedReceipt, options: CallOptions): Promise<number>;
+  /** Gives a semaphore the size that it has in a backup. */
+  restoreSize(line: SavedSemaphore, options: CallOptions): Promise<void>;
+  readCount(counter: string, options: CallOptions): Promise<number>;
+  /**
+   * Returns the same ensemble, with requests that its leader serves although a restore has closed it. Its locks,
+   * semaphores and counters get no such right: use the calls above for them.
+   */
+  pastMark(): EnsembleClient;
 }
 
 export interface AdminInternals {
@@ -92,6 +100,8 @@ export interface HealthSurvey {
 export interface ClientInternals {
   /** The gateway uses these ports for locks and watches that keep no state in the client. */
   readonly ports: ClientWatchPorts & { readonly locks: LockAccess; readonly timeoutMs: number };
+  /** The user to whose rights the calls are subject. */
+  readonly user: string;
   /** Asks all nodes, and resolves at the first reply. @throws QuorateError UNAVAILABLE, SPLIT_CLUSTER */
   ping(options: CallOptions): Promise<void>;
   /** Like `QuorateClient.health`, and also returns the status from which the verdict was made. */

@@ -45,7 +45,7 @@ export interface BackupCallOptions extends CallOptions {
 export interface BackupOptions extends BackupCallOptions {
   /** Saves only these ensembles and keyspaces, and not the ring. Default: all ensembles and the ring. */
   readonly ensembles?: readonly EnsembleName[] | undefined;
-  /** Saves the access rules too. Default: false. */
+  /** Whether the access rules are saved. Default: true, or false with `ensembles`. */
   readonly access?: boolean | undefined;
   /** False leaves out the ring. Default: true. */
   readonly ring?: boolean | undefined;
@@ -62,7 +62,7 @@ export interface BackupReport {
   readonly entries: number;
   /** The number of saved entries of the ring. It is absent if there are none. */
   readonly ringEntries?: number;
-  /** The users whose access rules were saved. It is absent without the option `access`. */
+  /** The users whose access rules were saved. It is absent if the rules were left out. */
   readonly accessRules?: readonly string[];
   /** The number of damaged keys that were left out. */
   readonly damaged?: number;
@@ -83,8 +83,8 @@ export interface RestoreOptions extends BackupCallOptions {
   /** Continues an interrupted restore of the same file. Default: false. */
   readonly continue?: boolean | undefined;
   /**
-   * Restores the file's access rules too, for the users who have no rule yet. Default: false, with a warning if the
-   * backup's cluster had rules and this one has none.
+   * True sets the file's access rules before any data is written, for the users who have no rule yet. False leaves them
+   * out. Default: they are left out, but data that was protected is refused with CONFIG if this cluster has no rules.
    */
   readonly access?: boolean | undefined;
   /** False leaves out the file's entries of the ring. Default: true. */

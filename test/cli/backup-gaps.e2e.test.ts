@@ -18,7 +18,7 @@ async function expectGaps({ out, err }: Ended, gaps: readonly RegExp[]): Promise
   expect(lacks).toEqual(gaps.map((gap) => expect.stringMatching(gap)));
   const target = localCluster();
   await target.start(["n1"]);
-  const restored = await target.quorate("restore", file, "--members", "n1", "--json");
+  const restored = await target.quorate("restore", file, "--members", "n1", "--no-access", "--json");
   expect([restored.code, JSON.parse(restored.out).lacks ?? []]).toEqual([0, lacks]);
   for (const gap of lacks) expect([err, restored.err]).toEqual(Array(2).fill(expect.stringContaining(gap)));
   return target.connect();
@@ -89,24 +89,27 @@ it("a node that is down is named, even if no other node knows its ensemble or ha
   expect(JSON.parse(saved.out).ensembles).toEqual(["near"]);
   await expectGaps(saved, [/n3 did not answer.*ensemble/, /n3 is down.*ring/]);
   await expectGaps(await backup(site, "--no-ring"), [/n3 did not answer.*ensemble/]);
+
+  const text = readFileSync(site.path("backup"), "utf8");
+  for (const changed of [text.replace("did not answer", "did now answer"), text.replace('"lacks":', '"locks":')]) {
+    writeFileSync(site.path("backup"), changed);
+    expect((await site.quorate("restore", site.path("backup"))).err).toContain("CORRUPT");
+  }
 });
 
-it("access rules, and a ring that the user may not read, are named", async () => {
+it("a ring that the user may not read fails the backup", async () => {
   const site = localCluster();
   await site.start(["n1"]);
   const client = await site.connect();
   await client.ring("carts").put("ada", 1);
-  await client.admin.setAccess("any", { write: ["*"] });
-  await expectGaps(await backup(site), [/access rules, which only quorate backup --access saves/]);
   await client.admin.setAccess("any", { write: ["orders/*"] });
   const refused = await backup(site);
-  expect(JSON.parse(refused.err).error).toMatchObject({ code: "FORBIDDEN", message: expect.stringMatching(/--no-ring$/) });
-
-  const text = readFileSync(site.path("backup"), "utf8");
-  for (const changed of [text.replace("backup lacks", "backup locks"), text.replace('"lacks":', '"locks":')]) {
-    writeFileSync(site.path("backup"), changed);
-    expect((await site.quorate("restore", site.path("backup"))).err).toContain("CORRUPT");
-  }
+  expect(JSON.parse(refused.err).error).toMatchObject({
+    code: "FORBIDDEN",
+    message: expect.stringMatching(/--no-ring$/),
+  });
+  expect(existsSync(site.path("backup"))).toBe(false);
+  await expectGaps(await backup(site, "--no-ring"), []);
 });
 
 it("a dump names what only other nodes have", async () => {
@@ -119,7 +122,8 @@ it("a dump names what only other nodes have", async () => {
   await site.stop("n1");
   const dumped = await dump(site, "n1");
   expect(dumped.code).toBe(0);
-  await expectGaps(dumped, [/lacks the ensemble far/, /reached only n2/, /access rules/]);
+  await expectGaps(dumped, [/lacks the ensemble far/, /reached only n2/]);
+  expect(JSON.parse(dumped.out).accessRules).toEqual(["any"]);
 });
 
 describe.each([
@@ -140,8 +144,6 @@ describe.each([
     await site.stop(...members);
     for (const node of members) await flipObjects(site.path(node), "orders", [...damaged, lockKey("counter", "lost")]);
     await site.start(members);
-    // A backup waits only briefly for the root ensemble, and then warns that it cannot read the access rules.
-    for (const node of site.nodes.values()) await node.ready("root", patient);
 
     const refused = await backup(site);
     expect(JSON.parse(refused.err).error).toMatchObject({

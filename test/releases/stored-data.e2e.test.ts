@@ -63,14 +63,13 @@ describe.each(releases)("the data directory $name of $release", ({ release, name
     const before = fingerprint(dir);
     const verified = await offline("verify", dir, "--json");
     expect(JSON.parse(verified.out)).toMatchObject({ sound: true, closedCleanly: name !== "killed", node: "n1" });
-    const err = sinceFormat5.includes(release)
-      ? expect.stringMatching(/^warning.*lacks the cluster's access rules\n$/)
-      : "";
-    expect(await offline("dump", dir, "--out", file)).toMatchObject({ code: 0, err });
+    const dumped = await offline("dump", dir, "--out", file, "--json");
+    expect(dumped).toMatchObject({ code: 0, err: "" });
+    expect(JSON.parse(dumped.out).accessRules).toEqual(sinceFormat5.includes(release) ? Object.keys(accessRules) : []);
     expect(fingerprint(dir)).toBe(before);
     const { client, quorate } = await startOn(dir);
     const restored = await quorate("restore", file, "--as", "main=main2", "--as", "fixed=fixed2");
-    expect(restored).toMatchObject({ code: 0, err });
+    expect(restored).toMatchObject({ code: 0, err: "" });
     expect(await listed(client, "main2")).toEqual(inMain);
     expect(await client.ensembles()).not.toContain("gone");
   });

@@ -1,5 +1,6 @@
 /** Reads the ensembles, entries and counters from a stopped node's data directory, for a dump. Does not change the directory. */
 import { QuorateError } from "#common/errors";
+import type { AccessRule } from "#protocol/cluster/access";
 import { ensemblesIn, type Members, membersIn, rootEnsemble, ensembleNamed } from "#protocol/cluster/cluster-state";
 import { keyspaceField } from "#protocol/cluster/keyspace";
 import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#protocol/operations/commit";
@@ -40,6 +41,8 @@ export type DumpItem =
 
 export interface Directory {
   readonly cluster: string;
+  /** The access rules that the node knew last. */
+  readonly access: readonly AccessRule[];
   read(): AsyncGenerator<DumpItem>;
   close(): Promise<void>;
 }
@@ -66,10 +69,15 @@ export async function readDirectory(dir: string): Promise<Directory> {
       () => openObjects(files, dir, copy.db, promises),
       () => copy.db.close(),
     );
+    const isPreviousFormat = promises.format === formats.previous;
+    const known = storedKnowledge(isPreviousFormat ? convertManager(metadata.manager) : metadata.manager);
+    // The first release stored no list of rules.
+    const { access = [] }: Partial<Members> = known.state?.members ?? {};
     return {
       cluster: metadata.cluster,
+      access,
       async *read() {
-        yield* readAll(metadata, stored, promises.format === formats.previous);
+        yield* readAll(metadata, known, stored, isPreviousFormat);
         yield* unreadable;
       },
       close: () => runAll([() => stored.close(), () => copy.db.close(), () => temp.close()]),
@@ -94,11 +102,11 @@ export async function findLosses(dir: string, options?: CheckOptions): Promise<r
 }
 
 async function* readAll(
-  { peers, manager, node }: Metadata,
+  { peers, node }: Metadata,
+  known: ReturnType<typeof storedKnowledge>,
   objects: StoredObjects,
   isPreviousFormat: boolean,
 ): AsyncGenerator<DumpItem> {
-  const known = storedKnowledge(isPreviousFormat ? convertManager(manager) : manager);
   const { state } = known;
   const nodes = new Set((state === null ? [] : membersIn(state)).map(({ name }) => name));
   const absent = new Set((state === null ? [] : ensemblesIn(state)).map(({ name }) => name));
@@ -131,9 +139,6 @@ async function* readAll(
   nodes.delete(node);
   if (nodes.size > 0)
     yield { lacks: `the dump lacks any write, and any key of the ring, that reached only ${[...nodes].join(", ")}` };
-  // The first release stored no list of rules.
-  const { access = [] }: Partial<Members> = state?.members ?? {};
-  if (access.length > 0) yield { lacks: "the dump lacks the cluster's access rules" };
 }
 
 /**

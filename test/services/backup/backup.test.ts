@@ -11,7 +11,7 @@ import { RingBackupCalls } from "#services/ring/client/ring-backup";
 import { encodeValue } from "#services/rpc/values/values";
 import type { QuorateClient } from "#services/types/public-types";
 import { clientOf, useOneNode } from "./clients.ts";
-import { entry, recordingJob } from "./jobs.ts";
+import { entry, jumpingClock, recordingJob } from "./jobs.ts";
 import { scratch } from "./steps.ts";
 
 const cluster = useOneNode("b", "a");
@@ -57,7 +57,7 @@ it("saves all entries and counters, and the ring once it has a key, but no locks
     entry("t", 2, { ttlMs: expect.any(Number) }),
     heads[1],
   ];
-  const report = { ensembles: ["a", "b"], entries: 3, omits: [...always, "access"] };
+  const report = { ensembles: ["a", "b"], entries: 3, accessRules: [], omits: always };
   const first = await run();
   expect([first.report, first.lines, first.head?.["format"]]).toEqual([report, lines, 1]);
 
@@ -68,7 +68,7 @@ it("saves all entries and counters, and the ring once it has a key, but no locks
   expect(whole.stages.at(-1)).toEqual(["writing the ring", 1, 4, undefined]);
 
   const omits = [...always, "ring", "access"];
-  expect((await run({ ring: false })).report).toEqual({ ...report, omits });
+  expect((await run({ ring: false })).report).toEqual({ ...report, omits: [...always, "ring"] });
   expect((await run({ ensembles: ["b", "b"] })).report).toEqual({ ensembles: ["b"], entries: 0, omits });
 });
 
@@ -99,27 +99,26 @@ it("closes the spool of the ring if it fails before the ring is written", async 
 });
 
 describe("access rules", () => {
-  it("are saved on request, and are a gap otherwise", async () => {
-    const access = vi.spyOn(client.admin, "access").mockResolvedValue(rules);
-    const { report, head } = await run({ ring: false, access: true });
-    expect([report.accessRules, report.lacks, report.omits, head?.["access"]]).toEqual([
-      ["ada"],
-      undefined,
-      [...always, "ring"],
-      rules,
-    ]);
-    expect((await run({ ring: false })).report.lacks).toEqual([
-      expect.stringContaining("only <backupWithAccess> saves"),
-    ]);
-    expect(access).toHaveBeenLastCalledWith({ timeoutMs: 3000 });
+  it.each<[Partial<BackupPlan>, object]>([
+    [{}, { access: rules }],
+    [{ access: false }, { isProtected: true }],
+    [{ ensembles: ["a"] }, { isProtected: true }],
+    [{ ensembles: ["a"], access: true }, { access: rules }],
+  ])("with the options %j leave %j in the header", async (plan, expected) => {
+    vi.spyOn(client.admin, "access").mockResolvedValue(rules);
+    const { report, head: { access, isProtected } = {} } = await run({ ring: false, ...plan });
+    expect([{ access, isProtected }, report.lacks]).toEqual([expected, undefined]);
   });
 
-  it.each([
-    ["NOT_ENABLED", undefined],
-    ["UNAVAILABLE", [expect.stringContaining("they cannot be read (UNAVAILABLE)")]],
-  ] as const)("that cannot be read, with %s, do not stop the backup", async (code, lacks) => {
+  it.each(["FORBIDDEN", "UNAVAILABLE"] as const)("that cannot be read, with %s, count as rules", async (code) => {
     vi.spyOn(client.admin, "access").mockRejectedValue(new QuorateError(code, "fails"));
-    expect((await run({ ring: false })).report.lacks).toEqual(lacks);
+    const ask = (plan: Partial<BackupPlan>) => run({ ring: false, ...plan }, { clock: jumpingClock() });
+    await expect(ask({})).rejects.toMatchObject({ code, message: expect.stringMatching(/add <noAccess>$/) });
+    for (const plan of [{ access: false }, { ensembles: ["a"] }])
+      expect((await ask(plan)).head).toMatchObject({ isProtected: true });
+    const skipping = ask({ skipUnavailable: true });
+    if (code === "FORBIDDEN") await expect(skipping).rejects.toMatchObject({ code });
+    else expect(await skipping).toMatchObject({ head: { isProtected: true }, report: { lacks: [expect.any(String)] } });
   });
 
   it("are no gap if a bug or the caller stops the backup", async () => {

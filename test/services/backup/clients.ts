@@ -1,6 +1,7 @@
 /** A real client whose calls a test can observe and change. */
 import { afterAll, beforeAll, onTestFinished, vi } from "vitest";
 import { startTestCluster, type TestCluster } from "#api/testing";
+import { internalsOf } from "#services/cluster/client-internals";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { settings } from "#test/support/test-cluster";
 
@@ -14,14 +15,19 @@ export function useOneNode(...ensembles: string[]): () => TestCluster {
   return () => cluster;
 }
 
-/** Returns a client that gives the same object for an ensemble each time. It is closed when the test ends. */
+/**
+ * Returns a client that gives the same object for an ensemble each time, which is also the one that a restore uses, so
+ * no mark stops it. The client is closed when the test ends.
+ */
 export async function clientOf(cluster: TestCluster): Promise<QuorateClient> {
   const client = await cluster.connect();
   onTestFinished(() => client.close());
   const [open, stores] = [client.ensemble.bind(client), new Map<string, EnsembleClient>()];
   vi.spyOn(client, "ensemble").mockImplementation((name) => {
-    if (!stores.has(name)) stores.set(name, open(name));
-    return stores.get(name) as never;
+    const store = stores.get(name) ?? internalsOf(open(name)).pastMark();
+    internalsOf(store).pastMark = () => store;
+    stores.set(name, store);
+    return store as never;
   });
   return client;
 }

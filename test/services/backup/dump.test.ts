@@ -13,7 +13,7 @@ import { streamOf } from "../transfer/sources.ts";
 import { entry, recordingJob } from "./jobs.ts";
 import { scratch, Steps } from "./steps.ts";
 
-const omits = ["locks", "sessions", "access"];
+const omits = ["locks", "sessions"];
 
 async function run(dir: string) {
   const [out, job] = [join(scratch(), "dump"), recordingJob()];
@@ -51,7 +51,12 @@ it("of a real directory leaves out a damaged key and names it, like one whose re
 function finding(items: storeDump.DumpItem[], ring: ringDump.RingDumpItem[] = [], losses: object[] = []): Steps {
   const steps = new Steps();
   const close = steps.of("close", async () => undefined);
-  vi.spyOn(storeDump, "readDirectory").mockResolvedValue({ cluster: "demo", read: () => streamOf(items), close });
+  vi.spyOn(storeDump, "readDirectory").mockResolvedValue({
+    cluster: "demo",
+    access: [],
+    read: () => streamOf(items),
+    close,
+  });
   vi.spyOn(ringDump, "hasRingEntries").mockResolvedValue(ring.some((item) => "key" in item));
   vi.spyOn(ringDump, "readRingEntries").mockReturnValue(streamOf(ring));
   vi.spyOn(storeDump, "findLosses").mockImplementation(
@@ -71,7 +76,7 @@ it("counts its lines, shows its progress, and closes the directory before it che
   const steps = finding([head, counter, { key: "key", value: Uint8Array.of(1), ttlMs: 5 }]);
   const { report, code, lines, job, head: header } = await run("dir");
   expect([report, code, header?.["format"]]).toEqual([
-    { ensembles: ["a"], entries: 2, damaged: 0, omits },
+    { ensembles: ["a"], entries: 2, accessRules: [], damaged: 0, omits },
     undefined,
     1,
   ]);
@@ -91,7 +96,7 @@ it("keeps the deletions of the ring", async () => {
   finding([], [{ key: Buffer.from(encodeRingKey({ bucket: "b", key: "k" })).toString("latin1"), ...write }]);
   const { report, lines } = await run("dir");
   expect([report, lines]).toEqual([
-    { ensembles: [], entries: 0, ringEntries: 1, damaged: 0, omits },
+    { ensembles: [], entries: 0, ringEntries: 1, accessRules: [], damaged: 0, omits },
     [{ ring: ["b", "k"], ...write }],
   ]);
 });

@@ -4,7 +4,7 @@ import { systemClock } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
 import { deletedName } from "#protocol/cluster/root-operations";
 import type { Target } from "#services/backup/keyspaces";
-import { olderUnfinishedKey, unfinishedKey } from "#services/backup/restore-mark";
+import { closingKey, olderUnfinishedKey, unfinishedKey } from "#services/backup/restore-mark";
 import { RestoreTargets, type TargetsOptions } from "#services/backup/restore-target";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
@@ -15,7 +15,7 @@ import { placementFeature } from "#protocol/cluster/placement";
 
 const cluster = useOneNode("a");
 const sha256 = "ab".repeat(32);
-const mark = unfinishedKey(sha256);
+const mark = closingKey(sha256);
 /** On the job's clock it is 1,000 seconds after the start of 2020. */
 const clock = { ...systemClock, wall: () => Date.UTC(2020, 0, 1) + 1_000_000 };
 const saved = (name: string, exists = true, epoch = 1): Target[] => [
@@ -120,6 +120,7 @@ describe("an interrupted restore", () => {
       { [olderUnfinishedKey]: "a user's" },
       ["mark"],
     ],
+    ["release 0.9.0", { [unfinishedKey(sha256)]: sha256 }, {}, ["mark", "unmark"]],
     ["release 0.1.0", { [olderUnfinishedKey]: sha256 }, {}, ["mark", "unmark"]],
   ])("of %s goes on only with continue", async (_, before, kept, expected) => {
     for (const [key, value] of Object.entries({ ...before, k: 1 })) await store.put(key, value);

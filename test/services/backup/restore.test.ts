@@ -7,7 +7,7 @@ import { internalsOf } from "#services/cluster/client-internals";
 import type { DataLine } from "#services/backup/file-format";
 import { restore, type RestorePlan } from "#services/backup/restore";
 import { restoreDataLine } from "#services/backup/restore-data";
-import { unfinishedKey } from "#services/backup/restore-mark";
+import { closingKey, unfinishedKey } from "#services/backup/restore-mark";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { patience } from "#test/support/test-cluster";
 import { clientOf, contentsOf, useOneNode } from "./clients.ts";
@@ -71,7 +71,7 @@ it.each<[RestorePlan, string]>([
   [{ ringOnly: true }, "f has no ring"],
   [{ as: { c: "d" } }, "f has no ensemble c"],
   [{ as: { a: "b" } }, "two ensembles would get the name b: nothing was written"],
-  [{ access: true }, "f has no access rules: only <backupWithAccess> saves them"],
+  [{ access: true }, "f has no access rules: leave out <access>"],
 ])("refuses %o, and closes the file", async (plan, message) => {
   const steps = new Steps();
   let opened = 0;
@@ -137,26 +137,6 @@ describe("the ring", () => {
   });
 });
 
-it("restores access rules only on request, after the data, and replaces none", async () => {
-  const rights = (pattern: string) => ({ read: [], write: [pattern] });
-  const [access, steps] = [{ ada: rights("old/x"), bob: rights("*") }, new Steps()];
-  vi.spyOn(client.admin, "access").mockResolvedValue({ bob: rights("b/") });
-  const setAccess = vi.spyOn(client.admin, "setAccess").mockImplementation(steps.of("rule", async () => undefined));
-  expect(await run([], {}, { access }).report).toEqual({
-    ...nothing,
-    notRestored: ["access rules, which the file has: see <access>"],
-  });
-  a.delete = steps.of("unmark", a.delete.bind(a));
-  expect(await run([head("old")], { access: true, as: { old: "a" } }, { access }).report).toEqual({
-    ...{ ensembles: ["a"], entries: 0, accessRules: ["ada"] },
-    notRestored: ["the access rule of bob, who has another one in this cluster"],
-  });
-  expect([steps.done, setAccess.mock.calls[0]?.slice(0, 2)]).toEqual([
-    ["unmark", "rule"],
-    ["ada", rights("a/x")],
-  ]);
-});
-
 it.each([
   ["NO_SPACE", "NO_SPACE"],
   ["INVALID_ARGUMENT", "CONFIG"],
@@ -169,24 +149,28 @@ it.each([
     message:
       'writing "k" to a failed: refused. The restore of a is not finished: remove the cause, and repeat the <invocation> with <continue>',
   });
-  expect(await contentsOf(a)).toEqual({ [unfinishedKey(sha256)]: sha256 });
+  expect(await contentsOf(a)).toEqual({ [closingKey(sha256)]: sha256 });
   await expect(run(lines).report).rejects.toThrow("go on with <continue>");
   const again = run(lines, { continue: true, members: ["n1"] });
   expect([(await again.report).entries, again.job.warnings, await contentsOf(a)]).toEqual([1, [], { k: 1 }]);
 });
 
-it("names what clients have written meanwhile, keeps it, and restores the rest", async () => {
+it("names what clients have written past the mark, as a leader of 0.9.0 lets them, keeps it, and restores the rest", async () => {
   await client.admin.ensureEnsemble("busy", { members: ["n1"] });
   const busy = client.ensemble("busy");
-  const { report, job } = run([head("busy"), entry("k", 1), { counter: "c", count: 4 }, entry("rest", 2)]);
-  const [create, counter] = [busy.create.bind(busy), busy.counter("c")];
+  const { report, job, sha256 } = run([head("busy"), entry("k", 1), { counter: "c", count: 4 }, entry("rest", 2)]);
+  const [create, { restoreCount }] = [busy.create.bind(busy), internalsOf(busy)];
   busy.create = async (key, ...rest) => (key === "k" && (await busy.put(key, "theirs")), create(key, ...rest));
-  internalsOf(busy).ensembleOf = async () => (await counter.add(1), "busy");
+  internalsOf(busy).restoreCount = async (line, call) => {
+    await busy.delete(closingKey(sha256));
+    await busy.counter("c").add(1);
+    return restoreCount(line, call);
+  };
   const error = (await report.catch((cause: unknown) => cause)) as QuorateError;
   expect([error.code, job.warnings]).toEqual(["PRECONDITION_FAILED", []]);
   for (const part of ['the key "k" of busy', 'the counter "c" of busy', "Everything else is restored"])
     expect(error.message).toContain(part);
-  expect([await contentsOf(busy), await counter.get()]).toEqual([{ k: "theirs", rest: 2 }, 5]);
+  expect([await contentsOf(busy), await busy.counter("c").get()]).toEqual([{ k: "theirs", rest: 2 }, 5]);
 });
 
 describe("the writes in flight", () => {
@@ -212,7 +196,12 @@ describe("the writes in flight", () => {
 
 describe("one line", () => {
   const write = (line: DataLine, isContinued = false) =>
-    restoreDataLine(client.ensemble("counts"), line, isContinued, recordingJob(), []);
+    restoreDataLine(
+      { name: "counts", stores: [client.ensemble("counts")], receivers: [] },
+      line,
+      isContinued,
+      recordingJob(),
+    );
 
   it("can be written twice, and is written again if a client deletes its key", async () => {
     const store = client.ensemble("counts");
@@ -250,7 +239,7 @@ it("health warns of an ensemble for as long as it has the mark of a restore, and
   const [older, newer] = ["0".repeat(64), "f".repeat(64)];
   await Promise.all([a.put(unfinishedKey(older), older), b.put(unfinishedKey("1 of a user"), 1)]);
   await a.delete(unfinishedKey(older));
-  await a.put(unfinishedKey(newer), newer);
+  await a.put(closingKey(newer), newer);
   const found = async () => {
     const { healthy, warnings } = await client.health();
     return {
@@ -259,6 +248,6 @@ it("health warns of an ensemble for as long as it has the mark of a restore, and
     };
   };
   await expect.poll(found, patience).toEqual({ healthy: true, of: ["a"] });
-  await a.delete(unfinishedKey(newer));
+  await a.delete(closingKey(newer));
   await expect.poll(found, patience).toEqual({ healthy: true, of: [] });
 });

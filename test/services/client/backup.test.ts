@@ -60,8 +60,8 @@ describe("a round trip", () => {
     const [path, stages]: [string, BackupProgress[]] = [join(directory, "all.backup"), []];
     const out = createWriteStream(path, "utf16le");
     const report = await client.backup(out, { onProgress: (progress) => stages.push(progress) });
-    const omits = ["locks", "sessions", "access"];
-    expect(report).toEqual({ ensembles: ["main"], entries: 3, ringEntries: 1, omits });
+    const omits = ["locks", "sessions"];
+    expect(report).toEqual({ ensembles: ["main"], entries: 3, ringEntries: 1, accessRules: [], omits });
     expect(out.closed).toBe(true);
     expect(stages.findLast(({ stage }) => stage === "writing main")).toMatchObject({ entries: 3 });
     const [, other] = await ownCluster(1, []);
@@ -110,9 +110,9 @@ describe("a round trip", () => {
     expect(await caller.ensemble("main").list({}, patient).toArray()).toMatchObject([{ key: "k", value: 1 }]);
   });
 
-  it("obeys access rules, and saves them only on request", async () => {
+  it("obeys access rules, and saves them", async () => {
     const [own, admin] = await ownCluster(1, ["main"]);
-    const { user = "default" } = own.clientOptions;
+    const { user = "any" } = own.clientOptions;
     await admin.admin.setAccess(user, { read: [], write: ["*"] });
     await admin.admin.setAccess("operator", { read: [], write: ["*"] });
     const [operator, guest] = await Promise.all([
@@ -121,12 +121,8 @@ describe("a round trip", () => {
     ]);
     await expectFailure(guest.backup(sink()), "FORBIDDEN", "guest");
     await expectFailure(guest.restore(Readable.from(saved)), "FORBIDDEN", "guest");
-    const warnings: string[] = [];
-    const { lacks } = await operator.backup(sink(), { onWarning: (text) => warnings.push(text) });
-    expect(warnings).toEqual([expect.stringContaining("only a backup with the option access saves")]);
-    expect(lacks).toEqual(warnings);
     const [, other] = await ownCluster(1, []);
-    await other.restore(Readable.from(await bytesOf(operator, { access: true })), { access: true });
+    await other.restore(Readable.from(await bytesOf(operator)), { access: true });
     expect(await other.admin.access()).toEqual(await operator.admin.access());
   });
 
@@ -134,7 +130,7 @@ describe("a round trip", () => {
     const path = fileURLToPath(new URL(`../../fixtures/releases/${name}`, import.meta.url));
     const count = (pattern: RegExp): number => readFileSync(path, "utf8").match(pattern)?.length ?? 0;
     const [, other] = await ownCluster(1, []);
-    const { entries, ringEntries = 0 } = await other.restore(createReadStream(path));
+    const { entries, ringEntries = 0 } = await other.restore(createReadStream(path), { access: false });
     expect([entries, ringEntries]).toEqual([count(/^\{"(key|counter)"/gm), count(/^\{"ring"/gm)]);
     expect(await other.ensemble("main").counter("visits").get()).toBe(42);
   });
@@ -246,7 +242,6 @@ describe("restore", () => {
     [{ as: { other: "b" } }, "the source stream has no ensemble other"],
     [{ members: ["n1", "n1"] }, "twice"],
     [{ ringOnly: true, ring: false }, "the option ringOnly contradicts the option ring: false"],
-    [{ access: true }, "has no access rules"],
   ])("refuses the options %j", (options, text) =>
     expectFailure(client.restore(Readable.from(saved), options as never), "INVALID_ARGUMENT", text),
   );

@@ -1,16 +1,14 @@
 // @module-tag slow
 /** "Warnings" in docs/reference/API.md: each cause warns once, and a deliberate use is silent. */
-import { Readable } from "node:stream";
 import fc from "fast-check";
 import Keyv from "keyv";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { KeyvQuorate } from "#api/keyv";
 import { syncMirror } from "#api/quorate";
 import { useCommandLine } from "#test/cli/in-process";
-import { backupText } from "#test/services/backup/jobs";
 import { patience } from "#test/support/test-cluster";
 
-const { cluster, quorate, save } = useCommandLine("e", "restored");
+const { cluster } = useCommandLine("e");
 const warnings: string[] = [];
 const once = (words: string) => [expect.stringContaining(words)];
 
@@ -127,31 +125,5 @@ describe("Keyv", () => {
     };
     const cache = new Keyv({ store: new KeyvQuorate(standIn as never) });
     expect([await cache.set("alice", 1), await cache.get("alice")]).toEqual([true, 1]);
-  });
-});
-
-describe("access rules", () => {
-  const rules = { access: { alice: { read: ["*"], write: [] } } };
-  const backupOf = (header: object, lacks?: string[]) =>
-    backupText([{ ensemble: "restored", members: ["n1"], epoch: 1.8e9 }], header, lacks).text;
-
-  it.each([
-    ["has rules", true, backupOf(rules), {}],
-    ["lacks its cluster's rules", true, backupOf({}, ["the dump lacks the cluster's access rules"]), {}],
-    ["has rules that are not wanted", false, backupOf(rules), { access: false }],
-    ["had no rules", false, backupOf({ access: {} }), {}],
-    ["may have had rules", false, backupOf({}, ["the backup lacks the cluster's access rules, if it has any"]), {}],
-  ])("the restore of a backup that %s warns: %s", async (_, warns, text, options) => {
-    await (await newClient()).restore(Readable.from([text]), options);
-    expect(warnings).toEqual(warns ? once("everybody may read") : []);
-  });
-
-  it("the command warns of that in words or in its report, unless it has --no-access", async () => {
-    const file = save("rules.backup", backupOf(rules));
-    expect(await quorate("restore", file)).toMatchObject({ code: 0, err: once("everybody may read")[0] });
-    const { out, ...rest } = await quorate("restore --json", file);
-    expect(rest).toEqual({ code: 0, err: "" });
-    expect(JSON.parse(out).warnings).toEqual(once("everybody may read"));
-    expect(await quorate("restore --no-access", file)).toMatchObject({ code: 0, err: "" });
   });
 });

@@ -28,6 +28,36 @@ async function backUp(site: Site, block = commandsOf(backups, "Back up and resto
 const keysOf = async (site: Site, ensemble: string, prefix = ""): Promise<string[]> =>
   (await surely(() => site.ledger.client.ensemble(ensemble).list({ prefix }).toArray())).map(({ key }) => key);
 
+/**
+ * Lets a user without a rule read saved keys until the returned function is called.
+ * That function returns all outcomes: the values, and the codes of errors.
+ */
+async function pry(site: Site): Promise<() => Promise<unknown[]>> {
+  const guest = await connect({ cluster: "shop", servers: site.natsUrl, user: "guest" });
+  const outcomes = new Set<unknown>();
+  const state = { isOver: false };
+  const note = (read: Promise<unknown>) =>
+    read.catch(({ code }: { code: string }) => code).then((one) => outcomes.add(one));
+  const read = async () => {
+    const orders = guest.ensemble("orders");
+    await note(orders.get("greeting", { timeoutMs: 1000 }).then((entry) => entry?.value));
+    await note(orders.list({ prefix: "ledger/" }, { timeoutMs: 1000 }).toArray());
+  };
+  const reading = (async () => {
+    while (!state.isOver) await read();
+  })();
+  onTestFinished(() => ((state.isOver = true), guest.close()));
+  return async () => {
+    state.isOver = true;
+    await reading;
+    await eventually("the guest is refused", async () => (await read(), outcomes.has("FORBIDDEN")));
+    return [...outcomes];
+  };
+}
+
+/** A read that a node has not answered gives no data either. */
+const refusals = ["FORBIDDEN", "NO_SUCH_ENSEMBLE", "UNAVAILABLE", "TIMEOUT"];
+
 async function tokenOf(site: Site, ensemble: string): Promise<bigint> {
   const lock = await surely(() => site.ledger.client.ensemble(ensemble).acquire("token", { timeoutMs: 60_000 }));
   await lock.release();
@@ -107,7 +137,8 @@ it(
     } finally {
       await wire.close();
     }
-    expect(await keysOf(site, "orders2")).not.toContain("ledger/ttl/stock-10");
+    const halfRestored = site.ledger.client.ensemble("orders2");
+    await expect(halfRestored.get("ledger/ttl/stock-10", { timeoutMs: 5000 })).rejects.toThrow("--continue");
     await site.run(...blocks);
     expect(await site.ledger.auditCopy("orders2", from)).toEqual([]);
     expect(await keysOf(site, "orders2", "quorate")).toEqual([]);
@@ -116,14 +147,19 @@ it(
 );
 
 it(
-  "The whole cluster is lost: only the writes since the backup are lost",
+  "The whole cluster is lost: only the writes since the backup are lost, and a user without a rule reads nothing",
   procedure(backups, "The whole cluster is lost", async (site, blocks) => {
+    const before = await pry(site);
     const from = await backUp(site);
+    expect(refusals).toEqual(expect.arrayContaining(await before()));
     await site.destroy("n1", "n2", "n3");
     site.ledger.excuse(savedKinds, from, site.ledger.now());
     await site.run(blocks[0]);
     expect(await site.ledger.endOfWatch()).toContain("SPLIT_CLUSTER");
+    const after = await pry(site);
+    await expect(site.runLines([blocks[1].lines[0].replace(" --access", "")])).rejects.toThrow(/--no-access.*CONFIG/s);
     await site.run(...blocks.slice(1));
+    expect(refusals).toEqual(expect.arrayContaining(await after()));
     site.ledger.excuseFailures("SPLIT_CLUSTER");
   }),
 );
@@ -146,16 +182,16 @@ it("The whole cluster is lost: the application may call ensureEnsemble and watch
 });
 
 it(
-  "With requireAccessRules: the operator's rule lets the restore write",
-  procedure(backups, "With requireAccessRules", async (site, blocks) => {
-    const [creation, restore] = commandsOf(backups, "The whole cluster is lost");
+  "The operator has no rule: a new one lets the restore write, also with requireAccessRules",
+  procedure(backups, "The operator has no rule", async (site, blocks) => {
+    const [creation] = commandsOf(backups, "The whole cluster is lost");
     const from = await backUp(site);
     await site.destroy("n1", "n2", "n3");
     site.ledger.excuse(savedKinds, from, site.ledger.now());
     await site.runLines(
       creation.lines.map((line) => line.replace(/^quorate node/, "$& --set requireAccessRules=true")),
     );
-    await expect(site.runLines(restore.lines.slice(0, 1))).rejects.toThrow(/requireAccessRules.*FORBIDDEN/s);
+    await expect(site.runLines([blocks[0].lines[1]])).rejects.toThrow(/ops may not write.*FORBIDDEN/s);
     await site.run(...blocks);
     site.ledger.excuseFailures("SPLIT_CLUSTER");
     await site.runLines(["quorate cluster access --open --cluster shop"]);
@@ -172,7 +208,6 @@ it(
     await site.kill("n1");
     await site.destroy("n2", "n3");
     site.ledger.excuse(savedKinds, from, site.ledger.now());
-    site.ledger.excuse(["rules"], 0, site.ledger.now());
     await site.run(...blocks);
   }),
 );

@@ -44,6 +44,7 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   },
   [backups]: {
     Backups: { reference: "It introduces the page." },
+    "Access rules": { reference: "It lists options. See test/services/backup/killed-restore.sim.test.ts." },
     "Fencing tokens after a restore": { reference: "It explains when a restore needs one more flag." },
     "A better file is kept": { reference: "It lists what a backup does by itself. See test/cli/kept-backups.test.ts." },
     "What a backup can lack": { reference: "It lists the warnings of a backup." },
