@@ -1,4 +1,4 @@
-/** `quorate cluster recover`: makes one member's data the truth, in one ensemble or in all that have lost their majority. */
+/** `quorate cluster recover`: goes on with the data of the surviving members, in one ensemble or in all that have lost their majority. */
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
@@ -20,11 +20,14 @@ const recoveriesAtOnce = 16;
 
 export const recoverCommand: ClusterCommand = {
   name: "recover",
-  does: "when most members are gone for good: make one node's data the truth. Writes can be lost",
+  does: "when most members are gone for good: go on with the data of the running ones. Writes can be lost",
   takes: [["[ensemble]", "its name"]],
   shape: (command) =>
     command
-      .option("--node <node>", "the node whose data stays; with --all by default the newest copy of each ensemble")
+      .option(
+        "--node <node>",
+        "the node that becomes the only member; with --all by default one of each ensemble's survivors",
+      )
       .option("--all", "recover every ensemble that has lost its majority, root first")
       .option("--empty", "an ensemble or shard of which no copy answers starts again without data")
       .option("-y, --yes", "the warning was read: do it"),
@@ -57,7 +60,7 @@ export const discardCommand: ClusterCommand = {
 const restoreAdvice = (names: readonly string[]): string =>
   `To get the data of a backup back, call quorate restore FILE --merge ${names.map((name) => `--only ${name}`).join(" ")}`;
 
-/** What an operator must know before the data of one node becomes the truth. */
+/** What an operator must know before the lost members' data is given up. */
 async function recover(
   client: QuorateClient,
   ensemble: string,
@@ -75,9 +78,11 @@ async function recover(
   const present = peers.filter(({ state }) => state !== "offline").map((peer) => peer.node);
   if (present.length > 0 && !present.includes(node))
     throw new UsageError(`${node} holds no data of ${ensemble}. Nodes that do: ${present.join(", ")}`);
-  const others = [...new Set(views.flat().map(nodeOf))].filter((other) => other !== node).sort();
+  const others = [...new Set(views.flat().map(nodeOf))]
+    .filter((other) => other !== node && !present.includes(other))
+    .sort();
   const warning =
-    `this makes ${node} the only member of ${ensemble}, with the data that it has. ` +
+    `this makes ${node} the only member of ${ensemble}, with the data of the running members. ` +
     `Writes that only ${others.join(", ") || "others"} held are lost, and deleted keys can return. ` +
     "Do it only when those members are gone for good.";
   if (yes !== true) await warn(terminal, warning);
@@ -108,17 +113,20 @@ async function recoverAll(client: QuorateClient, options: ClusterFlags, terminal
   if (recoveries.length + withoutCopy.length === 0)
     throw new QuorateError("INVALID_ARGUMENT", "no ensemble has lost its majority: there is nothing to recover");
   const warning =
-    `this makes one node the only member of ${formatList(recoveries.map(({ ensemble }) => ensemble))}, with the data that it has. ` +
+    `this makes one node the only member of ${formatList(recoveries.map(({ ensemble }) => ensemble))}, with the data of the running members. ` +
     (emptied.length > 0 ? `All data of ${formatList(emptied)} is given up. ` : "") +
-    "Writes that only the other members held are lost, and deleted keys can return. Do it only when those are gone for good.";
+    "Writes that only the absent members held are lost, and deleted keys can return. Do it only when those are gone for good.";
   if (yes !== true && recoveries.length > 0) await warn(terminal, warning);
   const failures = await recoverEach(client, recoveries, options, new Progress(terminal, options));
   const left = [...failures.keys(), ...withoutCopy];
   if (left.length > 0) {
-    const [cause = `no copy answers${node === undefined ? "" : ` on ${node}`}`] = failures.values();
+    const [failure] = failures.values();
+    const cause =
+      failure === undefined ? `no copy answers${node === undefined ? "" : ` on ${node}`}` : messageOf(failure);
+    const code = failure instanceof QuorateError ? failure.code : "UNKNOWN_OUTCOME";
     const count = `${recoveries.length - failures.size} of ${recoveries.length + withoutCopy.length} ensembles were recovered`;
     throw new QuorateError(
-      failures.size > 0 ? "UNKNOWN_OUTCOME" : "UNAVAILABLE",
+      failures.size > 0 ? code : "UNAVAILABLE",
       `${count}, but not ${formatList(left)}: ${cause}${
         failures.size > 0
           ? ""
@@ -145,19 +153,19 @@ function withoutCopyAdvice(lost: readonly string[], kept: readonly (readonly [st
   return `${useOlder}. If all copies are gone for good, add --empty, and then restore a backup with --only and --merge`;
 }
 
-/** @returns the message of each failure, by ensemble. */
+/** @returns the error of each failure, by ensemble. */
 async function recoverEach(
   client: QuorateClient,
   recoveries: readonly Recovery[],
   { timeout }: ClusterFlags,
   progress: Progress,
-): Promise<ReadonlyMap<string, string>> {
-  const failures = new Map<string, string>();
+): Promise<ReadonlyMap<string, unknown>> {
+  const failures = new Map<string, unknown>();
   let ended = 0;
   const work = async (queue: Iterable<Recovery>): Promise<void> => {
     for (const { ensemble, node, isEmpty } of queue) {
       const call = isEmpty === true ? internalsOf(client.admin).recoverEmpty : client.admin.recover;
-      await call(ensemble, node, within(timeout)).catch((error: unknown) => failures.set(ensemble, messageOf(error)));
+      await call(ensemble, node, within(timeout)).catch((error: unknown) => failures.set(ensemble, error));
       ended += 1;
       progress.show(ended / recoveries.length);
     }

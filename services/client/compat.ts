@@ -1,6 +1,12 @@
 /** Makes up for what nodes of earlier releases do not report. */
 import type { Finding, Findings } from "#protocol/cluster/health";
+import type { Versions } from "#protocol/cluster/features";
 import type { Located } from "#protocol/messages";
+
+/** A node up to 0.9.0 recovers an ensemble from its own copy alone. */
+export function mergesSurvivors(versions: Versions | null | undefined): boolean {
+  return !/^(?:0\.\d\.|$)/.test(versions?.release ?? "");
+}
 
 /**
  * Nodes of earlier releases send no list. Their states stand in for it, so that a rolling upgrade can wait for the

@@ -15,8 +15,8 @@ import { formatList } from "#protocol/cluster/root-operations";
 import { initialFact, noPromise } from "#protocol/consensus/fact";
 import { withEmptiedAt } from "#protocol/consensus/recovery";
 import { newestView } from "#protocol/consensus/views";
-import { type EnsembleName, type NodeName, nodeOf, peerLabel } from "#protocol/identifiers";
-import type { Storage } from "#protocol/ports";
+import { type EnsembleName, type NodeName, nodeOf, type PeerId, peerLabel } from "#protocol/identifiers";
+import type { Clock, Storage } from "#protocol/ports";
 import type { Manager } from "../cluster/manager/manager.ts";
 import type { ObsoleteCopies } from "./obsolete-copies.ts";
 import type { PeerSet } from "./peer-set.ts";
@@ -24,6 +24,7 @@ import { problemOf } from "./status.ts";
 import type { NodeWaits } from "./readiness.ts";
 
 export interface CommandPorts {
+  readonly clock: Clock;
   readonly storage: Storage;
   manager(): Manager | undefined;
   /** Returns null while the manager is not running. */
@@ -153,11 +154,33 @@ export class PeerCommands {
     manager?.report({ ...emptyState(state.id, true), ensembles: [{ ...info, vsn, views, leader: "", options }] });
   }
 
-  /** Resolves when the peer serves as the only member. @throws QuorateError as `PeerSet.recover`, and UNKNOWN_OUTCOME */
-  async recover(ensemble: EnsembleName, timeoutMs: number, mayBeEmpty: boolean): Promise<void> {
-    if (this.#peers.hasRecord(ensemble) && !mayBeEmpty) this.#peers.recover(ensemble);
+  /**
+   * Resolves when the peer serves as the only member.
+   * @param survivors the other running peers of the ensemble, whose writes are kept.
+   * @throws QuorateError as `SurvivorMerge.run` and `PeerSet.recover`, and UNKNOWN_OUTCOME
+   */
+  async recover(
+    ensemble: EnsembleName,
+    survivors: readonly PeerId[],
+    timeoutMs: number,
+    mayBeEmpty: boolean,
+  ): Promise<void> {
+    const { clock } = this.#ports;
+    const deadlineMs = clock.now() + timeoutMs;
+    let epoch = 0;
+    if (survivors.length > 0) {
+      const host = this.#peers.hasRecord(ensemble) ? this.#peers.get(ensemble) : undefined;
+      if (host === undefined)
+        throw new QuorateError(
+          "NO_SUCH_ENSEMBLE",
+          `${this.#node} runs no replica of ${ensemble}: recover it on ${survivors.map(nodeOf).join(" or ")}`,
+        );
+      epoch = await host.mergeSurvivors(survivors, deadlineMs);
+    }
+    if (this.#peers.hasRecord(ensemble) && !mayBeEmpty) this.#peers.recover(ensemble, epoch);
     else if (this.#peers.get(ensemble)?.gate.serving !== true) this.#adopt(ensemble, mayBeEmpty);
-    if (await this.#waits.untilTimeout(() => this.#peers.get(ensemble)?.gate.serving === true, timeoutMs)) return;
+    const isServing = (): boolean => this.#peers.get(ensemble)?.gate.serving === true;
+    if (await this.#waits.untilTimeout(isServing, Math.max(1, deadlineMs - clock.now()))) return;
     const peer = this.#peers.get(ensemble);
     const cause = (peer && problemOf(peer)) ?? "its peer does not run";
     const message = `${this.#node} does not serve ${ensemble} after ${timeoutMs} ms: ${cause}. The recovery goes on; read the log of ${this.#node}`;

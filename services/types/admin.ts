@@ -165,12 +165,12 @@ export interface AdminClient {
    */
   stepDown(ensemble: EnsembleName, options?: StepDownOptions): Promise<void>;
   /**
-   * Recovers an ensemble that has permanently lost its quorum, by making the replica on `node` its only member. Writes
-   * that only other replicas had are lost, and deleted keys can reappear. A placed ensemble gets its replicas back by
-   * itself, and a pinned one with `updateMembers`. Resolves when the node serves the ensemble. The default timeout is
-   * 60,000 ms.
+   * Recovers an ensemble that has permanently lost its quorum, by making the replica on `node` its only member. That
+   * replica first takes over the writes of all other running ones. Writes that no running replica has are lost, and the
+   * keys that they deleted reappear. A placed ensemble gets its replicas back by itself, and a pinned one with
+   * `updateMembers`. Resolves when the node serves the ensemble. The default timeout is 60,000 ms.
    * @throws QuorateError INVALID_ARGUMENT if the ensemble has a leader; NO_SUCH_ENSEMBLE if the node has no replica of
-   *   it.
+   *   it; UNAVAILABLE, NO_SPACE, CONFIG or CORRUPT if the writes of another running replica cannot be kept.
    */
   recover(ensemble: EnsembleName, node: NodeName, options?: CallOptions): Promise<void>;
 }

@@ -12,6 +12,7 @@ import { placement } from "./placement/placement.ts";
 import { handoff } from "./ring/handoff.ts";
 import { ring } from "./ring/quorums.ts";
 import { sharers } from "./sharers.ts";
+import { survivors } from "./survivors.ts";
 import { wipes } from "./wipes.ts";
 import { type WorkloadName, workloadNames } from "./names.ts";
 import type { WorkloadKind } from "./workload.ts";
@@ -30,6 +31,7 @@ export const catalogue: Readonly<Record<WorkloadName, WorkloadKind>> = {
   placement,
   operator,
   load,
+  survivors,
 };
 
 export function shapesCluster(name: WorkloadName): boolean {

@@ -13,5 +13,6 @@ export const workloadNames = [
   "placement",
   "operator",
   "load",
+  "survivors",
 ] as const;
 export type WorkloadName = (typeof workloadNames)[number];
