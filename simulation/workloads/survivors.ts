@@ -80,7 +80,8 @@ class Survivors implements Workload {
     const from = kept.filter(() => random.chance(0.8));
     const endLoss = cluster.network.rules.add({
       pick: { from, kinds: ["exchange"] },
-      selects: ({ messages }) => messages.every((one) => one.type !== "exchange" || (!one.sync && one.ensemble !== cluster.home)),
+      selects: ({ messages }) =>
+        messages.every((one) => one.type !== "exchange" || (!one.sync && one.ensemble !== cluster.home)),
       act: "lose",
     });
     for (let round = random.between(2, 4); round > 0; round -= 1) await this.#age(kept[round % 2] ?? "", random);

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** PROTOCOL R34: a recovery keeps the writes of every running survivor, or refuses. */
 import { expect, test } from "vitest";
 import { loseKey } from "#test/support/stored";
