@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { withoutCommands } from "#common/ci-commands";
 import type { AnyStateMachine } from "xstate";
 import { UsageError } from "#common/coded-error";
-import { CoverageRecorder, type Recorded } from "#coverage/coverage";
+import { CoverageRecorder, type Recorded } from "#coverage/record/recorder";
 import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { type Terminal, toJson } from "../terminal/output.ts";
 import { isStream, maxDocumentBytes, readInput } from "#common/input/input-files";

@@ -1,8 +1,11 @@
 /** Prints what `quorate coverage FILE...` has planned, in the format that `--report` names. */
 import { withoutCommands } from "#common/ci-commands";
 import { UsageError } from "#common/coded-error";
-import { type CoverageItem, type Report, toHtml, toJUnit, toText } from "#coverage/coverage";
-import { differenceLines, printable } from "#coverage/emit/text-report";
+import type { CoverageItem } from "#coverage/plan/cover";
+import type { Report } from "#coverage/emit/report";
+import { toHtml } from "#coverage/emit/html-report";
+import { toJUnit } from "#coverage/emit/junit-report";
+import { differenceLines, printable, toText } from "#coverage/emit/text-report";
 import { firstModel, generateTests, isBinding, openProject, type Result } from "#coverage/project/generate";
 import type { GivenOptions } from "#coverage/project/job";
 import { chartDefinition } from "#visualizer/chart/definition";

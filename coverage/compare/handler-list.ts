@@ -3,7 +3,7 @@
  * so they cannot show what the other states gain or lose when a handler moves.
  */
 import { isWithin } from "../chart.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { SearchedPlan } from "../plan/plan.ts";
 import { type Handler, Handlers } from "./handlers.ts";
 
 /** A handler at the time when the file was written. The list has the `targets` of inherited handlers only. */
@@ -48,13 +48,13 @@ function linesOf(source: string, handlers: Handlers): string[] {
 }
 
 /** Appends the list to a file. */
-export function withHandlers(text: string, plan: Plan): string {
+export function withHandlers(text: string, plan: SearchedPlan): string {
   const handlers = new Handlers(plan);
   const lines = ["", ...handlers.chart.states.map(({ path }) => path)].flatMap((path) => linesOf(path, handlers));
   return lines.length === 0 ? text : [text, heading, ...lines, ""].join("\n");
 }
 
-/** Returns the list of a file. Files up to 0.6.0 have none. */
+/** Returns the list of a file. A chart without states or handlers has none. */
 export function handlersIn(text: string): HandlerList | undefined {
   const [, list] = new RegExp(String.raw`^${heading}((?:\n// [- ] .*)*)`, "m").exec(text.replaceAll("\r", "")) ?? [];
   if (list === undefined) return undefined;

@@ -4,7 +4,7 @@ import { triggerOf } from "../emit/transition-names.ts";
 import { referencesOf } from "../infer/closures.ts";
 import { isPlain } from "../infer/recording-proxy.ts";
 import { matches } from "../plan/declared.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { SearchedPlan } from "../plan/plan.ts";
 
 /** All transitions that one state declares for one event, timer or outcome of an actor. */
 export interface Handler {
@@ -60,7 +60,7 @@ export class Handlers {
   readonly #seen = new Map<string, Set<string>>();
 
   /** @param chart a copy of the plan's chart. `areAlike` needs one whose actions no tracer has wrapped. */
-  constructor({ graph, tests }: Plan, chart: Chart = graph.chart) {
+  constructor({ graph, tests }: SearchedPlan, chart: Chart = graph.chart) {
     this.chart = chart;
     this.all = handlersOf(chart);
     for (const { world, edges = [] } of graph.nodes.values())

@@ -3,7 +3,7 @@ import { activePaths } from "../chart.ts";
 import { isPlain } from "../infer/recording-proxy.ts";
 import { valueAt } from "../infer/samples.ts";
 import { configurationOf } from "../plan/items.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { SearchedPlan } from "../plan/plan.ts";
 import { repeat } from "../run/run.ts";
 import { isEqual, matches } from "../values.ts";
 import type { Stepper, World } from "../world.ts";
@@ -43,7 +43,7 @@ export function isIn(world: World, paths: readonly string[]): boolean {
 }
 
 /** Takes the steps of a plan again, because a snapshot belongs to one copy of the machine. */
-export function worldsOf({ tests }: Plan, stepper: Stepper): World[] {
+export function worldsOf({ tests }: SearchedPlan, stepper: Stepper): World[] {
   const planned = tests.flatMap(({ input, start, steps }) => {
     const first = stepper.start(input, start);
     if (first.error !== null) return [];

@@ -6,7 +6,7 @@ import type { Chart, TransitionInfo } from "../chart.ts";
 import { printable } from "../emit/text-report.ts";
 import { describeTransition } from "../emit/transition-names.ts";
 import { item } from "../plan/items.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { SearchedPlan } from "../plan/plan.ts";
 import { Proofs } from "../plan/proofs.ts";
 
 const heading = "// Transitions without a test:";
@@ -16,7 +16,7 @@ export const listedName = (chart: Chart, transition: TransitionInfo): string =>
   printable(describeTransition(chart, { ...transition, guarded: false })).trim();
 
 /** Adds the list to the comments with which a file begins. */
-export function withUntested(text: string, { graph: { chart }, tests }: Plan): string {
+export function withUntested(text: string, { graph: { chart }, tests }: SearchedPlan): string {
   const covered = new Set(tests.flatMap(({ covers }) => covers));
   const proofs = new Proofs(chart);
   const lines = chart.transitions
@@ -25,8 +25,8 @@ export function withUntested(text: string, { graph: { chart }, tests }: Plan): s
   return text.replace(/^(\/\/.*\n)*/, (header) => `${header}${heading}${lines.join("") || " none."}\n`);
 }
 
-/** Returns the list of a file. Files up to 0.6.0 have none. */
-export function untestedIn(text: string): string[] | undefined {
-  const [, lines] = new RegExp(String.raw`^${heading}.*((?:\r?\n// - .*)*)`, "m").exec(text) ?? [];
-  return lines?.split(/\r?\n\/\/ - /).slice(1);
+/** Returns the list of a file. */
+export function untestedIn(text: string): string[] {
+  const [, lines = ""] = new RegExp(String.raw`^${heading}.*((?:\r?\n// - .*)*)`, "m").exec(text) ?? [];
+  return lines.split(/\r?\n\/\/ - /).slice(1);
 }

@@ -6,7 +6,7 @@ import type { AnyNode } from "acorn";
 import { isBuiltInAction } from "#common/xstate-internals";
 import { withAncestors, type Chart } from "../chart.ts";
 import { parseFunction } from "../infer/syntax.ts";
-import type { Plan, PlanStep } from "../plan/plan.ts";
+import type { SearchedPlan, PlanStep } from "../plan/plan.ts";
 import { isAnonymous } from "../run/known-behaviour.ts";
 
 /** Whether a statement or expression does nothing but log. */
@@ -78,7 +78,7 @@ export function inlineActionsOf({ taken, expect }: PlanStep, before: readonly st
  * @param lines the `file:line` of the states by path
  */
 export function inlineNotices(
-  { graph: { chart } }: Plan,
+  { graph: { chart } }: SearchedPlan,
   names: Readonly<Record<string, string>>,
   lines: ReadonlyMap<string, string>,
 ): string[] {

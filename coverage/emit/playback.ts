@@ -1,6 +1,6 @@
 /** Converts the tests of a plan to plain data, which the inspector plays back on the diagram. */
 import { writtenTests } from "./emit.ts";
-import type { Expectation, Plan, PlanStep } from "../plan/plan.ts";
+import type { Expectation, SearchedPlan, PlanStep } from "../plan/plan.ts";
 import { describeEffect } from "../run/test-chart.ts";
 import { literal } from "../values.ts";
 
@@ -24,7 +24,7 @@ export interface PlayedStep {
   readonly now: Readonly<Record<string, string>>;
 }
 
-export function playedTests(plan: Plan): PlayedTest[] {
+export function playedTests(plan: SearchedPlan): PlayedTest[] {
   const { actors } = plan.graph.chart;
   const seen = ({ states, effects, changes }: Expectation): Pick<PlayedStep, "states" | "does" | "now"> => ({
     states,

@@ -3,7 +3,7 @@ import { withAncestors } from "../chart.ts";
 import type { Finding } from "../check/finding.ts";
 import type { CoverageItem, CriterionCoverage } from "../plan/cover.ts";
 import type { MutationReport } from "../mutate/mutate.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { SearchedPlan } from "../plan/plan.ts";
 import { describeTransition } from "./transition-names.ts";
 import type { Difference } from "../run/difference.ts";
 import type { RunResult } from "../run/run.ts";
@@ -72,7 +72,7 @@ export interface Report {
 
 /** @param parts `places` has the `file:line` of transitions, by their ids. */
 export function report(
-  plan: Plan,
+  plan: SearchedPlan,
   parts: {
     readonly run?: RunResult | undefined;
     readonly mutation?: MutationReport | undefined;

@@ -8,7 +8,7 @@ import type * as XStateGraph from "xstate/graph";
 import { leafPaths, withAncestors } from "../chart.ts";
 import { beat } from "../heartbeat.ts";
 import { attempt } from "../infer/recording-proxy.ts";
-import { Walk, type Plan, type PlanTest } from "../plan/plan.ts";
+import { Walk, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
 import { RepeatableRandom } from "../random.ts";
 import { keyOf } from "../values.ts";
 import { messageOf, nextDueMs, type AnyEvent } from "../world.ts";
@@ -27,14 +27,14 @@ const maxSimplePaths = 400;
 /** The iteration limit that is passed to xstate/graph. */
 const maxGraphSteps = 1_000_000;
 
-export function baselineSuites(plan: Plan, seed = 1): Suite[] {
+export function baselineSuites(plan: SearchedPlan, seed = 1): Suite[] {
   return [graphSuite(plan, "shortest"), graphSuite(plan, "simple"), randomSuite(plan, seed)];
 }
 
 // -------------------------------------------------------------------------------------------------------------- walks
 
 /** Builds random walks over the plan's inputs, with the same total number of steps as the plan. */
-function randomSuite(plan: Plan, seed: number): Suite {
+function randomSuite(plan: SearchedPlan, seed: number): Suite {
   const { graph } = plan;
   const random = new RepeatableRandom(seed);
   const tests: PlanTest[] = [];
@@ -71,7 +71,7 @@ function xstateGraph(): typeof XStateGraph {
 }
 
 /** Builds the xstate/graph paths of every start. An error thrown by xstate/graph is reported in the suite's `note`. */
-export function graphSuite(plan: Plan, kind: "shortest" | "simple"): Suite {
+export function graphSuite(plan: SearchedPlan, kind: "shortest" | "simple"): Suite {
   const name = `xstate/graph ${kind} paths`;
   const tests: PlanTest[] = [];
   const notes = new Set<string>();

@@ -6,7 +6,7 @@ import type { Input } from "../plan/inputs.ts";
 import { criterionOf, item } from "../plan/items.ts";
 import type { AnyModel } from "../model.ts";
 import { mutantsOf, operators, type Mutant, type Operator } from "./mutants.ts";
-import { expectationOf, type Plan, type PlanTest } from "../plan/plan.ts";
+import { expectationOf, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
 import { firstDifference } from "../run/run.ts";
 import { isEqual } from "../values.ts";
 import { Stepper, type World } from "../world.ts";
@@ -64,7 +64,7 @@ export interface MutateOptions {
   readonly seed?: number | undefined;
 }
 
-export function mutate(model: AnyModel, plan: Plan, options: MutateOptions = {}): MutationReport {
+export function mutate(model: AnyModel, plan: SearchedPlan, options: MutateOptions = {}): MutationReport {
   const events = [...new Set(plan.graph.inputs.sends.map(({ type }) => type))];
   const mutants = mutantsOf(model.machine, events);
   const own: Suite = { name: "plan", tests: plan.tests, note: "" };
@@ -131,7 +131,7 @@ function isKilled(model: AnyModel, mutant: Mutant, chart: Chart, tests: readonly
 }
 
 /** Whether the mutant behaves like the original in every explored step that reaches the mutated element. */
-export function isLikeOriginal(plan: Plan, mutant: Mutant): boolean {
+export function isLikeOriginal(plan: SearchedPlan, mutant: Mutant): boolean {
   const { graph, model } = plan;
   const chart = readChart(model.machine, mutant.edit);
   const stepper = new Stepper(chart, model);
@@ -153,7 +153,13 @@ export function isLikeOriginal(plan: Plan, mutant: Mutant): boolean {
   return true;
 }
 
-function behavesDifferently(plan: Plan, stepper: Stepper, rightWorld: World, world: World, input: Input): boolean {
+function behavesDifferently(
+  plan: SearchedPlan,
+  stepper: Stepper,
+  rightWorld: World,
+  world: World,
+  input: Input,
+): boolean {
   const right = plan.graph.take(rightWorld, input);
   if (right === undefined) return false;
   const same = input.kind === "advance" ? { ...input, ms: right.step.world.nowMs - world.nowMs } : input;

@@ -1,8 +1,11 @@
 /** Replaces the user's values in the expectations of a plan. */
-import type { Expectation, Plan } from "./plan.ts";
+import type { Expectation, SearchedPlan } from "./plan.ts";
 
 /** @param replace gets each value with the name of its place, such as `context.user` */
-export function withExpectedValues(plan: Plan, replace: (value: unknown, place: string) => unknown): Plan {
+export function withExpectedValues(
+  plan: SearchedPlan,
+  replace: (value: unknown, place: string) => unknown,
+): SearchedPlan {
   const each = (values: object, prefix: string): Record<string, unknown> =>
     Object.fromEntries(Object.entries(values).map(([key, one]) => [key, replace(one, prefix + key)]));
   const convert = (expect: Expectation): Expectation => ({

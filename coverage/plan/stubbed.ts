@@ -1,7 +1,7 @@
 /** Finds what the tests cover only because they stub a guard. No real run is known to reach it. */
-import type { Plan, PlanTest } from "./plan.ts";
+import type { SearchedPlan, PlanTest } from "./plan.ts";
 
-export function stubbedItems({ graph, tests, coverage }: Plan): string[] {
+export function stubbedItems({ graph, tests, coverage }: SearchedPlan): string[] {
   const isStubbed = ({ start, steps }: PlanTest): boolean =>
     graph.inputs.stubsOf(start).guards !== undefined || steps.some(({ guards }) => guards !== undefined);
   if (!tests.some(isStubbed)) return [];

@@ -7,7 +7,7 @@ import { isEqual } from "../values.ts";
 import type { PendingTimer, World } from "../world.ts";
 import type { Graph } from "./explore.ts";
 import { briefPause, canPause } from "./inputs.ts";
-import { type Plan, type PlanOptions, type PlanTest, Walk } from "./plan.ts";
+import { type SearchedPlan, type PlanOptions, type PlanTest, Walk } from "./plan.ts";
 
 /** A test lets at most this many timers fire while it waits for the restarted one. */
 const maxAdvances = 10;
@@ -20,7 +20,7 @@ function restartedBetween(before: World, after: World): PendingTimer | undefined
 }
 
 /** Calls `visit` before and after each step of a plan's tests, with that step's label. */
-function alongTests({ graph, tests }: Plan, visit: (walk: Walk, label: string) => void): void {
+function alongTests({ graph, tests }: SearchedPlan, visit: (walk: Walk, label: string) => void): void {
   for (const start of graph.starts) {
     for (const { steps } of tests.filter((test) => test.start === start.name)) {
       const walk = new Walk(graph, start);
@@ -86,7 +86,10 @@ class Restarts {
 }
 
 /** Adds one test for each transition of the plan that restarts a timer. */
-export function withTimerRestarts(plan: Plan, options: Pick<PlanOptions, "maxSteps" | "canDo"> = {}): Plan {
+export function withTimerRestarts(
+  plan: SearchedPlan,
+  options: Pick<PlanOptions, "maxSteps" | "canDo"> = {},
+): SearchedPlan {
   const { graph } = plan;
   if (![...graph.nodes.values()].some(({ world }) => world.timers.length > 0)) return plan;
   const restarts = new Restarts(graph, options);

@@ -3,7 +3,7 @@ import type { AnyStateMachine } from "xstate";
 import { definitionsOf, nameTransition, nodesBelow } from "../chart.ts";
 import { childMachines } from "../children.ts";
 import { defineModel, isMachine } from "../model.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { SearchedPlan } from "../plan/plan.ts";
 import type { LoadedModel } from "./load.ts";
 
 /** Each file is loaded separately, so two copies of one machine are not the same object. */
@@ -34,7 +34,7 @@ export function withChildren<T extends LoadedModel>(loaded: readonly T[]): (T & 
 }
 
 /** Names the children that exist only while the machine runs, because a step creates their machines. */
-export function untestedChildren({ model, graph }: Plan): string[] {
+export function untestedChildren({ model, graph }: SearchedPlan): string[] {
   const known = new Set([model.machine, ...childMachines(model.machine).values()].map(({ config }) => config));
   const actors = [...graph.nodes.values()].flatMap(({ world }) => Object.values(world.snapshot.children as object));
   const made = actors.map((actor?: { readonly logic?: unknown }) => actor?.logic).filter(isMachine);

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { attempt } from "../infer/recording-proxy.ts";
 import { bare, childrenOf, nameOf, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
 import { withExpectedValues } from "../plan/expected-values.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { SearchedPlan } from "../plan/plan.ts";
 import { anything, isRecord } from "../values.ts";
 
 /** A table has this many rows that are objects or lists, or else this many texts, and this many characters of text. */
@@ -94,7 +94,7 @@ export class Content {
 }
 
 /** Returns a plan that expects no texts of the content. */
-export function withoutContent(plan: Plan, content: Content): { plan: Plan; notices: string[] } {
+export function withoutContent(plan: SearchedPlan, content: Content): { plan: SearchedPlan; notices: string[] } {
   if (content.texts.size === 0) return { plan, notices: [] };
   const notices = new Set<string>();
   const shorter = withExpectedValues(plan, (value, place) => {

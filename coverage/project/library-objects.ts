@@ -1,6 +1,6 @@
 /** Keeps the fields of libraries' objects out of the tests, because any update of a library may change them. */
 import { existsSync, readFileSync } from "node:fs";
-import type { Expectation, Plan } from "../plan/plan.ts";
+import type { Expectation, SearchedPlan } from "../plan/plan.ts";
 import { anything, isMap, isRecord, isSet, serializedFormOf } from "../values.ts";
 
 /** Lists the names of an object's class and of its base classes. esbuild puts an underscore before some. */
@@ -11,7 +11,10 @@ function classesOf(value: object): string[] {
 }
 
 /** Returns a plan that expects no fields of the instances of classes that the user's `files` do not declare. */
-export function withoutLibraryFields(plan: Plan, files: readonly string[]): { plan: Plan; notices: string[] } {
+export function withoutLibraryFields(
+  plan: SearchedPlan,
+  files: readonly string[],
+): { plan: SearchedPlan; notices: string[] } {
   const texts = files
     .filter((file) => /\.[cm]?[jt]sx?$/.test(file) && existsSync(file))
     .map((file) => readFileSync(file, "utf8"));

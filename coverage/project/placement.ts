@@ -16,7 +16,7 @@ const maxFolders = 12;
 
 const toAscii = (name: string): string => name.replaceAll(/[^\w.-]+/g, "-");
 const currentName = ({ title, model }: Target): string => safeFileName(title ?? model.name);
-/** Earlier releases gave a file this name, and an existing file keeps it. */
+/** An existing file can have this name, which it keeps when it is written again. */
 const earlierName = ({ model }: Target): string => toAscii(model.name);
 
 /** A file is named after its machine. Machines that share a name also get their source path, and then a number. */

@@ -1,6 +1,5 @@
 /** Runs a test runner for a limited time, and leaves none of its workers behind. */
 import { spawn, spawnSync } from "node:child_process";
-import { blockVariable } from "../side-effects/block.ts";
 
 export interface Ended {
   readonly code: number | null;
@@ -24,7 +23,7 @@ function killTree(pid: number | undefined): void {
 }
 
 /** Runs Node.js with `args`, and collects what it prints. */
-export function execute(args: readonly string[], cwd: string, seconds: number, isBlocking = false): Promise<Ended> {
+export function execute(args: readonly string[], cwd: string, seconds: number): Promise<Ended> {
   return new Promise((done) => {
     // A run inside of another vitest must not think that it is that one.
     const env = Object.fromEntries(
@@ -32,7 +31,7 @@ export function execute(args: readonly string[], cwd: string, seconds: number, i
     );
     const child = spawn(process.execPath, args, {
       cwd,
-      env: { ...env, NO_COLOR: "1", ...(isBlocking && { [blockVariable]: "1" }) },
+      env: { ...env, NO_COLOR: "1" },
       stdio: ["ignore", "pipe", "pipe"],
       detached: !isWindows,
     });

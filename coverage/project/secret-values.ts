@@ -1,10 +1,10 @@
 /** Keeps the secrets of the environment out of the expectations of written tests. */
 import { withExpectedValues } from "../plan/expected-values.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { SearchedPlan } from "../plan/plan.ts";
 import type { Secrets } from "../secrets.ts";
 import { anything, isRecord } from "../values.ts";
 
-export function withoutSecretValues(plan: Plan, secrets: Secrets): { plan: Plan; notices: string[] } {
+export function withoutSecretValues(plan: SearchedPlan, secrets: Secrets): { plan: SearchedPlan; notices: string[] } {
   const notices = new Set<string>();
   const hide = (value: unknown, place: string, above: readonly unknown[] = []): unknown => {
     if (!secrets.areIn(value)) return value;

@@ -3,7 +3,7 @@
  * outside its context, such as a variable of its module, because the search has changed that state.
  */
 import { writtenTests } from "../emit/emit.ts";
-import { type Plan, withFewerSteps } from "../plan/plan.ts";
+import { type SearchedPlan, withFewerSteps } from "../plan/plan.ts";
 
 const remark = "  // This test gave another result in a new process, so it depends on more than context and event.\n";
 const testStart = new RegExp(`^(?:${remark})?  it(\\.skip)?\\(`, "gm");
@@ -15,7 +15,10 @@ export function withSkipped(text: string, positions: readonly number[]): string 
 }
 
 /** Reduces a plan to the steps that the remaining tests assert. `notices` names the skipped tests. */
-export function withoutSkipped(plan: Plan, positions: readonly number[]): { plan: Plan; notices: string[] } {
+export function withoutSkipped(
+  plan: SearchedPlan,
+  positions: readonly number[],
+): { plan: SearchedPlan; notices: string[] } {
   if (positions.length === 0) return { plan, notices: [] };
   const written = writtenTests(plan);
   const tests = written.flatMap(({ start, steps }, at) => {

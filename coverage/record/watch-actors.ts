@@ -1,5 +1,4 @@
 /** Records the coverage of every actor in a process, without changes to the code that creates the actors. */
-import { prototypesOf } from "../xstate-copies.ts";
 import type { CoverageRecorder } from "./recorder.ts";
 
 interface Startable {
@@ -10,13 +9,9 @@ interface Startable {
 /**
  * Counts the steps of every machine that is started in this process, by machine id. XState can inspect only one system at a time, so
  * this function patches `Actor.start` to inspect the actor's system. Eventless transitions before the start are not counted.
+ * @param prototypes those of `Actor` in the copies of XState to watch
  * @returns a function that restores `Actor.start`. Systems that are already inspected stay inspected.
  */
-export function watchActors(recorder: CoverageRecorder): () => void {
-  return watchPrototypes(prototypesOf("Actor"), recorder);
-}
-
-/** Like `watchActors`, but only for the copies of XState whose `Actor` has one of these prototypes. */
 export function watchPrototypes(prototypes: readonly object[], recorder: CoverageRecorder): () => void {
   const systems = new WeakSet<object>();
   // XState 5.13 takes only an observer, and no function.

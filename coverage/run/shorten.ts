@@ -1,7 +1,7 @@
 /** Shrinks a failing test to fewer steps, so that the failure is easier to read and to reproduce by hand. */
 import { configurationOf } from "../plan/items.ts";
 import { timeLimit } from "./waiting.ts";
-import { repeatTests, Walk, type Plan, type PlanTest } from "../plan/plan.ts";
+import { repeatTests, Walk, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
 
 export interface StepFailure {
   /** The index of the failing step, or -1 if the initial state is wrong. */
@@ -20,7 +20,7 @@ const maxMs = 10_000;
 
 /** @param run runs a test from a fresh start */
 export async function shortened(
-  plan: Plan,
+  plan: SearchedPlan,
   test: PlanTest,
   failure: StepFailure,
   run: (test: PlanTest) => Promise<StepFailure | null>,
@@ -53,7 +53,7 @@ export async function shortened(
 }
 
 /** Returns the shortest explored paths to the state before step `at`: one to the same configuration, and one to the same abstract state. */
-function shortPaths({ graph }: Plan, { start: name, steps }: PlanTest, at: number): (readonly string[])[] {
+function shortPaths({ graph }: SearchedPlan, { start: name, steps }: PlanTest, at: number): (readonly string[])[] {
   const start = graph.starts.find((other) => other.name === name);
   if (start === undefined) return [];
   const walk = new Walk(graph, start);

@@ -3,8 +3,14 @@ import { readChart } from "../chart.ts";
 import { frozenUses } from "../freeze.ts";
 import { unseededDraws } from "../frozen/chance.ts";
 import { MachineFailure } from "../plan/explore.ts";
-import { expectationOf, withFewerSteps } from "../plan/plan.ts";
-import type { Expectation, Plan, PlanStep, PlanTest } from "../plan/plan.ts";
+import {
+  type Expectation,
+  expectationOf,
+  type PlanStep,
+  type PlanTest,
+  type SearchedPlan,
+  withFewerSteps,
+} from "../plan/plan.ts";
 import { anything, isLong, isRecord, loosened, matches } from "../values.ts";
 import { Stepper, type Step, type World } from "../world.ts";
 import { isAsExpected, repeat } from "./run.ts";
@@ -25,9 +31,9 @@ const partAt = (value: unknown, path: readonly string[]): unknown =>
  * @throws MachineFailure if the machine uses a random generator without a seed when it starts
  */
 export function steadyPlan(
-  plan: Plan,
+  plan: SearchedPlan,
   machine = plan.model.machine,
-): { readonly plan: Plan; readonly notices: readonly string[] } {
+): { readonly plan: SearchedPlan; readonly notices: readonly string[] } {
   const repeater = new Repeater(plan, new Stepper(readChart(machine), plan.model));
   const uses = frozenUses();
   let { tests } = plan;
@@ -38,10 +44,10 @@ export function steadyPlan(
 
 class Repeater {
   readonly notices = new Set<string>();
-  readonly #plan: Plan;
+  readonly #plan: SearchedPlan;
   readonly #stepper: Stepper;
 
-  constructor(plan: Plan, stepper: Stepper) {
+  constructor(plan: SearchedPlan, stepper: Stepper) {
     this.#plan = plan;
     this.#stepper = stepper;
   }

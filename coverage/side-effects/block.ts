@@ -19,9 +19,6 @@ interface Scope {
   readonly isInert?: boolean;
 }
 
-/** The command sets this variable for the test runner, because the files of earlier releases ask for no block. */
-export const blockVariable = "QUORATE_BLOCK_SIDE_EFFECTS";
-
 const scopes = new AsyncLocalStorage<Scope | null>();
 const current = (): Scope | null => scopes.getStore() ?? null;
 let isInstalled = false;

@@ -1,10 +1,12 @@
 /** docs/reference/GENERATED_TESTS.md, "Adapters": no mistake in an adapter lets a broken system pass in silence. */
 import fc from "fast-check";
 import { beforeEach, expect, it, vi } from "vitest";
-import { defineModel, type Plan, planTests, runPath, runPlan, type Sut } from "#coverage/coverage";
+import { defineModel, runPath, runPlan, type Sut } from "#coverage/coverage";
+import type { SearchedPlan } from "#coverage/plan/plan";
+import { planWithSearch } from "#coverage/plan/plan-tests";
 import { machineOf } from "./chart-source.ts";
 
-const planOf = (config: string, options = {}): Plan => planTests(defineModel(machineOf(config)), options);
+const planOf = (config: string, options = {}): SearchedPlan => planWithSearch(defineModel(machineOf(config)), options);
 const survey = `{ initial: "form", states: {
   form: { initial: "editing", states: { editing: { on: { reject: "failed" } }, failed: {} } },
 } }`;

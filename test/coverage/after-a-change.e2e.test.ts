@@ -3,8 +3,7 @@
  * The kinds of differences need no process: see differences.sim.test.ts and current.test.ts.
  */
 import { expect, it } from "vitest";
-import { withDelivery } from "#coverage/compat/delivery";
-import { edited, fileOf, machineOf, planOf } from "./chart-source.ts";
+import { edited } from "./chart-source.ts";
 import { useProject } from "./project.ts";
 
 const { write, read, node, quorate, generate } = useProject();
@@ -81,16 +80,13 @@ it("each blocked write is named with its line", async () => {
   expect((await quorate("check", "loud.js")).text.match(/(?<=\(loud.js:)\d/g)).toEqual(["3", "4", "5"]);
 });
 
-it("a moved handler fails --check although all tests stay the same, and an earlier file admits its doubt", async () => {
+it("a moved handler fails --check although all tests stay the same", async () => {
   save(
     "loan.js",
     `export const loan = createMachine({ id: "loan", initial: "draft", on: { ask: { actions: "help" } },
       states: { draft: { on: { submit: "review" } }, review: {} } });`,
   );
   await generate("loan.js");
-  write("loan.coverage.test.js", read("loan.coverage.test.js").replace(/\n\/\/ The events of[^]*/, ""));
-  expect(await generate("loan.js", "--check")).toEqual(ends(0, 'cannot tell whether the same states still take "ask"'));
-  await generate("loan.js", "--force");
   edit("loan.js", ['on: { ask: { actions: "help" } },', ""], ["submit:", 'ask: { actions: "help" }, submit:']);
   const checked = await generate("loan.js", "--check");
   expect(checked).toEqual(ends(1, 'lost     "ask" in review is now ignored'));
@@ -107,15 +103,4 @@ it("a machine keeps its file under a new id, and another export does not take th
   edit("pair.js", ['"one"', '"first"']);
   expect(await generate("pair.js#left")).toEqual(ends(0, "one.coverage.test.js is up to date"));
   expect(await generate("pair.js#right", "--check")).toEqual(ends(1, "two.coverage.test.js is missing"));
-});
-
-it("an earlier file whose event returns from the system passes with a warning", async () => {
-  const config = `{ id: "panel", initial: "a", states: { c: {}, b: { on: { close: "a", pin: "c" } },
-    a: { on: { open: { target: "b", actions: sendTo(({ system }) => system.get("menu"), { type: "close" }) } } } } }`;
-  save("m.mjs", `import { sendTo } from "xstate"; export const machine = createMachine(${config});`);
-  write(
-    "panel.coverage.test.mjs",
-    withDelivery({ exactDelivery: true }, () => fileOf(planOf(machineOf(config)))),
-  );
-  expect(await generate("m.mjs", "--check")).toEqual(ends(0, "to the machine itself: write it again"));
 });

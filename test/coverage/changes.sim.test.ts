@@ -2,7 +2,10 @@
 import { runInThisContext } from "node:vm";
 import * as xstate from "xstate";
 import { describe, expect, it } from "vitest";
-import { chartSut, findModel, planTests, runPlan, type Plan } from "#coverage/coverage";
+import { chartSut, runPlan } from "#coverage/coverage";
+import { findModel } from "#coverage/infer/infer-model";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import type { SearchedPlan } from "#coverage/plan/plan";
 
 function machineOf(config: string, implementations = "{}"): xstate.AnyStateMachine {
   const make = runInThisContext(
@@ -11,12 +14,12 @@ function machineOf(config: string, implementations = "{}"): xstate.AnyStateMachi
   return make(xstate);
 }
 
-function planOf(machine: xstate.AnyStateMachine): Plan {
+function planOf(machine: xstate.AnyStateMachine): SearchedPlan {
   const { model, routes } = findModel(machine);
-  return planTests(model, { routes });
+  return planWithSearch(model, { routes });
 }
 
-const gaps = ({ coverage }: Plan, criterion: string): string[] =>
+const gaps = ({ coverage }: SearchedPlan, criterion: string): string[] =>
   coverage.items.filter((one) => !one.covered && one.criterion === criterion).map(({ id }) => id);
 
 const guards = `{ guards: {

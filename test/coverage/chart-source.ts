@@ -6,7 +6,12 @@ import { type Compared, compareTests } from "#coverage/compare/compare";
 import { withFingerprints } from "#coverage/compare/fingerprints";
 import { withHandlers } from "#coverage/compare/handler-list";
 import { withUntested } from "#coverage/compare/untested";
-import { defineModel, emit, findModel, type Plan, planTests, steadyPlan } from "#coverage/coverage";
+import { defineModel } from "#coverage/coverage";
+import { emit } from "#coverage/emit/emit";
+import { findModel } from "#coverage/infer/infer-model";
+import type { SearchedPlan } from "#coverage/plan/plan";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { steadyPlan } from "#coverage/run/steady";
 import { withTimerRestarts } from "#coverage/plan/timer-restarts";
 
 export function machineOf(config: string): xstate.AnyStateMachine {
@@ -24,21 +29,21 @@ export function edited(text: string, ...edits: (readonly [string, string])[]): s
 }
 
 /** @param source the text from which the search reads the declared types */
-export function planOf(machine: xstate.AnyStateMachine, source = ""): Plan {
+export function planOf(machine: xstate.AnyStateMachine, source = ""): SearchedPlan {
   const { model, routes } = findModel(machine, { effort: 0.1, source });
-  return steadyPlan(withTimerRestarts(planTests(model, { routes, maxSteps: 10 }))).plan;
+  return steadyPlan(withTimerRestarts(planWithSearch(model, { routes, maxSteps: 10 }))).plan;
 }
 
-export const fileOf = (plan: Plan): string =>
+export const fileOf = (plan: SearchedPlan): string =>
   emit(plan, { runner: "node:test", from: { path: "./m.mjs", name: "machine", isModel: false } });
 
 /** Returns a file with the comments that the command adds. */
-export const listedFileOf = (plan: Plan): string =>
+export const listedFileOf = (plan: SearchedPlan): string =>
   withHandlers(withUntested(withFingerprints(fileOf(plan), plan.model.machine), plan), plan);
 
 export const write = (config: string): string => listedFileOf(planOf(machineOf(config)));
 
-export const compared = (text: string, plan: Plan): Promise<Compared> =>
+export const compared = (text: string, plan: SearchedPlan): Promise<Compared> =>
   compareTests(text, { model: defineModel(plan.model.machine), from: { name: "machine" } }, plan, { isInferred: true });
 
 export async function differences(text: string, config: string): Promise<string[]> {

@@ -1,6 +1,7 @@
 /** docs/reference/FINDINGS.md: what depends on a whole project, which is its parents, packages, types and environment. */
 import { afterEach, expect, it, vi } from "vitest";
 import type { MachineCheck } from "#coverage/project/check";
+import { withChecksum } from "#coverage/project/meaning";
 import { useProject } from "./project.ts";
 
 const { write, read, quorate, generate } = useProject();
@@ -140,10 +141,12 @@ it("prints no secret and no command of GitHub's runner", async () => {
   expect(read("stop-commands-x.coverage.test.js")).not.toContain("hidden");
 });
 
-it("keeps a file of 0.5.0 current, and covers tables and classes of errors when it is written again", async () => {
+it("covers tables and classes of errors, and writes a file with a secret again", async () => {
   vi.stubEnv("TOOLS_TOKEN", "made-up-token");
-  for (const name of ["tools.js", "tools.coverage.test.js"])
-    write(name, read(`node_modules/quorate/test/fixtures/earlier-search/${name}.txt`));
+  write("tools.js", read("node_modules/quorate/test/fixtures/tools/tools.js.txt"));
+  expect(await generate("tools.js")).toEqual(ends(0));
+  const leaking = read("tools.coverage.test.js").replace("token: anything", 'token: "made-up-token"');
+  write("tools.coverage.test.js", withChecksum(leaking));
   expect(await generate("tools.js", "--check")).toEqual(ends(0, "contains a secret"));
   write(
     "tools.js",

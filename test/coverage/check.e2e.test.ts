@@ -108,16 +108,6 @@ it("writes a test for a step invariant, which passes once the chart is corrected
   expect(await node("lamp.coverage.test.js")).toEqual(ends(0));
 });
 
-it("keeps a file of 0.4.0 with two timers of one id current, and corrects it when it is written again", async () => {
-  for (const name of ["bell.js", "bell.coverage.test.js"])
-    write(name, read(`node_modules/quorate/test/fixtures/timer-ids/${name}.txt`));
-  expect(await generate("bell.js", "--check")).toEqual(ends(0, "leaves out events"));
-  const { code, text } = await generate("bell.js");
-  expect(code).toBe(0);
-  expect(read("bell.coverage.test.js")).toContain("exactDelivery: true");
-  expect(new Set(text.match(/\d+ tests?\b/g)).size).toBe(1);
-});
-
 it("loads a file with loggers, a subprocess and `self`, and keeps the output clean", async () => {
   save(
     "noisy.js",

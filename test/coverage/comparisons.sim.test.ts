@@ -3,19 +3,22 @@ import assert from "node:assert";
 import { runInThisContext } from "node:vm";
 import { and, assign, createMachine, fromPromise, not, or, sendTo } from "xstate";
 import { describe, expect, it } from "vitest";
-import { findModel, planTests, type Plan } from "#coverage/coverage";
+import { findModel } from "#coverage/infer/infer-model";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import type { SearchedPlan } from "#coverage/plan/plan";
 import { literal } from "#coverage/values";
 import { instrument, type Hooks } from "#coverage/infer/instrument";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the machines are untyped, as in a JavaScript project
 type Loose = any;
 
-function planOf(config: object, options = {}): Plan {
+function planOf(config: object, options = {}): SearchedPlan {
   const { model, routes } = findModel(createMachine({ initial: "a", ...config } as never, options) as Loose);
-  return planTests(model, { routes });
+  return planWithSearch(model, { routes });
 }
 
-const gaps = ({ coverage }: Plan) => coverage.items.filter(({ covered }) => !covered).map(({ id }: Loose) => id);
+const gaps = ({ coverage }: SearchedPlan) =>
+  coverage.items.filter(({ covered }) => !covered).map(({ id }: Loose) => id);
 const guarded = (guard: unknown, more = {}, on = {}) => ({
   ...more,
   states: { a: { on: { GO: { guard, target: "b" }, ...on } }, b: {} },
@@ -252,7 +255,7 @@ it.each(["++input.sent", "input.sent += 1", "--context.sent"])(
       { guards: { hasSent: ({ context }: Loose) => context.sent !== 0 } } as never,
     );
     const { model, routes } = findModel(machine, { source });
-    expect({ gaps: gaps(planTests(model, { routes })), stubs: model.outsideGuards }).toEqual({
+    expect({ gaps: gaps(planWithSearch(model, { routes })), stubs: model.outsideGuards }).toEqual({
       gaps: [],
       stubs: ["hasSent"],
     });
@@ -280,7 +283,9 @@ it("takes with an inferred model alone what its routes take, although the limits
       c: {},
     },
   });
-  expect(gaps(planTests({ ...model, limits: { ...model.limits, states: 8 } }, { cover: ["transitions"] }))).toEqual([]);
+  expect(
+    gaps(planWithSearch({ ...model, limits: { ...model.limits, states: 8 } }, { cover: ["transitions"] })),
+  ).toEqual([]);
 });
 
 it("does not call the native methods of a list while it reads a payload's fields", () => {

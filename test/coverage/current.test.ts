@@ -3,13 +3,16 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compareTests } from "#coverage/compare/compare";
 import { editsSince, fingerprintsIn, withFingerprints } from "#coverage/compare/fingerprints";
-import type { Measured } from "#coverage/compare/measure";
-import { withEarlierFigures } from "#coverage/compat/thresholds";
-import { defineModel, emit, mutate, type Plan, planTests, report, type Report, toText } from "#coverage/coverage";
-import { withFewerSteps } from "#coverage/plan/plan";
+import { defineModel } from "#coverage/coverage";
+import { emit } from "#coverage/emit/emit";
+import { mutate } from "#coverage/mutate/mutate";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { report, type Report } from "#coverage/emit/report";
+import { toText } from "#coverage/emit/text-report";
+import { type SearchedPlan, withFewerSteps } from "#coverage/plan/plan";
 import { mutateFile, planOfFile } from "#coverage/project/file-figures";
 import { sized } from "#test/support/short-run";
-import { compared, differences, edited, fileOf, listedFileOf, machineOf, planOf, write } from "./chart-source.ts";
+import { compared, differences, edited, listedFileOf, machineOf, planOf, write } from "./chart-source.ts";
 
 const shop = `((mayPay, hasCredit = ({ event }) => !event.isBlocked) => ({ initial: "cart", context: { discount: 0 }, states: {
   cart: { on: { order: "address" } },
@@ -21,8 +24,8 @@ const guarded = edited(shop, ['order: "address"', 'order: { guard: hasCredit, ta
 const plan = planOf(machineOf(shop));
 const text = listedFileOf(plan);
 
-const stepsOf = async (file: string, today: Plan) => (await compared(file, today)).measured as Measured;
-const reportOf = async (file: string, today: Plan, isCurrent = true) =>
+const stepsOf = async (file: string, today: SearchedPlan) => (await compared(file, today)).measured;
+const reportOf = async (file: string, today: SearchedPlan, isCurrent = true) =>
   report(planOfFile(today, await stepsOf(file, today), isCurrent));
 const ratioOf = ({ criteria }: Report, name: string) => criteria.find(({ criterion }) => criterion === name)?.ratio;
 
@@ -49,20 +52,13 @@ describe("an edited transition", () => {
       'new no test covers "order" in cart when hasCredit refuses',
     ]);
   });
-
-  it("only has a gap in a file without fingerprints", async () => {
-    expect(await compared(fileOf(plan), planOf(machineOf(guarded)))).toMatchObject({
-      differences: [],
-      gaps: ['"order" in cart when hasCredit refuses'],
-    });
-  });
 });
 
 describe("fingerprints", () => {
   const printsOf = (config: string) => fingerprintsIn(withFingerprints("", machineOf(config)));
 
   it("are a stored format", () => {
-    expect(printsOf(shop)?.join(" ")).toMatchInlineSnapshot(`"043f3 36793 5deb0 7a211 d3e73 d41c4 d628a"`);
+    expect(printsOf(shop).join(" ")).toMatchInlineSnapshot(`"043f3 36793 5deb0 7a211 d3e73 d41c4 d628a"`);
   });
 
   it.each([
@@ -101,12 +97,12 @@ describe("an unchanged chart", () => {
     expect((await compared(listedFileOf(today), today)).gaps).toEqual([]);
   });
 
-  it("gains no transition since a release that found no mixed list", async () => {
+  it("gains no transition since a search that found no mixed list", async () => {
     const batch = `{ initial: "idle", states: { done: {}, partial: {}, idle: { on: { load: [
       { guard: ({ event }) => event.items.every((one) => one.ok), target: "done" },
       { guard: ({ event }) => event.items.some((one) => one.ok), target: "partial" }] } } } }`;
     const events = { load: { good: { items: [{ ok: true }] }, bad: { items: [{ ok: false }] } } };
-    const file = fileOf(planTests(defineModel(machineOf(batch), { events })));
+    const file = listedFileOf(planWithSearch(defineModel(machineOf(batch), { events })));
     expect(await compared(file, planOf(machineOf(batch)))).toMatchObject({
       differences: [],
       missed: [expect.stringContaining("partial")],
@@ -118,7 +114,7 @@ it("a more exact type is no edit, although the search finds more", async () => {
   const machine = machineOf(
     '{ context: { theme: "light" }, on: { patch: { actions: assign(({ event }) => ({ ...event.values })) } } }',
   );
-  const typed = (values: string): Plan =>
+  const typed = (values: string): SearchedPlan =>
     planOf(machine, `createMachine({ types: {} as { events: { type: "patch"; values: ${values} } } })`);
   const file = listedFileOf(typed("{}"));
   const today = typed("{ theme: string }");
@@ -137,7 +133,7 @@ it("a guarded handler that has moved into a child is not edited", () => {
   const handler = 'on: { go: { guard: ({ event }) => event.ok, target: "#b" } },';
   const machineWith = (parent: string, child: string) =>
     machineOf(`{ ${parent} initial: "a", states: { a: { ${child} }, b: { id: "b" } } }`);
-  const old = fingerprintsIn(withFingerprints("", machineWith(handler, ""))) ?? [];
+  const old = fingerprintsIn(withFingerprints("", machineWith(handler, "")));
   expect(editsSince(old, machineWith("", handler))("a|go|0")).toBe(false);
   expect(editsSince(old, machineWith("", handler.replace("ok", "go")))("a|go|0")).toBe(true);
 });
@@ -166,31 +162,15 @@ describe("the figures", () => {
     expect(mutateFile(today, await stepsOf(text, today)).suites[0]?.steps).toBe(plan.steps);
     expect(mutateFile(plan, await stepsOf(text, plan)).killed).toBe(mutate(plan.model, plan).killed);
   });
-
-  it.each([
-    ["without", fileOf(plan), 1, 1],
-    ["with", text, 3 / 4, 0],
-  ])("of a file %s fingerprints meet a threshold as in its release", async (_, file, ratio, warnings) => {
-    const today = planOf(machineOf(guarded));
-    const notes: string[] = [];
-    const job = {
-      options: { runner: "vitest", threshold: 1 },
-      path: "",
-      note: (line: string) => notes.push(line),
-    } as const;
-    const judged = withEarlierFigures(await reportOf(file, today), file, today, () => mutate(today.model, today), job);
-    expect(ratioOf(judged, "guards")).toBe(ratio);
-    expect(notes).toHaveLength(warnings);
-  });
 });
 
 it("a new payload in a model is a difference", async () => {
   const modelOf = (dim: Record<string, object>) =>
     defineModel(machineOf('{ on: { dim: { actions: "dim" } } }'), { events: { dim } });
   const from = { path: "./m.mjs", name: "model", isModel: true };
-  const file = emit(planTests(modelOf({ low: {} })), { runner: "node:test", from });
+  const file = emit(planWithSearch(modelOf({ low: {} })), { runner: "node:test", from });
   const model = modelOf({ low: {}, high: {} });
-  const found = await compareTests(file, { model, from }, planTests(model), { isInferred: false });
+  const found = await compareTests(file, { model, from }, planWithSearch(model), { isInferred: false });
   expect(found.differences).toEqual([{ kind: "new", message: 'the case "dim:high" of the model' }]);
 });
 

@@ -1,6 +1,8 @@
 /** docs/reference/GENERATED_TESTS.md, "Code that does not return": the command's own long work is not taken for a hang. */
 import { expect, it } from "vitest";
-import { defineModel, mutate, planTests } from "#coverage/coverage";
+import { defineModel } from "#coverage/coverage";
+import { mutate } from "#coverage/mutate/mutate";
+import { planWithSearch } from "#coverage/plan/plan-tests";
 import { heartbeats } from "#coverage/heartbeat";
 import { machineOf } from "./chart-source.ts";
 
@@ -14,6 +16,6 @@ it("the search of xstate/graph for `--mutate` beats while it runs the model's co
     return context;
   };
   const model = defineModel(machineOf(counter), { abstract });
-  mutate(model, planTests(model));
+  mutate(model, planWithSearch(model));
   expect(Math.max(...callsPerBeat.values())).toBeLessThan(10);
 });

@@ -1,13 +1,17 @@
 /** docs/guides/COVERAGE.md, "Invariants": violations are found, shrunk and real, and no report claims too much. */
 import { type AnyStateMachine, assign, createMachine } from "xstate";
 import { expect, it } from "vitest";
-import { defineModel, type ModelOptions, planTests, report, toJUnit, toText } from "#coverage/coverage";
+import { defineModel, type ModelOptions } from "#coverage/coverage";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { report } from "#coverage/emit/report";
+import { toJUnit } from "#coverage/emit/junit-report";
+import { toText } from "#coverage/emit/text-report";
 import { playedTests } from "#coverage/emit/playback";
 import { findModelIn } from "#coverage/infer/infer-model";
 import { randomMachine, replay } from "./random-machines.ts";
 
 function check(machine: AnyStateMachine, options: ModelOptions<AnyStateMachine>) {
-  const plan = planTests(defineModel(machine, options));
+  const plan = planWithSearch(defineModel(machine, options));
   for (const { invariant, message, test } of plan.invariants!.violations)
     if (message === "returned false")
       expect(options.invariants![invariant]!(replay(machine, test.steps, test.input))).toBe(false);
@@ -163,7 +167,7 @@ it("reports a violation behind a stub only if the user has listed the guard", ()
   );
   const invariants = { shut: ({ value }: { value: unknown }) => value === "shut" };
   expect(check(door, { invariants })).toMatchObject({ violations: [], exhaustive: false });
-  expect(toText(report(planTests(defineModel(door, { invariants, outsideGuards: ["isFree"] }))))).toContain(
+  expect(toText(report(planWithSearch(defineModel(door, { invariants, outsideGuards: ["isFree"] }))))).toContain(
     'send { type: "push" } if isFree',
   );
 });
@@ -182,6 +186,6 @@ it("finds only violations that replay, on random machines", () => {
 
 it("refuses an invariant that is no function, and names an unknown option", () => {
   expect(() => defineModel(counter(1), { invariants: () => true } as never)).toThrow(/functions by name/);
-  const { notices } = planTests(defineModel(counter(1), { invariant: 1, limits: { depth: 1 } } as never)).coverage;
+  const { notices } = planWithSearch(defineModel(counter(1), { invariant: 1, limits: { depth: 1 } } as never)).coverage;
   expect(notices.join()).toMatch(/option "invariant" does not exist.*limit "depth" does not exist/);
 });

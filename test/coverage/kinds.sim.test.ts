@@ -9,24 +9,20 @@ import type { AnyStateMachine } from "xstate";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { loadModel, type LoadedModel } from "#coverage/project/load";
 import { runWritten } from "#coverage/project/written";
-import {
-  chartSut,
-  emit,
-  findModel,
-  planTests,
-  readKept,
-  runPlan,
-  steadyPlan,
-  type KeptTest,
-  type Plan,
-} from "#coverage/coverage";
+import { chartSut, runPlan } from "#coverage/coverage";
+import { emit } from "#coverage/emit/emit";
+import { findModel } from "#coverage/infer/infer-model";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { readKept } from "#coverage/emit/read-test-file";
+import { steadyPlan } from "#coverage/run/steady";
+import type { KeptTest, SearchedPlan } from "#coverage/plan/plan";
 import { bugs } from "./bugs.ts";
 import { compared, listedFileOf } from "./chart-source.ts";
 import { makeProject } from "./project.ts";
 
 const names = Object.keys(bugs);
 interface Planned {
-  readonly plan: Plan;
+  readonly plan: SearchedPlan;
   readonly loaded: LoadedModel;
   readonly routes: readonly KeptTest[];
   /** Of the same file, loaded again. */
@@ -46,7 +42,7 @@ beforeAll(async () => {
     const { model, routes } = findModel(loaded.model.machine, { source: loaded.text });
     // What is taken from the clock when the file is loaded differs the second time.
     const { machine } = (await loadModel(`${name}.mjs`, { cwd: dir, isAgain: true })).model;
-    const { plan } = steadyPlan(planTests(model, { routes, maxSteps: 10 }), machine);
+    const { plan } = steadyPlan(planWithSearch(model, { routes, maxSteps: 10 }), machine);
     plans.set(name, { plan, loaded, routes, machine });
   }
 });
@@ -71,7 +67,7 @@ it("the written tests pass, each is short, and they stay as they are", async () 
     const options = { runner: "vitest", from: { ...loaded.from, path: `../${name}.mjs` } } as const;
     const text = emit(plan, options);
     // Planned again from its own file, it is the same.
-    const again = steadyPlan(planTests(plan.model, { keep: readKept(text), routes, maxSteps: 10 }), machine);
+    const again = steadyPlan(planWithSearch(plan.model, { keep: readKept(text), routes, maxSteps: 10 }), machine);
     expect(emit(again.plan, options)).toBe(text);
     await writeFile(join(dir, "written", `${name}.test.mjs`), text);
     const lengths = text

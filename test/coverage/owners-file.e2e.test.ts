@@ -3,7 +3,6 @@ import { readdirSync, rmSync } from "node:fs";
 import { format } from "prettier";
 import { expect, it } from "vitest";
 import { caseName } from "#coverage/emit/case-names";
-import { withChecksum } from "#coverage/project/meaning";
 import { Expression } from "#coverage/values";
 import { MachineProcess } from "#visualizer/workbench/machine-process";
 import { useProject } from "./project.ts";
@@ -45,23 +44,6 @@ it("folds repeated steps, accepts a formatted file, and refuses to overwrite an 
   write(file, formatted.replaceAll("\tit(", "\tit.skip("));
   expect(await generate("egg.js", "--check")).toEqual(ends(1, "edited by hand, and skips tests"));
   expect(await generate("egg.js", "--force")).toEqual(ends(0, "wrote"));
-});
-
-it("a file with the prose that 0.8.0 asserted stays current until it is forced", async () => {
-  const config = `{ id: "panel", initial: "a", states: { a: { meta: { purpose: "The panel is not shown." }, on: { go: "b" } }, b: {} } }`;
-  save("panel.js", `export const panel = createMachine(${config});`);
-  const file = "panel.coverage.test.js";
-  expect(await generate("panel.js")).toEqual(ends(0));
-  const start = '.is("a", { meta: { a: { purpose: "The panel is not shown." } } })';
-  const earlier = withChecksum(read(file).replace('.is("a")', start));
-  expect(earlier).toContain(start);
-  write(file, earlier);
-  const sameCriteria = "states,transitions,guards,conditions,effects";
-  expect(await generate("panel.js", "--check", "--criterion", sameCriteria, "--threshold", "100")).toEqual(ends(0));
-  expect(await generate("panel.js")).toEqual(ends(0, "up to date"));
-  expect(read(file)).toBe(earlier);
-  expect(await generate("panel.js", "--force")).toEqual(ends(0, "wrote"));
-  expect(read(file)).not.toContain("not shown");
 });
 
 it("writes TypeScript that passes a strict type check and the recommended lint rules", async () => {
@@ -112,7 +94,7 @@ it("names two cases by the places in the context that they copy", () => {
   expect(caseName([], [[["id"], payload(1).id]], payload(1), taken)).toBe("id from players.1.id");
 });
 
-it("tests and draws private children, and only warns of them beside the output of a release", async () => {
+it("tests and draws private children", async () => {
   save(
     "family/top.js",
     `const make = (id, more) => createMachine({ id, initial: "a", states: { a: { on: { go: "b" } }, b: {} }, ...more });
@@ -132,12 +114,6 @@ it("tests and draws private children, and only warns of them beside the output o
   expect([await generate("family/top.js", "--check"), await draw("--check")]).toEqual([
     ends(1, "missing"),
     ends(1, "missing"),
-  ]);
-  write("family/top.mmd", read("family/top.mmd").replace(/%% chart.*\n/, ""));
-  write("family/top.coverage.test.js", read("family/top.coverage.test.js").replace("Written", "@ts-nocheck: written"));
-  expect([await generate("family/top.js", "--check"), await draw("--check")]).toEqual([
-    ends(0, "warning: the child"),
-    ends(0, "warning: the child"),
   ]);
 });
 

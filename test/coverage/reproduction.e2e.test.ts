@@ -4,16 +4,11 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assign, createMachine } from "xstate";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import {
-  chartSut,
-  defineModel,
-  findModel,
-  planTests,
-  report,
-  runPlan,
-  startChart,
-  steadyPlan,
-} from "#coverage/coverage";
+import { chartSut, defineModel, runPlan, startChart } from "#coverage/coverage";
+import { findModel } from "#coverage/infer/infer-model";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { report } from "#coverage/emit/report";
+import { steadyPlan } from "#coverage/run/steady";
 import { withoutProgress } from "./progress-lines.ts";
 import { makeProject } from "./project.ts";
 
@@ -58,7 +53,7 @@ it("runs only its own file, although vitest matches a path as a substring", () =
   expect([status, stdout.includes("other"), stdout.includes("skip")]).toEqual([0, false, false]);
 });
 
-it("lets a file of an earlier release omit a collection that changed in place, and nothing else", () => {
+it("`is` must list whatever has changed in place", () => {
   const machine = createMachine({
     context: () => ({ seen: new Set(), form: { tries: 0 } }),
     on: {
@@ -68,7 +63,8 @@ it("lets a file of an earlier release omit a collection that changed in place, a
   });
   const chart = startChart(defineModel(machine));
   chart.send("MARK");
-  chart.is([]);
+  expect(() => chart.is([])).toThrow("the changes of the context");
+  chart.is([], { now: { seen: new Set(["x"]) } });
   chart.send("TRY");
   expect(() => chart.is([])).toThrow("the changes of the context");
 });
@@ -93,7 +89,7 @@ it("does not count the steps that were cut from a test", () => {
       initial: "idle",
       states: { idle: { on: { TAKE: "held" } }, held: { on: { FLIP: isHeads ? "up" : "down" } }, up: {}, down: {} },
     });
-  const { plan } = steadyPlan(planTests(defineModel(coin(true)), { cover: ["transitions"] }), coin(false));
+  const { plan } = steadyPlan(planWithSearch(defineModel(coin(true)), { cover: ["transitions"] }), coin(false));
   expect(report(plan)).toMatchObject({ criteria: [{ covered: 1, total: 2 }], uncovered: [{ unreachable: false }] });
 });
 
@@ -139,7 +135,7 @@ it.each(Object.keys(assignments))("notices that the assignment of %s is dropped"
       },
     } as Loose);
   const { model, routes } = findModel(machine());
-  const plan = planTests(model, { routes });
+  const plan = planWithSearch(model, { routes });
   const passes = async (one: Loose) => (await runPlan(plan, chartSut({ ...model, machine: one }))).passed;
   expect([await passes(machine()), await passes(machine(dropped))]).toEqual([true, false]);
 });
@@ -181,7 +177,7 @@ it("tests a limit where it decides its guard", async () => {
       },
     });
   const { model, routes } = findModel(machine(0));
-  const plan = planTests(model, { routes });
+  const plan = planWithSearch(model, { routes });
   expect((await runPlan(plan, chartSut({ ...model, machine: machine(1) }))).passed).toBe(false);
 });
 

@@ -1,7 +1,8 @@
 // @module-tag repeats
 /** The mutation scores of Quorate's machines, with plans made anew. docs/internals/TEST_GENERATOR.md has the figures. */
 import { describe, expect, it } from "vitest";
-import { mutate, planTests, type MutationReport } from "#coverage/coverage";
+import { mutate, type MutationReport } from "#coverage/mutate/mutate";
+import { planWithSearch } from "#coverage/plan/plan-tests";
 import { isFull } from "#test/support/short-run";
 import { models } from "./models.ts";
 
@@ -18,7 +19,7 @@ describe.each(Object.entries(models).filter(([name]) => isFull || !large.include
   let found: MutationReport;
 
   it("kills at least 97% of the mutants that are not equivalent", { timeout: 600_000 }, () => {
-    found = mutate(model, planTests(model), { baselines: false });
+    found = mutate(model, planWithSearch(model), { baselines: false });
     expect(found.score).toBeGreaterThanOrEqual(0.97);
     // What lives, lives because nothing that was explored tells it apart.
     expect(found.survivors.filter(({ isLike, text }) => !isLike && !open.some((one) => text.startsWith(one)))).toEqual(

@@ -71,12 +71,12 @@ it.each(["js", "ts"])("blocks what a .%s file does while it loads, and fails a r
   expectNoHarm();
 });
 
-it("blocks the steps with which --check compares the file of a release", async () => {
+it("does not run the file of an earlier release, which asks for no block", async () => {
   write("old.js", machine("old", "", "harm.files()"));
   await generate("old.js");
-  const text = read("old.coverage.test.js").replace("Written", "@ts-nocheck: written");
+  const text = read("old.coverage.test.js").replace(/^\/\/ Fingerprints.*\n/m, "");
   write("old.coverage.test.js", text.replace(/, blockSideEffects: true/, ""));
-  expect(await generate("old.js", "--check")).toMatchObject({ code: 0 });
+  expect(await generate("old.js", "--check")).toMatchObject({ code: 1 });
   expectNoHarm();
 });
 

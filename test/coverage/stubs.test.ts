@@ -3,7 +3,10 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { createMachine, not, stateIn } from "xstate";
 import { expect, it } from "vitest";
-import { findModel, planTests, report, toText } from "#coverage/coverage";
+import { findModel } from "#coverage/infer/infer-model";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { report } from "#coverage/emit/report";
+import { toText } from "#coverage/emit/text-report";
 
 type Args = { context: { n: number; child?: { getSnapshot(): boolean } } };
 const limits = { most: 3 };
@@ -31,7 +34,7 @@ function reportFor(guard: unknown): string {
     effort: 0.02,
     source,
   });
-  return toText(report(planTests(model, { routes })));
+  return toText(report(planWithSearch(model, { routes })));
 }
 
 it.each<[string, unknown]>([

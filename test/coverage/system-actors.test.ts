@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { type AnyActor, createActor } from "xstate";
 import { findFaults } from "#coverage/check/faults";
-import { withDelivery } from "#coverage/compat/delivery";
-import { defineModel, planTests, runPlan } from "#coverage/coverage";
+import { defineModel, runPlan } from "#coverage/coverage";
+import { planWithSearch } from "#coverage/plan/plan-tests";
 import { differences, edited, machineOf, write } from "./chart-source.ts";
 import { failures } from "./failures.ts";
 
@@ -27,10 +27,12 @@ it.each([
 });
 
 it.each([
-  'sendTo(({ system, self }) => system.get("menu") ?? self, { type: "close" })',
-  'enqueueActions(({ enqueue, system }) => enqueue(system.get("menu") ? "greet" : "miss"))',
-])("%s still finds no actor", (action) => {
-  expect(write(panel(action))).toBe(withDelivery({ exactDelivery: true }, () => write(panel(action))));
+  ['sendTo(({ system, self }) => system.get("menu") ?? self, { type: "close" })', 'chart.send("open", {})'],
+  ['enqueueActions(({ enqueue, system }) => enqueue(system.get("menu") ? "greet" : "miss"))', 'does: ["miss"]'],
+])("%s still finds no actor", (action, step) => {
+  const text = write(panel(action));
+  expect(text).toContain(step);
+  expect(text).not.toContain('"menu"');
 });
 
 it.each([
@@ -40,7 +42,7 @@ it.each([
 ])("a machine with %s receives the event of %s, as its actor does", async (name, action) => {
   const machine = machineOf(edited(panel(action), ["initial:", `${name}, initial:`]));
   let actor: AnyActor;
-  const { tests } = await runPlan(planTests(defineModel(machine)), {
+  const { tests } = await runPlan(planWithSearch(defineModel(machine)), {
     start: () => (actor = createActor(machine, { systemId: "menu" }).start()),
     send: (event) => actor.send(event),
     observe: () => ({ states: [actor.getSnapshot().value] }),
@@ -48,16 +50,9 @@ it.each([
   expect(new Set(tests.map(({ failure }) => failure))).toEqual(new Set([null]));
 });
 
-it("a file that asserts the returning event stays current", async () => {
-  const text = withDelivery({ exactDelivery: true }, () => write(panel(send)));
-  expect(text).toContain('chart.send("open", {})');
-  expect(failures(text, machineOf(panel(send)))).toEqual([]);
-  expect(await differences(text.replace(/^\/\/ Fingerprints.*\n/m, ""), panel(send))).toEqual([]);
-});
-
-it("the first such event of a chart needs a test", async () => {
+it("the first such event of a chart is a change", async () => {
   expect(await differences(write(panel("[]")), panel(send.replace("close", "hide")))).toEqual([
-    expect.stringContaining('no test covers "open" in shut when it runs sendTo'),
+    'changed "open" in shut now runs sendTo',
   ]);
 });
 

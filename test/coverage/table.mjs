@@ -13,14 +13,15 @@ const graphLimitMs = 20_000;
 
 /** What xstate/graph takes. Runs in its own process: it may never end. */
 async function graph(file) {
-  const { findModel, planTests } = await import("quorate/coverage");
+  const { findModel } = await import(join(root, "dist/coverage/infer/infer-model.js"));
+  const { planWithSearch } = await import(join(root, "dist/coverage/plan/plan-tests.js"));
   const { graphSuite } = await import(join(root, "dist/coverage/mutate/baselines.js"));
   const { loadModel } = await import(join(root, "dist/coverage/project/load.js"));
   const { log } = console;
   for (const name of ["log", "info", "warn", "error", "debug"]) console[name] = () => {};
   const { model, text } = await loadModel(file, { cwd: process.cwd() });
   const found = findModel(model.machine, { source: text });
-  const { tests } = graphSuite(planTests(found.model, { routes: found.routes }), "shortest");
+  const { tests } = graphSuite(planWithSearch(found.model, { routes: found.routes }), "shortest");
   const taken = new Set(tests.flatMap(({ covers }) => covers).filter((id) => id.startsWith("transition ")));
   log(tests.length === 0 ? "throws" : taken.size);
   process.exit(0);

@@ -1,6 +1,11 @@
 /** docs/reference/GENERATED_TESTS.md, "What is covered": the search goes as far as it can, and the report says how far. */
 import { expect, it } from "vitest";
-import { defineModel, findModel, planTests, report, toHtml, toText } from "#coverage/coverage";
+import { defineModel } from "#coverage/coverage";
+import { findModel } from "#coverage/infer/infer-model";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { report } from "#coverage/emit/report";
+import { toHtml } from "#coverage/emit/html-report";
+import { toText } from "#coverage/emit/text-report";
 import { compared, edited, listedFileOf, machineOf, planOf } from "./chart-source.ts";
 
 it.each([2, 4])("the answers to %i requests in a row are each matched by sender and id", (count) => {
@@ -18,7 +23,7 @@ it.each([2, 4])("the answers to %i requests in a row are each matched by sender 
   );
   const config = `{ context: { asked: null }, initial: "idle0", states: { ${states.join("")} idle${count}: {} } }`;
   const { model, routes } = findModel(machineOf(config));
-  const { criteria } = planTests(model, { routes }).coverage;
+  const { criteria } = planWithSearch(model, { routes }).coverage;
   expect(criteria.find(({ criterion }) => criterion === "transitions")).toMatchObject({ covered: 3 * count });
 });
 
@@ -41,7 +46,7 @@ it.each([
   [{ events: { open: { wrong: { code: 1 } } }, unreachable: { "transition *": "nobody knows the code" } }, false],
 ])("for the model %j, it is %s that the figures are of those reached", (options, isPartial) => {
   const found = report(
-    planTests(defineModel(machineOf(safe), options as object), { cover: ["effects", "conditions"] }),
+    planWithSearch(defineModel(machineOf(safe), options as object), { cover: ["effects", "conditions"] }),
   );
   for (const text of [toText(found), toHtml(found)])
     expect(text.match(/of those reached/g) ?? []).toHaveLength(isPartial ? 2 : 0);

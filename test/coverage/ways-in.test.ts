@@ -2,11 +2,15 @@
 import { createMachine, setup } from "xstate";
 import { describe, expect, it } from "vitest";
 import { readChart } from "#coverage/chart";
-import { defineModel, findModel, planTests, type Plan } from "#coverage/coverage";
+import { defineModel } from "#coverage/coverage";
+import { findModel } from "#coverage/infer/infer-model";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import type { SearchedPlan } from "#coverage/plan/plan";
 import { lint } from "#coverage/plan/lint";
 import { Proofs } from "#coverage/plan/proofs";
 
-const missing = ({ coverage }: Plan): string[] => coverage.items.filter(({ covered }) => !covered).map(({ id }) => id);
+const missing = ({ coverage }: SearchedPlan): string[] =>
+  coverage.items.filter(({ covered }) => !covered).map(({ id }) => id);
 
 describe("routable states", () => {
   it("are reached with a model that says nothing of them", () => {
@@ -14,7 +18,7 @@ describe("routable states", () => {
       initial: "home",
       states: { home: { id: "home", route: {} }, admin: { id: "admin", route: {}, on: { leave: "home" } } },
     });
-    expect(missing(planTests(defineModel(pages)))).toEqual([]);
+    expect(missing(planWithSearch(defineModel(pages)))).toEqual([]);
   });
 
   it("are reached by the search, through their guards, and it goes on behind them", () => {
@@ -28,7 +32,7 @@ describe("routable states", () => {
       },
     });
     const { model, routes } = findModel(pages);
-    expect(missing(planTests(model, { routes, cover: ["states", "transitions", "guards"] }))).toEqual([]);
+    expect(missing(planWithSearch(model, { routes, cover: ["states", "transitions", "guards"] }))).toEqual([]);
   });
 });
 

@@ -1,10 +1,9 @@
-/** The recordings, schedules and generated tests that each release has written: see test/fixtures/releases/README.md. */
+/** The recordings and schedules of each release, and the generated tests of the last: see test/fixtures/releases/README.md. */
 import { execFile } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
-import { readKept } from "#coverage/coverage";
 import { catalogue } from "#machines/catalogue";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { readRecording } from "#visualizer/history/recording";
@@ -72,10 +71,6 @@ describe.each(releases)("release %s", (release) => {
     const report = (name: string) => offline("coverage", "--recording", unpacked(release, name), "--json");
     expect(await report("page.ndjson")).toEqual({ ...(await report("simulator.ndjson")), code: 0 });
   });
-
-  it.each(["model", "door"])("coverage --check accepts the tests of the unchanged %s", async (exported) => {
-    expect(await projectOf(release)(exported)).toEqual({ code: 0, err: "" });
-  });
 });
 
 /** Several releases have written the same bytes, and a run is deterministic. */
@@ -108,22 +103,20 @@ it.each([...releasesBySchedule.values()])(
   },
 );
 
-describe("a standalone test file of 5ade1a5", () => {
+describe("the test file of 0.9.0", () => {
+  it.each(["model", "door"])("passes --check for the unchanged %s", async (exported) => {
+    expect(await projectOf("6883836b")(exported)).toEqual({ code: 0, err: "" });
+  });
+
   it.each([
     ["a new transition", "open: { after", 'open: { on: { slam: "shut" }, after', "is stale"],
     ["a renamed payload", "weak:", "gentle:", "is stale"],
     ["another delay", "500:", "400:", "does not pass"],
   ])("fails --check after %s", async (_change, before, after, message) => {
-    expect(await projectOf("5ade1a5")("model", [before, after])).toEqual({
+    expect(await projectOf("6883836b")("model", [before, after])).toEqual({
       code: 1,
       err: expect.stringContaining(message),
     });
-  });
-
-  it("gives its tests to readKept", () => {
-    const text = readFileSync(join(fixtures, "files/5ade1a5/of-model/door.coverage.test.mjs"), "utf8");
-    const labels = readKept(text).flatMap((test) => test.labels);
-    expect(labels).toEqual(expect.arrayContaining(["push:strong", "advance", "locksmith=bad"]));
   });
 });
 

@@ -1,12 +1,9 @@
-/** `draw --check` accepts the pictures of each release. Source: docs/operations/OLD_FORMATS.md. */
+/** `draw --check` accepts the pictures of the last release. Source: docs/operations/UPGRADING.md. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { createMachine } from "xstate";
-import { drawMachine } from "#api/inspection/draw-machine";
-import { judgePicture, withChartHash } from "#api/inspection/stored-picture";
+import { isCurrentPicture, withChartHash } from "#api/inspection/stored-picture";
 import { chartDefinition } from "#visualizer/chart/definition";
-import { releasesSince } from "./commits.mjs";
 import { fixtures, installed, offline } from "./fixtures.ts";
 
 const source = join(fixtures, "drawn.mjs");
@@ -18,10 +15,9 @@ function check(out: string, flags: readonly string[], before = "", after = ""): 
 }
 
 describe.each([[[]], [["--overview"]], [["--format", "mermaid"]]])("draw --check %j", (flags) => {
-  it.each(releasesSince("f145fb24"))("accepts a picture of %s until a state or an event changes", async (release) => {
-    const out = join(fixtures, "files", release, "pictures");
-    const err = expect.stringContaining(release === "f145fb24" ? "only their names were compared" : out);
-    expect(await check(out, flags)).toMatchObject({ code: 0, err });
+  it("accepts a picture of 0.9.0 until a state or an event changes", async () => {
+    const out = join(fixtures, "files/6883836b/pictures");
+    expect(await check(out, flags)).toMatchObject({ code: 0, err: expect.stringContaining("is up to date") });
     const changes = [
       ["broken", "dead"],
       ['onDone: "off"', 'onDone: "broken"'],
@@ -45,19 +41,23 @@ it("the hash of a chart stays the same, and makes the picture of another rendere
   const chart = chartDefinition((await import(source)).oven);
   const [stored, fresh] = [withChartHash("<svg>old</svg>\n", chart), withChartHash("<svg>new</svg>\n", chart)];
   expect(stored.trim()).toMatchInlineSnapshot(`"<svg>old<!-- chart 04696a802d3bf78a --></svg>"`);
-  expect(judgePicture(stored, fresh, chart)).toBe("current");
-  expect(judgePicture(stored, fresh, { ...chart, description: "other" })).toBe("outdated");
+  expect(isCurrentPicture(stored, fresh, chart)).toBe(true);
+  expect(isCurrentPicture(stored, fresh, { ...chart, description: "other" })).toBe(false);
   for (const damaged of [stored.replace("old", "edited"), stored.slice(0, 8), ""])
-    expect(judgePicture(damaged, fresh, chart)).toBe("outdated");
+    expect(isCurrentPicture(damaged, fresh, chart)).toBe(false);
 });
 
-it("accepts an overview without a hash, which lacks the arrow from any state", async () => {
-  const config = { initial: "running", states: { running: {}, halted: {} } };
-  const machine = createMachine({ ...config, on: { halt: ".halted" } });
-  const stored = (await drawMachine(createMachine(config), { overview: true })).replace(/<!-- chart \w+ -->/, "");
-  const fresh = await drawMachine(machine, { overview: true });
-  expect(fresh).toContain("any state");
-  expect(judgePicture(stored, fresh, chartDefinition(machine))).toBe("sameNames");
+it("refuses another picture without a hash, although it has the same names, and draws it again", async () => {
+  const { dir } = installed();
+  const flags = ["--format", "mermaid"];
+  const stored = readFileSync(join(fixtures, "files/6883836b/pictures/oven.mmd"), "utf8");
+  writeFileSync(join(dir, "oven.mmd"), stored.replace(/%% chart.*\n/, "").replace("light", "glow"));
+  expect(await check(dir, flags)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("is out of date: draw again without --check"),
+  });
+  await offline("draw", source, "--out", dir, ...flags);
+  expect((await check(dir, flags)).code).toBe(0);
 });
 
 const limited = (params: string): string => `import { createMachine } from "xstate";
@@ -69,7 +69,7 @@ const released = `stateDiagram-v2
 %% chart 5a8bfae53211b58f
 `;
 
-it("a picture lacks the params of guards, as in 0.7.0, because they can depend on the environment", async () => {
+it("a picture lacks the params of guards, because they can depend on the environment", async () => {
   const { dir } = installed();
   const draw = async (params: string, ...flags: string[]): Promise<number | null> => {
     // The command runs in this process, which imports a path only once.

@@ -30,5 +30,5 @@ it("adds no name of XState, which would break a file with `export *` from both p
   const roots = (withTypes(both, (types: { roots: string[] }) => types.roots) as string[]).map((one) => one.split(" "));
   const taken = new Set(roots.filter(([, entry]) => entry === "xstate").map(([, , name]) => name));
   const shared = roots.filter(([, entry, name]) => entry !== "xstate" && taken.has(name)).map(([, , name]) => name);
-  expect(new Set(shared)).toEqual(new Set(["Snapshot", "emit"]));
+  expect(new Set(shared)).toEqual(new Set(["Snapshot"]));
 });

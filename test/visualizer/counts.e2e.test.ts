@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Recorded } from "#coverage/coverage";
+import type { Recorded } from "#coverage/record/recorder";
 import { simulate } from "#simulation/run";
 import { readCountsFile } from "#visualizer/history/counts-file";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";

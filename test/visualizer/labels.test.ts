@@ -2,7 +2,6 @@
 import { describe, expect, it } from "vitest";
 import { assign, createMachine, raise, spawnChild } from "xstate";
 import { drawWithLinks } from "#api/inspection/draw-machine";
-import { judgePicture } from "#api/inspection/stored-picture";
 import { childLinks } from "#cli/charts/child-links";
 import { isChartList } from "#visualizer/application/application-frames";
 import { chartDefinition } from "#visualizer/chart/definition";
@@ -121,12 +120,6 @@ describe("a drawing", () => {
     expect([svg.match(/class="edge"/g)?.length, svg.match(/data-edge=/g)?.length]).toEqual([2, 5]);
     const mermaid = chartMermaid(chartDefinition(machine));
     expect([mermaid.match(/^ *[$\w]+ --> /gm)?.length, mermaid.includes('"from a, b, c, d"')]).toEqual([2, true]);
-    // Release 0.2.0 has written each arrow, and no hash.
-    const released = mermaid.replace(/^.*shared_.*\n/gm, "").replaceAll("%% ", "");
-    const verdicts = [released, released.replace("c --> end_", "c --> e")].map((stored) =>
-      judgePicture(stored, mermaid, chartDefinition(machine)),
-    );
-    expect(verdicts).toEqual(["sameNames", "outdated"]);
   });
 
   it("links a state to the picture of its child machine", async () => {

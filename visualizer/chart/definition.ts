@@ -69,11 +69,21 @@ const deepTag = "deep history";
 /** Separates the root's description from its actions and actors, because released inspectors refuse a further field. */
 const behaviourMark = "\n\f";
 
-type GuardFormat = (guard: unknown) => string;
-
 /** Reads a machine. Takes no snapshot, runs nothing. */
 export function chartDefinition(machine: AnyStateMachine): ChartDefinition {
-  return chartWithGuards(machine, formatGuard);
+  const root = machine.root as AnyStateNode;
+  const states = nodesOf(root).slice(1).map(readState);
+  const transitions = transitionsOf(root);
+  const isBack = retreats(root, transitions);
+  const rootState = readState(root);
+  return {
+    id: machine.id,
+    description: [rootState.description, ...behaviourOf(rootState)].join(behaviourMark),
+    type: root.type,
+    children: childrenOf(root).map(pathOf),
+    states,
+    transitions: transitions.map((transition) => readTransition(transition, isBack)),
+  };
 }
 
 /**
@@ -89,23 +99,6 @@ export function chartWithParams(machine: AnyStateMachine, plain = chartDefinitio
   });
   if (plain.transitions.every(({ guard }, at) => guard === guards[at])) return plain;
   return { ...plain, transitions: plain.transitions.map((one, at) => ({ ...one, guard: guards[at] ?? one.guard })) };
-}
-
-/** As `chartDefinition`, with another wording of the guards. */
-export function chartWithGuards(machine: AnyStateMachine, format: GuardFormat): ChartDefinition {
-  const root = machine.root as AnyStateNode;
-  const states = nodesOf(root).slice(1).map(readState);
-  const transitions = transitionsOf(root);
-  const isBack = retreats(root, transitions);
-  const rootState = readState(root);
-  return {
-    id: machine.id,
-    description: [rootState.description, ...behaviourOf(rootState)].join(behaviourMark),
-    type: root.type,
-    children: childrenOf(root).map(pathOf),
-    states,
-    transitions: transitions.map((transition) => readTransition(transition, isBack, format)),
-  };
 }
 
 /** Returns each `meta.purpose` by the path of its state. Unlike a description, a purpose is not drawn. */
@@ -198,7 +191,6 @@ function readState(node: AnyStateNode): ChartState {
 function readTransition(
   transition: AnyTransitionDefinition,
   isBack: (transition: AnyTransitionDefinition) => boolean,
-  format: GuardFormat,
 ): ChartTransition {
   const actions = actionNames(transition.actions);
   const targets = (transition.target ?? []).map(pathOf);
@@ -207,7 +199,7 @@ function readTransition(
     source: pathOf(transition.source),
     eventType: transition.eventType,
     label: eventLabel(transition),
-    guard: guardLabel(transition, format),
+    guard: guardLabel(transition, formatGuard),
     targets,
     actions,
     kind: kindOf(transition, isBack),
@@ -242,7 +234,7 @@ function nameOf(value: unknown): string {
   return typeof value === "function" ? value.name : "";
 }
 
-function guardLabel(transition: AnyTransitionDefinition, format: GuardFormat): string {
+function guardLabel(transition: AnyTransitionDefinition, format: (guard: unknown) => string): string {
   const route = routeOf(transition);
   // XState gives each route a guard that compares the destination.
   if (route !== undefined)

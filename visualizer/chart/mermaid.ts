@@ -17,7 +17,7 @@ const keywords =
   /^(?:state|stateDiagram|note|class|classDef|style|scale|\w*direction|click|href|default|as|end|hide|acc\w+|root|\w+_(?:start|end))$/i;
 
 /** Begins the identifier of a node at which a shared arrow starts. No identifier of a state has a dollar sign. */
-export const sharedPrefix = "$shared_";
+const sharedPrefix = "$shared_";
 
 const descriptionColumns = 40;
 
@@ -96,10 +96,8 @@ export function chartMermaid(
     lines.push(`  state "${escape(definition.id)}" as ${idOf({ path: "" })}`);
   if (!isEmpty) (definition.type === "parallel" ? writeComposite : writeChildren)("", "  ");
   writeBehaviour({ path: "" }, behaviour, "  ", definition.type === "parallel" && !isEmpty);
-  // An arrow that a shared one replaces stays as a comment, by which pictures without a hash are compared.
   const replaced = new Set(shared.flat());
-  for (const one of joined)
-    lines.push(`  ${replaced.has(one) ? "%% " : ""}${idOf(one.from)} --> ${idOf(one.to)} : ${one.text}`);
+  for (const one of joined) if (!replaced.has(one)) lines.push(`  ${idOf(one.from)} --> ${idOf(one.to)} : ${one.text}`);
   for (const [at, [{ to, text }]] of shared.entries()) lines.push(`  ${sharedPrefix}${at} --> ${idOf(to)} : ${text}`);
   return `${lines.join("\n")}\n`;
 }

@@ -33,8 +33,7 @@ export function worded(definition: ChartDefinition, maxLength = maxGuardLength):
     const isRanked = one.guard !== "" && (guarded.get(keyOf(one)) ?? 0) > 1;
     const guard = `${isRanked ? `${rank}: ` : ""}${shorten(one.guard, maxLength)}`;
     const label = labelOf(definition, one);
-    // `draw --check` compares released pictures by their tooltips, but the root's targetless transitions by their labels.
-    const isDelayed = one.eventType.startsWith("xstate.after.") && (one.source !== "" || one.targets.length > 0);
+    const isDelayed = one.eventType.startsWith("xstate.after.");
     return {
       ...one,
       label,

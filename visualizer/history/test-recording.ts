@@ -1,12 +1,13 @@
 /** `quorate coverage --report recording`: the planned tests and what they cover, for `quorate inspect --recording`. */
-import type { Plan, Report } from "#coverage/coverage";
+import type { SearchedPlan } from "#coverage/plan/plan";
+import type { Report } from "#coverage/emit/report";
 import { playedTests } from "#coverage/emit/playback";
 import { withNames } from "#coverage/emit/transition-names";
 import { chartDefinition } from "../chart/definition.ts";
 import { boxesOf } from "./active-state.ts";
 import { type Definitions, type HelloFrame, type PlannedTest, streamVersion } from "./stream.ts";
 
-export function testRecording(plan: Plan, { taken, visited, uncovered, names }: Report): string {
+export function testRecording(plan: SearchedPlan, { taken, visited, uncovered, names }: Report): string {
   const { name, machine } = plan.model;
   const definition = chartDefinition(machine);
   const named = withNames(names);

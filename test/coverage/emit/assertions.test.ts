@@ -2,21 +2,23 @@
 import { runInNewContext } from "node:vm";
 import { assign, createMachine, emit as emitEvent, log, type AnyStateMachine } from "xstate";
 import { describe, expect, it } from "vitest";
-import * as runtime from "#coverage/coverage";
 import { caseName } from "#coverage/emit/case-names";
+import { emit } from "#coverage/emit/emit";
 import { inlineNotices } from "#coverage/emit/inline-actions";
-import type { AnyModel } from "#coverage/model";
+import { readKept } from "#coverage/emit/read-test-file";
+import { type AnyModel, defineModel } from "#coverage/model";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { steadyPlan } from "#coverage/run/steady";
 import { failures } from "../failures.ts";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the machines are untyped, as in a JavaScript project
 type Loose = any;
 
-const { defineModel, emit, planTests, readKept, steadyPlan } = runtime;
 const options = { runner: "node:test", from: { path: "./m.mjs", name: "machine", isModel: false } } as const;
 const cover = ["states", "transitions", "guards", "effects"] as const;
 
 const planOf = (machine: AnyStateMachine, more: object = {}) =>
-  steadyPlan(planTests(defineModel(machine, more) as AnyModel, { cover, maxSteps: 10 })).plan;
+  steadyPlan(planWithSearch(defineModel(machine, more) as AnyModel, { cover, maxSteps: 10 })).plan;
 const write = (machine: AnyStateMachine, more: object = {}): string => emit(planOf(machine, more), options);
 
 describe("tags", () => {
@@ -33,12 +35,6 @@ describe("tags", () => {
     expect(failures(text, form(["dirty"]))[0]).toContain("after SAVE: the tags");
     expect(failures(text, form(["busy", "dirty"], []))[0]).toContain("at the start: the tags");
     expect(failures(write(form([])), form(["busy"]))[0]).toContain("after SAVE: the tags");
-  });
-
-  it("are not checked by the tests of a release", () => {
-    const chart = runtime.startChartWith({ knownContext: [] })(defineModel(form(["busy"])));
-    chart.send("SAVE");
-    expect(() => chart.is("saving")).not.toThrow();
   });
 });
 

@@ -4,7 +4,11 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { defineModel, emit, planTests, readKept, type EmitOptions, type Model, type Plan } from "#coverage/coverage";
+import { defineModel, type Model } from "#coverage/coverage";
+import { emit, type EmitOptions } from "#coverage/emit/emit";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { readKept } from "#coverage/emit/read-test-file";
+import type { SearchedPlan } from "#coverage/plan/plan";
 import { counts, door, doorModel, loaderModel } from "../machines.ts";
 import { makeProject } from "../project.ts";
 
@@ -27,14 +31,16 @@ function changedLines(a: string, b: string): number {
 describe("a file", () => {
   it("is the same bytes for the same chart, from nothing and from itself", () => {
     for (const model of [doorModel, loaderModel, defineModel(counts)] as Model[]) {
-      const first = emit(planTests(model), options);
-      expect(emit(planTests(model), options)).toBe(first);
-      expect(emit(planTests(model, { keep: readKept(first) }), options)).toBe(first);
+      const first = emit(planWithSearch(model), options);
+      expect(emit(planWithSearch(model), options)).toBe(first);
+      expect(emit(planWithSearch(model, { keep: readKept(first) }), options)).toBe(first);
     }
   });
 
   it("gives back the inputs of its tests, starts included", () => {
-    const plan = planTests(defineModel(door, { ...doorModel, inputs: { one: undefined, 'two "quoted"': undefined } }));
+    const plan = planWithSearch(
+      defineModel(door, { ...doorModel, inputs: { one: undefined, 'two "quoted"': undefined } }),
+    );
     expect(readKept(emit(plan, options))).toEqual(
       plan.tests.map(({ start, steps }) => ({
         start,
@@ -44,7 +50,7 @@ describe("a file", () => {
   });
 
   it("changes little when the chart changes little", () => {
-    const old = emit(planTests(doorModel), options);
+    const old = emit(planWithSearch(doorModel), options);
     const config = structuredClone({ ...door.config, states: undefined }) as object;
     const states = door.config.states as Record<string, { on?: object; after?: object }>;
     const edited = door.provide({}).constructor as new (config: object, implementations: object) => typeof door;
@@ -53,7 +59,7 @@ describe("a file", () => {
       door.implementations,
     );
     const model = defineModel(machine, doorModel);
-    const plan: Plan = planTests(model, { keep: readKept(old) });
+    const plan: SearchedPlan = planWithSearch(model, { keep: readKept(old) });
     expect(plan.coverage.items.filter(({ covered }) => !covered)).toEqual([]);
     const text = emit(plan, options);
     expect(text).not.toBe(old);
@@ -61,14 +67,14 @@ describe("a file", () => {
   });
 
   it("says what it is, and names the command that makes it again", () => {
-    const text = emit(planTests(doorModel), { ...options, command: "quorate coverage door.mjs" });
+    const text = emit(planWithSearch(doorModel), { ...options, command: "quorate coverage door.mjs" });
     expect(text).toMatch(/^\/\/ Written by `quorate coverage door\.mjs`\n/);
     expect(text).toContain("A failing test says that the chart has changed, not that the change is wrong");
   });
 
   it("refuses a model whose surroundings react: that plan is for runPlan", () => {
     const model = defineModel(door, { ...doorModel, reactions: { creak: () => undefined } });
-    expect(() => emit(planTests(model), options)).toThrow(/has reactions/);
+    expect(() => emit(planWithSearch(model), options)).toThrow(/has reactions/);
   });
 });
 
@@ -113,7 +119,7 @@ describe("run by node:test", () => {
       events: { push: { strong: { force: 9 }, weak: { force: 1 } } },
       outcomes: { fetch: { bob: { done: "bob" } } },
     });
-    const plan = planTests(model);
+    const plan = planWithSearch(model);
     const text = emit(plan, { runner: "node:test", from: { path: "./gate.mjs", name: "machine", isModel: false } });
     await writeFile(join(dir, "gate.test.mjs"), text);
     const good = await run("gate.test.mjs");

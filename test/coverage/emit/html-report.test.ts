@@ -1,7 +1,11 @@
 /** The HTML report shows the mutants as tables, and users' names stay text. */
 import { expect, it } from "vitest";
 import { createMachine } from "xstate";
-import { defineModel, mutate, planTests, report, toHtml } from "#coverage/coverage";
+import { defineModel } from "#coverage/coverage";
+import { mutate } from "#coverage/mutate/mutate";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { report } from "#coverage/emit/report";
+import { toHtml } from "#coverage/emit/html-report";
 
 const machine = createMachine({
   id: "gate",
@@ -9,7 +13,7 @@ const machine = createMachine({
   states: { shut: { on: { "<b>push</b>": "open" } }, open: { on: { close: "shut" } } },
 });
 const model = defineModel(machine, {});
-const plan = planTests(model);
+const plan = planWithSearch(model);
 
 /** The rows of the table below a heading, without its head. */
 function rowsOf(html: string, title: string): string[][] {

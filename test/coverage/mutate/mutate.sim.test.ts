@@ -2,9 +2,10 @@
 /** Mutation score. It checks: per operator, beside baselines, survivors listed. */
 import { createMachine, setup } from "xstate";
 import { describe, expect, it } from "vitest";
-import { defineModel, mutate, operators, planTests, type Model } from "#coverage/coverage";
-import { mutantsOf } from "#coverage/mutate/mutants";
-import { isLikeOriginal } from "#coverage/mutate/mutate";
+import { defineModel, type Model } from "#coverage/coverage";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { mutantsOf, operators } from "#coverage/mutate/mutants";
+import { isLikeOriginal, mutate } from "#coverage/mutate/mutate";
 import { firstDifference } from "#coverage/run/run";
 import { readChart } from "#coverage/chart";
 import { door, doorModel, echo, loaderModel } from "../machines.ts";
@@ -16,7 +17,7 @@ import { supervisorModel } from "../models/supervisor.ts";
 const smallModels = { lease: leaseModel, manager: managerModel, request: requestModel, supervisor: supervisorModel };
 
 describe("mutants", () => {
-  const plan = planTests(doorModel);
+  const plan = planWithSearch(doorModel);
   const mutants = mutantsOf(door, ["lock", "push", "unlock"]);
 
   it("are of every kind, each one fault, and leave the machine alone", () => {
@@ -100,7 +101,7 @@ describe("equivalent mutants", () => {
 
   it("do what the chart does, whatever comes: no test and no explored step tells them apart", () => {
     for (const model of [defineModel(rows), doorModel, loaderModel, ...Object.values(smallModels)] as Model[]) {
-      const plan = planTests(model);
+      const plan = planWithSearch(model);
       const types = [...new Set(plan.graph.inputs.sends.map(({ type }) => type))];
       const proved = mutantsOf(model.machine, types).filter(({ equivalent }) => equivalent !== "");
       const refuted = proved.filter(
@@ -116,7 +117,7 @@ describe("equivalent mutants", () => {
 describe("the score", () => {
   it("counts killed mutants per operator, and lists each survivor", () => {
     for (const model of [doorModel, loaderModel, defineModel(echo)]) {
-      const plan = planTests(model as typeof doorModel);
+      const plan = planWithSearch(model as typeof doorModel);
       const found = mutate(model as typeof doorModel, plan, { baselines: false });
       expect(found.killed + found.survivors.length + found.equivalent.length).toBe(found.mutants);
       expect(found.operators.reduce((sum, { killed }) => sum + killed, 0)).toBe(found.killed);
@@ -127,14 +128,14 @@ describe("the score", () => {
   });
 
   it("falls when the tests are weaker, and knows that the survivors differ", () => {
-    const weak = planTests(doorModel, { cover: ["states"] });
+    const weak = planWithSearch(doorModel, { cover: ["states"] });
     const found = mutate(doorModel, weak, { baselines: false });
-    expect(found.score).toBeLessThan(mutate(doorModel, planTests(doorModel), { baselines: false }).score);
+    expect(found.score).toBeLessThan(mutate(doorModel, planWithSearch(doorModel), { baselines: false }).score);
     expect(found.survivors.some(({ isLike }) => !isLike)).toBe(true);
   });
 
   it("stands beside xstate/graph and random walks of as many steps", () => {
-    const plan = planTests(doorModel);
+    const plan = planWithSearch(doorModel);
     const { suites } = mutate(doorModel, plan, { seed: 3 });
     expect(suites.map(({ name }) => name)).toEqual([
       "plan",

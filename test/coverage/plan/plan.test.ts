@@ -6,15 +6,15 @@ import { transitionsTaken } from "#common/xstate-internals";
 import {
   chartSut,
   defineModel,
-  MachineFailure,
-  planTests,
-  repeatTests,
-  runPath,
-  runPlan,
   type Plan,
   type PlanTest,
+  planTests,
+  runPath,
+  runPlan,
   type Sut,
 } from "#coverage/coverage";
+import { MachineFailure } from "#coverage/plan/explore";
+import { repeatTests } from "#coverage/plan/plan";
 import { nameTransition, nodesBelow, definitionsOf } from "#coverage/chart";
 import { catalogue } from "#machines/catalogue";
 import { transitionId } from "#machines/transition-id";

@@ -1,6 +1,9 @@
 /** docs/reference/GENERATED_TESTS.md, "What is covered": a step that restarts a timer has a test of that. */
 import { expect, it } from "vitest";
-import { chartSut, defineModel, type KeptTest, planTests, readKept, runPlan } from "#coverage/coverage";
+import { chartSut, defineModel, runPlan } from "#coverage/coverage";
+import type { KeptTest } from "#coverage/plan/plan";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { readKept } from "#coverage/emit/read-test-file";
 import { withTimerRestarts } from "#coverage/plan/timer-restarts";
 import { differences, edited, fileOf, machineOf, write } from "../chart-source.ts";
 import { failures } from "../failures.ts";
@@ -41,14 +44,14 @@ it.each([
   [{ timerRestarts: true }, false],
   [{ timerRestarts: true, maxSteps: 1, cover: ["transitions"] as const }, false],
 ])("with %o, it is %s that a system which never restarts its timer passes the plan", async (options, passes) => {
-  const plan = planTests(defineModel(machineOf(idle)), options);
+  const plan = planWithSearch(defineModel(machineOf(idle)), options);
   const systemOf = (config: string) => chartSut(defineModel(machineOf(config)));
   expect((await runPlan(plan, systemOf(idle))).passed).toBe(true);
   expect((await runPlan(plan, systemOf(edited(idle, [", reenter: true", ""])))).passed).toBe(passes);
 });
 
 it("a system that cannot let time pass gets no test of a restart", () => {
-  const { tests } = planTests(defineModel(machineOf(idle)), {
+  const { tests } = planWithSearch(defineModel(machineOf(idle)), {
     timerRestarts: true,
     canDo: ({ kind }) => kind !== "advance",
   });
@@ -63,6 +66,6 @@ it("a new restart needs a test", async () => {
 
 it.each([idle, debounce])("a regeneration writes the same tests (%#)", (config) => {
   const written = (keep: KeptTest[]): string =>
-    fileOf(withTimerRestarts(planTests(defineModel(machineOf(config)), { keep })));
+    fileOf(withTimerRestarts(planWithSearch(defineModel(machineOf(config)), { keep })));
   expect(written(readKept(written([])))).toBe(written([]));
 });

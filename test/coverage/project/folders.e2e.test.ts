@@ -1,6 +1,6 @@
 /** docs/reference/GENERATED_TESTS.md, "Test runners": the machines of a folder share the programs that a command starts. */
 import { expect, it } from "vitest";
-import { fileOf, machineOf, planOf } from "../chart-source.ts";
+import { listedFileOf, machineOf, planOf } from "../chart-source.ts";
 import { useProject } from "../project.ts";
 
 const { write, read, node, quorate } = useProject();
@@ -14,7 +14,7 @@ it("--check starts vitest once, and blames only the file that fails", async () =
   );
   for (const id of ["a", "b"]) {
     write(`src/${id}.js`, sourceOf(`{ id: "${id}" }`));
-    const text = fileOf(planOf(machineOf(`{ id: "${id}" }`)));
+    const text = listedFileOf(planOf(machineOf(`{ id: "${id}" }`)));
     write(`src/${id}.coverage.test.js`, text.replace("node:test", "vitest").replace("m.mjs", `${id}.js`));
   }
   const check = () => quorate("coverage", "src", "--out", "src", "--check");

@@ -68,7 +68,7 @@ it("records the actors of the project's XState", () => {
 it("has types that take the machines and actors of XState 5.13, and still check a model", () => {
   write(
     "typed.ts",
-    `import { cellTable, checkConformance, CoverageRecorder, defineModel, planTests } from "quorate/coverage";
+    `import { defineModel, planTests } from "quorate/coverage";
     import { drawMachine, inspectActor } from "quorate/inspector";
     import { createActor, setup } from "xstate";
     const gate = setup({
@@ -79,11 +79,8 @@ it("has types that take the machines and actors of XState 5.13, and still check 
     defineModel(gate, { events: { push: { weak: { force: "1" } } } });
     // @ts-expect-error The input has a number.
     defineModel(gate, { input: { n: "1" } });
-    checkConformance([], { gate });
-    cellTable(gate, { taken: new Map(), left: new Map() });
     await drawMachine(gate);
-    const inspect = new CoverageRecorder({ gate }).inspector("gate");
-    await inspectActor(createActor(gate, { input: { n: 1 }, inspect }));`,
+    await inspectActor(createActor(gate, { input: { n: 1 } }));`,
   );
   const flags = "--noEmit --strict --skipLibCheck --module nodenext --target es2023 --types node".split(" ");
   expect(node([join(root, "node_modules/typescript/bin/tsc"), ...flags, "typed.ts"])).toEqual({ status: 0, text: "" });

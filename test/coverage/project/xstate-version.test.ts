@@ -4,7 +4,9 @@ import * as oldest from "xstate-5-13";
 import { describe, expect, it } from "vitest";
 import { InspectedActors } from "#api/inspection/inspected-actors";
 import { readChart } from "#coverage/chart";
-import { defineModel, mutate, planTests } from "#coverage/coverage";
+import { defineModel } from "#coverage/coverage";
+import { mutate } from "#coverage/mutate/mutate";
+import { planWithSearch } from "#coverage/plan/plan-tests";
 import { baselineSuites } from "#coverage/mutate/baselines";
 import { Stepper } from "#coverage/world";
 
@@ -103,7 +105,7 @@ describe.each([
 it("kills the same mutants, and builds the same baselines, with XState 5.13", () => {
   const [before, now] = [old, newest].map((xstate) => {
     const model = defineModel(makeShop(xstate), { abstract: [] });
-    const plan = planTests(model);
+    const plan = planWithSearch(model);
     return { baselines: baselineSuites(plan).map(({ tests, note }) => [tests.length, note]), ...mutate(model, plan) };
   });
   expect(now?.baselines[0]).toEqual([2, ""]);

@@ -2,18 +2,14 @@
 /** Coverage of what ran, and conformance of recordings. */
 import { createActor, createMachine, sendTo, setup, type AnyStateMachine } from "xstate";
 import { beforeAll, describe, expect, it } from "vitest";
-import {
-  cellText,
-  checkConformance,
-  CoverageRecorder,
-  defineModel,
-  planTests,
-  seenHtml,
-  seenText,
-  watchActors,
-} from "#coverage/coverage";
-import { configurationsOf } from "#coverage/record/cells";
-import { valueOf } from "#coverage/record/conformance";
+import { CoverageRecorder } from "#coverage/record/recorder";
+import { defineModel } from "#coverage/coverage";
+import { planWithSearch } from "#coverage/plan/plan-tests";
+import { seenHtml, seenText } from "#coverage/record/observed-report";
+import { watchPrototypes } from "#coverage/record/watch-actors";
+import { prototypesOf } from "#coverage/xstate-copies";
+import { cellText, configurationsOf } from "#coverage/record/cells";
+import { checkConformance, valueOf } from "#coverage/record/conformance";
 import { catalogue } from "#machines/catalogue";
 import { managerConfigurations, managerEmptyCells } from "#machines/manager/cells";
 import { peerConfigurations, peerEmptyCells } from "#machines/peer/cells";
@@ -175,7 +171,7 @@ describe("an actor in this process", () => {
       },
     });
     const recorder = new CoverageRecorder({ door, house: parent });
-    const unwatch = watchActors(recorder);
+    const unwatch = watchPrototypes(prototypesOf("Actor"), recorder);
     try {
       createActor(parent).start().send({ type: "anything" });
     } finally {
@@ -222,5 +218,5 @@ it("values and paths are the same thing", () => {
     }
   }
   expect(valueOf(["a.b.c", "a.d.e"])).toEqual({ a: { b: "c", d: "e" } });
-  expect(planTests(defineModel(door)).graph.chart.states.map(({ path }) => valueOf([path]))).toContain("open");
+  expect(planWithSearch(defineModel(door)).graph.chart.states.map(({ path }) => valueOf([path]))).toContain("open");
 });

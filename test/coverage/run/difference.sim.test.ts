@@ -2,9 +2,10 @@
 import fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { handlersIn } from "#coverage/compare/handler-list";
-import { defineModel, planTests } from "#coverage/coverage";
+import { defineModel } from "#coverage/coverage";
+import { planWithSearch } from "#coverage/plan/plan-tests";
 import { sized } from "#test/support/short-run";
-import { differences, edited, fileOf, listedFileOf, machineOf, planOf, write } from "../chart-source.ts";
+import { differences, edited, listedFileOf, machineOf, write } from "../chart-source.ts";
 import { failures } from "../failures.ts";
 
 afterEach(() => void vi.unstubAllEnvs());
@@ -88,7 +89,7 @@ describe("an edit", () => {
       a: { on: { ack: {}, beat: {}, start: { target: "b", actions: assign({ id: () => ${draw} }) } } },
       b: { on: { again: { target: "c", actions: assign({ id: () => ${draw} }) } } } } }`;
     const keep = [{ start: "", labels: ["ack", "beat", "start", "again"] }];
-    const file = listedFileOf(planTests(defineModel(machineOf(config)), { keep, cover: ["transitions"] }));
+    const file = listedFileOf(planWithSearch(defineModel(machineOf(config)), { keep, cover: ["transitions"] }));
     expect(await differences(file, edited(config, ["ack: {}, beat: {},", ""]))).toEqual([
       'lost "ack" in a is now ignored; it stayed there',
       'lost "beat" in a is now ignored; it stayed there',
@@ -110,25 +111,22 @@ describe("a transition that needs a new payload", () => {
     edited(checkout, ['cancel: "cart"', `cancel: [{ guard: ({ event }) => ${guard}, target: "help" }, "cart"]`]);
   const config = branch('event.why === "lost"');
 
-  it.each([
-    ["with", text],
-    ["without", fileOf(planOf(machineOf(checkout)))],
-  ])("is new for a file %s a list of untested transitions", async (_, file) => {
-    expect(await differences(file, config)).toEqual(['new "cancel" in paying goes to help if event.why === "lost"']);
+  it("is new", async () => {
+    expect(await differences(text, config)).toEqual(['new "cancel" in paying goes to help if event.why === "lost"']);
   });
 
-  it("is new for a file without that list, if no step tries its guard", async () => {
+  it("is new if no step tries its guard", async () => {
     const failing = edited(checkout, [
       "after:",
       'on: { fail: { guard: ({ event }) => event.error instanceof TypeError, target: "failed" } }, after:',
     ]);
-    expect(await differences(fileOf(planOf(machineOf(checkout))), failing)).toEqual([
+    expect(await differences(text, failing)).toEqual([
       'new "fail" in help goes to failed if event.error instanceof TypeError',
     ]);
   });
 
   it("is not new if a weaker search has only missed it", async () => {
-    const weak = planTests(defineModel(machineOf(config), { events: { order: { large: { cents: 100 } } } }));
+    const weak = planWithSearch(defineModel(machineOf(config), { events: { order: { large: { cents: 100 } } } }));
     expect(listedFileOf(weak)).toContain("// - paying --cancel--> help");
     expect(await differences(listedFileOf(weak), config)).toEqual([]);
   });
