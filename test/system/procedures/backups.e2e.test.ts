@@ -194,7 +194,7 @@ it(
     await expect(site.runLines([blocks[0].lines[1]])).rejects.toThrow(/ops may not write.*FORBIDDEN/s);
     await site.run(...blocks);
     site.ledger.excuseFailures("SPLIT_CLUSTER");
-    await site.runLines(["quorate cluster access --open --cluster shop"]);
+    await site.runLines(["quorate cluster access ops --clear --cluster shop"]);
   }),
 );
 
