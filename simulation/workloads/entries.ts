@@ -92,7 +92,7 @@ export class EntryHistory {
   }
 
   #call(call: (store: EnsembleClient<string>) => Promise<unknown>): void {
-    // The manual forbids writes during a restore.
+    // A write into the empty ensemble would make the restore refuse it.
     if (this.#stage.isLosing) return;
     const { api, clock, ensemble } = this.#client();
     const end = (): void => void (this.#open -= 1);

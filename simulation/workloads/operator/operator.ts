@@ -17,6 +17,7 @@ import { EntryHistory } from "../entries.ts";
 import { placementSettings, plainFaults, replicas, Roster, spareNodes } from "../placement/roster.ts";
 import type { Stage } from "../stage.ts";
 import type { DrawnFault, Workload, WorkloadKind } from "../workload.ts";
+import { killRestore } from "./killed-restore.ts";
 import { read, restore, save } from "./saved-cluster.ts";
 
 export const operator: WorkloadKind = {
@@ -124,17 +125,19 @@ class Operator implements Workload {
     await waits.untilStatus(client(), "the new cluster forms", ({ health }) =>
       health?.healthy === true ? "" : JSON.stringify(health),
     );
-    await this.#restoreFile(file, {});
+    await this.#restoreFile(file, { access: true });
     await this.#endLoss(true, lost);
   }
 
   async #restoreFile(file: string, options: RestorePlan): Promise<void> {
     const { waits, client } = this.#roster;
     const checked = await read(file);
-    let attempts = 0;
-    await waits.ask(client(), "the restore", () =>
-      restore(client(), checked, { ...options, continue: (attempts += 1) > 1 }),
-    );
+    // A merge runs beside the clients, so there is nothing to check if it dies.
+    const killedIn = options.merge === true ? undefined : await killRestore(this.#stage, waits, checked, options);
+    let attempts = killedIn === undefined ? 0 : 1;
+    const repeated = (): Promise<unknown> => restore(client(), checked, { ...options, continue: (attempts += 1) > 1 });
+    // A restore that has died after the removal of its last mark leaves nothing to continue.
+    await waits.ask(client(), "the restore", repeated, killedIn === "finishing" ? "ENSEMBLE_EXISTS" : "");
   }
 
   /** Two members of an ensemble are lost, while the third is behind. The operator runs `recover --all`. */
