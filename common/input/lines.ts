@@ -82,23 +82,24 @@ const encodingByMark: Readonly<Record<string, string>> = { "255,254": "utf-16le"
 function strictDecoder(name: string): (bytes: Uint8Array, stream: boolean) => string {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   let linesRead = 0;
-  const notText = (): MalformedText =>
-    new MalformedText(
-      linesRead === 0
-        ? `${name} is not valid UTF-8: save it as UTF-8 text, without compression`
-        : `${name} is not valid UTF-8 after line ${linesRead}: save it as UTF-8`,
-    );
   return (bytes, stream) => {
     decoder ??= new TextDecoder(encodingByMark[`${bytes[0]},${bytes[1]}`], { fatal: true });
     let text: string;
     try {
       text = decoder.decode(bytes, { stream });
     } catch {
-      throw notText();
+      const problem =
+        linesRead === 0 ? ": save it as UTF-8 text, without compression" : ` after line ${linesRead}: save it as UTF-8`;
+      throw new MalformedText(`${name} is not valid ${decoder.encoding.toUpperCase()}${problem}`);
     }
     // UTF-16 without a mark can be valid UTF-8, but it has this character, which no text has.
-    if (text.includes("\u0000")) throw notText();
-    for (let end = text.indexOf("\n"); end !== -1; end = text.indexOf("\n", end + 1)) linesRead += 1;
+    const nul = text.indexOf("\u0000");
+    const lines = nul === -1 ? text : text.slice(0, nul);
+    for (let end = lines.indexOf("\n"); end !== -1; end = lines.indexOf("\n", end + 1)) linesRead += 1;
+    if (nul !== -1)
+      throw new MalformedText(
+        `${name} has a NUL in line ${linesRead + 1}: if it is UTF-16, save it as UTF-8; otherwise remove the NUL`,
+      );
     return text;
   };
 }

@@ -45,6 +45,7 @@ it("accepts a line of the greatest length, and refuses an endless one", async ()
 it.each([
   ["is not valid UTF-8", Buffer.from("caf\xe9\n", "latin1")],
   ["is not valid UTF-8", Buffer.from("ab😀").subarray(0, 4)],
+  ["has a NUL in line 2", Buffer.from("a\nb\0\nc\n")],
   ["without compression", gzipSync("a\n")],
   ["save it as UTF-8", utf16("key,value\n")],
   ["save it as UTF-8", utf16("ключ,значение\n").swap16()],

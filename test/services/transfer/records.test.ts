@@ -66,6 +66,8 @@ it("an integer is a key", () => {
 it.each([
   [5, 5],
   [" 1500 ", 1500],
+  ["1500.0", 1500],
+  ["3.6E+06", 3_600_000],
   ["30s", 30_000],
   [" ", undefined],
   [null, undefined],
@@ -85,6 +87,7 @@ it.each<[Fields, Flags, string]>([
   [{ key: "k", value: "no!", type: "bytes" }, {}, "must be base64"],
   [{ key: "k", value: "a", type: "json" }, cells, "the value is not JSON"],
   [{ key: "k", value: 1, ttlMs: "soon" }, {}, "the expiry must be"],
+  [{ key: "k", value: 1, ttlMs: "3.000" }, {}, 'not "3.000"'],
   [{ key: "k", value: 1, ttlMs: "1M" }, {}, "the expiry must be"],
   [{ key: "k", value: 1, ttl: 60 }, {}, 'pass --value-field "value"'],
   [{ key: "k", value: 1, type: "json", ttl: 60 }, {}, "remove the field"],
