@@ -2,6 +2,7 @@
  * Keeps printed text from becoming a command of a CI runner. GitHub's runner obeys a line that begins with `::`, and
  * `##[` anywhere in a line. Azure Pipelines obeys `##vso[`, and TeamCity `##teamcity[`.
  */
+import { escapeControls } from "./control-characters.ts";
 
 const escapes = {
   json: { colon: "\\u003a", bracket: "\\u005b" },
@@ -12,4 +13,10 @@ const escapes = {
 export function withoutCommands(text: string, syntax: keyof typeof escapes = "json"): string {
   const { colon, bracket } = escapes[syntax];
   return text.replaceAll(/^((?:[^\S\n]|\u0085)*):(?=:)/gm, `$1${colon}`).replaceAll(/(##[a-z]*)\[/gi, `$1${bracket}`);
+}
+
+/** Returns JSON with the same value, on which no terminal, editor or CI runner acts. */
+export function inertJson(json: string): string {
+  const text = escapeControls(json);
+  return text.includes("##") ? withoutCommands(text) : text;
 }

@@ -1,5 +1,6 @@
 /** The default log of a node. */
 import { pino } from "pino";
+import { inertJson } from "#common/ci-commands";
 import type { Log } from "#protocol/ports";
 import type { NodeOptions } from "#services/types/public-types";
 
@@ -15,6 +16,6 @@ export function makeLog(level: NonNullable<NodeOptions["logLevel"]>, bindings: R
     retryEAGAIN: () => false,
   });
   stderr.on("error", () => undefined);
-  const logger = pino({ level, base: { ...bindings } }, stderr);
+  const logger = pino({ level, base: { ...bindings }, hooks: { streamWrite: inertJson } }, stderr);
   return { write: (at, message, fields) => logger[at](fields ?? {}, message) };
 }

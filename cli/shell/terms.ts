@@ -2,6 +2,7 @@
  * The Erlang terms that the shell needs, with their printed form and their conversion to and from stored values. An
  * atom is stored as `{ "atom": "v1" }`, and a tuple as `{ "tuple": [..] }`. Strings and binaries are stored as strings.
  */
+import { controlCharacters } from "#common/control-characters";
 import { invalid } from "#services/rpc/arguments";
 import { bytesOf } from "#services/rpc/values/value-text";
 
@@ -39,13 +40,17 @@ export function printTerm(term: ShellTerm): string {
   }
 }
 
+const hexEscape = (character: string): string => `\\x{${character.charCodeAt(0).toString(16)}}`;
+
+/** The last step keeps `##[error]` from commanding a CI runner. */
 function escaped(text: string, quote: string): string {
   return text
     .replaceAll("\\", "\\\\")
     .replaceAll(quote, `\\${quote}`)
     .replaceAll("\n", "\\n")
     .replaceAll("\t", "\\t")
-    .replaceAll(/\p{Cc}/gu, (control) => `\\x{${control.charCodeAt(0).toString(16)}}`);
+    .replaceAll(controlCharacters, hexEscape)
+    .replaceAll(/(?<=##[a-z]{0,16})\[/gi, hexEscape);
 }
 
 const constants = new Map<string, boolean | null>([

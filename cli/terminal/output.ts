@@ -1,7 +1,7 @@
 /**
  * The output of the command line: results go to stdout, errors to stderr, and each kind of outcome has its exit code.
  */
-import { withoutCommands } from "#common/ci-commands";
+import { inertJson, withoutCommands } from "#common/ci-commands";
 import { toCodedError } from "#common/coded-error";
 import { type ErrorCode, QuorateError } from "#common/errors";
 import { RingError } from "#services/ring/client/ring-error";
@@ -68,7 +68,7 @@ export function printError(terminal: Terminal, error: unknown, json: boolean, ar
 
 /** Converts any value to JSON. Bytes become base64, big integers become text, and maps and sets become arrays. */
 export function toJson(value: unknown): string {
-  return withoutCommands(escapeControls(JSON.stringify(value, jsonable) ?? "null"));
+  return inertJson(JSON.stringify(value, jsonable) ?? "null");
 }
 
 function jsonable(this: unknown, key: string, value: unknown): unknown {

@@ -6,6 +6,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { type FileHandle, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { inertJson } from "#common/ci-commands";
 import { QuorateError } from "#common/errors";
 import { isStream, openInput } from "#common/input/input-files";
 import { MalformedText, readLines } from "#common/input/lines";
@@ -19,10 +20,9 @@ import { type Output, writeOutput, type WriteText } from "./output-file.ts";
 /** A file with entries of the ring has format 2, so that a release which would not restore them refuses it. */
 const formats = { withoutRing: 1, withRing: 2 } as const;
 
-/** U+2028 and U+2029 are escaped, because some readers take them for the end of a line. */
+/** A backup may be printed to a log, and some readers take U+2028 and U+2029 for the end of a line. */
 function lineOf(value: object): string {
-  const json = JSON.stringify(value);
-  return `${json.replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029")}\n`;
+  return `${inertJson(JSON.stringify(value))}\n`;
 }
 
 /** The kinds of state that a backup can lack, with their descriptions. */

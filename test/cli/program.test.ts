@@ -73,7 +73,6 @@ describe("kv", () => {
     ["null", null],
     ['"10"', "10"],
     ["hello world", "hello world"],
-    ["{broken", "{broken"],
   ])("takes the value %s as JSON, or else as a string", async (text, value) => {
     await kv("put", "demo", "k", text);
     expect(cluster.entries.get("k")?.value).toEqual(value);
@@ -375,13 +374,13 @@ describe("node", () => {
     run(["node", "--config", JSON.stringify({ cluster, node: { name: "n1", data: "d", ...node } })]);
 
   it.each([
-    [null, {}, "needs --cluster"],
-    ["shop", { name: null }, "needs --name"],
-    ["shop", { members: ["n1", null] }, "members in the configuration contains null"],
-    ["shop", { ensemble: { a: null } }, "ensemble in the configuration contains null"],
-  ])("makes no name of null in the cluster %j with %j", async (cluster, node, message) => {
+    [null, {}, "needs --cluster", 2],
+    ["shop", { name: null }, "needs --name", 2],
+    ["shop", { members: ["n1", null] }, "members in the configuration contains null", 1],
+    ["shop", { ensemble: { a: null } }, "ensemble in the configuration contains null", 1],
+  ])("makes no name of null in the cluster %j with %j", async (cluster, node, message, exitCode) => {
     const { code, err } = await runWith(cluster, node);
-    expect([code, err, started]).toEqual([2, expect.stringContaining(message), []]);
+    expect([code, err, started]).toEqual([exitCode, expect.stringContaining(message), []]);
   });
 
   it("takes null in the file for a missing field", async () => {

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { invalid, formatArgument } from "../arguments.ts";
-import { withoutCommands } from "#common/ci-commands";
+import { inertJson, withoutCommands } from "#common/ci-commands";
 import { controlCharacters, unicodeEscape } from "#common/control-characters";
 
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
@@ -109,8 +109,7 @@ export function isActive(text: string): boolean {
 }
 
 function quoted(text: string): string {
-  const json = JSON.stringify(text).replace(controlCharacters, unicodeEscape).replaceAll("\ufeff", unicodeEscape);
-  return json.includes("##") ? withoutCommands(json) : json;
+  return inertJson(JSON.stringify(text)).replaceAll("\ufeff", unicodeEscape);
 }
 
 /** @param special prints a number that readers of JSON would refuse or round. */

@@ -1,13 +1,15 @@
 /** A write stores what its user meant, or nothing (docs/reference/CLI.md, "quorate kv"). */
+import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { beforeAll, beforeEach, expect, it } from "vitest";
+import { printTerm } from "#cli/shell/terms";
 import { showValue } from "#services/rpc/values/value-text";
 import { typedValueOf } from "#services/transfer/value-types";
 import type { EnsembleClient } from "#services/types/public-types";
 import { storeOf } from "#test/support/test-cluster";
 import { useCommandLine } from "../in-process.ts";
 
-const { cluster, quorate, save } = useCommandLine("e");
+const { cluster, path, quorate, run, save } = useCommandLine("e");
 let store: EnsembleClient;
 beforeAll(async () => void (store = await storeOf(cluster(), "e")));
 beforeEach(() => store.put("k", "old"));
@@ -142,4 +144,16 @@ it("no output has a command for a CI runner, or reorders its line", async () => 
     expect([args, code, out + err]).toEqual([args, 0, expect.not.stringMatching(/^\s*::|##[a-z]*\[|\u202e/m)]);
   }
   await lock.release();
+});
+
+it("nor has a backup, or a term of the shell, which still reads as itself", async () => {
+  const key = "##[error]\u202e";
+  await store.put(key, 1);
+  expect((await quorate("backup e --out", path("odd.backup"))).code).toBe(0);
+  const printed = printTerm({ kind: "binary", text: key });
+  expect(readFileSync(path("odd.backup"), "utf8") + printed).not.toMatch(/##\[|\u202e/);
+  expect(await run(["shell"], { script: `${printed}.\n` })).toMatchObject({
+    code: 0,
+    out: expect.stringContaining(printed),
+  });
 });
