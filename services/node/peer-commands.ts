@@ -125,7 +125,12 @@ export class PeerCommands {
    * Recovers an ensemble of which this node is no member: from the copy that it has kept, or from nothing. To all other
    * nodes this is an ordinary recovery, so members that return keep their copies.
    */
-  #adopt(ensemble: EnsembleName, mayBeEmpty: boolean): void {
+  async #adopt(
+    ensemble: EnsembleName,
+    survivors: readonly PeerId[],
+    deadlineMs: number,
+    mayBeEmpty: boolean,
+  ): Promise<void> {
     const { storage } = this.#ports;
     const manager = this.#ports.manager();
     const state = manager?.state ?? undefined;
@@ -135,20 +140,19 @@ export class PeerCommands {
     if (state === undefined || info === undefined || member === undefined) throw noData;
     const id = ensembleIdOf(info);
     const peer = peerOf(member);
+    if (survivors.length > 0 && storage.isEmpty(id))
+      throw new QuorateError(noData.code, `${noData.message}: recover it on ${survivors.map(nodeOf).join(" or ")}`);
     // A root ensemble without data begins with the cluster state of this node.
     if (!mayBeEmpty && ensemble !== rootEnsemble && storage.isEmpty(id)) throw noData;
+    const merged = survivors.length === 0 ? 0 : await this.#peers.kept.mergeSurvivors(id, peer, survivors, deadlineMs);
     const stored = storage.record(peerLabel(id, peer)) ?? {
       promised: noPromise,
       fact: initialFact([]),
       trusted: true,
       restartWaitMs: 0,
     };
-    const epoch = Math.max(stored.promised.epoch, lastEpochOf(info), placedAt(state, info).epoch);
-    const { viewVsn: vsn, views } = this.#peers.recoverFrom({
-      id,
-      peer,
-      record: { ...stored, promised: { ...noPromise, epoch } },
-    });
+    const epoch = Math.max(merged, lastEpochOf(info), placedAt(state, info).epoch);
+    const { viewVsn: vsn, views } = this.#peers.recoverFrom({ id, peer, record: stored }, epoch);
     const options = mayBeEmpty ? withEmptiedAt(info.options, vsn.epoch) : info.options;
     // The manager would stop a peer that the cluster state does not list.
     manager?.report({ ...emptyState(state.id, true), ensembles: [{ ...info, vsn, views, leader: "", options }] });
@@ -156,7 +160,7 @@ export class PeerCommands {
 
   /**
    * Resolves when the peer serves as the only member.
-   * @param survivors the other running peers of the ensemble, whose writes are kept.
+   * @param survivors the other copies on running nodes, whose writes are kept.
    * @throws QuorateError as `SurvivorMerge.run` and `PeerSet.recover`, and UNKNOWN_OUTCOME
    */
   async recover(
@@ -167,18 +171,12 @@ export class PeerCommands {
   ): Promise<void> {
     const { clock } = this.#ports;
     const deadlineMs = clock.now() + timeoutMs;
-    let epoch = 0;
-    if (survivors.length > 0) {
-      const host = this.#peers.hasRecord(ensemble) ? this.#peers.get(ensemble) : undefined;
+    const host = this.#peers.get(ensemble);
+    if (this.#peers.hasRecord(ensemble) && !mayBeEmpty) {
       if (host === undefined)
-        throw new QuorateError(
-          "NO_SUCH_ENSEMBLE",
-          `${this.#node} runs no replica of ${ensemble}: recover it on ${survivors.map(nodeOf).join(" or ")}`,
-        );
-      epoch = await host.mergeSurvivors(survivors, deadlineMs);
-    }
-    if (this.#peers.hasRecord(ensemble) && !mayBeEmpty) this.#peers.recover(ensemble, epoch);
-    else if (this.#peers.get(ensemble)?.gate.serving !== true) this.#adopt(ensemble, mayBeEmpty);
+        throw new QuorateError("UNAVAILABLE", `${this.#node} is starting its peer of ${ensemble}; ask again`);
+      this.#peers.recover(ensemble, survivors.length === 0 ? 0 : await host.mergeSurvivors(survivors, deadlineMs));
+    } else if (host?.gate.serving !== true) await this.#adopt(ensemble, survivors, deadlineMs, mayBeEmpty);
     const isServing = (): boolean => this.#peers.get(ensemble)?.gate.serving === true;
     if (await this.#waits.untilTimeout(isServing, Math.max(1, deadlineMs - clock.now()))) return;
     const peer = this.#peers.get(ensemble);

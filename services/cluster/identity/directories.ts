@@ -122,10 +122,8 @@ export class Directories implements NameHistory {
     const { node, handshake } = this.#ports;
     const hello = handshake.lastHelloOf(witness);
     if (hello === undefined) return false;
-    // An earlier release keeps no claims, so waiting for it would never end.
-    if (hello.directories === null) return true;
     const own = this.#holders.get(node);
-    const kept = hello.directories.find((one) => one.node === node);
+    const kept = hello.directories?.find((one) => one.node === node);
     if (kept?.instance === own?.instance && kept?.generation === own?.generation) return true;
     handshake.greet(witness);
     return false;

@@ -1,30 +1,35 @@
 /** Reads the copies of other members for a recovery, with the requests of an exchange, which change nothing there. */
 import { QuorateError } from "#common/errors";
 import type { Question, TreeAnswer } from "#machines/exchange/comparison";
+import { type EnsembleId, ensembleNameOf } from "#protocol/cluster/ensemble-id";
 import type { StoredObject } from "#protocol/consensus/object";
 import { decodeReapFloor, reapFloorKey } from "#protocol/consensus/reap-floor";
 import { recoveryReadEpoch as epoch, type SurvivingCopy } from "#protocol/consensus/surviving-copies";
 import { treeHeight } from "#protocol/consensus/tree";
-import { type EnsembleName, nodeOf, type PeerId } from "#protocol/identifiers";
+import { nodeOf, type PeerId } from "#protocol/identifiers";
 import type { Fetch, Probe, Reply, ReplyBody, TreeRequest } from "#protocol/messages";
 import type { Clock, TimerHandle } from "#protocol/ports";
+import type { Outbox } from "../../runtime/outbox.ts";
+import { diskCheckReq } from "../request-ids.ts";
 
 type Addressing = "ensemble" | "from" | "to" | "req";
-export type SurvivorRequest = Omit<Probe, Addressing> | Omit<TreeRequest, Addressing> | Omit<Fetch, Addressing>;
+type SurvivorRequest = Omit<Probe, Addressing> | Omit<TreeRequest, Addressing> | Omit<Fetch, Addressing>;
 
 export interface SurvivorReaderPorts {
-  readonly ensemble: EnsembleName;
+  readonly id: EnsembleId;
+  readonly self: PeerId;
   readonly clock: Clock;
+  readonly outbox: Outbox;
+  /** See `drawFirstReq`. */
+  readonly firstReq: number;
   /** The time after which a request is first sent again. */
   readonly resendMs: number;
-  /** Returns an id that no other request of this peer has. */
-  nextReq(): number;
-  send(to: PeerId, req: number, request: SurvivorRequest): void;
 }
 
 export class SurvivorReader {
   readonly #ports: SurvivorReaderPorts;
   readonly #open = new Map<number, (body: ReplyBody) => void>();
+  #requests = 0;
 
   constructor(ports: SurvivorReaderPorts) {
     this.#ports = ports;
@@ -63,9 +68,9 @@ export class SurvivorReader {
     kind: Kind,
     deadlineMs: number,
   ): Promise<Extract<ReplyBody, { kind: Kind }>> {
-    const { ensemble, clock, resendMs, nextReq, send } = this.#ports;
+    const { id, self, clock, outbox, firstReq, resendMs } = this.#ports;
     const node = nodeOf(peer);
-    const req = nextReq();
+    const req = diskCheckReq + firstReq + (this.#requests += 1);
     return new Promise((resolve, reject) => {
       let timer: TimerHandle | null = null;
       const close = (): void => {
@@ -75,13 +80,14 @@ export class SurvivorReader {
       const fail = (code: "UNAVAILABLE" | "CONFIG", why: string): void => {
         close();
         const remedy = `To give up the writes that only ${node} has, stop it first`;
-        reject(new QuorateError(code, `${ensemble} was not recovered, because ${node} ${why}. ${remedy}`));
+        reject(new QuorateError(code, `${ensembleNameOf(id)} was not recovered, because ${node} ${why}. ${remedy}`));
       };
       const attempt = (pauseMs: number): void => {
         const leftMs = deadlineMs - clock.now();
         if (leftMs <= 0) return fail("UNAVAILABLE", "has not sent its copy in time: repeat the call, which resumes");
         timer = clock.setTimer(() => attempt(2 * pauseMs), Math.min(pauseMs, leftMs));
-        return send(peer, req, request);
+        // A request waits until the objects of the last reply are durable, which bounds the memory that they take.
+        return outbox.send({ ensemble: id, from: self, to: peer, req, ...request });
       };
       this.#open.set(req, (body) => {
         if (body.kind === "nack" && body.reason === "untrusted")

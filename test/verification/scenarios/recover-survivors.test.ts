@@ -104,3 +104,11 @@ test("a recovery is refused if a key of a former member may have been missed or 
   await recover("n2");
   expect(await alice.get("gone")).toBeUndefined();
 });
+
+test("a recovery is refused while the other members can elect a leader without the recovered one", async () => {
+  const { s, recover } = await begin("majority");
+  s.cluster.network.rules.add({ pick: { kinds: ["prepare", "commit", "beat"] }, act: "lose" });
+  await s.wait(3000);
+  const message = expect.stringContaining("n2, n3, n4, n5 are a majority");
+  await expect(recover("n1")).rejects.toMatchObject({ code: "INVALID_ARGUMENT", message });
+});

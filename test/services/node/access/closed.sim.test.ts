@@ -116,3 +116,24 @@ it("a directory from before the first rule serves nobody while a running node ha
   await cluster.clock.advance(1000);
   expect(cluster.member("n3").node.status().problems.join()).toContain("has not read the access rules");
 });
+
+it("a node that was removed before the first rule reads nothing from the others for its clients", async () => {
+  const site = await secured(null, ["n1"]);
+  const { cluster, ops, end } = site;
+  // n3 goes on running, and learns neither of its removal nor of the rule.
+  cluster.loses = (channel, { sender }) =>
+    sender === "n3" || (channel.kind !== "reply" && "node" in channel && channel.node === "n3");
+  await cluster.clock.advance(3000);
+  await end(ops.admin.remove("n3"), 90_000);
+  await end(ops.admin.setAccess("ops", all));
+  await end(ops.ring("b").put("k", "secret"));
+  cluster.loses = (_, { sender, messages }) =>
+    messages.some(({ type }) => type === "gossip" || (type === "located" && sender !== "n3"));
+  const read = site.clientOf("stranger").ring("b", { r: 2 }).get("k", { timeoutMs: 2000 });
+  expect(JSON.stringify(await end(read.catch((error: unknown) => String(error))))).not.toContain("secret");
+});
+
+it("rights under another name than read and write are refused", async () => {
+  const { ops, cluster } = await secured(null);
+  expect(await codeOf(cluster, ops.admin.setAccess("ann", { writes: ["*"] } as object))).toBe("INVALID_ARGUMENT");
+});
