@@ -1,12 +1,12 @@
 /** A process that opens accounts and sends them events: directly, or as stored events, as a gateway does. */
-import type { AnyStateMachine } from "xstate";
+import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import type { DurableActors } from "#actors/types";
 import type { Dispatcher } from "#gateway/dispatcher";
 import type { SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
 import { answer, dispatcherIn } from "../gateway/gateways.ts";
 import { codeOf, count, pause, type Stage } from "../stage.ts";
-import { type AccountEvent, idleMs } from "./account.ts";
+import { type AccountContext, type AccountEvent, idleMs } from "./account.ts";
 import type { Account, Input } from "./audit.ts";
 import type { Outside } from "./outside.ts";
 
@@ -60,6 +60,9 @@ export class Customer {
   async #reuse(id: string): Promise<void> {
     const { stage, accounts, deleted, counts } = this.#shop;
     if (!(await this.#open(id))) return;
+    // Right after a payment has ended, its receipt is still pending.
+    const hasPaid = ({ context }: AnyMachineSnapshot): boolean => (context as AccountContext).queue.length === 0;
+    if (this.#random.chance(0.5)) await this.#actors.waitFor(id, hasPaid, { timeoutMs: 1000 }).catch(codeOf);
     deleted.push(accounts.get(id) as Account);
     accounts.delete(id);
     const { losses } = stage;

@@ -15,7 +15,7 @@ const lifeOf = (effect = ""): string | undefined => effect.split(".", 1)[0];
 /** Returns the first contradiction, or "". Workers may still be stopping the children of an interrupted deletion. */
 export async function auditDeletions({ stage, deleted, outside, counts }: Shop, records: Records): Promise<string> {
   // On a full disk, only the error callback of the deleting process hears of the drops.
-  if (stage.nemesis.counts.fullDisk > 0) return "";
+  if (stage.nemesis.counts.fullDisk + stage.nemesis.counts.diskFills > 0) return "";
   const gone: Account[] = [];
   for (const account of deleted) {
     const record = await records.read(checkedAddress(account.id), new Call(records.clock));

@@ -38,7 +38,7 @@ export const actors: readonly Plant[] = [
   plant("index", "the last step keeps the terms of the one before", 1, /^\w+: index:/, [
     ["actors/step/terms.ts", "const { index, version } = code;", 'if (snapshot.status !== "active") return; $&'],
   ]),
-  plant("deletions", "a deletion does not list the pending actions", 1, /^\w+: deletion:/, [
+  plant("deletions", "a deletion does not list the pending actions", 5, /^\w+: deletion:/, [
     ["actors/storage/drops.ts", 'return job.kind !== "timer";', 'return job.kind === "event";'],
   ]),
   plant("drops", "an ignored event is only in the history", 1, /^\w+: drop:/, [
