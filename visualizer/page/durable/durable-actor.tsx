@@ -41,7 +41,12 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
       <div class="buttons" ref={reveal}>
         <h2 class="grow">Actor {target.id}</h2>
         {member !== undefined && (
-          <Action operator={operator} verb="delete" label="Delete" loss="Its jobs, history and children go with it." />
+          <Action
+            operator={operator}
+            verb="delete"
+            label="Delete"
+            loss="Its history and children go with it, and its unfinished work becomes drops."
+          />
         )}
         <button type="button" onClick={() => go({ node: null })}>
           Close
