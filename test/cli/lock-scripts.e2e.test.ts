@@ -18,7 +18,7 @@ function start(code: string, args: readonly string[] = []) {
   writeFileSync(`${tool}.cjs`, report + code);
   writeFileSync(tool, `#!/bin/sh\nexec "${process.execPath}" "$0.cjs" "$@"\n`, { mode: 0o755 });
   writeFileSync(`${tool}.cmd`, `@"${process.execPath}" "%~dp0my tool.cjs" %*\r\n`);
-  const tree = new ProcessTree(tool, args, process.env);
+  const tree = new ProcessTree(tool, args, process.env, 600_000);
   onTestFinished(() => {
     tree.signal("SIGKILL");
     tree.close();

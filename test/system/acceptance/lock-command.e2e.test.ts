@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { processInfo } from "#cli/lock/process-table";
 import type { EnsembleClient } from "#services/types/public-types";
 import { eventually, ProcessCluster } from "#test/support/cluster";
+import { gateTo } from "#test/support/gate";
 
 const main = fileURLToPath(new URL("../../../dist/cli/main.js", import.meta.url));
 const hasScript = spawnSync("script", ["--version"]).status === 0;
@@ -43,6 +44,7 @@ function run(verb: "lock" | "elect", script: string, { isOnTerminal = false, fla
     ended: new Promise((resolve) => void child.once("exit", resolve)),
     written: (name: string) => eventually(`${name} is written`, () => read(name) !== ""),
     printed: (text: string) => eventually(`"${text}" is printed`, () => output.includes(text)),
+    read,
     isWorking: () => processInfo(Number(read("pid")))?.isZombie === false,
     endWork: () => rmSync(join(cwd, "work")),
     isHeld: async () => {
@@ -125,6 +127,77 @@ describe.runIf(process.platform === "linux").concurrent("the lock", () => {
     await one.printed("interrupted");
     expect([await one.ended, one.isWorking(), await one.isHeld()]).toEqual([3, false, false]);
   });
+});
+
+/** Each starts the job in a way that hides it from one means of finding it. The job survives SIGTERM. */
+const hiddenJobs = [
+  "exec sh job.sh slow",
+  "env -i sh job.sh slow; true",
+  "(setsid sh job.sh slow &); while [ -e work ]; do sleep 0.05; done",
+  "env -i setsid sh job.sh slow; true",
+];
+
+describe.runIf(process.platform === "linux")("the work has ended before the next holder starts", () => {
+  const cases = hiddenJobs.flatMap((start, index) =>
+    [false, ...(hasScript ? [true] : [])].map((isOnTerminal) => ({
+      start,
+      isOnTerminal,
+      verb: index % 2 === 0 ? ("lock" as const) : ("elect" as const),
+    })),
+  );
+  /** Resolves with whether the work still runs when another client is granted the lock. */
+  const overlaps = async (verb: "lock" | "elect", one: ReturnType<typeof run>): Promise<boolean> => {
+    await using next = await (verb === "lock" ? store.acquire(one.name) : store.election(one.name).campaign());
+    expect(next.isHeld).toBe(true);
+    return one.isWorking();
+  };
+  /** The shell's hangup would end the job too, so it ignores that. */
+  const withHolder = (start: string): string => `trap '' HUP; echo $PPID > holder; ${start}`;
+
+  describe.each(["SIGKILL", "SIGSTOP"] as const)("if the holder gets %s", (signal) => {
+    it.concurrent.each(cases)("$verb, on a terminal: $isOnTerminal, $start", async ({ start, isOnTerminal, verb }) => {
+      const one = run(verb, withHolder(start), { isOnTerminal });
+      await one.written("pid");
+      const holder = Number(one.read("holder"));
+      process.kill(holder, signal);
+      const hasOverlapped = await overlaps(verb, one);
+      one.endWork();
+      if (signal === "SIGSTOP") process.kill(holder, "SIGKILL");
+      one.child.kill("SIGKILL");
+      expect(hasOverlapped).toBe(false);
+    });
+  });
+
+  it.concurrent.each([
+    ["lock", 3000, 1],
+    ["elect", 10_000, 2],
+    ["lock", 27_000, 3],
+  ] as const)("if the network cuts off `quorate %s --ttl %d`", async (verb, ttlMs, job) => {
+    const gate = await gateTo(Number(new URL(cluster.url).port));
+    const one = run(verb, hiddenJobs[job] as string, { flags: ["--ttl", String(ttlMs), "--nats", gate.url] });
+    await one.written("pid");
+    gate.cut();
+    const hasOverlapped = await overlaps(verb, one);
+    one.endWork();
+    if (verb === "elect") await one.printed("the term was lost").then(() => one.child.kill("SIGTERM"));
+    const code = await one.ended;
+    await gate.close();
+    expect([hasOverlapped, code]).toEqual([false, verb === "lock" ? 1 : 143]);
+    // The shortest session leaves no time that a busy machine could rely on.
+    expect(ttlMs === 3000 || one.read("signalled") !== "").toBe(true);
+  });
+});
+
+it.runIf(process.platform === "linux")("a change of leader does not stop the command", async () => {
+  const one = run("lock", "sh job.sh slow");
+  await one.written("pid");
+  const { admin } = await cluster.client();
+  await admin.stepDown("demo");
+  // A further grant shows that the next leader serves.
+  await store.lock(`${one.name}/other`, async () => undefined);
+  expect([one.isWorking(), await one.isHeld()]).toEqual([true, true]);
+  one.endWork();
+  expect([await one.ended, one.read("signalled")]).toEqual([0, ""]);
 });
 
 it.runIf(process.platform === "linux")(

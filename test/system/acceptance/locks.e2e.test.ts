@@ -1,5 +1,5 @@
 /** Locks over real processes: holders that are killed or stand still, and leaders that are killed. Source: docs/guides/LOCKS.md. */
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -54,24 +54,13 @@ it("a holder that is killed gives way, and one that does not wait leaves at once
   appendFileSync(file, "again\n");
   const holder = locked("job", 'echo "holding $$" >> "$0"; exec sleep 600', "--ttl", "3000");
   const isHolding = (): string | undefined => lines().find((line) => line.startsWith("holding"));
-  const command = await eventually("the first has the lock", isHolding);
+  await eventually("the first has the lock", isHolding);
   expect(await locked("job", "exit 0", "--wait", "0").ended).toBe(1);
   const next = store.acquire("job");
   holder.child.kill("SIGKILL");
-  // On a terminal, nobody is left to end its command.
-  spawnSync("sh", ["-c", 'kill "$0"', command.split(" ")[1] ?? ""]);
   const lock = await next;
   expect(lock.isHeld).toBe(true);
   await lock.release();
-});
-
-it("a command that has lost its lock is ended with all that it has started", async () => {
-  const inner = 'trap "echo ended >> $0; exit" TERM; echo started >> $0; while [ -e $0 ]; do sleep 1; done';
-  const holder = locked("tree", `sh -c '${inner}' "$0"; true`, "--ttl", "3000");
-  await eventually("it works", () => lines().includes("started"));
-  holder.child.kill("SIGSTOP");
-  await store.lock("tree", async () => holder.child.kill("SIGCONT"));
-  expect([await holder.ended, lines().includes("ended")]).toEqual([1, true]);
 });
 
 it("one that is stopped while it waits leaves the queue at once", async () => {
