@@ -60,7 +60,34 @@ function packNegativeZero({ value }: NegativeZero, allocate: Allocate): void {
   targetView.setFloat64(position + 1, value);
 }
 
-addExtensions({ Class: NegativeZero, type: unusedType, pack: packNegativeZero as never });
+class LateDate {
+  readonly ms: number;
+
+  constructor(ms: number) {
+    this.ms = ms;
+  }
+}
+
+/**
+ * Returns a Date, or a stand-in for one after 2106, which is stored as a timestamp of 96 bits. msgpackr would use 64 bits
+ * until 2514, and stored values are compared by their bytes.
+ */
+export function packableDate(ms: number): object {
+  // eslint-disable-next-line no-restricted-globals -- a stored date, not the clock
+  return ms >= 2 ** 32 * 1000 ? new LateDate(ms) : new Date(ms);
+}
+
+function packLateDate({ ms }: LateDate, allocate: Allocate): void {
+  const { target, targetView, position } = allocate(15);
+  target.set([0xc7, 12, 0xff], position);
+  targetView.setUint32(position + 3, (ms % 1000) * 1e6);
+  targetView.setBigInt64(position + 7, BigInt(ms) / 1000n);
+}
+
+addExtensions(
+  { Class: NegativeZero, type: unusedType, pack: packNegativeZero as never },
+  { Class: LateDate, type: unusedType, pack: packLateDate as never },
+);
 
 /**
  * Returns the view as a Uint8Array of this realm. msgpackr recognizes bytes by `instanceof`, which fails for another

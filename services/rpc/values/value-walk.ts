@@ -2,7 +2,7 @@
  * Copies a value into the form that msgpackr packs without loss, or refuses it. Each part is read once and only the copy is packed, so a
  * getter or proxy cannot show one thing to the check and another to the encoder. docs/reference/API.md lists the stored form of each kind of value.
  */
-import { localBytes, negativeZero } from "#protocol/msgpack";
+import { localBytes, negativeZero, packableDate } from "#protocol/msgpack";
 import { formatArgument } from "../arguments.ts";
 import { hasSymbolField, hiddenContent } from "./hidden-content.ts";
 import { arrayBufferCode, dataViewCode, maxBigIntBytes, maxDepth, typedArrays } from "./value-format.ts";
@@ -115,8 +115,7 @@ export class ValueWalk {
     if (kind === "Map" || kind === "Set" || kind === "Date") {
       const [field] = Object.keys(value);
       if (field !== undefined) return this.#converted(value, `the additional field ${formatArgument(field)}`, depth);
-      // eslint-disable-next-line no-restricted-globals -- a stored date, not the clock
-      if (kind === "Date") return new Date((value as Date).getTime());
+      if (kind === "Date") return packableDate((value as Date).getTime());
       return this.#collection(value as Iterable<unknown>, kind === "Map", depth);
     }
     // The constructor of DataView throws for anything but a real ArrayBuffer.
