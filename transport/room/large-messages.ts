@@ -10,7 +10,7 @@ import type { VnodeBody } from "#protocol/ring/ring-messages";
 const maxSmallBytes = defaultMaxValueBytes + 64 * 1024;
 /** A request carries a timestamp of its node, which ignores old ones. Its client then sends it again with a new one. */
 const maxRequestWaitMs = 10_000;
-const maxReplyWaitMs = 60_000;
+const maxNodeWaitMs = 60_000;
 
 export function isLarge(message: Message, maxFrameBytes: number): boolean {
   return valueBytes(message) > Math.min(maxSmallBytes, maxFrameBytes);
@@ -47,5 +47,5 @@ export function laneOf(message: Message): string | undefined {
 export function maxWaitMs(message: Message): number {
   if (message.type === "request" || message.type === "ringRequest")
     return Math.min(message.timeoutMs, maxRequestWaitMs);
-  return message.type === "vnodeCommand" ? maxRequestWaitMs : maxReplyWaitMs;
+  return maxNodeWaitMs;
 }

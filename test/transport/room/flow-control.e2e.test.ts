@@ -151,6 +151,24 @@ test("the sender learns of a request that has found no room in time, which then 
   await eventually(() => expect(received).toEqual([[2, 2e6]]));
 });
 
+test("a node admits no client while its own large messages wait for another node", async () => {
+  const link = await slowLink();
+  const replica: Channel = { kind: "client", node: "n1" };
+  const passedOn = await receivedBy(await busOf("nodes", "n1", link.url), replica);
+  const coordinator = await busOf("nodes", "n2");
+  const channel: Channel = { kind: "client", node: "n2" };
+  const received = await receivedBy(coordinator, channel);
+  const client = await busOf("shop", "c1");
+  await link.pausedFor(async () => {
+    for (let id = 0; id < 5; id += 1) coordinator.publish(replica, [request(id, `k${id}`, 8e6)]);
+    client.publish(channel, [request(1, "a", 1e6)]);
+    // These round trips follow the request for room, its answer, and the message if that was admitted.
+    for (const bus of [client, coordinator, coordinator, client, client, coordinator]) await bus.flush();
+    expect(received).toEqual([]);
+  });
+  await eventually(() => expect([passedOn.length, received]).toEqual([5, [[1, 1e6]]]));
+});
+
 test("malformed requests for room are ignored, and a client cannot have the answer sent to a node", async () => {
   const received = await receivedBy(await busOf("nodes", "n1"), inbox);
   const stranger = await connectRaw({ servers: nats.url, user: "shop", pass: "p" });
