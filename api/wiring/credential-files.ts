@@ -69,8 +69,8 @@ export function tlsOptions(given: object): object {
     const bytes = isInline ? undefined : readNamedFile(`tls.${file}`, value);
     const text = bytes === undefined ? (value as string) : decodeText(`the file of tls.${file}`, bytes);
     loaded[contents] = normalized(text);
-    // The transport reads a file anew for each connection, which needs a regular file whose PEM OpenSSL can read.
-    if (bytes !== undefined && Buffer.from(bytes).includes("-----BEGIN ") && !isStream(value as string)) continue;
+    // OpenSSL cannot read UTF-16, the only text with zero bytes, so such a file is passed on as its decoded contents.
+    if (bytes !== undefined && !bytes.includes(0) && !isStream(value as string)) continue;
     options[contents] = loaded[contents];
     delete options[file];
   }
