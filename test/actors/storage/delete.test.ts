@@ -2,11 +2,24 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { sendTo } from "xstate";
+import { maxJobs } from "#actors/storage/actor-record";
 import { deleteActor } from "#actors/storage/operations";
 import { currentEffect } from "#api/actors";
 import { QuorateError } from "#common/errors";
 import { useTestCluster } from "#test/support/test-cluster";
-import { all, day, deferred, ensemble, machineOf, operatorOf, paying, started, until } from "../support.ts";
+import {
+  all,
+  day,
+  deferred,
+  ensemble,
+  gauge,
+  machineOf,
+  operatorOf,
+  paying,
+  processOf,
+  started,
+  until,
+} from "../support.ts";
 
 const cluster = useTestCluster(ensemble);
 
@@ -50,6 +63,16 @@ it.each(["actor", "child"])("lists a promise of the %s that has begun, although 
   const { actors } = await started(cluster(), where === "child" ? paying(direct) : direct, { name: dying.name });
   await actors.delete("a");
   expect(await all(actors.drops())).toMatchObject([{ actor: "a", kind: "promise", name: "charge", effect }]);
+});
+
+it.each([4, 250])("lists or counts the most actions that an actor can have, with names of %i bytes", async (bytes) => {
+  const name = "m".repeat(bytes);
+  const machine = machineOf({ entry: Array.from({ length: maxJobs }, () => name) });
+  const index = (): string[] => Array.from({ length: 64 }, (_, n) => String(n));
+  const { actors } = await processOf(cluster(), machine, { index });
+  await actors.start("a");
+  await actors.delete("a");
+  expect([await actors.get("a"), await gauge(actors, "dropped")]).toEqual([undefined, maxJobs]);
 });
 
 it("succeeds on a full disk, and tells the error callback what it could not list", async () => {
