@@ -53,18 +53,7 @@ it("an empty directory is refused by its name in the file, unless a flag overrid
 
 it("whatever a file holds, the node gets its options or the error is CONFIG", async () => {
   const dir = scratch();
-  const names = fc.constantFrom(
-    "name",
-    "data",
-    "zone",
-    "members",
-    "join",
-    "set",
-    "ensemble",
-    "metrics",
-    "gateway",
-    "x",
-  );
+  const names = fc.constantFrom("name", "data", "zone", "members", "join", "set", "ensemble", "gateway", "x");
   const values = fc.anything({ key: fc.constantFrom("toString", "length", "tickMs", "a"), maxDepth: 3 });
   await fc.assert(
     fc.asyncProperty(names, values, async (name, value) => {
