@@ -85,7 +85,7 @@ it(
     await site.stop("n3");
     expect(await endOf(await site.start("sh backup.sh"))).toBe(1);
     expect(dated().toSorted()).toEqual(earlier);
-    expect(existsSync(site.path("backups/unchecked"))).toBe(true);
+    expect(existsSync(site.path("backups/latest"))).toBe(true);
     const restart = commandsOf(operations, "Stop and restart a node")[0].lines.slice(1, -1);
     await site.runLines(restart.map((line) => forNode(line, "n1", "n3")));
 
