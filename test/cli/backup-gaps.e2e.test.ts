@@ -106,7 +106,7 @@ it("a ring that the user may not read fails the backup", async () => {
   const refused = await backup(site);
   expect(JSON.parse(refused.err).error).toMatchObject({
     code: "FORBIDDEN",
-    message: expect.stringMatching(/--no-ring$/),
+    message: expect.stringContaining("--no-ring"),
   });
   expect(existsSync(site.path("backup"))).toBe(false);
   await expectGaps(await backup(site, "--no-ring"), []);

@@ -5,7 +5,7 @@ import { QuorateError } from "#common/errors";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { encodeValue } from "#services/rpc/values/values";
-import { patience } from "#test/support/test-cluster";
+import { codeOf, patience } from "#test/support/test-cluster";
 import { type LocalCluster, localCluster, patient } from "./local-cluster.ts";
 
 const three = ["n1", "n2", "n3"];
@@ -47,19 +47,16 @@ async function expectRestored(store: EnsembleClient): Promise<void> {
 
 /** The restore's client calls `first` before each call of one method of an ensemble. */
 const intercepting =
-  (site: LocalCluster, method: "put" | "create" | "counter", first: (key: string) => Promise<unknown>) =>
+  (site: LocalCluster, method: "put" | "create", first: (key: string) => Promise<unknown>) =>
   async (): Promise<QuorateClient> => {
     const client = await site.connect();
     const ensemble = (name: string) => {
       const store = client.ensemble(name);
-      if (method === "counter") {
-        // A restore looks up the ensemble of a counter right before it writes it.
-        internalsOf(store).ensembleOf = (key) => first(key).then(() => name);
-        return store;
-      }
+      const marked = internalsOf(store).pastMark();
       const write = (key: string, value: unknown, options: object) =>
-        first(key).then(() => store[method](key, value, options));
-      return { ...store, [method]: write };
+        first(key).then(() => marked[method](key, value, options));
+      internalsOf(store).pastMark = () => ({ ...marked, [method]: write });
+      return store;
     };
     return { ...client, ensemble } as QuorateClient;
   };
@@ -168,35 +165,15 @@ describe("a client that writes meanwhile", () => {
     expect(await orders.snapshot()).toMatchObject({ counters: {}, entries: [{ key: "alice", value: 1 }] });
   });
 
-  it("keeps its entry, and the restore says so", async () => {
+  it("after the mark is refused, and the restore succeeds", async () => {
     const { site, orders, file } = await loneNode();
-    const racing = intercepting(site, "create", async (key) => key === "alice" && orders.put("alice", 1));
-    const { code, err } = await site.quorateWith(racing, "restore", file);
-    expect([code, err]).toEqual([
-      1,
-      expect.stringMatching(/written the key "alice" of orders during.*PRECONDITION_FAILED/),
-    ]);
-    expect((await orders.get("alice"))?.value).toBe(1);
-    await expectRestored(orders);
-  });
-
-  it("keeps its additions, and the restore says so", async () => {
-    const { site, orders, file } = await loneNode();
-    const racing = intercepting(site, "counter", (name) => orders.counter(name).add(150));
-    const { code, err } = await site.quorateWith(racing, "restore", file);
-    expect([code, err]).toEqual([1, expect.stringContaining('written the counter "invoice" of orders during')]);
-    expect(await orders.counter("invoice").get()).toBe(250);
-  });
-
-  it("after an interruption loses no addition to --continue", async () => {
-    const { site, orders, file } = await loneNode();
-    const failing = intercepting(site, "create", async () => {
-      await vi.waitUntil(async () => (await orders.counter("invoice").get()) === 100, patience);
-      throw new QuorateError("FORBIDDEN", "no more");
+    const codes: string[] = [];
+    const brief = { timeoutMs: 1000 };
+    const racing = intercepting(site, "create", async (key) => {
+      codes.push(await codeOf(key === "alice" ? orders.put(key, 1, brief) : orders.counter("invoice").add(150, brief)));
     });
-    expect((await site.quorateWith(failing, "restore", file)).code).toBe(1);
-    await orders.counter("invoice").add(50);
-    expect(await site.quorate("restore", file, "--continue")).toMatchObject({ code: 0, err: "" });
-    expect(await orders.counter("invoice").get()).toBe(150);
+    expect(await site.quorateWith(racing, "restore", file)).toMatchObject({ code: 0, err: "" });
+    expect([codes, (await orders.get("alice"))?.value]).toEqual([["UNAVAILABLE", "UNAVAILABLE"], 1000]);
+    await expectRestored(orders);
   });
 });

@@ -8,7 +8,8 @@ import { writeBackup } from "#services/backup/file-format";
 import { runCli } from "#cli/program";
 import type { Connect } from "#cli/input/target";
 import { QuorateError } from "#common/errors";
-import type { QuorateClient, QuorateNode } from "#services/types/public-types";
+import type { EnsembleClient, QuorateClient, QuorateNode } from "#services/types/public-types";
+import { internalsOf } from "#services/cluster/client-internals";
 import { encodeValue } from "#services/rpc/values/values";
 import { eventually, putSurely } from "#test/support/cluster";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
@@ -102,22 +103,30 @@ it("a restored ensemble has everything, and goes on above it", async () => {
   await old.release();
 });
 
-/** Its clients lose their rights at one key, so a restore ends there. */
-const connectUpTo =
-  (last: string): Connect =>
+type Create = EnsembleClient["create"];
+
+/** Its clients pass each `create` of a restore through `wrap`. */
+const wrappingCreates =
+  (wrap: (create: Create, ...args: Parameters<Create>) => ReturnType<Create>): Connect =>
   async (options) => {
     const real = await connect(options);
-    const ensemble = real.ensemble.bind(real);
-    const limited: typeof ensemble = (name) => {
-      const store = ensemble<never>(name);
-      const create = store.create.bind(store);
-      return Object.assign(store, {
-        create: (...[key, ...rest]: Parameters<typeof create>) =>
-          key === last ? Promise.reject(new QuorateError("FORBIDDEN", "no more")) : create(key, ...rest),
+    const ensemble = (name: string) => {
+      const store = real.ensemble(name);
+      const marked = internalsOf(store).pastMark();
+      internalsOf(store).pastMark = () => ({
+        ...marked,
+        create: (...args) => wrap(marked.create.bind(marked), ...args),
       });
+      return store;
     };
-    return Object.assign(real, { ensemble: limited });
+    return { ...real, ensemble } as QuorateClient;
   };
+
+/** Its clients lose their rights at one key, so a restore ends there. */
+const connectUpTo = (last: string): Connect =>
+  wrappingCreates((create, key, ...rest) =>
+    key === last ? Promise.reject(new QuorateError("FORBIDDEN", "no more")) : create(key, ...rest),
+  );
 
 it("a restore that was interrupted goes on, and writes over nothing else", async () => {
   const file = join(directory, "orders.backup");
@@ -206,18 +215,10 @@ it("a restore bounds the bytes that it has in flight", async () => {
   }
   await writeBackup(file, "shop", lines());
   let [inFlight, most] = [0, 0];
-  const counting: Connect = async (options) => {
-    const real = await connect(options);
-    const ensemble = (name: string) => {
-      const store = real.ensemble(name);
-      const create = (...args: Parameters<typeof store.create>) => {
-        most = Math.max(most, (inFlight += 1));
-        return store.create(...args).finally(() => (inFlight -= 1));
-      };
-      return { ...store, create };
-    };
-    return { ...real, ensemble } as QuorateClient;
-  };
+  const counting = wrappingCreates((create, ...args) => {
+    most = Math.max(most, (inFlight += 1));
+    return create(...args).finally(() => (inFlight -= 1));
+  });
   expect(await quorateWith(counting, ["restore", file])).toMatchObject({
     code: 0,
     out: `${file}: 12 entries of large\n`,
@@ -320,9 +321,10 @@ it.each(["", '{"quorate":"backup","format":1}\n'])("a file without line ends aft
 });
 
 it("access rules are saved and restored on request, and a restore says what it has left out", async () => {
-  const [plain, file] = [join(directory, "orders.backup"), join(directory, "access.backup")];
+  const [plain, file] = [join(directory, "plain.backup"), join(directory, "access.backup")];
+  await quorate("backup", "orders", "--out", plain);
   expect((await quorate("restore", plain, "--as", "orders=r1")).out).toMatch(
-    /\nnot restored: locks and elections; entries of sessions; access rules\n$/,
+    /\nnot restored: locks and elections; entries of sessions; the ring; access rules\n$/,
   );
   expect((await quorate("restore", plain, "--as", "orders=r2", "--access")).err).toContain("has no access rules");
 
