@@ -127,10 +127,15 @@ it("a node that was removed before the first rule reads nothing from the others 
   await end(ops.admin.remove("n3"), 90_000);
   await end(ops.admin.setAccess("ops", all));
   await end(ops.ring("b").put("k", "secret"));
-  cluster.loses = (_, { sender, messages }) =>
-    messages.some(({ type }) => type === "gossip" || (type === "located" && sender !== "n3"));
-  const read = site.clientOf("stranger").ring("b", { r: 2 }).get("k", { timeoutMs: 2000 });
-  expect(JSON.stringify(await end(read.catch((error: unknown) => String(error))))).not.toContain("secret");
+  const sent = new Set<string>();
+  cluster.loses = (channel, { sender, messages }) => {
+    if (sender === "n3" || (channel.kind === "peer" && channel.node === "n3"))
+      for (const { type } of messages) sent.add(type);
+    return messages.some(({ type }) => type === "gossip" || (type === "located" && sender !== "n3"));
+  };
+  await cluster.clock.advance(50);
+  await codeOf(cluster, site.clientOf("stranger").ring("b").get("k", { timeoutMs: 2000 }));
+  expect(["vnodeCommand", "vnodeReply"].filter((type) => sent.has(type))).toEqual(["vnodeCommand"]);
 });
 
 it("rights under another name than read and write are refused", async () => {
