@@ -313,7 +313,7 @@ it("kv clear deletes a prefix, and everything only on request", async () => {
 
 it.each(["", '{"quorate":"backup","format":1}\n'])("a file without line ends after %j is refused", async (start) => {
   const file = join(directory, "disk.img");
-  writeFileSync(file, start);
+  writeFileSync(file, start + "x".repeat(2 ** 25));
   truncateSync(file, 2 ** 30);
   expect((await quorate("restore", file)).err).toMatch(
     new RegExp(`at most 16777216 characters.*\\(${start === "" ? "CONFIG" : "CORRUPT"}\\)`),

@@ -48,7 +48,12 @@ class Site extends PlacedCluster {
 
   async backUp(options: BackupOptions = {}): Promise<Buffer> {
     const file = new PassThrough();
-    return (await inRealAndVirtualTime(this, Promise.all([this.as("ops").backup(file, { ...options, ring: false }), buffer(file)])))[1];
+    return (
+      await inRealAndVirtualTime(
+        this,
+        Promise.all([this.as("ops").backup(file, { ...options, ring: false }), buffer(file)]),
+      )
+    )[1];
   }
 
   /** Kills a restore at the first message for which `isLast` holds, which is lost. @returns whether there was one. */
@@ -115,12 +120,14 @@ it("after a kill at any message, a guest reads nothing, others read all or nothi
 });
 
 it("a restore that is killed between the removals of its marks writes nothing again", async () => {
-  const site = await Site.withTargets();
+  const site = await new Site().begin(0);
+  // Requests to one node share a frame, so each target gets a node of its own.
+  await site.result(site.app.admin.ensureEnsemble("e", { members: ["n1"] }));
+  await site.result(site.app.admin.ensureEnsemble("k", { members: ["n2"] }));
   let deletions = 0;
   const isLast = (message: object) => "op" in message && message.op === "delete" && (deletions += 1) > 1;
-  await site.eventually(async () => (await site.loads("leaders")).every((count) => count > 0));
   expect(await site.killRestore(plain.text, {}, isLast)).toBe(true);
-  const stores = [site.app.ensemble("e"), site.app.keyspace("k")];
+  const stores = [site.app.ensemble("e"), site.app.ensemble("k")];
   const deletionsOf = (store: Store) => Promise.all(keys.map((key) => codeOf(store.delete(key, brief))));
   const codes = (await site.result(Promise.all(stores.map(deletionsOf)))).flat();
   expect(new Set(codes)).toEqual(new Set(["ok", "UNAVAILABLE"]));
@@ -134,7 +141,7 @@ describe("a half-restored store", () => {
   const calls: Record<string, (store: Store) => Promise<unknown>> = {
     get: (store) => store.get("k0", brief),
     create: (store) => store.create("k5", 1, brief),
-    update: (store) => store.update("k0", "restore", 1, brief),
+    update: (store) => store.update("k0", "1.1", 1, brief),
     delete: (store) => store.delete("k0", brief),
     list: (store) => store.list({}, brief).toArray(),
     commit: (store) => store.atomic().put("k0", 1).commit(brief),
