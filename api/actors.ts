@@ -1,7 +1,7 @@
 /** The entry `quorate/actors`: runs XState machines as actors whose state lives in an ensemble. See docs/guides/ACTORS.md. */
 import "./wiring/text-globals.ts";
 import process from "node:process";
-import type { AnyStateMachine, SnapshotFrom } from "xstate";
+import type { AnyStateMachine } from "xstate";
 import { delayUntil } from "#actors/step/at";
 import { framesOf } from "#actors/storage/diagnosis";
 import { checkDurable, createDurable } from "#actors/calls/durable";
@@ -10,7 +10,7 @@ import { statesWithInlineLogic } from "#actors/step/logic";
 import { mergeMetrics } from "#actors/calls/metrics";
 import type { Reporter } from "#actors/runtime";
 import { runningEventTime, runningStepTime } from "#actors/step/step-time";
-import type { DeclaredIndex, DurableActors, DurableKind, DurableOptions } from "#actors/types";
+import type { DurableKind, DurableOptions } from "#actors/types";
 import { isError } from "#common/realms";
 import { redact } from "#common/secrets";
 import { formatArgument, invalid } from "#services/rpc/arguments";
@@ -23,9 +23,7 @@ import { testTimeOf } from "./wiring/test-time.ts";
 
 export { currentEffect } from "#actors/current-effect";
 export type {
-  DeclaredIndex,
   Dropped,
-  DurableActors,
   DurableKind,
   DurableOptions,
   Effect,
@@ -38,7 +36,6 @@ export type {
 
 /**
  * Returns the calls for the actors of a machine, without sending a request.
- * @typeParam _Indexed has no effect. Programs of release 0.6 can pass it.
  * @throws QuorateError INVALID_ARGUMENT for a bad option, a machine of an XState before 5.31, one that needs a live
  *   process, or one with an inline action.
  * @example
@@ -47,13 +44,7 @@ export type {
  * await orders.start("4711", { input: { total: 30 } });
  * await orders.send("4711", { type: "PAY" }, { once: paymentId });
  */
-// oxlint-disable-next-line no-unused-vars -- A released type parameter stays.
-export function durable<M extends AnyStateMachine, _Indexed = SnapshotFrom<M>>(
-  machine: M,
-  options: Omit<DurableOptions<M>, "index"> & {
-    readonly index?: ((snapshot: SnapshotFrom<M>) => readonly string[]) | DeclaredIndex | undefined;
-  },
-): DurableKind<M> {
+export function durable<M extends AnyStateMachine>(machine: M, options: DurableOptions<M>): DurableKind<M> {
   const given = options as DurableOptions;
   checkDurable(machine, given);
   const reporter = reporterOf(given);
@@ -113,12 +104,12 @@ export function stepTime(): number {
 
 /**
  * Returns the metrics of several kinds as one text for Prometheus, which refuses a concatenation of them.
- * @throws QuorateError like `DurableActors.metrics`.
+ * @throws QuorateError like `DurableKind.metrics`.
  * @example
  * response.end(await metricsOf([orders, invoices]));
  */
 export async function metricsOf(
-  kinds: readonly Pick<DurableActors<AnyStateMachine>, "metrics">[],
+  kinds: readonly Pick<DurableKind<AnyStateMachine>, "metrics">[],
   options?: CallOptions,
 ): Promise<string> {
   if (!Array.isArray(kinds as unknown) || kinds.some((kind) => typeof kind?.metrics !== "function"))

@@ -4,14 +4,13 @@ import { durable, type DurableKind, type DurableOptions } from "quorate/actors";
 
 const ticket = createMachine({ id: "ticket", context: { agent: "bob" } });
 const order = createMachine({ id: "order", context: { owner: "eve" } });
-declare const shared: DurableOptions<typeof order>;
+declare const shared: DurableOptions;
 const { store } = shared;
 
 durable(ticket, shared);
 durable(ticket, { ...shared, name: "other" });
 durable(ticket, { ...shared, index: ({ context }) => [context.agent] });
 durable(ticket, { store, index: ({ context }: { context: { agent: string } }) => [context.agent] });
-durable<typeof ticket, { context: { agent: string } }>(ticket, { store, index: ({ context }) => [context.agent] });
 
 export function open<M extends AnyStateMachine>(machine: M, index: (s: SnapshotFrom<M>) => string[]): DurableKind<M> {
   return durable(machine, { store, index });

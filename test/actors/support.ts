@@ -5,14 +5,7 @@ import { type AnyStateMachine, createMachine, fromPromise } from "xstate";
 import { Call } from "#actors/storage/call";
 import { post, resolveFailing } from "#actors/storage/operations";
 import { Records } from "#actors/storage/records";
-import {
-  type Dropped,
-  durable,
-  type DurableActors,
-  type DurableKind,
-  type DurableOptions,
-  type WorkOptions,
-} from "#api/actors";
+import { type Dropped, durable, type DurableKind, type DurableOptions, type WorkOptions } from "#api/actors";
 import type { TestCluster } from "#api/testing";
 import { systemRandom } from "#api/wiring/system-ports";
 import { testTimeOf } from "#api/wiring/test-time";
@@ -127,7 +120,7 @@ export async function gauge(actors: { metrics(): Promise<string> }, name: string
 }
 
 /** Returns the drops in the history of the actor "a". */
-export async function dropsOf(actors: Pick<DurableActors<AnyStateMachine>, "history">): Promise<Dropped[]> {
+export async function dropsOf(actors: Pick<DurableKind<AnyStateMachine>, "history">): Promise<Dropped[]> {
   const drops = (await all(actors.history("a"))).filter(({ isDrop }) => isDrop);
   return drops.map(({ event }) => event as unknown as Dropped);
 }

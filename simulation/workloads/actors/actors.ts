@@ -10,7 +10,7 @@ import { createDurable } from "#actors/calls/durable";
 import { checkedAddress } from "#actors/storage/operations";
 import { detailsOf, failingAddresses, historyOf } from "#actors/calls/overview";
 import { Records } from "#actors/storage/records";
-import type { DurableActors, DurableOptions } from "#actors/types";
+import type { DurableKind, DurableOptions } from "#actors/types";
 import { InvariantError } from "#common/errors";
 import type { SimulatedClient } from "../../cluster.ts";
 import { allFaultKinds, type Fault } from "../../faults.ts";
@@ -223,7 +223,7 @@ class Accounts implements Workload, Shop {
     }
   }
 
-  #open(client: SimulatedClient, random: SeededRandom, hasActions: boolean): DurableActors<AnyStateMachine> {
+  #open(client: SimulatedClient, random: SeededRandom, hasActions: boolean): DurableKind<AnyStateMachine> {
     const machine = accountMachine(this.#edition, this.outside.worldOf(client, random), hasActions);
     const { state } = this.#edition;
     const error = (cause: unknown): void => {

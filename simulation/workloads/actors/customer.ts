@@ -1,6 +1,6 @@
 /** A process that opens accounts and sends them events: directly, or as stored events, as a gateway does. */
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import type { DurableActors } from "#actors/types";
+import type { DurableKind } from "#actors/types";
 import type { Dispatcher } from "#gateway/dispatcher";
 import type { SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
@@ -30,12 +30,12 @@ const attempts = 3;
 export class Customer {
   readonly #shop: Shop;
   readonly #client: SimulatedClient;
-  readonly #actors: DurableActors<AnyStateMachine>;
+  readonly #actors: DurableKind<AnyStateMachine>;
   readonly #dispatcher: Dispatcher;
   readonly #random: SeededRandom;
   #opened = 0;
 
-  constructor(shop: Shop, client: SimulatedClient, actors: DurableActors<AnyStateMachine>, random: SeededRandom) {
+  constructor(shop: Shop, client: SimulatedClient, actors: DurableKind<AnyStateMachine>, random: SeededRandom) {
     this.#shop = shop;
     this.#client = client;
     this.#actors = actors;
