@@ -1,7 +1,7 @@
 /** Says when a command has to be stopped, so that it has ended before the next holder of its lock can start. */
 import { QuorateError } from "#common/errors";
 import { minSessionMs, revokedGraceMs } from "#protocol/operations/lock";
-import { sessionLeftMs } from "#services/features/locks/client/locks";
+import { sessionLeftMs } from "#services/features/locks/client/guarded-write";
 import type { Lock } from "#services/types/public-types";
 
 /** The time between SIGTERM and SIGKILL, if the lock lasts that long. */

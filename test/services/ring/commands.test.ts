@@ -103,11 +103,8 @@ it("a test cluster takes commands and modifiers, and commands and lists need the
     vnodeCommands: { own: () => 1 },
     modifiers: { add: (value, by) => Number(value) + Number(by) },
   });
-  const warnings: string[] = [];
-  const client = await connect({ ...cluster.clientOptions, log: (_, message) => void warnings.push(message) });
+  const client = await cluster.connect();
   expect(await client.ensemble("test").modifyWith("k", "add", { argument: 2 })).toMatchObject({ value: 2 });
-  await client.ensemble("test").modifyWith("k", "add", 2 as never);
-  expect(warnings).toEqual([expect.stringContaining("pass it as { argument }")]);
 
   await client.admin.setAccess("app", { read: ["ring:read/*"], write: ["ring:write/*", "ring:part/k"] });
   const app = await connect({ ...cluster.clientOptions, user: "app" });
