@@ -14,6 +14,11 @@ it("reads back what JavaScript prints", () => {
   fc.assert(fc.property(wholeSeconds, (date) => void expect(read(date.toUTCString())).toEqual(date)));
 });
 
+it.each(["UT", "GMT (UTC)", "UTC (GMT)"])("reads the zone %s", (zone) => {
+  const law = (date: Date) => void expect(read(date.toUTCString().replace("GMT", zone))).toEqual(date);
+  fc.assert(fc.property(wholeSeconds, law));
+});
+
 it("reads numbers before the year only if one order alone gives a day", () => {
   fc.assert(
     fc.property(dates, fc.constantFrom("/", ".", "-"), fc.boolean(), (date, gap, isDayFirst) => {
@@ -27,7 +32,7 @@ it("reads numbers before the year only if one order alone gives a day", () => {
 it("refuses a zone that only an abbreviation names, and a year of two digits", () => {
   const zones = fc
     .stringMatching(/^[A-Z]{2,4}$/)
-    .filter((zone) => !["UTC", "GMT", "AM", "PM", "AMZ", "PMZ"].includes(zone));
+    .filter((zone) => !["UT", "UTC", "GMT", "AM", "PM", "AMZ", "PMZ"].includes(zone));
   fc.assert(
     fc.property(wholeSeconds, zones, (date, zone) => {
       const text = date.toUTCString();

@@ -93,6 +93,7 @@ it.each<[Fields, Flags, string]>([
   [{ key: "k", value: 1, type: "json", ttl: 60 }, {}, "remove the field"],
   [{ key: "k", value: "1", "Expires at": "2027-01-01" }, cells, '"Expires at" looks like an expiry'],
   [{ key: "k", value: 1, ttlMs: null, session_ttl: 5 }, {}, '"session_ttl" looks like an expiry'],
+  [{ key: "k", value: 1, ttlMs: null, expired: 1 }, {}, "remove the field"],
   [{ key: "k", value: 1, ttlMs: true }, {}, "the expiry must be"],
 ])("the record %j with %j is refused: %s", (fields, flags, cause) => {
   expect(() => read(fields, flags)).toThrow(cause);
