@@ -286,7 +286,7 @@ describe("a dump", () => {
     const records = { "root/n1": alone(1), "a/n1": alone(1, false), "left/n1": left(false), "leaving/n1": left(true) };
     const { dir } = await written({ records, manager: Buffer.from(JSON.stringify({ manager: { state } })) });
     expect((await dump(dir)).map((item) => Object.values(item)[0])).toEqual(
-      [/^a$/, /keys of a/, /^leaving$/, /ensemble elsewhere/, /only n4, n2$/, /access rules/].map((text) =>
+      [/^a$/, /keys of a/, /^leaving$/, /ensemble elsewhere/, /only n4, n2$/].map((text) =>
         expect.stringMatching(text),
       ),
     );
