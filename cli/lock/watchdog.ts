@@ -56,7 +56,7 @@ while read -r seconds next known; do
   [ -n "$seconds" ] || exit
   target=\${next#none} members=$known
   (
-    trap 'kill -s KILL $!; exit' USR2
+    trap 'kill -s KILL $!; wait $!; exit' USR2
     sleep "$seconds" & wait $! && trap '' USR2 && end
   ) &
   timer=$!

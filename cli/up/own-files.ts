@@ -25,7 +25,10 @@ export function refuseForeignData(directory: string): void {
   if (basename(directory) === upDirectory || readClusterFile(directory) !== undefined) return;
   const [found] = dataIn(directory);
   if (found !== undefined)
-    throw new QuorateError("CONFIG", `${found} is not from "quorate up": name another directory with --data`);
+    throw new QuorateError(
+      "CONFIG",
+      `${found} is not from "quorate up": remove it, or name another directory with --data`,
+    );
 }
 
 export function removeData(directory: string): void {

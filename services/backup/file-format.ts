@@ -192,6 +192,7 @@ export type Reading = Partial<Pick<Job, "progress" | "signal" | "wording">>;
 
 export interface CheckedBackup extends BackupScope {
   readonly ensembles: readonly EnsembleLine[];
+  readonly hasRingEntries: boolean;
   readonly sha256: string;
   /** The warnings with which the file was written. */
   readonly lacks: readonly string[];
@@ -214,6 +215,7 @@ export async function openBackup(source: BackupSource, reading: Reading = {}): P
   const file = isCopied ? await openTemporary() : await open(source, "r");
   try {
     const ensembles: EnsembleLine[] = [];
+    let hasRingEntries = false;
     let end: BackupEnd = { sha256: "" };
     let scope: Partial<BackupScope> = {};
     progress?.begin("checking the backup", isCopied ? undefined : (await file.stat()).size);
@@ -221,6 +223,7 @@ export async function openBackup(source: BackupSource, reading: Reading = {}): P
     const chunks = counted(input === undefined ? chunksOf(file) : copying(name, input, file), reading);
     for await (const line of checkedLines(name, chunks, reading, (last, head) => ([end, scope] = [last, head])))
       if ("ensemble" in line) ensembles.push(line);
+      else hasRingEntries ||= "ring" in line;
     const { sha256, lacks = [] } = end;
     async function* lines(): AsyncGenerator<BackupLine> {
       let again = "";
@@ -238,7 +241,7 @@ export async function openBackup(source: BackupSource, reading: Reading = {}): P
     }
     const { omits = allOmissions, access, isProtected } = scope;
     const rules = { ...(access && { access }), ...(isProtected && { isProtected }) };
-    return { ensembles, sha256, lacks, omits, ...rules, lines, close: () => file.close() };
+    return { ensembles, hasRingEntries, sha256, lacks, omits, ...rules, lines, close: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;

@@ -9,13 +9,16 @@ import { invalid } from "./arguments.ts";
 export function surplusIn(call: string, parameters: readonly string[], args: readonly unknown[]): QuorateError | null {
   if (args.length <= parameters.length) return null;
   if (args.slice(parameters.length).every((argument) => argument === undefined)) return null;
-  // `names.map(store.counter)` also passes the index and the array.
+  // `names.map(store.counter)` also passes the index and the array, and `Array.from(keys, tx.get)` the index. After a
+  // name, a number alone could be meant as a count or a time.
   const [element, index, array] = args;
-  if (parameters.length === 1 && typeof index === "number" && Array.isArray(array) && array[index] === element)
-    return null;
+  const isIndex =
+    Number.isInteger(index) &&
+    (Array.isArray(array) ? array[index as number] === element : parameters[0] === "key" && array === undefined);
+  if (parameters.length === 1 && isIndex) return null;
   const remedy = parameters.includes("options")
     ? "pass all options in one object"
-    : "pass options to the call that waits, such as acquire(), add(), commit() or list()";
+    : "remove them, or pass options to the call that waits, such as acquire(), add(), commit() or list()";
   return invalid(`${call}(${parameters.join(", ")}) has too many arguments: ${remedy}`);
 }
 

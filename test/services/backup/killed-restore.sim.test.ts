@@ -11,7 +11,7 @@ import "#services/backup/client-calls";
 import { closingKey } from "#services/backup/restore-mark";
 import type { Store } from "#services/client/stores";
 import { loadLocks } from "#services/features/locks/client/calls";
-import type { BackupOptions, ConnectedClient, RestoreOptions } from "#services/types/public-types";
+import type { BackupOptions, QuorateClient, RestoreOptions } from "#services/types/public-types";
 import { codeOf } from "#test/support/test-cluster";
 import { inRealAndVirtualTime, PlacedCluster } from "../cluster/placement/placed-cluster.ts";
 import { backupText, entry } from "./jobs.ts";
@@ -37,7 +37,7 @@ class Site extends PlacedCluster {
     return site;
   }
 
-  as(user: string): ConnectedClient {
+  as(user: string): QuorateClient {
     const id = `client${(this.#clients += 1)}`;
     return this.client(id, { bus: this.network.bus(id, "boot", user), boot: "boot" });
   }
@@ -97,7 +97,7 @@ it("after a kill at any message, a guest reads nothing, others read all or nothi
     const site = await Site.withTargets();
     let left = count;
     await site.killRestore(text, { access: true }, () => (left -= 1) < 0);
-    const storesOf = (client: ConnectedClient) => [client.ensemble("e"), client.keyspace("k")];
+    const storesOf = (client: QuorateClient) => [client.ensemble("e"), client.keyspace("k")];
     for (const store of storesOf(site.as("guest"))) expect(await site.valuesIn(store)).not.toContain("saved");
     const stores = storesOf(site.as("ops"));
     const values = [...(await site.valuesIn(stores[0])), ...(await site.valuesIn(stores[1]))];
@@ -177,7 +177,7 @@ describe("a half-restored store", () => {
     await site.clock.advance(3000);
     expect(mirror.size).toBe(0);
     const waiting = site.app.keyspace("k").get("k5", { timeoutMs: 30_000 });
-    await site.restore(plain.text, { continue: true }, site.app as ConnectedClient);
+    await site.restore(plain.text, { continue: true }, site.app as QuorateClient);
     expect(await site.result(waiting)).toMatchObject({ value: "saved" });
     await site.until(() => mirror.size === keys.length);
   });
@@ -250,6 +250,18 @@ describe("protected data", () => {
       accessRules: ["app"],
       notRestored: ["the access rule of ops, who has another one in this cluster"],
     });
+  });
+
+  it("is refused before any change if its rules would keep the restore out of the ring", async () => {
+    const site = await new Site().begin(0);
+    await site.result(site.app.admin.ensureEnsemble("e", { replicas: 3 }));
+    await site.result(site.app.ring("b").put("k", 1));
+    await site.result(site.app.admin.setAccess("ops", { write: ["e/*"], read: ["ring:*"] }));
+    const file = new PassThrough();
+    const [, text] = await inRealAndVirtualTime(site, Promise.all([site.as("ops").backup(file), buffer(file)]));
+    const target = await new Site().begin(0);
+    expect(await codeOf(target.restore(text, { access: true }))).toBe("FORBIDDEN");
+    expect(await target.result(target.app.admin.access())).toEqual({});
   });
 
   it("is not written while a node may lack the first rule", async () => {

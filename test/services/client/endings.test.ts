@@ -57,6 +57,14 @@ describe("election.run resolves at the close of its client", () => {
     expect(await Promise.all(runs)).toEqual(["ok", "ok"]);
   });
 
+  it("but not if it is called afterwards", async () => {
+    const client = await cluster().connect();
+    const election = client.ensemble("demo").election("late");
+    await election.leader();
+    await client.close();
+    expect(await codeOf(election.run(async () => undefined))).toBe("CLOSED");
+  });
+
   it("before its first campaign", async () => {
     const client = await cluster().connect();
     const run = codeOf(

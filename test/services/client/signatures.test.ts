@@ -57,8 +57,8 @@ async function allCalls() {
       2,
       {},
     ],
-    [(...args: ["k"]) => store.transaction((tx) => tx.get(...args)), "k"],
-    [(...args: ["k"]) => store.transaction((tx) => tx.delete(...args)), "k"],
+    [(...args: ["k"]) => store.transaction((tx) => tx.get(...args)), "k", undefined],
+    [(...args: ["k"]) => store.transaction((tx) => tx.delete(...args)), "k", undefined],
     [store.lock, "job", work, {}],
     [store.acquire, "job", brief],
     [store.election, "boss"],
@@ -101,6 +101,7 @@ it("takes the index and the array of `map` and `forEach`, and a trailing undefin
   await Reflect.apply(store.put, null, ["gone", 1, {}, undefined]);
   await store.transaction(async (tx) => {
     await Promise.all(["gone"].map(tx.get));
+    await Promise.all(Array.from(["gone"], tx.get));
     ["gone"].forEach(tx.delete);
   });
   expect(await store.get("gone")).toBeUndefined();

@@ -123,13 +123,16 @@ it("watches, mirrors and lists get nothing more, and end with FORBIDDEN", async 
   const pages = dave.list({ prefix: "many/" })[Symbol.asyncIterator]();
   await end(pages.next());
   const mirror = await end(dave.mirror({ prefix: "w/" }));
+  const mirrored: string[] = [];
+  mirror.onChange((_, key) => mirrored.push(key));
   const events = dave.watch({ key: "w/secret" })[Symbol.asyncIterator]();
   await end(events.next());
   await setAccess("dave", null);
   await end(store.put("w/secret", 1));
   expect(await codeOf(cluster, events.next())).toBe("FORBIDDEN");
   await cluster.until(() => mirror.signal.aborted, 1500);
-  expect([mirror.size, mirror.signal.reason]).toMatchObject([0, { code: "FORBIDDEN" }]);
+  expect(() => mirror.size).toThrow(expect.objectContaining({ code: "FORBIDDEN" }));
+  expect(mirrored).toEqual([]);
   const rest = async () => {
     while ((await pages.next()).done !== true);
   };
