@@ -254,14 +254,11 @@ describe("protected data", () => {
 
   it("is refused before any change if its rules would keep the restore out of the ring", async () => {
     const site = await new Site().begin(0);
-    await site.result(site.app.admin.ensureEnsemble("e", { replicas: 3 }));
-    await site.result(site.app.ring("b").put("k", 1));
-    await site.result(site.app.admin.setAccess("ops", { write: ["e/*"], read: ["ring:*"] }));
-    const file = new PassThrough();
-    const [, text] = await inRealAndVirtualTime(site, Promise.all([site.as("ops").backup(file), buffer(file)]));
-    const target = await new Site().begin(0);
-    expect(await codeOf(target.restore(text, { access: true }))).toBe("FORBIDDEN");
-    expect(await target.result(target.app.admin.access())).toEqual({});
+    const ofRing = { ring: ["b", "k"], value: "AQ==", stamp: { ms: 1, count: 0, writer: "c" }, n: 3 };
+    const { text } = backupText([...lines, ofRing], { access: { ops: rules.app } });
+    expect(await codeOf(site.restore(text, { access: true }))).toBe("FORBIDDEN");
+    expect(await site.result(site.app.admin.access())).toEqual({});
+    expect(await codeOf(site.restore(text, { access: true, ring: false }))).toBe("ok");
   });
 
   it("is not written while a node may lack the first rule", async () => {

@@ -26,15 +26,11 @@ export const restores: readonly Plant[] = [
     name: "operator rules",
     what: "a restore sets the access rules after it has opened the ensembles",
     edits: [
-      [
-        "services/backup/restore.ts",
-        "saved && (await restoreAccess(client, saved, nameOf, targetNames, job))",
-        "undefined",
-      ],
+      ["services/backup/restore.ts", "saved && (await restoreAccess(client, saved, nameOf, scopes, job))", "undefined"],
       [
         "services/backup/restore.ts",
         "await prepared.finish(targets);",
-        "$& if (saved) await restoreAccess(client, saved, nameOf, targetNames, job);",
+        "$& if (saved) await restoreAccess(client, saved, nameOf, scopes, job);",
       ],
     ],
     run: protectedRestoring,
