@@ -167,7 +167,8 @@ const rules: DataKind = {
       const text = `${read.join()}|${write.join()}`;
       return [user, text === "|*" ? 1n : BigInt(/^orders\/(\d+)\|$/.exec(text)?.[1] ?? 0)] as const;
     });
-    return wrongValues(history, new Map(found));
+    // A client of an earlier release lists the mark of a closed cluster, which grants nothing.
+    return wrongValues(history, new Map(found.filter(([user]) => user !== "nodes")));
   },
 };
 
