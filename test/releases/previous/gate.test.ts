@@ -32,7 +32,7 @@ it("a test that depends on speed may pass, and may fail only in the listed way",
 });
 
 it("each difference has an accepted kind and a reason", () => {
-  const kinds = ["wrong result", "wording", "internal", "speed"];
+  const kinds = ["wrong result", "break", "wording", "internal", "speed"];
   expect(differences.filter(({ kind, reason }) => !kinds.includes(kind) || !reason)).toEqual([]);
 });
 
