@@ -155,7 +155,7 @@ export interface ClusterState {
   readonly placement?: Placement;
 }
 
-/** Older versions require a `backend` in each stored or sent ensemble. This is the only value that they accept. */
+/** Nodes of 0.9.0 have this `backend` in each ensemble's text, which the summary of the gossip hashes. */
 export const legacyBackend = "kv";
 
 /** The maximum length of an ensemble's options, in characters of JSON. */

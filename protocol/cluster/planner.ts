@@ -78,7 +78,7 @@ export interface PlannedMove {
   readonly ensemble: EnsembleName;
   readonly add: NodeName | null;
   readonly remove: NodeName | null;
-  /** A move for `space` is stored as one for `balance`, because earlier releases refuse an unknown reason. */
+  /** A move for `space` is stored as one for `balance`. */
   readonly reason: MoveReason | "space";
 }
 

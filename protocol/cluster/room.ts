@@ -80,7 +80,7 @@ export function afterIndexing(memory: MemoryRoom | undefined, bytes = 0): Memory
   return memory && { ...memory, freeBytes: memory.freeBytes - bytes };
 }
 
-/** Bounds the memory of a copy whose members, of an earlier release, do not report it. A key has at most 1 KiB. */
+/** Bounds the memory of a copy whose members have not reported it. A key has at most 1 KiB. */
 export function indexBytesOf({ keys, tombstones, bytes }: EnsembleSize): number {
   return keyOverheadBytes * (keys + tombstones) + Math.min(bytes, 1024 * (keys + tombstones));
 }

@@ -116,7 +116,7 @@ export interface ViewChange {
 
 /**
  * The empty change asks for the present members, and so withdraws a change that is only proposed. In every other stage
- * it is refused, as it always is by release 0.3.0 and earlier ones.
+ * it is refused.
  */
 export const withdrawal: readonly ViewChange[] = [];
 

@@ -39,7 +39,7 @@ export interface Progress {
   readonly newest: number;
 }
 
-/** The response to a `WatchRequest`. A leader of an older version has no history, and sends only the count. */
+/** The response to a `WatchRequest`. */
 export interface WatchResponse {
   /** The `count` of the last change that was sent to this watch. */
   readonly count: number;
@@ -91,7 +91,7 @@ export interface Change {
    * The new value, or null if only keys are watched. For a deleted key, a non-null value means that the entry expired.
    */
   readonly value: Uint8Array | null;
-  /** Increases by one with each change of any key in this epoch. A leader of an older version sends 0. */
+  /** Increases by one with each change of any key in this epoch. */
   readonly position: number;
 }
 

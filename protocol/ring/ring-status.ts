@@ -17,7 +17,7 @@ export interface RingTransfer {
 
 export interface RingStatus {
   /**
-   * - `disabled`: data does not move until `admin.finalize` is called, and the counts are 0.
+   * - `disabled`: the node is in no cluster, and the counts are 0.
    * - `loading`: the node reads its store, and the counts are still growing.
    * - `refilling`: the node has a new or damaged store, and waits for the data of the other nodes.
    * - `moving`: the owners of partitions have changed, and the data has not all arrived.

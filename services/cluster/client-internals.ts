@@ -86,7 +86,7 @@ export interface AdminInternals {
   /**
    * Makes the ensemble's leader stand for election again, above `epoch`. Another member can win the election in a lower
    * epoch.
-   * @throws QuorateError as `AdminClient.stepDown`, and CONFIG if the leader runs an older release.
+   * @throws QuorateError as `AdminClient.stepDown`.
    */
   raiseEpoch(ensemble: EnsembleName, epoch: number): Promise<void>;
 }

@@ -75,7 +75,7 @@ export interface AdminClient {
    * Creates an ensemble. With `config.replicas` it is placed: the cluster chooses its members, and keeps their number.
    * With `config.members` it is pinned to those nodes.
    * @throws QuorateError ENSEMBLE_EXISTS, NOT_IN_CLUSTER; INVALID_ARGUMENT if the cluster has fewer nodes than
-   *   `replicas`, and for any `replicas` until `finalize`.
+   *   `replicas`.
    */
   createEnsemble(ensemble: EnsembleName, config: NewEnsemble | NewPlacedEnsemble, options?: CallOptions): Promise<void>;
   /**
@@ -92,7 +92,7 @@ export interface AdminClient {
    * Hands an ensemble to the cluster, or changes the number of replicas of an ensemble or a keyspace. It resolves when
    * the cluster has stored the number. The replicas then move in the background, and `health()` reports the ensemble
    * until it has enough.
-   * @throws QuorateError NO_SUCH_ENSEMBLE; INVALID_ARGUMENT if the cluster has fewer nodes, or until `finalize`.
+   * @throws QuorateError NO_SUCH_ENSEMBLE; INVALID_ARGUMENT if the cluster has fewer nodes.
    * @example
    * await client.admin.place("orders", { replicas: 3 });
    */
@@ -108,7 +108,7 @@ export interface AdminClient {
    * Creates the keyspace unless it exists, and resolves when all its shards serve requests. An existing keyspace keeps
    * its number of replicas. Like `ensureEnsemble`, it may be called by many processes at once and at every start, and
    * waits for the cluster by default for 60,000 ms. The name has at most 48 characters.
-   * @throws QuorateError INVALID_ARGUMENT if the keyspace has another number of shards, and until `finalize`;
+   * @throws QuorateError INVALID_ARGUMENT if the keyspace has another number of shards;
    *   ENSEMBLE_EXISTS (an ensemble's name, or a deleted name without `reuseName`); TIMEOUT.
    * @example
    * await client.admin.ensureKeyspace("orders", { shards: 32 });

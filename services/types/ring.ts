@@ -96,7 +96,7 @@ export interface Ring<T = unknown> {
    * more, the first reply has seen every write that was acknowledged before the call.
    * A handler that throws is an error of its vnode. The call needs the right to write the whole bucket.
    * @throws RingError UNAVAILABLE (no handler has run), UNKNOWN_OUTCOME (some may have run); INVALID_ARGUMENT for a name
-   *   that none of the key's nodes knows, and until `finalize`.
+   *   that none of the key's nodes knows.
    * @example
    * const [newest] = await client.ring("limits").command<number>("alice", "hit");
    */

@@ -1,7 +1,7 @@
 /** Asks the nodes through one connection. The replies have an address of their own, so they have come that way too. */
 import type { NatsConnection, Subscription } from "@nats-io/transport-node";
 import { pause } from "#common/waits";
-import type { Message } from "#protocol/messages";
+import { locate, type Message } from "#protocol/messages";
 import { localBytes } from "#protocol/msgpack";
 import { type Clock, maxSentFrameBytes, type Random } from "#protocol/ports";
 import { decodeFrame, encodeFrame, splitMessages } from "../codec.ts";
@@ -13,7 +13,7 @@ const answerMs = 500;
 /** The NATS client never ends a flush whose connection closes. */
 const roundTripMs = 5000;
 /** Every release answers this, and briefly, because it names no ensemble that exists. */
-const request: Message = { type: "locate", id: 0, ensemble: "quorate-census" };
+const request: Message = locate(0, "quorate-census");
 
 export interface Caller {
   readonly subjects: Subjects;

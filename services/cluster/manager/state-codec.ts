@@ -13,7 +13,6 @@ import {
 import { QuorateError } from "#common/errors";
 import type { Placement } from "#protocol/cluster/placement";
 import type { RootCommand } from "#protocol/cluster/root-operations";
-import { withLegacyBackend } from "./compat.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true });
@@ -75,7 +74,7 @@ export interface RootRequest {
 }
 
 export function encodeRequest({ cluster, command }: RootRequest): Uint8Array {
-  return encoder.encode(JSON.stringify({ cluster, command: withLegacyBackend(command) }));
+  return encoder.encode(JSON.stringify({ cluster, command }));
 }
 
 /** @throws QuorateError INVALID_ARGUMENT if the request is malformed. */

@@ -23,7 +23,7 @@ export interface ClusterPlan {
   readonly down: readonly { readonly node: NodeName; readonly replaceInMs: number }[];
   /** The first of the ensembles that cannot move, because they have no leader. */
   readonly leaderless: readonly EnsembleName[];
-  /** What the moves will not solve, with causes and remedies. A leader of release 0.3.0 sends none. */
+  /** What the moves will not solve, with causes and remedies. */
   readonly warnings?: readonly Finding[];
 }
 

@@ -6,7 +6,7 @@
  * a request twice is harmless, because each write carries its timestamp, and each own command its id.
  */
 import type { NodeName } from "#protocol/identifiers";
-import type { Located } from "#protocol/messages";
+import { locate, type Located } from "#protocol/messages";
 import { hasHandlerRun, type RingReply, type RingRequest, type RingResponse } from "#protocol/ring/ring-messages";
 import { type Batch, type Bus, type Channel, type Clock, maxSentFrameBytes } from "#protocol/ports";
 import { QuorateError } from "#common/errors";
@@ -493,7 +493,7 @@ export class RingRequests {
     const { bus, clock, nextId } = this.#ports;
     this.#locatedAtMs = clock.now();
     const id = nextId();
-    bus.publish({ kind: "discover" }, [{ type: "locate", id, ensemble: null }]);
+    bus.publish({ kind: "discover" }, [locate(id, null)]);
     return id;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Detects a lost end of the ring's LevelDB log, which LevelDB takes for a torn write. Each batch stores its turn in a record, and a high-water
- * mark (storage/log/high-water.ts) repeats that turn. Earlier releases change neither, so the two still agree after a rollback.
+ * mark (storage/log/high-water.ts) repeats that turn.
  */
 import { lossMark, markEntry } from "#protocol/ring/vnode-store";
 import type { Files } from "../../storage/disk/files.ts";

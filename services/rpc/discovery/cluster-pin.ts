@@ -3,6 +3,7 @@
  * mixed. While a second cluster also replies, calls fail with SPLIT_CLUSTER, because only an operator can decide which one has the data. See
  * docs/internals/decisions/0016-identity.md.
  */
+import { locate } from "#protocol/messages";
 import { QuorateError } from "#common/errors";
 import type { Batch, Bus, Clock } from "#protocol/ports";
 
@@ -55,7 +56,7 @@ export class ClusterPin {
     if (now - seenAtMs > splitMs) return null;
     if (now - this.#probedAtMs > probeIntervalMs) {
       this.#probedAtMs = now;
-      bus.publish({ kind: "discover" }, [{ type: "locate", id: nextId(), ensemble: null }]);
+      bus.publish({ kind: "discover" }, [locate(nextId(), null)]);
     }
     return new QuorateError(
       "SPLIT_CLUSTER",

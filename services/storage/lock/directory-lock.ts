@@ -137,9 +137,9 @@ class Locks {
 
   async takeHostLock(): Promise<void> {
     await this.#addHeld(await lockOnHost(this.#real));
-    // An earlier version of this package takes no host lock. If it runs in this process, trying its file lock would release that lock, because fcntl
-    // locks belong to the process. So check instead whether this process has a lock file open. Do that only if the owner file names this process,
-    // because a child process inherits LevelDB's descriptors without holding the lock.
+    // Where the host lock is unsupported, another thread may hold the file lock. Trying it would release it, because
+    // fcntl locks belong to the process. So this checks whether the process has a lock file open, and only if the owner
+    // file names this process, because a child process inherits LevelDB's descriptors without holding the lock.
     if ((await readOwner(this.#real)) !== String(process.pid)) return;
     if ([lockName, levelLockName].some((name) => isOpenInProcess(join(this.#real, name)))) await this.#addHeld("busy");
   }

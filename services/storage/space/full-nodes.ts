@@ -1,6 +1,6 @@
 /**
  * Knows which nodes have a full disk, or a full memory. A node announces that to all others at once, and repeats it
- * while it lasts. A node that announces nothing, such as one of an earlier release, counts as having room.
+ * while it lasts. A node that announces nothing counts as having room.
  */
 import type { NodeName } from "#protocol/identifiers";
 import type { Clock } from "#protocol/ports";

@@ -41,8 +41,7 @@ export function rangeOf(selector: Selector = {}): Range {
 }
 
 /**
- * Returns the `start` to send in a request. If a request has no `start`, the leader omits escaped keys (protocol/operations/stored-key.ts), because
- * clients of 0.1.0 would misread them. So a range that may contain such keys always gets an explicit `start`.
+ * Returns the `start` to send in a request. If a request has no `start`, the leader omits escaped keys (protocol/operations/stored-key.ts). So a range that may contain such keys always gets an explicit `start`.
  */
 export function startOf({ prefix, start }: Range): string {
   return start === "" && (prefix === "" || isEscapedKey(prefix)) ? firstUserKey : start;

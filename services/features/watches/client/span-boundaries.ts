@@ -1,4 +1,4 @@
-/** Chooses the keys at which a watch splits its entries into spans. Leaders before 0.4.0 compare only spans that end at such keys. */
+/** Chooses the keys at which a watch splits its entries into spans. */
 import { segmentCount } from "#protocol/consensus/tree";
 import { segmentOf } from "../../../storage/tree/shape.ts";
 
