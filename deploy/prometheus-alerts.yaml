@@ -55,7 +55,7 @@ groups:
         annotations:
           summary: "No ensemble has a leader, so nothing is served."
       # One member's word that the ensemble is served suffices, so an isolated node pages nobody. While "root" has no
-      # leader to list the ensembles, their members name them. A node up to 0.8.0 does not report which ones it leads.
+      # leader to list the ensembles, their members name them.
       - alert: QuorateEnsembleDown
         expr: |
           group by (job, namespace, ensemble) (
@@ -63,9 +63,6 @@ groups:
             or (quorate_ensemble_served unless on (job, namespace) quorate_ensemble_expected{ensemble="root"})
           )
           unless on (job, namespace, ensemble) quorate_ensemble_served == 1
-          unless on (job, namespace) (
-            quorate_ensembles_leading > 0 unless on (job, namespace, instance) quorate_ensemble_served
-          )
         for: 1m
         labels: { severity: critical }
         annotations:

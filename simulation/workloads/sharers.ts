@@ -248,7 +248,6 @@ class Sharers implements Workload {
       const key = `${expiringPrefix}${client.name}/${turn}`;
       const entryTtlMs = random.pick(entryTtlsMs);
       let sinceMs = this.#cluster.nowMs;
-      // The put may fail, for example during an upgrade, while expiry is not enabled.
       const written = await ensemble.put(key, "here", { ttlMs: entryTtlMs }).catch(() => undefined);
       for (let isThere = written !== undefined; isThere;) {
         await pause(client, 20 + random.below(entryTtlMs));

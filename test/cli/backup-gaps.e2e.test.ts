@@ -29,55 +29,16 @@ const backup = (site: LocalCluster, ...flags: string[]): Promise<Ended> =>
 const dump = (site: LocalCluster, node: string): Promise<Ended> =>
   site.quorate("dump", site.path(node), "--out", site.path("dump"), "--json");
 
-/** Starts a cluster of release 0.1.0 that is upgraded, and not finalized. Its ring has `contents.values`, each on n1 alone. */
-async function unfinalized(): Promise<LocalCluster> {
+it("a damaged record in the ring of 0.1.0 is the only loss of a dump, which says so", async () => {
   const site = localCluster("kept");
   cpSync(join(fixtures, "format-3/n1"), site.path("n1"), { recursive: true });
-  await startUnfinalized(site);
-  return site;
-}
-
-const startUnfinalized = (site: LocalCluster): Promise<void> =>
-  site.start(["n1"], { members: ["n1"], ensembles: { fixed: { members: ["n1"] } } });
-
-describe("the ring before finalize", () => {
-  it("is saved with the newest write of each key, wherever joins have left it", async () => {
-    const site = await unfinalized();
-    const client = await site.connect();
-    const [ring, all] = [client.ring("more"), { n: 3, w: 3, pw: 0 }];
-    // A large value ends a page, so several of them give partitions of several pages.
-    const large = Array.from({ length: 40 }, (_, at) => `large ${at}`);
-    for (const key of large) await ring.put(key, Buffer.alloc(300_000, key), all);
-    for (const key of ["changed", "deleted"]) await ring.put(key, "old", all);
-    await site.start(["n2", "n3"], { join: ["n1"] });
-    await ring.put("changed", "new", { n: 1, w: 1 });
-    await ring.delete("deleted", { n: 1, w: 1 });
-    const saved = await backup(site);
-    expect((await client.status()).heldBack).toContain("ring-handoff");
-    expect(JSON.parse(saved.out)).toMatchObject({ ringEntries: contents.values.size + large.length + 1 });
-    const restored = await expectGaps(saved, []);
-    for (const [key, value] of contents.values) expect(await restored.ring("bucket").read(key)).toEqual(value);
-    for (const key of large)
-      expect(Buffer.alloc(300_000, key).equals((await restored.ring<Buffer>("more").read(key))!)).toBe(true);
-    expect(await Promise.all(["changed", "deleted"].map((key) => restored.ring("more").read(key)))).toEqual([
-      "new",
-      undefined,
-    ]);
-  });
-
-  it("loses only a damaged record, and says so", async () => {
-    const site = await unfinalized();
-    await site.stop("n1");
-    const db = await openLevel(join(site.path("n1"), "ring"), false);
-    const [key, record] = (await db.iterator().all()).find(([at]) => at.includes("overwritten"))!;
-    await db.put(key, Buffer.concat([record, Buffer.of(1)]));
-    await db.close();
-    await expectGaps(await dump(site, "n1"), [/damaged: the ring: key \["bucket","overwritten"\]/]);
-    await startUnfinalized(site);
-    const saved = await backup(site);
-    expect(JSON.parse(saved.out).ringEntries).toBe(contents.values.size - 1);
-    await expectGaps(saved, [/n1 .* lacks data, so the backup misses writes to the ring/]);
-  });
+  const db = await openLevel(join(site.path("n1"), "ring"), false);
+  const [key, record] = (await db.iterator().all()).find(([at]) => at.includes("overwritten"))!;
+  await db.put(key, Buffer.concat([record, Buffer.of(1)]));
+  await db.close();
+  const dumped = await dump(site, "n1");
+  expect(JSON.parse(dumped.out).ringEntries).toBe(contents.values.size - 1);
+  await expectGaps(dumped, [/damaged: the ring: key \["bucket","overwritten"\]/]);
 });
 
 it("a node that is down is named, even if no other node knows its ensemble or has a key of the ring", async () => {

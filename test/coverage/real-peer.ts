@@ -252,7 +252,6 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         members,
         modifiers: new Map(),
         // The host stores a copied epoch by itself, so the chart cannot predict that part of the record.
-        uses: (feature) => feature !== "copied-epochs",
         distrusted: null,
         firstReq: hostInput.firstReq,
         seed: hostInput.seed,

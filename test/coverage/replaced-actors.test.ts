@@ -1,4 +1,4 @@
-/** A trace in which an actor takes over the id of another conforms. Source: CHANGELOG.md, "Corrected results". */
+/** A trace in which an actor takes over the id of another conforms. */
 import { expect, it } from "vitest";
 import { createActor, createMachine } from "xstate";
 import { systemClock } from "#api/wiring/system-ports";

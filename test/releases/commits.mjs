@@ -21,8 +21,8 @@ export const releases = [...versions.keys()];
 /** @type {(first: string) => string[]} */
 export const releasesSince = (first) => releases.slice(releases.indexOf(first));
 
-/** These releases have today's data format and cluster features, so one procedure upgrades them and rolls them back. */
-export const sameFormat = releasesSince("580f914e");
+/** The only release whose nodes and clients run beside the current build. */
+export const previousRelease = releases.at(-1);
 
 /**
  * Returns the full hash of a commit.

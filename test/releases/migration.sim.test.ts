@@ -1,5 +1,5 @@
 // @module-tag sweeps
-/** The migrations under a kill or a full disk at each of their steps. Source: docs/operations/OLD_FORMATS.md. */
+/** The migrations under a kill or a full disk at each of their steps. Source: docs/operations/UPGRADING.md. */
 import { cpSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

@@ -1,5 +1,5 @@
 // @module-tag slow
-/** The migrations under failures and damage. Source: docs/operations/OLD_FORMATS.md. */
+/** The migrations under failures and damage. Source: docs/operations/UPGRADING.md. */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

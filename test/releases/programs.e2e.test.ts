@@ -1,4 +1,4 @@
-/** A program of a release runs with the built package. Source: docs/operations/UPGRADING.md, "Programs and their files". */
+/** A program of a release runs with the built package. Source: docs/operations/UPGRADING.md. */
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

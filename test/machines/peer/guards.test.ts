@@ -8,7 +8,6 @@ import {
   extraRecipients,
   initialLeadership,
   isCarried,
-  isCopiedByAll,
   isCopiedByQuorum,
   isGrant,
   isStable,
@@ -93,7 +92,7 @@ describe("a follower", () => {
 });
 
 describe("a leader", () => {
-  const guards = [isStable, isCopiedByQuorum, isCopiedByAll, isCarried];
+  const guards = [isStable, isCopiedByQuorum, isCarried];
   const knowing = (news: Partial<Leadership>, fact = stable) => {
     const { seq } = fact;
     const all = { synced: true, committedSeq: seq, ackedSeqByPeer: { b: seq, c: seq }, copied: { b: 1, c: 1 } };
@@ -103,10 +102,10 @@ describe("a leader", () => {
   it.each<[Partial<Leadership>, typeof guards]>([
     [{}, []],
     [{ committedSeq: 1 }, guards],
-    [{ synced: false }, [isCopiedByAll]],
-    [{ copied: { b: 1 } }, [isCopiedByAll, isCarried]],
-    [{ copied: { b: 1 }, silentNodes: ["c"] }, [isCopiedByAll]],
-    [{ copied: {} }, [isCopiedByQuorum, isCopiedByAll, isCarried]],
+    [{ synced: false }, []],
+    [{ copied: { b: 1 } }, [isCarried]],
+    [{ copied: { b: 1 }, silentNodes: ["c"] }, []],
+    [{ copied: {} }, [isCopiedByQuorum, isCarried]],
     [{ ackedSeqByPeer: { b: 2, c: 1 } }, [isCarried]],
     [{ silentNodes: ["b", "c"] }, [isCarried]],
     [{ removedPeers: ["d"] }, [isCarried]],

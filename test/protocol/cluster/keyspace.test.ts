@@ -15,7 +15,6 @@ import {
   validateState,
 } from "#protocol/cluster/cluster-state";
 import { countDeletions, rememberedDeletions } from "#protocol/cluster/deleted-ensembles";
-import { ownVersions } from "#protocol/cluster/features";
 import { parseShard, shardNames } from "#protocol/cluster/keyspace";
 import { applyRootCommand, type RootCommand } from "#protocol/cluster/root-operations";
 import { decodeState, encodeState } from "#services/cluster/manager/state-codec";
@@ -92,16 +91,6 @@ describe("the cluster state with keyspaces", () => {
     const reuse = { ...plain("k"), reuseName: true };
     const state = after(empty, ensure("k", 2), drop("k"), reuse, plain("k__shard0of2"));
     expect(find(state.ensembles, "k__shard0of2")?.generation).toBeGreaterThan(0);
-  });
-
-  it("refuses keyspaces until finalize", () => {
-    const older = newCluster(
-      "c1",
-      first,
-      undefined,
-      ownVersions.features.filter((name) => name !== "keyspaces"),
-    );
-    expect(outcomeOf(older, ensure("k"))).toMatchObject({ ok: false, message: expect.stringContaining("finalize") });
   });
 
   it("counts a deletion as one, keeps one entry of it, and starts the next keyspace above every shard", () => {

@@ -1,6 +1,6 @@
 /**
  * `node test/releases/same-work/run.mjs [loads | tools] [--release COMMIT]` gives the same work to the current build and
- * to the last two releases. `--release` judges that release against the one before it, without the list of differences.
+ * to the previous release. `--release` judges that release against the one before it, without the list of differences.
  */
 import { join } from "node:path";
 import { readArguments } from "../../../scripts/gate/arguments.mjs";
@@ -16,7 +16,7 @@ const comparisons = { loads: compareLoads, tools: compareTools };
 
 function buildsFor(release) {
   if (release === undefined)
-    return [{ name: "current", dir: join(import.meta.dirname, "../../..") }, ...releases.slice(-2).map(buildOf)];
+    return [{ name: "current", dir: join(import.meta.dirname, "../../..") }, buildOf(releases.at(-1))];
   if (release !== releases.at(-1)) throw new Error(`--release takes the last release, ${releases.at(-1)}`);
   return [release, releases.at(-2)].map(buildOf);
 }

@@ -1,11 +1,11 @@
 /** A backup has everything, or says what it lacks (docs/operations/BACKUPS.md). */
+import { SortedSpool } from "#services/backup/sorted-spool";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { QuorateError } from "#common/errors";
 import { lockKey, toJsonBytes } from "#protocol/operations/lock";
 import { backup, type BackupPlan } from "#services/backup/backup";
 import type { Job } from "#services/backup/job";
 import type { Output } from "#services/backup/output-file";
-import { SortedSpool } from "#services/backup/sorted-spool";
 import { internalsOf, type EnsembleInternals } from "#services/cluster/client-internals";
 import { RingBackupCalls } from "#services/ring/client/ring-backup";
 import { encodeValue } from "#services/rpc/values/values";
@@ -80,22 +80,6 @@ it("is not written by nodes outside a cluster", async () => {
 it("names a node that is silent", async () => {
   await changeStatus({ nodes: ["n1", "n2"] });
   expect((await run({ ring: false })).report.lacks).toEqual([expect.stringMatching(/^n2 did not answer/)]);
-});
-
-it("closes the spool of the ring if it fails before the ring is written", async () => {
-  await client.ring("b").put("r", 1);
-  const calls = RingBackupCalls.of(client)!;
-  const scan = calls.scan.bind(calls);
-  // Only the layout by partition needs a spool.
-  calls.scan = async (...args) => ({ ...(await scan(...args))!, ring: 0 });
-  const close = vi.spyOn(SortedSpool.prototype, "close");
-  const failed = backup(
-    client,
-    () => Promise.reject(new Error("full")),
-    { cluster: "demo", spoolDirectory: scratch() },
-    recordingJob(),
-  );
-  expect(await failed.catch(({ message }: Error) => [message, close.mock.calls.length])).toEqual(["full", 1]);
 });
 
 describe("access rules", () => {

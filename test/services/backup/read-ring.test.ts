@@ -1,8 +1,6 @@
 /** A backup has the newest write of each key of the ring, or says what it lacks. Scripted pages give each race and each loss on demand. */
 import { describe, expect, it, vi } from "vitest";
 import { openRing, type RingSurvey, surveyRing } from "#services/backup/read-ring";
-import { Gaps } from "#services/backup/gaps";
-import { SortedSpool } from "#services/backup/sorted-spool";
 import { QuorateError } from "#common/errors";
 import { maxPartitions } from "#protocol/ring/ring";
 import { encodeRingKey } from "#protocol/ring/ring-key";
@@ -11,7 +9,6 @@ import { RingBackupCalls } from "#services/ring/client/ring-backup";
 import { segmentOf } from "#services/ring/replica/layout";
 import { collect } from "../transfer/sources.ts";
 import { jumpingClock, recordingJob } from "./jobs.ts";
-import { scratch } from "./steps.ts";
 
 type Answer = Partial<RingPage> | null;
 /** @param count how often this node has been asked before. */
@@ -38,9 +35,9 @@ function backUp(script: Script, survey: Partial<RingSurvey> = {}, timeoutMs = 30
   const clock = jumpingClock();
   const { scans, calls } = scripted(script);
   const gaps: string[] = [];
-  const options = { spoolDirectory: scratch(), gaps: { add: (text: string) => gaps.push(text) } as never };
+  const options = { gaps: { add: (text: string) => gaps.push(text) } as never };
   const opened = openRing(
-    { calls, nodes: three, silent: [], outdated: [], isEmpty: false, ...survey },
+    { calls, nodes: three, silent: [], isEmpty: false, ...survey },
     options,
     recordingJob({ clock, timeoutMs }),
   );
@@ -57,10 +54,8 @@ function backUp(script: Script, survey: Partial<RingSurvey> = {}, timeoutMs = 30
 const lacking = (node: string) => expect.stringContaining(`${node} is down or lacks data`);
 const one = { entries: [write("a")] };
 
-describe.each([
-  ["by hash", 7, (entry: RingEntry) => segmentOf(entry.key)],
-  ["by partition", byPartition, () => 0],
-])("a ring in the layout %s", (_, ring, segment) => {
+describe("a ring", () => {
+  const segment = (entry: RingEntry) => segmentOf(entry.key);
   /** Each node has the given entries in each of its ranges, and gives them in pages. */
   const paged =
     (stores: Record<string, RingEntry[][]>, size: (node: string) => number): Script =>
@@ -73,7 +68,6 @@ describe.each([
         (entry) => bound === undefined || (segment(entry) - segment(bound) || Number(entry.key > after)) > 0,
       );
       return {
-        ring,
         partitions: 2,
         entries: rest.slice(0, size(node)),
         end: rest.length > size(node) ? "more" : "last",
@@ -92,39 +86,8 @@ describe.each([
   });
 
   it("is empty if it has only deletions", async () => {
-    expect(await backUp(() => ({ ring, entries: [write("a", 1, null)] })).found).toBe("empty");
+    expect(await backUp(() => ({ entries: [write("a", 1, null)] })).found).toBe("empty");
   });
-
-  it("fails the backup if it changes its layout", async () => {
-    const { found } = backUp((_node, range) => ({ ...one, partitions: 2, ring: range === 0 ? ring : 7 - ring }));
-    await expect(found).rejects.toThrow("the ring was converted during the backup");
-  });
-});
-
-it("in the layout by partition, a key's newest write may lie in any range, and any number of nodes may be down", async () => {
-  const ranges = [
-    [write("a", 2), write("b"), write("c", 1, "c1", 5)],
-    [write("a"), write("b", 2, null), write("c", 2)],
-  ];
-  const close = vi.spyOn(SortedSpool.prototype, "close");
-  const { found, gaps } = backUp((node, range) =>
-    node === "n1" ? { ring: byPartition, partitions: 2, entries: ranges[range] ?? [] } : null,
-  );
-  expect([await found, gaps]).toEqual([
-    ["a2 n=3", "c2 n=5"],
-    [lacking("n2"), lacking("n3")],
-  ]);
-  expect(close).toHaveBeenCalledOnce();
-});
-
-it("closes its spool if the backup stops before the first line", async () => {
-  const close = vi.spyOn(SortedSpool.prototype, "close");
-  const { calls } = scripted(() => ({ ring: byPartition, entries: [write("a"), write("b")] }));
-  const survey = { calls, nodes: three, silent: [], outdated: [], isEmpty: false };
-  const ring = await openRing(survey, { spoolDirectory: scratch(), gaps: new Gaps(recordingJob()) }, recordingJob());
-  expect(close).not.toHaveBeenCalled();
-  await (ring as AsyncGenerator).return(undefined);
-  expect(close).toHaveBeenCalledOnce();
 });
 
 describe("a node that gives no page", () => {
@@ -173,11 +136,7 @@ describe("pages that do not cover the ring", () => {
     ["two nodes lack data", (node) => (node === "n1" ? {} : flawed), "n2, n3 cannot give"],
     ["a node is not ready", (node) => (node === "n2" ? { end: "UNAVAILABLE", ...flawed } : {}), "n2 cannot give"],
     ["the nodes know different rings", (node) => (node === "n2" ? { ring: 8 } : {}), "its nodes keep changing"],
-    [
-      "only one node has the layout by partition",
-      (node) => (node === "n2" ? { ring: byPartition } : {}),
-      "keep changing",
-    ],
+    ["nodes of 0.9.0 have not converted their data", () => ({ ring: byPartition }), "keep changing"],
   ];
 
   it.each(cases)("are asked for again if %s", async (_, first) => {
@@ -205,26 +164,12 @@ describe("pages that do not cover the ring", () => {
 });
 
 describe("a ring that is not read", () => {
-  const outdated = (text: string, nodes: string) =>
-    expect.stringContaining(`${text}: ${nodes} cannot give it before an upgrade`);
-
   it.each<[Partial<RingSurvey>, unknown, unknown[]]>([
     [{ isEmpty: true, silent: ["n3"] }, "empty", [lacking("n3")]],
-    [{ outdated: ["n1"] }, ["a1 n=3"], [outdated("may lack keys of the ring", "n1")]],
     [{ silent: three }, ["a1 n=3"], []],
   ])("after the survey %j gives %j", async (survey, result, expected) => {
-    const { found, gaps } = backUp(
-      (node) => (node === "n1" && survey.outdated ? { entries: [write("old")] } : one),
-      survey,
-    );
+    const { found, gaps } = backUp(() => one, survey);
     expect([await found, gaps]).toEqual([result, expected]);
-  });
-
-  it("fails the backup if no node can give it, and names the option that leaves it out", async () => {
-    await expect(backUp(() => one, { outdated: ["n1", "n2"], silent: ["n3"] }).found).rejects.toMatchObject({
-      code: "UNAVAILABLE",
-      message: expect.stringMatching(/n1, n2 cannot give it .*add <noRing>$/),
-    });
   });
 
   it("fails the backup if the user may not read it, and after any other error", async () => {
@@ -251,12 +196,6 @@ describe("the survey", () => {
     ["one node is loading", { ring: { ...all, n2: { state: "loading", keys: 0 } }, page: { end: "UNAVAILABLE" } }, {}],
     ["one node has the old layout", { ring: { ...all, n2: { state: "disabled", keys: 0 } } }, {}],
     [
-      "it gives no pages",
-      { ring: { ...all, n2: { state: "disabled", keys: 0 } }, page: { end: "UNAVAILABLE" } },
-      { outdated: ["n2"] },
-    ],
-    ["one node reports no ring", { ring: { n1: idle, n3: idle } }, { outdated: ["n2"] }],
-    [
       "one node is silent",
       { ring: { n1: idle, n2: idle }, answering: ["n1", "n2"] },
       { silent: ["n3"], isEmpty: true },
@@ -277,7 +216,7 @@ describe("the survey", () => {
     vi.spyOn(RingBackupCalls, "of").mockReturnValue(calls);
     const status = { nodes, ring, versions: Object.fromEntries(answering.map((node) => [node, null])) };
     const survey = await surveyRing({} as never, status as never, recordingJob());
-    expect(survey).toEqual({ calls, nodes: three, silent: [], outdated: [], isEmpty: false, ...expected });
+    expect(survey).toEqual({ calls, nodes: three, silent: [], isEmpty: false, ...expected });
     expect(scans[0]).toEqual({ node: "n1", range: maxPartitions - 1, timeoutMs: 2000 });
   });
 });

@@ -2,7 +2,6 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { systemClock } from "#api/wiring/system-ports";
 import { QuorateError } from "#common/errors";
-import { deletedName } from "#protocol/cluster/root-operations";
 import type { Target } from "#services/backup/keyspaces";
 import { closingKey, olderUnfinishedKey, unfinishedKey } from "#services/backup/restore-mark";
 import { RestoreTargets, type TargetsOptions } from "#services/backup/restore-target";
@@ -11,7 +10,6 @@ import type { EnsembleClient, QuorateClient } from "#services/types/public-types
 import { clientOf, contentsOf, useOneNode } from "./clients.ts";
 import { recordingJob } from "./jobs.ts";
 import { Steps } from "./steps.ts";
-import { placementFeature } from "#protocol/cluster/placement";
 
 const cluster = useOneNode("a");
 const sha256 = "ab".repeat(32);
@@ -141,9 +139,6 @@ describe("an interrupted restore", () => {
 });
 
 describe("the creation of an ensemble", () => {
-  const deleted = new QuorateError("INVALID_ARGUMENT", `a ${deletedName}`);
-  const unknownOption = new QuorateError("INVALID_ARGUMENT", "there is no option reuseName");
-
   /** The attempts fail with these errors, and any further one does nothing. */
   function creating(...errors: unknown[]) {
     const [steps, configs]: [Steps, object[]] = [watched(2 ** 30), []];
@@ -160,40 +155,25 @@ describe("the creation of an ensemble", () => {
   ])("with the saved epoch %d and the members %j asks for %j", async (epoch, members, config) => {
     const { steps, configs } = creating();
     await targetsOf({ members }).begin(saved("a", false, epoch));
-    expect([configs, steps.done]).toEqual([[config], ["create", "read", "mark", "read"]]);
+    expect([configs, steps.done]).toEqual([[{ ...config, reuseName: true }], ["create", "read", "mark", "read"]]);
   });
 
-  it.each([
-    [new QuorateError("ENSEMBLE_EXISTS", "an application was first"), [{}]],
-    [deleted, [{}, { reuseName: true }]],
-  ])("goes on after %s", async (error, options) => {
-    const { steps, configs } = creating(error);
+  it("goes on if an application was first", async () => {
+    const { steps } = creating(new QuorateError("ENSEMBLE_EXISTS", "it exists"));
     await targetsOf().begin(saved("a", false));
-    expect(configs).toEqual(options.map((more) => ({ members: ["n1"], firstEpoch: 1000, ...more })));
-    expect(steps.done).toEqual([...options.map(() => "create"), "read", "mark", "read"]);
+    expect(steps.done).toEqual(["create", "read", "mark", "read"]);
   });
 
-  it.each<[Error[], number]>([
-    [[new QuorateError("FORBIDDEN", "no right")], 0],
-    [[new Error(deletedName)], 0],
-    [[deleted, unknownOption], 0],
-    [[deleted, new QuorateError("INVALID_ARGUMENT", "there is no node n1")], 1],
-    [[deleted, new QuorateError("FORBIDDEN", "no right to reuseName")], 1],
-  ])("fails after %s with the error at %d", async (errors, index) => {
-    creating(...errors);
-    await expect(targetsOf().begin(saved("a", false))).rejects.toBe(errors[index]);
+  it.each([new QuorateError("FORBIDDEN", "no right"), new Error("it exists")])("fails after %s", async (error) => {
+    creating(error);
+    await expect(targetsOf().begin(saved("a", false))).rejects.toBe(error);
   });
 });
 
-it.each([
-  [[], { replicas: 1 }],
-  [[placementFeature], { members: ["n1"] }],
-])("with the features %j held back, a placed ensemble is created with %j", async (heldBack, placement) => {
-  const status = await client.status();
-  vi.spyOn(client, "status").mockResolvedValue({ ...status, heldBack });
+it("an ensemble that was placed is created placed, also under a deleted name", async () => {
   const create = vi.spyOn(client.admin, "createEnsemble").mockRejectedValue(new Error("created"));
   const [job, targets] = [recordingJob({ clock }), saved("placed", false)];
   Object.assign(targets[0]?.sources[0] ?? {}, { replicas: 1 });
   await expect(targetsOf({ job }).begin(targets)).rejects.toThrow("created");
-  expect([create.mock.calls[0]?.[1], job.warnings.length]).toMatchObject([placement, heldBack.length]);
+  expect([create.mock.calls[0]?.[1], job.warnings.length]).toMatchObject([{ replicas: 1, reuseName: true }, 0]);
 });

@@ -1,4 +1,5 @@
 /** The client's view of the cluster, and `watchLeader`. Source: PROTOCOL P17. */
+import { ownVersions } from "#protocol/cluster/features";
 import { describe, expect, test } from "vitest";
 import type { LeaderEvent } from "#services/types/public-types";
 import { FakeCluster, outcomeOf } from "./fake-cluster.ts";
@@ -30,7 +31,7 @@ describe("status, ensembles, leader", () => {
           ],
         },
       },
-      versions: { n1: null, n2: null },
+      versions: { n1: ownVersions, n2: ownVersions },
       heldBack: [],
       leaderChanges: [],
     });

@@ -60,7 +60,6 @@ async function startPeer(self: string, clock: VirtualClock, network: MemoryNetwo
     distrusted: null,
     firstReq: 1,
     seed: members.indexOf(self) + 1,
-    uses: () => true,
     crashed: fail,
     changed: () => undefined,
     removed: () => undefined,

@@ -13,13 +13,13 @@ describe("a leader that is to go", () => {
   it("ends what it has begun, and begins nothing more", async () => {
     const ends: string[] = [];
     x.submit("put", "k");
-    x.submit("put", "k");
+    x.submit("delete", "k");
     x.submit("update", "other");
     await x.clock.settle();
     x.leader.drain(() => void ends.push("drained"));
     x.submit("get", "third");
     // What waited or comes now has no ballot: it may be asked again elsewhere.
-    expect(x.said()).toEqual(["update:PRECONDITION_FAILED", "put:UNAVAILABLE", "get:UNAVAILABLE"]);
+    expect(x.said()).toEqual(["update:PRECONDITION_FAILED", "delete:UNAVAILABLE", "get:UNAVAILABLE"]);
     expect(ends).toEqual([]);
     await x.ack("b");
     await x.clock.settle();

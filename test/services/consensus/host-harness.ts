@@ -79,7 +79,6 @@ export class HostHarness {
         usualWriteMs: () => 0,
       }),
       modifiers: new Map(),
-      uses: () => true,
       ensemble: "demo",
       self: "a",
       members,

@@ -63,9 +63,7 @@ describe("modify", () => {
   it("of one key run one after the other, each on what the one before made (R2)", async () => {
     for (const digit of "12") modify("append", digit);
     await x.clock.settle();
-    expect(ran).toEqual(["start@6.1"]);
-    await x.ack();
-    expect(ran).toEqual(["start@6.1", "start1@6.2"]);
+    expect([ran, x.ended]).toEqual([["start@6.1", "start1@6.2"], []]);
     await x.ack();
     expect(x.ended.map(({ text: value }) => value)).toEqual(["start1", "start12"]);
   });
@@ -116,9 +114,7 @@ describe("modify", () => {
     expect(x.said()).toEqual([]);
     x.reply("b", x.last("check").req, { kind: "ok" });
     await x.clock.settle();
-    expect(x.said()).toEqual(["modify:ok"]);
-    x.reply("b", x.last("check").req, { kind: "ok" });
-    expect(x.said()).toEqual(["modify:ALREADY_MEMBER"]);
+    expect(x.said()).toEqual(["modify:ok", "modify:ALREADY_MEMBER"]);
     expect(x.sent.slice(writes).filter(({ kind }) => kind === "put")).toEqual([]);
   });
 

@@ -9,7 +9,6 @@ beforeEach(async () => {
   h = new LeaderHarness();
   h.objects.write(objectOf("old", leaderEpoch - 1, 1, null));
   h.objects.write(objectOf("older", leaderEpoch - 2, 1, null));
-  h.objects.write(objectOf("new", leaderEpoch, 1, null));
   h.objects.write(objectOf("alive", leaderEpoch - 1, 2));
   await h.clock.settle();
   h.isSettled = true;
@@ -26,6 +25,15 @@ const hold = async (from: string, ...keys: string[]): Promise<void> => {
 };
 
 describe("a tombstone", () => {
+  it("of this epoch is checked only when a quorum has stored the reap floor (R23)", async () => {
+    h.objects.write(objectOf("new", leaderEpoch, 1, null));
+    await pauses();
+    expect([checks(), h.sent.filter(({ kind }) => kind === "put").length]).toEqual([[], 2]);
+    await h.ack();
+    await pauses();
+    expect(checks()[0]?.tombstones?.map(({ key }) => key)).toContain("new");
+  });
+
   it("of an earlier epoch goes when every member holds exactly it", async () => {
     await pauses();
     expect(checks().map(({ to }) => to)).toEqual(["b", "c"]);
@@ -36,7 +44,7 @@ describe("a tombstone", () => {
     expect(reaps().map(({ to, tombstones }) => [to, tombstones])).toEqual(
       ["b", "c"].map((to) => [to, [{ key: "old", ballot: { epoch: leaderEpoch - 1, seq: 1 } }]]),
     );
-    expect([...h.storage.objects.keys()].sort()).toEqual(["alive", "new", "older"]);
+    expect([...h.storage.objects.keys()].sort()).toEqual(["alive", "older"]);
     expect(h.reaped).toBe(1);
   });
 
@@ -65,7 +73,7 @@ describe("a tombstone", () => {
     expect(h.storage.objects.get("old")?.ballot.epoch).toBe(leaderEpoch);
   });
 
-  it("stays while members change, and of this epoch for as long as it lasts", async () => {
+  it("stays while members change, and goes afterwards", async () => {
     h.isSettled = false;
     await h.clock.advance(2000);
     expect(checks()).toEqual([]);
@@ -77,7 +85,7 @@ describe("a tombstone", () => {
     // One walk an epoch; no more questions, and no timer.
     expect(checks()).toHaveLength(2);
     expect(h.clock.armed).toBe(0);
-    expect([...h.storage.objects.keys()].sort()).toEqual(["alive", "new"]);
+    expect([...h.storage.objects.keys()].sort()).toEqual(["alive"]);
   });
 
   it("is left alone by a leader that has stepped down", async () => {

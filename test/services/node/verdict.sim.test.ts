@@ -85,29 +85,6 @@ it("the cluster is not healthy while the ring moves, although each node is ready
   expect(Object.values(ring).reduce((sum, { keys }) => sum + keys, 0)).toBe(900);
 });
 
-it.each([
-  { keys: 10, problems: ["ring-not-ready n3"] },
-  { keys: 0, problems: [] },
-])("before finalize, a new disk beside $keys keys of the ring gives $problems", async ({ keys, problems }) => {
-  const formed = await form({}, 1);
-  await fill(formed, keys);
-  for (const name of [...three, "wipe", "n3"]) {
-    if (name === "wipe") wipe(formed, "n3");
-    else {
-      formed.cluster.crash(name);
-      formed.cluster.start(name);
-    }
-    await formed.pass(5000);
-  }
-  const health = await formed.run(() => formed.api.health());
-  expect([kinds(health.problems), kinds(health.warnings)]).toEqual([problems, ["not-finalized"]]);
-  // A write makes the store look used, which must not count as filled.
-  await formed.run(() => formed.ring.put("late", "v", { w: 3 }));
-  await formed.run(() => formed.api.admin.finalize());
-  await untilHealthy(formed);
-  expect(formed.cluster.node("n3")?.status().ring?.keys).toBe(keys + 1);
-});
-
 it("a node that is cut off from the others is a problem, although it answers the client", async () => {
   const formed = await form();
   const cut = three.find((name) => name !== formed.cluster.leader("root")) ?? "";
@@ -166,24 +143,4 @@ it("a leader that refuses all requests is a problem, and one damaged value of a 
   await expect(cluster.result(store.get("b"))).rejects.toMatchObject({ code: "CORRUPT" });
   expect(await verdict()).toEqual([["ensemble-refuses n1"], []]);
   expect(await cluster.member("n1").node.metrics()).toMatch(/^quorate_ready 0$/m);
-});
-
-it("the states of an earlier release's nodes stand in for their lists, with a warning", async () => {
-  const cluster = new TestCluster(three, { ensembles: [], first: three });
-  for (const { bus } of cluster.start()) {
-    const publish = bus.publish.bind(bus);
-    bus.publish = (channel, messages) =>
-      publish(
-        channel,
-        messages.map((one) => (one.type === "located" ? { ...one, findings: undefined } : one)),
-      );
-  }
-  const client = cluster.client();
-  await cluster.until(() => three.every((name) => cluster.member(name).node.status().problems.length === 0));
-  const health = await cluster.result(client.health());
-  expect([health.healthy, kinds(health.warnings)]).toEqual([true, three.map((name) => `earlier-release ${name}`)]);
-  const cut = three.find((name) => name !== cluster.leader("root")?.name) ?? "";
-  cluster.loses = (channel) => channel.kind === "peer" && channel.node === cut;
-  await cluster.clock.advance(3000);
-  expect(kinds((await cluster.result(client.health())).problems)).toEqual([`member-not-ready ${cut}`]);
 });

@@ -75,20 +75,6 @@ it.each([
 
 const met = { end: "met", partitions: 64, missing: [], message: "", hasUnansweredAttempt: false } as const;
 
-it("replies keep their order and have no stamps if a node of 0.6.0 is among them", () => {
-  const replies = [undefined, { ms: 1, count: 0, writer: "c" }].map((stamp, partition): RingReply => {
-    return {
-      partition,
-      node: `n${partition}`,
-      fallback: false,
-      body: { kind: "result", value: new Uint8Array(), stamp },
-    };
-  });
-  const results = resultsOf("k", { ...met, replies }, 2);
-  expect(results.map(({ node }) => node)).toEqual(["n0", "n1"]);
-  for (const result of results) expect(result).not.toHaveProperty("stamp");
-});
-
 it("of any replies, a caller gets w, and the newest of all first", () => {
   const drawnReply = fc.record({
     node: fc.constantFrom("n1", "n2", "n3"),

@@ -5,7 +5,7 @@ import { startTestCluster } from "#api/testing";
 import type { VnodeCommandHandler } from "#services/types/public-types";
 import { codeOf, settings } from "#test/support/test-cluster";
 import { startRing } from "./ring-cluster.ts";
-import { form, three } from "./simulated-ring.ts";
+import { three } from "./simulated-ring.ts";
 
 async function started(handler: VnodeCommandHandler, names = three) {
   const cluster = await startRing(names, { vnodeCommands: { own: handler, other: () => 1 } });
@@ -79,21 +79,6 @@ it("a fallback runs the handler for a node that is down, and unknown names are s
   expect(await run(ring.command("k", "own"))).toMatchObject([{ fallback: false }, { fallback: false }]);
   for (const name of ["missing", "constructor", "no name", 5 as never])
     expect(await run(codeOf(ring.command("k", name)))).toBe("INVALID_ARGUMENT");
-});
-
-it("waits for finalize", async () => {
-  const { cluster, api, ring, run, pass } = await form({}, 1);
-  for (const name of three) {
-    cluster.crash(name);
-    cluster.start(name);
-    await pass(2000);
-  }
-  await expect(run(() => ring.command("k", "probe"))).rejects.toMatchObject({
-    code: "INVALID_ARGUMENT",
-    message: expect.stringContaining("finalize"),
-  });
-  await run(() => api.admin.finalize());
-  expect(await run(() => ring.command("k", "probe"))).toHaveLength(2);
 });
 
 it("a test cluster takes commands and modifiers, and commands and lists need the right to their bucket", async () => {

@@ -1,6 +1,8 @@
 // @module-tag slow
-/** docs/reference/RING_RULES.md: one answer, read repair, deletions, damage, and the time before `finalize`. */
+/** docs/reference/RING_RULES.md: one answer, read repair, deletions, damage, and the layout of 0.1.0. */
 import { describe, expect, it } from "vitest";
+import { maxPartitions } from "#protocol/ring/ring";
+import { PendingWrites } from "#services/ring/store/vnode-pending";
 import { form, three } from "./simulated-ring.ts";
 
 describe("a replica that has missed a write", () => {
@@ -125,21 +127,27 @@ describe("a ring at rest", () => {
   });
 });
 
-describe("before finalize", () => {
-  it("nodes keep the old layout, and one with data is not removed", async () => {
-    const { cluster, api, ring, run, pass, copies } = await form({}, 1);
-    for (const name of three) {
-      cluster.crash(name);
-      cluster.start(name);
-      await pass(2000);
-    }
-    await run(() => ring.put("k", "v", { w: 3 }));
-    expect(three.flatMap(copies).map(({ slot }) => slot < 64)).toEqual([true, true, true]);
-    await expect(run(() => api.admin.remove("n3"))).rejects.toMatchObject({ code: "CONFIG" });
-    await run(() => api.admin.finalize());
-    await pass(1000);
-    expect(three.flatMap(copies).map(({ slot }) => slot >= 1024)).toEqual([true, true, true]);
-    await run(() => api.admin.remove("n3"));
-    expect(await run(() => ring.read("k"))).toBe("v");
-  });
+it.each([1, 2, 3, 5, 8, 13, 21])("the layout by partition is converted through crashes every %i ms", async (ms) => {
+  const { cluster, ring, run, pass } = await form();
+  const keys = Array.from({ length: 600 }, (_, n) => `k${n}`);
+  await run(() => Promise.all(keys.map((key) => ring.put(key, key, { w: 3 }))));
+  const isOld = (name: string) => PendingWrites.position(name).partition < maxPartitions;
+  const disks = three.map((name) => cluster.host(name).vnodeDisk);
+  for (const name of three) cluster.crash(name);
+  for (const disk of disks) {
+    const entries = [...disk].filter(([name]) => /k\d+$/.test(name));
+    disk.clear();
+    for (const [at, [name, { value, stamp }]] of entries.entries())
+      disk.set(PendingWrites.name(at % 64, PendingWrites.position(name).key), { value, stamp });
+  }
+
+  for (let round = 1; round <= 10; round += 1) {
+    for (const name of three) cluster.start(name);
+    await pass(round * ms);
+    for (const name of three) cluster.crash(name);
+  }
+  for (const name of three) cluster.start(name);
+  await pass(5000);
+  expect(disks.flatMap((disk) => [...disk.keys()].filter(isOld))).toEqual([]);
+  expect(await run(() => Promise.all(keys.map((key) => ring.read(key))))).toEqual(keys);
 });

@@ -8,7 +8,7 @@ import { Cluster } from "#simulation/cluster";
 
 export const three = ["n1", "n2", "n3"];
 
-export async function form(settings: Partial<Settings> = {}, upgradedAtMs = 0) {
+export async function form(settings: Partial<Settings> = {}) {
   const stores = new Map<VnodeDisk, VnodeStore>();
   /** The questions of all handoffs. */
   const asked: { from: string; atMs: number; body: RingQuestion }[] = [];
@@ -18,7 +18,7 @@ export async function form(settings: Partial<Settings> = {}, upgradedAtMs = 0) {
         if (one.type === "ringAsk") asked.push({ from: batch.sender, atMs: cluster.nowMs, body: one.body });
       return batch;
     },
-    ...{ seed: 1, nodes: 4, ensembles: {}, members: three, settings, upgradedAtMs },
+    ...{ seed: 1, nodes: 4, ensembles: {}, members: three, settings },
     vnodes: (disk, defer) => stores.set(disk, new MemoryVnodeStore({ disk, defer })).get(disk) as VnodeStore,
   });
   cluster.network.conditions = calmNetwork;

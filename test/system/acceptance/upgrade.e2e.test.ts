@@ -3,7 +3,7 @@
  * Nodes of two builds work together, and so do their clients. The gate builds the releases into the folder
  * `QUORATE_RELEASES`. Without that variable both builds are this one, so the test only checks a rolling restart.
  */
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterEach, expect, onTestFinished, test } from "vitest";
@@ -15,7 +15,7 @@ import { History } from "#test/support/histories";
 import { expectLinearizable } from "#test/support/judge";
 import { Load } from "#test/support/load";
 import { useLongTimeouts } from "#test/support/long-timeouts";
-import { releasesSince } from "../../releases/commits.mjs";
+import { previousRelease } from "../../releases/commits.mjs";
 
 // The turns under the lock repeat no write, so no leader may change between the restarts.
 useLongTimeouts();
@@ -28,7 +28,7 @@ const timeoutMs = 60_000;
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const releases = process.env["QUORATE_RELEASES"];
-const otherBuilds = releases === undefined ? [root] : releasesSince("b3d3653").map((name) => join(releases, name));
+const otherBuilds = releases === undefined ? [root] : [join(releases, previousRelease)];
 
 function pathsOf(checkout: string) {
   const { bin, exports } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"));
@@ -111,8 +111,6 @@ test.skipIf(findNatsServer() === undefined && releases === undefined).each(other
       running.build = build;
       for (const node of running.nodes) {
         await running.kill(node, "SIGTERM");
-        // No release can open a migrated directory, so a rollback begins with an empty one.
-        if (build !== thisBuild) rmSync(join(running.directory, node), { recursive: true });
         running.startNode(node);
         await running.allInPlace();
         await takeTurns();

@@ -94,18 +94,6 @@ tests:
         eval_time: 11m
       - expr: *down
         eval_time: 13m
-  - name: a node of an earlier release leads the ensemble
-    interval: 1m
-    input_series:
-      - { series: 'quorate_ensemble_served{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
-      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="root"}', values: 1x30 }
-      - { series: 'quorate_ensemble_expected{job="pods", instance="n1", ensemble="orders"}', values: 1x30 }
-      - { series: 'quorate_ensembles_leading{job="pods", instance="n2"}', values: 1x30 }
-    promql_expr_test:
-      - expr: *firing
-        eval_time: 11m
-      - expr: *down
-        eval_time: 13m
   - name: DiskFilling
     interval: 1m
     input_series:

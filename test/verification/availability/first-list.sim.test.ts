@@ -1,4 +1,4 @@
-/** A new leader without copied epochs rewrites the keys of a list (PROTOCOL R17). The renewals that have waited come first. */
+/** A new leader that no quorum has copied yet rewrites the keys of a list (PROTOCOL R17). The renewals that have waited come first. */
 import { expect, test } from "vitest";
 import { burst, steady } from "../../releases/same-work/streams.mjs";
 import { connect } from "../../releases/same-work/virtual-cluster.mjs";
@@ -6,17 +6,10 @@ import { plain } from "./hard-worlds.mjs";
 import { RunningWorld } from "./running-world.mjs";
 import * as sources from "./sources.ts";
 
-/** The nodes of this cluster announce no feature. */
-class Cluster extends sources.Cluster {
-  constructor(options) {
-    super({ ...options, upgradedAtMs: Infinity });
-  }
-}
-
 test.each([1, 2])("short sessions survive a failover during lists of large values (%i)", async (seed) => {
   const messages = [];
   const log = ({ message }) => messages.push(message);
-  const run = new RunningWorld({ ...sources, Cluster }, { ...plain, seed, roundTripMs: 20 }, log);
+  const run = new RunningWorld(sources, { ...plain, seed, roundTripMs: 20 }, log);
   await run.begin();
   const { cluster } = run;
   await run.complete(256, ({ store }, n) => store.put(`${n % 4}/${n}`, "x".repeat(20_000), { timeoutMs: 60_000 }));

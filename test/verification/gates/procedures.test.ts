@@ -6,7 +6,6 @@ import {
   backups,
   commandsOf,
   monitoring,
-  oldFormats,
   operations,
   readPage,
   recovery,
@@ -14,13 +13,7 @@ import {
   upgrading,
 } from "#test/system/procedures/support/pages";
 import { follow } from "#test/system/procedures/support/procedure";
-import { releases, releasesSince, sameFormat, versions } from "../../releases/commits.mjs";
-
-const differences: Excuse = { reference: "It lists differences between the releases." };
-const migration: Excuse = { reference: "It lists what a node does by itself. See test/releases/migration.test.ts." };
-const rollingUpgrade: Excuse = {
-  reference: 'Its steps are those of "Upgrade" in docs/operations/UPGRADING.md, which run from this release.',
-};
+import { releases } from "../../releases/commits.mjs";
 
 const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   [operations]: {
@@ -72,27 +65,12 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     Sizes: { reference: "It defines the numbers of a status." },
   },
   [upgrading]: {
-    Upgrading: { reference: "It leads from each release to its section." },
-    "While releases are mixed": differences,
-    "Until finalize": differences,
-    "Programs and their files": differences,
-    "Generated tests of earlier releases": differences,
-    ...Object.fromEntries(releasesSince("19643699").map((one) => [`From ${versions.get(one)}`, rollingUpgrade])),
-    "Durable actors of 0.4.0": differences,
-  },
-  [oldFormats]: {
-    "Upgrading from data formats before 6": { reference: "It introduces the page." },
-    "The migration of a directory": migration,
-    "From 0.3.0": rollingUpgrade,
-    "Durable actors of 0.3.0": differences,
-    "Restoring children of 0.3.0": differences,
-    "Files of 0.3.0": differences,
-    "From 0.2.0": rollingUpgrade,
-    "From 0.1.0": rollingUpgrade,
-    "Data and files of 0.1.0": differences,
-    "If the migration stops or finds damage": migration,
-    "Programs of the first release": differences,
-    "Roll back to 0.3.0 or earlier": { reference: "It leads to its subsections, which have tests." },
+    Upgrading: { reference: "It leads from each release to its procedure." },
+    "Until finalize": { reference: "It describes a state of the upgrade." },
+    "The migration of a directory": { reference: "It lists what a node does. See test/releases/migration.test.ts." },
+    "Steps for stored data": { reference: "It lists differences between the releases." },
+    "Restoring children of 0.3.0": { reference: "It explains a report of the actors." },
+    "Generated tests of earlier releases": { reference: "It leads to the command that a failure names." },
   },
 };
 
@@ -109,13 +87,8 @@ it.each(Object.keys(excuses))("%s has no section and no command block without a 
   expect(gapsOf(page)).toEqual([]);
 });
 
-it("each release of docs/operations/UPGRADING.md is built and upgraded by the gate's step upgrades", () => {
+it("docs/operations/UPGRADING.md names each release", () => {
   expect(readPage(upgrading).match(/(?<=^\| .*commit `)\w+/gm)).toEqual(releases.toReversed());
-  for (const release of releases.filter((one) => !sameFormat.includes(one))) {
-    const source = readPage(`test/system/procedures/releases/${release}.e2e.test.ts`);
-    const tested = [...testedIn(source, upgrading), ...testedIn(source, oldFormats)];
-    expect(tested.filter((heading) => ["Upgrade", "From the first release"].includes(heading))).toHaveLength(1);
-  }
 });
 
 describe("the gate fails", () => {

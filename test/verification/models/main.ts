@@ -46,7 +46,6 @@ const dataHelp = `Explores every state of one key under the rule of trust (docs/
   --damages N      objects that are damaged, 0 to 3 (${defaultData.damages})
   --slow-copies N  copies during which other things happen, 0 to 3 (${defaultData.slowCopies})
   --settle         clients settle the key when they read it: no earlier write may appear afterwards
-  --unfinalized    a cluster whose upgrade is not finalized: no reap floors, and no copied epochs
   --without A,B    leave out these parts of the rules
   --max-states N   end there with what there is (${defaultData.maxStates})
 
@@ -155,8 +154,8 @@ function parseData(args: readonly string[]): DataOptions & SearchOptions {
   let options = defaultData;
   for (let at = 0; at < args.length; at += 1) {
     const name = args[at] ?? "";
-    if (name === "--settle" || name === "--unfinalized") {
-      options = { ...options, ...(name === "--settle" ? { asksToSettle: true } : { isFinalized: false }) };
+    if (name === "--settle") {
+      options = { ...options, asksToSettle: true };
       continue;
     }
     const value = args[(at += 1)] ?? "";

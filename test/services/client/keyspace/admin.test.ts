@@ -1,7 +1,6 @@
 // @module-tag slow
 /** Creating and deleting keyspaces. Source: docs/guides/KEYSPACES.md. */
 import { describe, expect, it } from "vitest";
-import { ownVersions } from "#protocol/cluster/features";
 import { shardNames } from "#protocol/cluster/keyspace";
 import { storeNamed } from "#services/client/stores";
 import { three } from "../../cluster/placement/placed-cluster.ts";
@@ -78,22 +77,6 @@ describe("ensureKeyspace", () => {
   it("refuses the name of an ensemble with fixed members", async () => {
     const cluster = await new KeyspaceCluster(three, { ensembles: ["fixed"] }).begin(0);
     expect(await cluster.end(cluster.app.admin.ensureKeyspace("fixed"))).toBe("ENSEMBLE_EXISTS");
-  });
-
-  it("waits for finalize", async () => {
-    const cluster = new KeyspaceCluster();
-    cluster.versions = { ...ownVersions, features: ownVersions.features.filter((name) => name !== "keyspaces") };
-    await cluster.begin(0);
-    await expect(cluster.result(cluster.app.admin.ensureKeyspace("k"))).rejects.toThrow("quorate cluster finalize");
-    cluster.versions = ownVersions;
-    for (const name of three) {
-      cluster.crash(name);
-      cluster.start([name]);
-      await cluster.eventually(async () => (await cluster.problems()).length === 0);
-    }
-    await cluster.result(cluster.app.admin.finalize());
-    await cluster.result(cluster.app.admin.ensureKeyspace("k", { shards: 2 }));
-    expect(await cluster.fill(5)).toEqual(await cluster.keys());
   });
 });
 

@@ -1,7 +1,6 @@
 // @module-tag slow
 /** Decision 0031: deleted ensembles and removed members leave no data, and a name can be used again. */
 import { beforeAll, describe, expect, it } from "vitest";
-import { ownVersions } from "#protocol/cluster/features";
 import { storedKnowledge } from "#protocol/cluster/obsolete-copy";
 import type { Lock } from "#services/types/public-types";
 import { compareVersions } from "#protocol/operations/watch";
@@ -200,23 +199,6 @@ describe("a reused name", () => {
     await cluster.until(() => keysOn(cluster, "n3") === 0 && cluster.member("n3").node.isTrusted("e"));
     expect(await cluster.result(client.ensemble("kept").get("k"))).toMatchObject({ value: 1 });
     await cluster.until(() => !labelsOn(cluster, "n3").includes("e/n3"));
-  });
-
-  it("waits for finalize", async () => {
-    const cluster = new TestCluster(["n1"], { ensembles: [], first: ["n1"] });
-    cluster.versions = { ...ownVersions, features: ownVersions.features.filter((one) => one !== "ensemble-ids") };
-    const { admin } = cluster.client();
-    cluster.start();
-    await cluster.result(admin.ensureEnsemble("e", { members: ["n1"] }));
-    await cluster.result(admin.deleteEnsemble("e"));
-    const reuse = () => cluster.result(admin.createEnsemble("e", { members: ["n1"], reuseName: true }));
-    await expect(reuse()).rejects.toThrow("quorate cluster finalize");
-    cluster.kill("n1");
-    cluster.versions = ownVersions;
-    cluster.start();
-    await cluster.serving("root");
-    await cluster.result(admin.finalize());
-    await reuse();
   });
 });
 

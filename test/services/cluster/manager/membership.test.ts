@@ -6,7 +6,7 @@
 import { describe, expect, it } from "vitest";
 import { nodeOf } from "#protocol/identifiers";
 import type { PeerChange, PeerMembership } from "#services/cluster/manager/membership";
-import { olderVersions, TestCluster, textOf } from "../../node/cluster.ts";
+import { TestCluster, textOf } from "../../node/cluster.ts";
 import { endOf, formed, membership } from "./formed.ts";
 
 /** Until every node says the same of members and ensembles. */
@@ -278,13 +278,6 @@ describe("ensembles", () => {
 });
 
 describe("the root ensemble", () => {
-  it("until the cluster uses placement, wants a peer on each node up to its size, and none where a node leaves", async () => {
-    const recorded = new RecordedChanges();
-    const cluster = await formed(["n1", "n2", "n3", "n4", "n5", "n6"], recorded, false, olderVersions);
-    await cluster.clock.advance(2000);
-    expect(recorded.changes.at(-1)).toBe("root add n2, add n3, add n4, add n5");
-  });
-
   it("learns what leaders say of their ensembles", async () => {
     const cluster = await formed(["n1", "n2"]);
     await endOf(cluster, () => cluster.member("n1").node.createEnsemble("a", { members: ["n2"] }));

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { newCluster } from "#protocol/cluster/cluster-state";
 import { adminRequest } from "#protocol/messages";
-import { decodeState, encodeRequest, encodeState, parseJson } from "#services/cluster/manager/state-codec";
+import { decodeState, encodeState, parseJson } from "#services/cluster/manager/state-codec";
 import { fromTuple, toTuple } from "#transport/schema";
 
 const state = newCluster("cluster1", [{ name: "n1", instance: "instance1" }]);
@@ -11,14 +11,6 @@ it("a stored state keeps the backend, and the options of an older version", () =
   const older = new TextDecoder().decode(encodeState(state)).replace('"{}"', String.raw`"{\"x\":1}"`);
   expect(older).toContain(String.raw`"created":["n1"],"backend":"kv","options":"{\"x\":1}","deleted":false`);
   expect(new TextDecoder().decode(encodeState(decodeState(new TextEncoder().encode(older))))).toBe(older);
-});
-
-it("commands for the root ensemble name the backend, also in a batch", () => {
-  const create = { type: "createEnsemble", name: "a", members: ["n1"], options: "{}" } as const;
-  const commands = [create, { type: "setEnsemble", known: state } as const];
-  expect(parseJson(encodeRequest({ cluster: state.id, command: { type: "batch", commands } }))).toMatchObject({
-    command: { commands: [{ backend: "kv" }, { known: { ensembles: [{ backend: "kv" }] } }] },
-  });
 });
 
 it("an admin request keeps the place of the backend", () => {

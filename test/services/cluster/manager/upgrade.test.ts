@@ -1,74 +1,80 @@
-/** Nodes are replaced one at a time by those of a newer version. Source: docs/internals/decisions/0022-features.md. */
-import "#services/features/locks/client/locks";
-import { expect, it } from "vitest";
-import { QuorateError } from "#common/errors";
-import { ownVersions } from "#protocol/cluster/features";
-import { olderVersions, TestCluster } from "../../node/cluster.ts";
+/** Nodes are replaced by those of a newer release. Source: docs/internals/decisions/0022-features.md. */
+import { describe, expect, it } from "vitest";
+import { baseFeatures, ownVersions, type Versions } from "#protocol/cluster/features";
+import { TestCluster } from "../../node/cluster.ts";
 
 const nodes = ["n1", "n2", "n3"];
+const previous = { ...ownVersions, features: baseFeatures, release: "0.9.0" };
+const tooOld = { ...previous, release: "0.8.0" };
 
-it("what a new version adds is used only when all nodes know it, and then for ever", async () => {
+async function formedBy(versions: Versions) {
   const cluster = new TestCluster(nodes, { ensembles: [], first: nodes });
-  const client = cluster.client("operator", { timeoutMs: 3000 });
-  const end = async <T>(work: Promise<T>): Promise<T | string> => {
-    let result: { readonly value: T | string } | undefined;
-    work.then(
-      (value) => (result = { value }),
-      (error: unknown) => (result = { value: error instanceof QuorateError ? error.message : String(error) }),
-    );
-    await cluster.until(() => result !== undefined);
-    return result?.value ?? "";
-  };
-  const replace = async (name: string): Promise<void> => {
-    cluster.kill(name);
-    cluster.start([name]);
-    await cluster.until(() => /leading|following/.test(cluster.states("kv")[name] ?? ""));
-  };
-  const put = () => end(client.ensemble("kv").put("k", 1, { ttlMs: 60_000 }));
-
-  cluster.versions = olderVersions;
+  cluster.versions = versions;
   cluster.start();
-  await cluster.until(() => nodes.every((name) => cluster.member(name).node.status().membership.id !== null));
-  await end(client.admin.createEnsemble("kv", { members: nodes }));
-  await cluster.until(() => cluster.leader("kv") !== undefined);
-  expect(await end(client.status())).toMatchObject({ heldBack: [] });
-  const commit = () => end(client.ensemble("kv").atomic().put("a", 1).put("b", 2).commit());
-  expect(await commit()).toMatch(/runs a version without transactions/);
+  await cluster.serving("root");
+  const client = cluster.client("operator", { timeoutMs: 10_000 });
+  const replace = async (name: string, by: Versions): Promise<void> => {
+    cluster.kill(name);
+    cluster.versions = by;
+    await cluster.result(cluster.make(name).node.start());
+    await cluster.clock.advance(3000);
+  };
+  return { cluster, client, replace, status: () => cluster.result(client.status()) };
+}
 
-  cluster.versions = ownVersions;
-  for (const name of ["n1", "n2"]) await replace(name);
-  expect(await end(client.status())).toMatchObject({
-    heldBack: ownVersions.features,
-    versions: { n3: olderVersions },
-  });
-  expect(await end(client.admin.finalize())).toMatch(
-    /node n3 runs an older version, without copied-epochs, .*expiry, expiry-clock, keyspaces, missed-writes, nul-keys, parts/,
-  );
-  await replace("n3");
-  expect(await put()).toMatch(/entries cannot expire until every node runs this version/);
-  expect(await commit()).toMatch(/transactions cannot write until every node runs this version/);
-  const kv = client.ensemble("kv");
-  expect(await end(kv.put("\u0000a", 1))).toMatch(/keys cannot begin with U\+0000 until every node runs this version/);
-  expect(await end(kv.lock("job", (guard) => kv.put("k", 1, { guard, ttlMs: 60_000 })))).toMatch(/cannot expire/);
-
-  // The version before the list of features refuses a directory by this number alone.
-  const format = () => /"format":\d+/.exec(new TextDecoder().decode(cluster.member("n2").storage.manager()))?.[0];
-  const before = format();
-  // An older version cannot read a peer's record that has a copied epoch.
-  const { trusted, copiedEpoch } = cluster.member("n2").storage.record("kv/n2") ?? {};
-  expect([trusted, copiedEpoch]).toEqual([true, undefined]);
-  expect(await end(client.admin.finalize())).toEqual(ownVersions.features);
+it("a gated feature is enabled only when all nodes know it, and then for ever", async () => {
+  const next = { ...ownVersions, features: [...ownVersions.features, "next"] };
+  const { cluster, client, replace, status } = await formedBy(ownVersions);
+  for (const name of ["n1", "n2"]) await replace(name, next);
+  await expect(cluster.result(client.admin.finalize())).rejects.toThrow("node n3 runs an older version, without next");
+  await replace("n3", next);
+  expect(await status()).toMatchObject({ heldBack: ["next"] });
+  await replace("n3", ownVersions);
+  await replace("n3", next);
+  expect(await cluster.result(client.admin.finalize())).toContain("next");
   await cluster.clock.advance(2000);
-  expect(await end(client.status())).toMatchObject({ heldBack: [] });
-  expect(await put()).toMatchObject({ value: 1 });
-  expect(await commit()).toHaveProperty("versions");
-  expect(format()).not.toBe(before);
-
-  cluster.versions = olderVersions;
-  cluster.kill("n2");
-  expect(await end(cluster.make("n2").node.start())).toMatch(
-    /the cluster uses what this version of Quorate does not know/,
+  expect(await status()).toMatchObject({ heldBack: [] });
+  await expect(replace("n2", ownVersions)).rejects.toThrow(
+    "the cluster uses what this version of Quorate does not know",
   );
+});
+
+it("a cluster that lacks base features stores them by itself, and no gated one", async () => {
+  const { status, replace } = await formedBy({ ...ownVersions, features: [] });
+  for (const name of nodes) await replace(name, ownVersions);
+  expect((await status()).heldBack).toEqual(ownVersions.features.filter((one) => !baseFeatures.includes(one)));
+});
+
+describe("beside a node from before the previous release", () => {
+  const refusal = {
+    code: "CONFIG",
+    message: expect.stringContaining("n3 runs a release before 0.9.0: stop all nodes"),
+  };
+  /** Makes the hellos of n3 name that release. */
+  function disguise(cluster: TestCluster): void {
+    const { bus } = cluster.member("n3");
+    const publish = bus.publish.bind(bus);
+    bus.publish = (channel, messages) =>
+      publish(
+        channel,
+        messages.map((one) => (one.type === "hello" ? { ...one, versions: tooOld } : one)),
+      );
+  }
+
+  it("a directory's first start with this release is refused, and so is the next attempt", async () => {
+    const { cluster, replace } = await formedBy(previous);
+    disguise(cluster);
+    for (let attempt = 0; attempt < 2; attempt += 1)
+      await expect(replace("n1", ownVersions)).rejects.toMatchObject(refusal);
+  });
+
+  it("upgraded nodes restart and serve", async () => {
+    const { cluster, client, replace } = await formedBy(ownVersions);
+    disguise(cluster);
+    for (const name of ["n1", "n2"]) await replace(name, ownVersions);
+    await cluster.result(client.admin.createEnsemble("kv", { members: ["n1", "n2"] }));
+    expect(await cluster.result(client.ensemble("kv").put("k", 1))).toMatchObject({ value: 1 });
+  });
 });
 
 it("a new cluster uses everything from the beginning", async () => {

@@ -1,7 +1,6 @@
 // @module-tag slow
 /** The calls that place and pin ensembles, and what health says of them: docs/operations/PLACEMENT.md. */
 import { expect, it } from "vitest";
-import { ownVersions } from "#protocol/cluster/features";
 import { PlacedCluster, three } from "./placed-cluster.ts";
 
 async function wanted(cluster: PlacedCluster, name = "e0"): Promise<string> {
@@ -104,39 +103,5 @@ it("stepDown hands over to its target, unless that is down", async () => {
   expect([await cluster.end(cluster.app.admin.stepDown("e0", { to: "n3" })), cluster.leader("e0")?.name]).toEqual([
     "UNAVAILABLE",
     "n2",
-  ]);
-});
-
-it("placement waits for finalize, after which existing ensembles want the members that they have", async () => {
-  const cluster = new PlacedCluster(three, { zones: { n1: "a" } });
-  cluster.versions = { ...ownVersions, features: ownVersions.features.filter((one) => one !== "placement") };
-  await cluster.begin(1, { members: three });
-  const { admin } = cluster.app;
-  await cluster.result(admin.updateMembers("e0", [{ remove: "n3" }]));
-  expect(await cluster.end(admin.stepDown("e0", { to: "n1" }))).toBe("CONFIG");
-  cluster.versions = ownVersions;
-  for (const name of three) {
-    await cluster.result(cluster.member(name).node.stop());
-    cluster.start([name]);
-    await cluster.eventually(async () => (await cluster.problems()).length === 0);
-  }
-  for (const call of [
-    () => admin.createEnsemble("x", { replicas: 3 }),
-    () => admin.ensureEnsemble("x", { replicas: 3 }),
-    () => cluster.member("n1").node.createEnsemble("x", { replicas: 3 }),
-    () => admin.place("e0", { replicas: 3 }),
-    () => cluster.commands.setPaused(true),
-    () => cluster.commands.plan(),
-  ])
-    await expect(cluster.result<unknown>(call())).rejects.toThrow(/call: quorate cluster finalize/);
-  const stored = (): string => new TextDecoder().decode(cluster.member("n1").storage.manager());
-  expect(stored()).toContain('"ensembles"');
-  expect(stored()).not.toContain('"placement"');
-  await cluster.result(admin.finalize());
-  await cluster.clock.advance(1000);
-  expect([await wanted(cluster), await cluster.problems(), (await cluster.status()).zones]).toEqual([
-    "pinned 2",
-    [],
-    { n1: "a" },
   ]);
 });

@@ -13,7 +13,6 @@ import { LeaderHarness } from "../leader-harness.ts";
 let x: LeaderHarness;
 beforeEach(() => {
   x = new LeaderHarness();
-  x.usesChains = true;
   x.renew();
 });
 
@@ -54,13 +53,6 @@ it("evaluates in order, and answers each call only when the write that it saw ha
   expect(x.said()).toEqual(["put:ok", "get:ok"]);
   await ack(2);
   expect(x.said()).toEqual(["update:ok", "update:PRECONDITION_FAILED", "create:PRECONDITION_FAILED"]);
-});
-
-it("has one write in flight until the feature is enabled", () => {
-  x.usesChains = false;
-  x.submit("put");
-  x.submit("put");
-  expect(sent()).toEqual([1]);
 });
 
 it("settles earlier writes by a later quorum, in order, and keeps the frontier below the rest", async () => {

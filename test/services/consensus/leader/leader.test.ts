@@ -82,19 +82,19 @@ describe("a write", () => {
 
   it("ends UNAVAILABLE when it never got a ballot (R8)", async () => {
     x.submit("put", "k", { timeoutMs: 1000 });
-    x.submit("put", "k", { timeoutMs: 1000 });
+    x.submit("delete", "k", { timeoutMs: 1000 });
     await x.clock.advance(1100);
-    expect(x.said()).toEqual(["put:UNAVAILABLE", "put:UNKNOWN_OUTCOME"]);
+    expect(x.said()).toEqual(["delete:UNAVAILABLE", "put:UNKNOWN_OUTCOME"]);
     expect(new Set(seqs("put"))).toEqual(new Set([1]));
   });
 });
 
 describe("R2: operations on one key", () => {
-  it("run one at a time, reads too, in order; keys run side by side", async () => {
+  it("end in order, reads too, and a delete begins only after them; keys run side by side", async () => {
     x.submit("put");
     x.submit("get");
     x.submit("put", "other");
-    x.submit("update", "k", { version: "6.1" });
+    x.submit("delete");
     await x.clock.settle();
     expect(x.said()).toEqual([]);
     expect(seqs("put")).toEqual([1, 1, 2, 2]);
@@ -105,7 +105,7 @@ describe("R2: operations on one key", () => {
     expect(x.ended.map(({ op, code, text }) => `${op}:${code}:${text}`)).toEqual(["put:ok:", "get:ok:v1"]);
     await x.clock.settle();
     await x.ack();
-    expect(x.said().at(-1)).toBe("update:ok");
+    expect(x.said().at(-1)).toBe("delete:ok");
   });
 
   it("wait no more than a limit allows", async () => {
@@ -367,7 +367,7 @@ describe("R6, R8: the end of leadership", () => {
     await x.put("settled");
     x.said();
     x.submit("put");
-    x.submit("put");
+    x.submit("delete");
     x.submit("get");
     x.storage.objects.set("old", objectOf("old", 3, 9));
     x.submit("update", "old", { version: "3.9" });
@@ -376,7 +376,7 @@ describe("R6, R8: the end of leadership", () => {
     await x.clock.settle();
     x.leader.stop();
     expect(x.said().sort()).toEqual(
-      ["put:UNKNOWN_OUTCOME", "put:UNAVAILABLE", "get:UNAVAILABLE", "update:UNAVAILABLE", "get:UNAVAILABLE"].sort(),
+      ["put:UNKNOWN_OUTCOME", "delete:UNAVAILABLE", "get:UNAVAILABLE", "update:UNAVAILABLE", "get:UNAVAILABLE"].sort(),
     );
     const { length } = x.sent;
     await x.ack("b");
@@ -550,7 +550,6 @@ describe("a feature", () => {
 });
 
 it("the reap floor stays below a write without a quorum, which is then sent again (R1, R23)", async () => {
-  x.usesFloor = true;
   x.submit("delete");
   await x.ack();
   x.submit("put", "doubtful", { timeoutMs: 50 });
@@ -566,11 +565,11 @@ it("the reap floor stays below a write without a quorum, which is then sent agai
 
 it("a write whose turn comes just before its timeout is refused, and not left in doubt (R8)", async () => {
   x.submit("put");
-  x.submit("put", "k", { timeoutMs: 40 });
+  x.submit("delete", "k", { timeoutMs: 40 });
   await x.clock.advance(35);
   await x.ack();
   expect([x.said(), seqs("put")]).toEqual([
-    ["put:ok", "put:UNAVAILABLE"],
+    ["put:ok", "delete:UNAVAILABLE"],
     [1, 1],
   ]);
 });

@@ -19,7 +19,6 @@ async function asking() {
     raiseFloor,
     sendReap,
     electorate: () => state.electorate,
-    usesFloor: () => true,
     isBusy: () => state.isBusy,
     pinnedKeys: () => state.pinned,
     tickMs: () => 1,

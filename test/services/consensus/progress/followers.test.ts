@@ -9,7 +9,7 @@ import { VirtualClock } from "#test/support/virtual-clock";
 function leading() {
   const clock = new VirtualClock();
   const backlog = { bytes: 0 };
-  const state = { nextReq: 1, checkReq: 0, members: ["a", "b"], silent: [] as string[], maySkip: true };
+  const state = { nextReq: 1, checkReq: 0, members: ["a", "b"], silent: [] as string[] };
   const named: number[] = [];
   const followers = new Followers({
     clock,
@@ -18,7 +18,6 @@ function leading() {
     peekReq: () => state.nextReq,
     members: () => state.members,
     silentNodes: () => state.silent,
-    maySkip: () => state.maySkip,
     sendCheck: (_, req, missedReq) => {
       state.checkReq = req;
       named.push(missedReq);
@@ -71,10 +70,10 @@ it("checks a silent node only until a check has covered its last put", async () 
   expect(await nextChecks()).toEqual([0]);
 });
 
-it.each([true, false])("counts a put for a full backlog as missed, and skips it if it may (%s)", async (maySkip) => {
-  const { state, backlog, put, nextChecks } = leading();
-  [state.maySkip, backlog.bytes] = [maySkip, maxBacklogBytes];
-  expect([put(), await nextChecks()]).toEqual([!maySkip, [2]]);
+it("counts a put for a full backlog as missed, and skips it", async () => {
+  const { backlog, put, nextChecks } = leading();
+  backlog.bytes = maxBacklogBytes;
+  expect([put(), await nextChecks()]).toEqual([false, [2]]);
 });
 
 it("frees the node's backlog when the member leaves or the leader stops", async () => {

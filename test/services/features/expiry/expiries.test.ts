@@ -28,8 +28,6 @@ function newLeader(next: Uint8Array | null = null) {
     clock,
     objects,
     clockDrift: 0.01,
-    isSupported: () => false,
-    hasOlderMember: () => false,
     skippedMs: () => 0,
     isSessionAlive: () => true,
     leader: {

@@ -1,15 +1,14 @@
 // @module-tag slow
-/** TTLs through changes of leader, upgrades and damage, over whole nodes in virtual time (T4 of docs/reference/GUARANTEES.md, decision 0020). */
+/** TTLs through changes of leader and damage, over whole nodes in virtual time (T4 of docs/reference/GUARANTEES.md, decision 0020). */
 import { describe, expect, it, vi } from "vitest";
 import { decodeReading, expiryClockKey, expiryIn, maxTtlMs, withExpiry } from "#protocol/operations/expiry";
-import { expiryClockFeature, ownVersions } from "#protocol/cluster/features";
 import { Lease } from "#services/consensus/lease/lease";
+import { ExpiryClock } from "#services/features/expiry/expiry-clock";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 import { type Member, TestCluster } from "../../node/cluster.ts";
 
 const day = 86_400_000;
 const nodes = ["n1", "n2", "n3"];
-const withoutClock = { ...ownVersions, features: ownVersions.features.filter((one) => one !== expiryClockFeature) };
 
 function stored({ storage }: Member, key: string) {
   const read = storage.read("demo", key);
@@ -23,13 +22,6 @@ async function reading(cluster: TestCluster) {
 async function stepDown(cluster: TestCluster) {
   await ended(cluster, clientOf(cluster, "operator").client.admin.stepDown("demo"));
   await cluster.serving();
-}
-
-async function restart(cluster: TestCluster, name: string) {
-  await ended(cluster, cluster.member(name).node.stop());
-  cluster.start([name]);
-  await cluster.until(() => Object.values(cluster.states()).every((state) => /leading|following/.test(state)));
-  await cluster.clock.advance(500);
 }
 
 async function leftOf(cluster: TestCluster, key: string) {
@@ -137,66 +129,25 @@ describe("the clock is stored", () => {
   });
 });
 
-describe("an entry of an earlier release", () => {
-  it("gets its stamp when every fixed member has announced the clock, and watchers see no change", async () => {
-    const cluster = new TestCluster(nodes);
-    cluster.versions = withoutClock;
-    cluster.start();
-    const { store } = clientOf(cluster, "a");
-    await cluster.serving();
-    const { version } = await ended(cluster, store.put("k", "v", { ttlMs: 60_000 }));
-    cluster.versions = ownVersions;
-    for (const name of ["n1", "n2"]) await restart(cluster, name);
-    expect([await reading(cluster), await ageThroughChanges(cluster, "k")]).toEqual([null, expect.closeTo(0, -4)]);
-    await restart(cluster, "n3");
-    expect(await ageThroughChanges(cluster, "k")).toBeGreaterThan(5950);
-    expect(await ended(cluster, store.get("k"))).toMatchObject({ value: "v", version });
-  });
-
-  it("gets its stamp at finalize", async () => {
-    const cluster = new TestCluster(nodes, { ensembles: [], first: nodes });
-    cluster.versions = withoutClock;
-    cluster.start();
-    const { client, store } = clientOf(cluster, "a");
-    await cluster.until(() => cluster.leader("root") !== undefined);
-    await ended(cluster, client.admin.ensureEnsemble("demo", { members: nodes }));
-    const keys = Array.from({ length: 300 }, (_, n) => `k${n}`);
-    await ended(cluster, Promise.all(keys.map((key) => store.put(key, 1, { ttlMs: 60_000 }))));
-    cluster.versions = ownVersions;
-    for (const name of nodes) await restart(cluster, name);
-    await cluster.clock.advance(2000);
-    expect(await reading(cluster)).toBeNull();
-    const events: string[] = [];
-    const watch = store.watch({ prefix: "k" }, { from: "now", changes: "every" });
-    void (async () => {
-      for await (const { type } of watch) events.push(type);
-    })();
-    await cluster.until(() => events.includes("synced"));
-    const before = await leftOf(cluster, "k299");
-    await ended(cluster, client.admin.finalize());
-    await cluster.clock.advance(2000);
-    expect(events).toEqual(["synced"]);
-    await stepDown(cluster);
-    const left = (await ended(cluster, store.list().toArray())).map(({ expiresInMs = 0 }) => before - expiresInMs);
-    expect([left.length, Math.min(...left) > 1950, Math.max(...left) < 3000]).toEqual([300, true, true]);
-    await ended(cluster, watch.close());
-  });
-
-  it("stops the clock of fixed members when one goes back, so that no stamp outlives a touch of that release", async () => {
-    const cluster = await serving();
-    await ended(cluster, clientOf(cluster, "a").store.put("k", 1, { ttlMs: 30_000 }));
-    await cluster.clock.advance(10_000);
-    const { name: leader } = await cluster.serving();
-    const follower = nodes.find((name) => name !== leader) ?? "";
-    cluster.versions = withoutClock;
-    await restart(cluster, follower);
-    expect(await reading(cluster)).toBeNull();
-    await stepDown(cluster);
-    cluster.versions = ownVersions;
-    await restart(cluster, follower);
-    expect(await leftOf(cluster, "k")).toBeGreaterThan(25_000);
-    expect(await ageThroughChanges(cluster, "k")).toBeGreaterThan(5950);
-  });
+it("the entries of an earlier release get their stamps, and watchers see no change", async () => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "a");
+  const withoutStamps = vi.spyOn(ExpiryClock.prototype, "stampOf").mockReturnValue(undefined);
+  const keys = Array.from({ length: 300 }, (_, n) => `k${n}`);
+  const written = await ended(cluster, Promise.all(keys.map((key) => store.put(key, 1, { ttlMs: 60_000 }))));
+  expect(expiryIn(stored(await cluster.serving(), "k299")?.value ?? null)?.stamp).toBeUndefined();
+  const events: string[] = [];
+  const watch = store.watch({ prefix: "k" }, { from: "now", changes: "every" });
+  void (async () => {
+    for await (const { type } of watch) if (type !== "synced") events.push(type);
+  })();
+  withoutStamps.mockRestore();
+  await stepDown(cluster);
+  await cluster.clock.advance(2000);
+  expect(await ageThroughChanges(cluster, "k299")).toBeGreaterThan(5950);
+  const found = await ended(cluster, store.getMany(keys));
+  expect([events, found.map((entry) => entry?.version)]).toEqual([[], written.map(({ version }) => version)]);
+  await ended(cluster, watch.close());
 });
 
 describe("a damaged clock", () => {

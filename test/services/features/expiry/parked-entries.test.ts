@@ -38,8 +38,6 @@ it("the parked entries of a session end with it, and those of another stay", asy
     clock,
     objects: objects as unknown as ExpiryPorts["objects"],
     clockDrift: 0,
-    isSupported: () => false,
-    hasOlderMember: () => false,
     skippedMs: () => 0,
     isSessionAlive: (name) => alive.has(name),
     leader: { submit } as ExpiryPorts["leader"],

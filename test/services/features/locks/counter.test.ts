@@ -8,14 +8,13 @@ import { ManualClock } from "#test/support/manual-clock";
 
 const dayMs = 24 * 3600 * 1000;
 
-function counting(mayWriteReceipts = true) {
+function counting() {
   const [clock, storage] = [new ManualClock(0, 10 * dayMs), new FakeStorage()];
   const writes: ((isStored: boolean) => void)[] = [];
   const repairs: string[] = [];
   const counters = new Counters({
     clock,
     wallMs: clock.wall,
-    mayWriteReceipts: () => mayWriteReceipts,
     read: (key) => storage.read("demo", key),
     leader: {
       repairKey: (key) => repairs.push(key),
@@ -72,14 +71,11 @@ it("drops an id from the record only when a quorum has its receipt", () => {
   expect(add("a")).toBe(13);
 });
 
-it.each([
-  [true, 64],
-  [false, 0],
-])("if every leader reads receipts (%s), writes %i at a time", (may, count) => {
-  const { add, endWrites } = counting(may);
+it("writes 64 receipts at a time", () => {
+  const { add, endWrites } = counting();
   for (let round = 0; round < 2; round += 1) {
     for (let n = 0; n < 100; n += 1) add(`${round}.${n}`);
-    expect(endWrites(true)).toBe(count);
+    expect(endWrites(true)).toBe(64);
   }
 });
 

@@ -52,7 +52,6 @@ class Leader {
       clock: this.clock,
       ensembleId: "demo",
       wallMs: () => this.clock.wall(),
-      mayWriteReceipts: () => false,
       settings: () => ({ ...defaultSettings, maxValueBytes: 10 }),
       maxReplyBytes: () => this.maxBytes,
       entriesOf: () => [],

@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { InvariantError } from "#common/errors";
 import type { RingQuestion, RingVerdict } from "#protocol/ring/ring-transfer";
+import { lossMark, markEntry } from "#protocol/ring/vnode-store";
 import { Handoffs } from "#services/ring/handoff/handoffs";
 import { Tracer } from "#services/runtime/tracer";
 import type { DiskSpace } from "#services/storage/space/disk-space";
@@ -13,7 +14,7 @@ const [foreign, owned] = [keyIn(0), keyIn(3)];
 const storeOwned: RingQuestion = { kind: "store", entries: [entryOf(owned)] };
 
 /** The work of a node whose store is open, but not loaded. Each random number is 10. */
-async function create({ view = viewOf(), supported = "abcde", isNewDirectory = false, hasRoom = true } = {}) {
+async function create({ view = viewOf(), hasRoom = true } = {}) {
   const node = await OneNode.start({ ringSyncMs: syncMs }, "bcde");
   const { clock, replica } = node;
   node.view = view;
@@ -24,8 +25,6 @@ async function create({ view = viewOf(), supported = "abcde", isNewDirectory = f
     space: { admit: () => hasRoom } as unknown as DiskSpace,
     moveEnd: { isLeader: () => true, finish: async () => void (seen.finishes += 1) },
     view: () => node.view,
-    supportsHandoff: (name) => supported.includes(name),
-    isNewDirectory: () => isNewDirectory,
     load: () => (node.isBusy ? 200 : 0),
     countSent: (entries) => void (seen.sent += entries),
     send: (to, message) => (message.type === "ringAsk" ? node.send(to, message) : void seen.answers.push(message.body)),
@@ -62,20 +61,16 @@ async function start(options: Parameters<typeof create>[0] = {}) {
 
 describe("the work starts", () => {
   it.each([
-    ["in a finalized cluster", { supported: "" }, "settled"],
-    ["not before that", { view: viewOf({ isFinalized: false }) }, "disabled"],
+    ["in a ring with owners", {}, "settled"],
     ["not in a ring without owners", { view: viewOf({ owners: " ".repeat(8) }) }, "disabled"],
-    ["among fixed members that all support it", { view: viewOf({ version: 0 }) }, "settled"],
-    ["not among others", { view: viewOf({ version: 0 }), supported: "abc", isNewDirectory: true }, "disabled"],
   ])("%s", async (_, options, state) => {
     const { handoffs, node } = await start(options);
     expect([handoffs.status().state, handoffs.problem(), node.failures]).toEqual([state, null, []]);
     expect(node.asked.map(({ to }) => to).join("")).toBe(state === "settled" ? "bcd" : "");
   });
 
-  it("once, not on a closed store, and without the others' support on a store that was hashed before", async () => {
-    const { replica, change } = await create({ view: viewOf({ version: 0 }), supported: "a" });
-    vi.spyOn(replica, "wasHashed", "get").mockReturnValue(true);
+  it("once, and not on a closed store", async () => {
+    const { replica, change } = await create();
     const startHashing = vi.spyOn(replica, "startHashing");
     await change();
     await change();
@@ -91,7 +86,7 @@ describe("the work starts", () => {
     const report = () => [handoffs.status().state, handoffs.problem()?.message, handoffs.isIncomplete];
     node.react = (to) => (to === "b" ? undefined : progress({ hasServed: false }));
     const resume = node.stallDisk();
-    replica.markLoss(true);
+    replica.write(lossMark.partition, lossMark.key, markEntry);
     await change();
     await change();
     expect(report()).toEqual(["loading", "a still reads its part of the ring", true]);
@@ -131,43 +126,6 @@ describe("the work starts", () => {
     vi.spyOn(replica, "startHashing").mockRejectedValue(error);
     await change();
     expect(node.failures).toEqual([error]);
-  });
-});
-
-describe("before the cluster is finalized", () => {
-  const view = viewOf({ isFinalized: false });
-
-  it.each([
-    ["a new directory keeps the mark of a loss if others have data", { isNewDirectory: true }, true, true, 3],
-    ["it loses the mark if they have none", { isNewDirectory: true }, false, false, 3],
-    ["an old directory gets no mark", {}, true, false, 0],
-    ["nor does a node without the feature", { isNewDirectory: true, supported: "bcd" }, true, false, 0],
-  ])("%s", async (_, options, hasData, hasLoss, questions) => {
-    const { node, replica, handoffs, change } = await create({ view, ...options });
-    node.react = () => progress({ hasData });
-    await change();
-    await change();
-    expect([replica.hasLoss, node.asked.length]).toEqual([hasLoss, questions]);
-    expect(handoffs.problem()?.message.includes("has lost its part")).toBe(hasLoss || undefined);
-  });
-
-  it("the mark is left to the refill if the cluster is finalized meanwhile", async () => {
-    const { node, clock, replica, change } = await create({ view, isNewDirectory: true });
-    node.react = () => "lost";
-    await change();
-    await change(viewOf());
-    node.react = () => progress({ hasData: false, hasServed: false });
-    await clock.advance(500);
-    expect(replica.hasLoss).toBe(true);
-  });
-
-  it("a node says whether it has records of the old layout, and takes no data", async () => {
-    const { clock, replica, ask, status } = await start({ view });
-    const unready = { hasServed: false, hasMoved: false };
-    expect([await status(), await ask(storeOwned)]).toEqual([progress({ ...unready, hasData: false }), [refused]]);
-    replica.write(0, owned, entryOf(owned));
-    await clock.settle();
-    expect(await status()).toEqual(progress(unready));
   });
 });
 

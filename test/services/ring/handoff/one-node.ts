@@ -9,7 +9,6 @@ import {
   type NodeProgress,
   type RingAsk,
   type RingEntry,
-  ringHandoffFeature,
   type RingQuestion,
   type RingVerdict,
 } from "#protocol/ring/ring-transfer";
@@ -27,14 +26,7 @@ import { VirtualClock } from "#test/support/virtual-clock";
 export const rangeSegments = 2048;
 
 /** Each letter is a node. The version 0 stands for a ring outside a cluster. */
-export function viewOf({
-  owners = "abcdabcd",
-  former = "",
-  nodes = "abcd",
-  leaving = "",
-  version = 1,
-  isFinalized = true,
-} = {}): RingView {
+export function viewOf({ owners = "abcdabcd", former = "", nodes = "abcd", leaving = "", version = 1 } = {}): RingView {
   const ring = {
     version,
     partitions: 8,
@@ -48,7 +40,6 @@ export function viewOf({
   const state = {
     ...empty,
     members: { ...empty.members, vsn: { epoch: 1, seq: version }, nodes: members },
-    features: isFinalized ? [ringHandoffFeature] : [],
   };
   return new RingView(ring, version === 0 ? null : (state as never));
 }

@@ -1,7 +1,7 @@
 /** When a node stops waiting for the others: after a loss of its data, and at the end of a move (decision 0033). */
 import { describe, expect, it } from "vitest";
 import type { Ballot } from "#protocol/consensus/ballot";
-import { awaitMove, isLossHarmless, refill } from "#services/ring/handoff/polls";
+import { awaitMove, refill } from "#services/ring/handoff/polls";
 import { keyIn, OneNode, progress, type Reaction, viewOf } from "./one-node.ts";
 
 const empty = progress({ hasData: false });
@@ -96,18 +96,6 @@ describe("a refill", () => {
     await node.clock.advance(100);
     expect(refilled.endedAtMs).toBe(limitMs + 20);
   });
-});
-
-it.each<[string, Record<string, Reaction>, boolean, number]>([
-  ["harmless if all others are empty", { c: empty }, true, 0],
-  ["harmful if one has data", { b: silent, c: progress() }, false, 0],
-  ["harmless if a node stays silent", { c: silent }, true, 620],
-])("a loss before the upgrade is %s", async (_, answers, result, endedAtMs) => {
-  // The nodes `a` and `d` would say that they have data, but are not asked.
-  const node = await start({ b: empty, ...answers });
-  const checked = node.follow(isLossHarmless(node.ports, (name) => name !== "d"));
-  await node.clock.advance(5000);
-  expect(checked).toEqual({ result, endedAtMs });
 });
 
 describe("a move", () => {

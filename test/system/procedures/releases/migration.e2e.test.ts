@@ -1,4 +1,4 @@
-/** What the releases make of a directory that this version has begun to migrate, or has migrated. Source: docs/operations/OLD_FORMATS.md. */
+/** What the releases make of a directory that this version has begun to migrate, or has migrated. Source: docs/operations/UPGRADING.md. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

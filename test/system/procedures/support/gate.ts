@@ -1,6 +1,6 @@
 /** Finds the sections and command blocks of the operator's pages that no test covers. */
 import { actionOf } from "./comments.ts";
-import { backups, hasCommands, oldFormats, operations, recovery, type Section, upgrading } from "./pages.ts";
+import { backups, hasCommands, operations, recovery, type Section, upgrading } from "./pages.ts";
 
 /** Why a section has no test here. Only an `exempt` section may have commands. */
 export type Excuse = { readonly reference: string } | { readonly exempt: string };
@@ -10,12 +10,11 @@ const pages: Readonly<Record<string, string>> = {
   backups,
   recovery,
   upgrading,
-  oldFormats,
 };
 
 /** Returns the headings of a page that a test file follows. Only a test at the top level of its file counts, because no condition can leave it out. */
 export function testedIn(source: string, page: string): string[] {
-  const tests = source.matchAll(/^it\(\s*"[^"\n]+",\s*procedure\(\s*(\w+),\s*"([^"\n]+)"/gm);
+  const tests = source.matchAll(/^(?:it|(?<=\n\n) {2}it)\(\s*"[^"\n]+",\s*procedure\(\s*(\w+),\s*"([^"\n]+)"/gm);
   return [...tests].flatMap(([, name = "", heading = ""]) => (pages[name] === page ? heading : []));
 }
 

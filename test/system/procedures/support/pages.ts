@@ -8,7 +8,6 @@ export const backups = "docs/operations/BACKUPS.md";
 export const recovery = "docs/operations/RECOVERY.md";
 export const monitoring = "docs/operations/MONITORING.md";
 export const upgrading = "docs/operations/UPGRADING.md";
-export const oldFormats = "docs/operations/OLD_FORMATS.md";
 
 export interface Block {
   /** The text behind the opening backticks. */

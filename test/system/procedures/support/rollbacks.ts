@@ -1,10 +1,8 @@
-/** The data that a rollback to 0.2.0 or 0.3.0 could lose beside that of the ledger, and the steps that its tests share. */
+/** The data that a rollback could lose beside that of the ledger. */
 import { expect } from "vitest";
 import type { QuorateClient } from "#services/types/public-types";
 import { type Build, thisBuild } from "./builds.ts";
-import type { Block } from "./pages.ts";
 import type { Site } from "./site.ts";
-import { expectNodesOf, upgradeBlocks } from "./upgrades.ts";
 
 const oneReplica = { n: 1, r: 1, w: 1 };
 const keys = Array.from({ length: 12 }, (_, n) => `k${n}`);
@@ -33,16 +31,4 @@ export function expectSingleCopies(site: Site, value: string): Promise<void> {
     const ring = client.ring("single", oneReplica);
     expect(await Promise.all(keys.map((key) => ring.read(key)))).toEqual(keys.map(() => value));
   });
-}
-
-/** Starts old nodes with fixed members as `rollback` does, upgrades them, and stops the ledger's writes. */
-export async function upgradeFixedMembers(site: Site, rollback: Block | undefined): Promise<void> {
-  site.lacks = ["rules"];
-  await site.runLines(rollback?.lines.filter((line) => /^(quorate node|# Wait for) /.test(line)) ?? []);
-  await site.startClients();
-  const replacement = upgradeBlocks()[0]?.lines ?? [];
-  await site.runLines(replacement.map((line) => line.replace("--members ", "--ensemble orders=")));
-  expectNodesOf(site);
-  await site.ledger.moreWrites();
-  await site.ledger.pause();
 }

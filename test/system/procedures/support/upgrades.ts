@@ -1,16 +1,13 @@
-/** What the tests of the releases that allow a rolling upgrade share. */
+/** What the tests of upgrades share. */
 import { expect } from "vitest";
 import { type Build, release, thisBuild } from "./builds.ts";
-import { type Block, commandsOf, upgrading } from "./pages.ts";
+import { commandsOf, upgrading } from "./pages.ts";
 import type { Site } from "./site.ts";
 
 export async function installRelease(site: Site, name: string): Promise<void> {
   site.oldBuild = await release(name);
   site.install("old");
 }
-
-/** The block that replaces the nodes, and the one that upgrades the clients and finalizes. */
-export const upgradeBlocks = (): Block[] => commandsOf(upgrading, "Upgrade");
 
 export function expectNodesOf(site: Site, build: Build = thisBuild): void {
   const running = ["n1", "n2", "n3"].map((name) => site.node(name)).filter(({ end }) => end === undefined);
@@ -19,7 +16,7 @@ export function expectNodesOf(site: Site, build: Build = thisBuild): void {
 
 /** Replaces the nodes by those of this build, and does not finalize. */
 export async function upgradeNodes(site: Site): Promise<void> {
-  await site.run(upgradeBlocks()[0]);
+  await site.run(commandsOf(upgrading, "Upgrade")[0]);
   expectNodesOf(site);
   expect(await site.audit()).toEqual([]);
 }

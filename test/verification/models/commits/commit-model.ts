@@ -77,7 +77,6 @@ export class CommitModel implements SearchModel<Move, CommitFault> {
       recovery: recovery.done,
       commit: 0,
       stage: stage.none,
-      isFinalized: false,
       history: this.#start,
     };
     pack(state, this.#raw, this.#kept);
@@ -102,13 +101,7 @@ export class CommitModel implements SearchModel<Move, CommitFault> {
       this.#reap(state, key);
     }
     if (state.recovery !== recovery.done) return this.#recover(state);
-    if (!state.isFinalized)
-      this.#step(
-        state,
-        () => "the operator finalizes the upgrade",
-        (next) => void (next.isFinalized = true),
-      );
-    if (state.isFinalized || !this.#has("finalize")) this.#writeRecord(state);
+    this.#writeRecord(state);
     return this.#apply(state);
   }
 
@@ -136,12 +129,6 @@ export class CommitModel implements SearchModel<Move, CommitFault> {
             state,
             () => "a new leader reads a quorum",
             (next) => elect(next, newest !== 0 && this.#has("recover")),
-          );
-          if (state.isFinalized || newest === 0) continue;
-          this.#step(
-            state,
-            () => "a new leader of an older version reads a quorum",
-            (next) => elect(next, false),
           );
         }
   }

@@ -17,7 +17,6 @@ export const commitParts = {
   reaping: "6: the reaping of tombstones waits for the recovery",
   named: "no tombstone is reaped while the record names its key",
   replaced: "... nor before a record that leaves the key out has a quorum",
-  finalize: "no commit begins while a node of an older version could lead",
   dump: "a dump applies the record to the keys that it exports",
 } as const;
 export type CommitPart = keyof typeof commitParts;

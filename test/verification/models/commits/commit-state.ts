@@ -35,7 +35,6 @@ export interface CommitState {
   /** The number of the commit that holds the keys, or 0. */
   commit: number;
   stage: number;
-  isFinalized: boolean;
   history: SerialOrders;
 }
 
@@ -65,7 +64,7 @@ export function pack(state: CommitState, raw: Int32Array, kept: Int32Array): voi
     kept[slot] = (word & (255 << 24)) | (max << 16) | ((a + b + c - min - max) << 8) | min;
     known |= (state.statuses[slot] ?? 0) << (3 * slot);
   }
-  const progress = state.recovery | (state.stage << 2) | (state.commit << 4) | (Number(state.isFinalized) << 7);
+  const progress = state.recovery | (state.stage << 2) | (state.commit << 4);
   raw[3] = kept[3] = known | (progress << 9) | (state.history.id << 17);
 }
 
@@ -101,7 +100,6 @@ export function unpack(words: Int32Array, histories: SerialOrders): CommitState 
     recovery: bits(3, 9, 2),
     stage: bits(3, 11, 2),
     commit: bits(3, 13, 3),
-    isFinalized: bits(3, 16, 1) === 1,
     history: histories.withId(bits(3, 17, 15)),
   };
 }

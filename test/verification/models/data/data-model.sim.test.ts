@@ -32,7 +32,6 @@ describe("with all parts of the rules", { timeout: 600_000 }, () => {
   const large: typeof small = [
     ["three members, a lost disk", ensembles.three],
     ["clients settle the key, and an object is damaged", { ...settling, damages: 1 }],
-    ["before the upgrade is finalized", { ...settling, isFinalized: false }],
     [
       "one member is replaced by another, with all faults",
       { ...moved, epochs: 2, losses: 1, damages: 1, slowCopies: 1 },
@@ -49,7 +48,6 @@ describe("without one part", { timeout: 600_000 }, () => {
     R1: three,
     R3: three,
     "R10 holds": returned,
-    "R10 epoch": { ...three, isFinalized: false },
     "R10 copying": { ...three, losses: 0, slowCopies: 1 },
     "R10 change": moved,
     "R12 copied": moved,
@@ -59,7 +57,6 @@ describe("without one part", { timeout: 600_000 }, () => {
     R16: three,
     R17: { ...ensembles.three, losses: 0 },
     "R17 quorum": settling,
-    "R17 all": { ...settling, isFinalized: false },
     R18: three,
     "R18 copy": settling,
     R19: three,

@@ -191,7 +191,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
   #serveOnceRead(a: number, leader: Member): void {
     if (!hasQuorum(leader.votes, this.#readViews(leader)) && this.#has("R16")) return;
     Object.assign(leader, { leads: leads.serving, votes: 1 << a, base: 0 });
-    if (this.#options.isFinalized && this.#has("R24 leader")) leader.copiedEpoch = leader.promised;
+    if (this.#has("R24 leader")) leader.copiedEpoch = leader.promised;
   }
 
   /** R3: machines/peer/context.ts `acceptCommit`. `b` accepts the fact of the leader `a`: its epoch, and its views. */
@@ -287,16 +287,12 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     const { object, promised, votes, damaged } = leader;
     if (leader.leads !== leads.serving || damaged || has(votes, b)) return;
     if (object === 0 || epochOf(object) === promised || member.promised !== promised) return;
-    if (!member.trusted || (this.#options.isFinalized ? member.copiedEpoch !== promised : member.object !== object))
-      return;
+    if (!member.trusted || member.copiedEpoch !== promised) return;
     this.#step(state, "{b} holds what {a} holds", a, b, (next) => void ((next.members[a] as Member).votes |= 1 << b));
   }
 
   #isHeldByEnough(state: State, leader: Member): boolean {
-    const views = this.#dataViews(state, leader);
-    if (!this.#has("R17 quorum")) return true;
-    if (this.#options.isFinalized || !this.#has("R17 all")) return hasQuorum(leader.votes, views);
-    return views.every((view) => (view & ~leader.votes) === 0);
+    return !this.#has("R17 quorum") || hasQuorum(leader.votes, this.#dataViews(state, leader));
   }
 
   /**
@@ -307,7 +303,6 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     const { object, promised, stage, damaged } = leader;
     if (object === 0 || damaged || !isAbsent(state, object)) return;
     const isOfThisEpoch = epochOf(object) === promised;
-    if (isOfThisEpoch && !this.#options.isFinalized && this.#has("R10 epoch")) return;
     if (!(phaseOf(stage) === 0 && this.#isCommitted(state, leader)) && this.#has("R10 change")) return;
     const view = this.#viewOf(stage);
     const holds = (m: Member): boolean => (m.object === object && m.damaged === 0) || !this.#has("R10 holds");
@@ -319,7 +314,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
           takeEffect(next, object);
           for (const [b, member] of next.members.entries()) {
             // R23: each member has confirmed that it stores the floor.
-            if (has(view, b) && isOfThisEpoch && this.#options.isFinalized) member.floor = floorOf(object);
+            if (has(view, b) && isOfThisEpoch) member.floor = floorOf(object);
             if (has(reached, b) && member.object === object) store(member, 0);
           }
         });
@@ -334,7 +329,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     if (leader.leads !== leads.serving && this.#has("serves")) return;
     const isNeeded = leader.object > member.object || member.damaged === 1 || this.#givesUp(member, leader.object);
     if (isNeeded && leader.damaged) return;
-    const isRecorded = member.copiedEpoch === leader.promised || !this.#options.isFinalized;
+    const isRecorded = member.copiedEpoch === leader.promised;
     const isCounted = has(leader.copied, b) || !this.#isCopyCounted(leader, member);
     if (!isNeeded && member.trusted && isRecorded && isCounted) return;
     const fetch = (next: State): void => {
@@ -369,7 +364,7 @@ export class DataModel implements SearchModel<DataMove, DataFault> {
     const isReaped = isSurplus && object <= follower.floor && this.#has("R23 deletes");
     const isObsolete = isReaped || (epochOf(object) < promised && (damaged === 1 || isSurplus));
     if (fetched > object || this.#givesUp(follower, fetched) || isObsolete) store(follower, fetched);
-    Object.assign(follower, { trusted: 1, fetched: 0, copiedEpoch: this.#options.isFinalized ? promised : 0 });
+    Object.assign(follower, { trusted: 1, fetched: 0, copiedEpoch: promised });
     const leader = state.members.find((member) => member.leads !== leads.no && member.promised === promised);
     if (leader !== undefined && this.#isCopyCounted(leader, follower)) leader.copied |= 1 << b;
   }

@@ -3,7 +3,6 @@ export const parts = {
   R1: "a leader answers from an object only if a quorum has stored it",
   R3: "a member refuses writes of epochs below its promise",
   "R10 holds": "a tombstone is removed only if each member holds exactly that",
-  "R10 epoch": "... and, before the upgrade is finalized, only if it is of an earlier epoch",
   "R10 copying": "... and only while no member copies the leader",
   "R10 change": "... and only while no change of members is under way",
   "R12 copied": "a new view stands alone only after a quorum of it has copied the leader",
@@ -13,7 +12,6 @@ export const parts = {
   R16: "a new leader reads a quorum before it serves",
   R17: "a leader writes an object of an earlier epoch again before it answers from it",
   "R17 quorum": "... unless a quorum has stored this epoch as its copied epoch",
-  "R17 all": "... or, before the upgrade is finalized, unless all members hold it",
   R18: "a member never replaces an object by an older one",
   "R18 copy": "... but it gives up a write of an earlier epoch that its leader has not found",
   R19: "a leader answers only while a quorum follows it",
@@ -58,6 +56,4 @@ export interface DataOptions {
   readonly without: readonly RulePart[];
   /** Each read settles the key: no earlier write may appear afterwards. */
   readonly asksToSettle: boolean;
-  /** The cluster uses reap floors and copied epochs (PROTOCOL R23, R24). */
-  readonly isFinalized: boolean;
 }

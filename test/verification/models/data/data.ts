@@ -25,7 +25,6 @@ export const defaultData: DataOptions & SearchOptions = {
   slowCopies: 0,
   without: [],
   asksToSettle: false,
-  isFinalized: true,
   maxStates: 30_000_000,
 };
 

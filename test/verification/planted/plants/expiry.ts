@@ -15,7 +15,7 @@ export const unstoredClock = plant("late", "a leader hands over without storing 
 export const expiry: readonly Plant[] = [
   plant("late", "a new leader starts each TTL again", [[clock, "stamp === undefined ||", "true ||"]]),
   unstoredClock,
-  plant("late", "a leader does not store the clock while it leads", [[clock, "const isDue =", "return; $&"]]),
+  plant("late", "a leader does not store the clock while it leads", [[clock, "const termMs =", "return; $&"]]),
   plant("late", "a leader takes every TTL for a long one", [[clock, "shortestTtlMs / 100", "86_400_000 / 100"]]),
   plant("early", "a leader counts 50 ms that have not passed", [[clock, "this.#origin.atMs + (stamp", "-50 + $&"]]),
 ];

@@ -7,11 +7,8 @@ const leader = "services/consensus/leader/leader.ts";
 export const withoutAssertions: Edit = ["common/errors.ts", "if (!condition) throw", "if (false) throw"];
 export const withoutRisingBallots: Edit = ["services/consensus/objects.ts", "present.entry.ballot) > 0", "$& || true"];
 
-/** The leaders behave as before `finalize`, so a read holds its key during its epoch check. This breaks no rule. */
-export const withoutChains: readonly Edit[] = [
-  [leader, "&& this.#ports.uses(writeChainsFeature)", "&& false"],
-  [leader, "!this.#ports.uses(writeChainsFeature)", "true"],
-];
+/** No operation shares its key with another. This breaks no rule. */
+export const withoutChains: readonly Edit[] = [[leader, "!== rootEnsemble && this.#isChainable(first)", "$& && false"]];
 
 export const withTrustingGate: Edit = [
   "services/consensus/gate.ts",

@@ -149,13 +149,4 @@ export const t1: Plant = {
   judge: "expiry",
 };
 
-export const v1: Plant = {
-  name: "V1",
-  what: "a new feature is used while some nodes run the previous version",
-  edits: [["services/node/request-validation.ts", 'if (op === "commit") return uses(', "return ran(null); $&"]],
-  run: () => ({ nodes: 3, minutes: 0.1, nemesis: [], sharers: 3 }),
-  seeds,
-  judge: "versions",
-};
-
-export const sharing: readonly Plant[] = [l3, l6, l8, l10, w1, w2, w5, s1, s1Scan, s2, t1, v1];
+export const sharing: readonly Plant[] = [l3, l6, l8, l10, w1, w2, w5, s1, s1Scan, s2, t1];

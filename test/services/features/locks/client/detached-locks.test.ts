@@ -68,7 +68,6 @@ it.each([
 
 it.each([
   [{ isHeld: true }, counted(3000)],
-  [{ writable: ["other"] }, "LOCK_LOST"],
   ["LOCK_LOST", "LOCK_LOST"],
   ["FORBIDDEN", "LOCK_LOST"],
   ["INVALID_ARGUMENT", "INVALID_ARGUMENT"],
@@ -77,26 +76,3 @@ it.each([
   const outcome = outcomeOf(locks.renew(grant, {}));
   expect([await leader.answer("renew", answer), outcome()]).toMatchObject([{ holds: { id: "c" } }, expected]);
 });
-
-it.each([
-  [{}, 6, counted(3000)],
-  [{}, 5 + 2 ** 20, "LOCK_LOST"],
-  [{ value: "other" }, 6, "LOCK_LOST"],
-  [{ token: [6, 1] }, 6, "LOCK_LOST"],
-  [{ token: [5, 2] }, 6, "LOCK_LOST"],
-])(
-  "looks for its grant itself at an older leader: a holder with %j in epoch %i gives %s",
-  async (change, epoch, expected) => {
-    const { leader, locks } = detached();
-    const outcome = outcomeOf(locks.renew(grant, {}));
-    leader.epoch = epoch;
-    await leader.answer("renew");
-    await leader.answer("holders", {
-      holders: [
-        { token: [1, 1], value: "" },
-        { token, value: "mark", ...change },
-      ],
-    });
-    expect(outcome()).toBe(expected);
-  },
-);
