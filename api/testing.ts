@@ -38,6 +38,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     restart: (node) => cluster.restart(node),
     isolate: (...parts) => cluster.isolate(parts),
     heal: () => cluster.heal(),
+    loseNextReply: (client) => cluster.loseNextReply(client),
     advance: (ms) => cluster.advance(ms),
     stop: () => cluster.stop(),
     [Symbol.asyncDispose]: () => cluster.stop(),

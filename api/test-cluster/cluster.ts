@@ -16,6 +16,7 @@ import { testClusters, testClusterScheme } from "../wiring/test-clusters.ts";
 import { type TestTime, testTime, type TimedWorker } from "../wiring/test-time.ts";
 import { ClusterClock } from "./clocks.ts";
 import { findLeader } from "./leader.ts";
+import { LostReplies } from "./lost-replies.ts";
 import { type Host, NodeProcess } from "./node-process.ts";
 import type { NodeFunctions } from "./options.ts";
 import { withNoMoreNodes } from "./no-more-nodes.ts";
@@ -47,6 +48,7 @@ export class InProcessCluster {
   readonly #partitions = new Map<string, symbol>();
   /** The running workers of durable actors, for each open client. */
   readonly #workers = new Map<ClientLink, Set<TimedWorker>>();
+  readonly #lostReplies = new LostReplies();
   #skippedMs = 0;
   #stopping: Promise<void> | undefined;
 
@@ -201,6 +203,11 @@ export class InProcessCluster {
     this.#partitions.clear();
   }
 
+  loseNextReply(client: QuorateClient | undefined): void {
+    this.#requireRunning();
+    this.#lostReplies.loseNext(client === undefined ? undefined : this.#linkOf(client, "loseNextReply").bus);
+  }
+
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
@@ -227,7 +234,7 @@ export class InProcessCluster {
     const user = userOf(options.user, options.nats?.user);
     let link!: ClientLink;
     const makeBus = async (name: string, boot: string): Promise<Bus> => {
-      link = { name, bus: this.#network.bus(name, boot, user) };
+      link = { name, bus: this.#lostReplies.attach(this.#network.bus(name, boot, user)) };
       return link.bus;
     };
     const client = await assembleClient(options, makeBus, this.#clock);
@@ -271,7 +278,10 @@ export class InProcessCluster {
   #linkOf(client: QuorateClient, call: string): ClientLink {
     this.#requireRunning();
     const link = this.#clientLinks.get(client);
-    if (link === undefined) throw invalid(`${call} takes node names, and clients that were connected to this cluster`);
+    if (link === undefined)
+      throw invalid(
+        `${call} takes ${call === "loseNextReply" ? "" : "node names, and "}clients that were connected to this cluster`,
+      );
     return link;
   }
 

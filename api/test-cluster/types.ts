@@ -51,6 +51,12 @@ export interface TestCluster extends AsyncDisposable {
   /** Ends all partitions. */
   heal(): void;
   /**
+   * Loses the acknowledgement of the next write that succeeds, of this client or else of any. The write is applied, and
+   * its request fails with UNKNOWN_OUTCOME at its timeout.
+   * @throws QuorateError INVALID_ARGUMENT for a client of another cluster.
+   */
+  loseNextReply(client?: QuorateClient): void;
+  /**
    * Moves the time of TTLs and of durable actors' timers forward, by at most 99 years in all. It causes no election,
    * ends no session, and does not move `Date.now()`. Resolves when each entry that has fallen due is deleted, and the
    * running workers have stored the steps of all timers that have fallen due.

@@ -44,11 +44,11 @@ it("README.md: a transaction, and the command line", async () => {
   expect(page.outputOf("kv get")).toMatch(/balance\D+70\b/);
 });
 
-it("docs/guides/TRANSACTIONS.md: a transfer, a unique index, a work queue, and the command line", async () => {
+it("docs/guides/TRANSACTIONS.md: a transfer, a unique index, and the command line", async () => {
   const before = page.outputs.length;
   await follow("docs/guides/TRANSACTIONS.md");
-  expect(page.outputs).toHaveLength(before + 4);
-  expect(page.outputOf("kv commit")).toMatch(/^accounts\/carol +\S+\nresults\/1 +deleted\n$/);
+  expect(page.outputs).toHaveLength(before + 3);
+  expect(page.outputOf("kv commit")).toMatch(/^accounts\/carol +\S+\nusers\/alice +deleted\n$/);
 });
 
 it("docs/guides/LOCKS.md: the program, and the command line", async () => {
