@@ -22,8 +22,10 @@ import { systemClock, systemRandom } from "./wiring/system-ports.ts";
 import { testTimeOf } from "./wiring/test-time.ts";
 
 export { currentEffect } from "#actors/current-effect";
+export type { DurableEffectName, DurableStatePath } from "#actors/machine-types";
 export type {
   Dropped,
+  DurableEffects,
   DurableKind,
   DurableOptions,
   Effect,

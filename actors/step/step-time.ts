@@ -2,7 +2,6 @@
 
 interface Running {
   time: number | undefined;
-  /** Release 0.6 shares the variable, and does not set this field. */
   causedAt?: number | undefined;
 }
 
@@ -17,7 +16,7 @@ export function runningStepTime(): number | undefined {
 
 /** Returns the time of the step's cause, or undefined outside of a step. */
 export function runningEventTime(): number | undefined {
-  return running.causedAt ?? running.time;
+  return running.causedAt;
 }
 
 export function withStepTime<T>(time: number, work: () => T, causedAt = time): T {

@@ -116,3 +116,13 @@ export function runnableEffects({ jobs }: ActorRecord): EffectJob[] {
   const action = jobs.find(({ kind }) => kind === "action");
   return jobs.filter((job): job is EffectJob => job.kind === "promise" || job === action);
 }
+
+/** Returns the time of the wake key in the lane `steps`. In format 1, only the first job of each kind counts. */
+export function stepsWakeTime(record: ActorRecord): number | undefined {
+  const first = (kind: Job["kind"]): Job | undefined => record.jobs.find((job) => job.kind === kind);
+  const jobs =
+    record.format === 1 ? [first("message"), earliestTimer(record, "known"), first("event")] : [nextStepJob(record)];
+  let time: number | undefined;
+  for (const job of jobs) if (job !== undefined) time = Math.min(time ?? Infinity, wakeTime(job));
+  return time;
+}

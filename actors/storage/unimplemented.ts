@@ -15,7 +15,7 @@ export async function dropUnimplemented(
 ): Promise<boolean> {
   const actions = record.jobs.filter((job) => job.kind === "action");
   const names = new Set(actions.map(({ name }) => name));
-  // A worker of an earlier release publishes nothing, but its attempt shows that it has the action.
+  // An attempt shows that a worker has the action, even if that worker could not publish it.
   for (const job of actions) if (job.isOptional !== true || job.attempts !== undefined) names.delete(job.name);
   if (names.size === 0) return false;
   const published = actionsIn((await store.get(keys.chart, call.next()))?.value);

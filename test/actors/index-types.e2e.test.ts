@@ -1,4 +1,4 @@
-/** The built declarations take an `index` only if its parameter fits the machine's snapshot. */
+/** The built declarations take only the inputs, names and functions that fit the machine. */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it } from "vitest";

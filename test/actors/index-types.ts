@@ -1,6 +1,6 @@
-/** Right and wrong uses of the option `index`, which index-types.e2e.test.ts compiles. */
-import { type AnyStateMachine, createMachine, type SnapshotFrom } from "xstate";
-import { durable, type DurableKind, type DurableOptions } from "quorate/actors";
+/** Right and wrong uses of the types of a machine, which index-types.e2e.test.ts compiles. */
+import { type AnyStateMachine, createMachine, fromPromise, setup, type SnapshotFrom } from "xstate";
+import { durable, type DurableKind, type DurableOptions, type Migrate } from "quorate/actors";
 
 const ticket = createMachine({ id: "ticket", context: { agent: "bob" } });
 const order = createMachine({ id: "order", context: { owner: "eve" } });
@@ -27,3 +27,56 @@ durable(ticket, ofOrder);
 durable(ticket, { store, index: ({ context }) => context.agent });
 // @ts-expect-error The option is no function.
 durable(ticket, { store, index: ["agent"] });
+
+const parcel = setup({ actions: { label: () => undefined } }).createMachine({ id: "parcel" });
+const typed = setup({
+  types: {
+    context: {} as { cents: number },
+    input: {} as { cents: number },
+    events: {} as { type: "PAY"; card: string },
+  },
+  actors: { charge: fromPromise(async () => 1), parcel },
+  actions: { mail: () => undefined },
+}).createMachine({
+  id: "typed",
+  context: ({ input }) => input,
+  initial: "held",
+  states: { held: {}, paid: { initial: "packing", states: { packing: {} } } },
+});
+const orders = durable(typed, { store, effects: { "*": {}, charge: {}, mail: {}, label: {} } });
+
+void orders.start("a", { input: { cents: 1 } });
+void durable(ticket, shared).start("a");
+void orders.list({ state: "paid.packing" }).toArray();
+durable(ticket, { store, effects: { any: {} } }).list({ state: "any" });
+durable(typed, { store, migrate: ({ value, context }) => ({ value: value === "old" ? "held" : value, context }) });
+durable(typed, {
+  store,
+  migrate: ({ context }) => ({ value: "paid", context: { cents: (context as { sum: number }).sum } }),
+});
+export const migrate: Migrate<typeof typed> = (stored) => stored;
+export const anyMigrate: Migrate = ({ value }) => ({ value, context: { other: true } });
+durable(typed, { store, migrate: anyMigrate });
+for await (const { event } of orders.history("a")) {
+  if (event.type === "PAY") event.card satisfies string;
+  if (event.type === "quorate.dropped") event.reason satisfies string;
+}
+
+// @ts-expect-error The input is required.
+void orders.start("a");
+// @ts-expect-error The input is required.
+void orders.start("a", { timeoutMs: 1 });
+// @ts-expect-error The machine has no such state.
+orders.list({ state: "helt" });
+// @ts-expect-error The machine has no such substate.
+orders.list({ state: "held.packing" });
+// @ts-expect-error The machine has no such effect.
+durable(typed, { store, effects: { chrage: {} } });
+// @ts-expect-error A child machine is no effect.
+durable(typed, { store, effects: { parcel: {} } });
+// @ts-expect-error The machine has no such state.
+durable(typed, { store, migrate: ({ value, context }) => ({ value: value === "old" ? "helt" : value, context }) });
+// @ts-expect-error The context has another type.
+durable(typed, { store, migrate: ({ value }) => ({ value, context: { cents: "1" } }) });
+// @ts-expect-error The context lacks a field.
+durable(typed, { store, migrate: ({ value, context }) => ({ value, context: { ...(context as { sum: number }) } }) });

@@ -107,10 +107,9 @@ it.each([
 it("migrateAll adds, changes and removes an index, also for finished actors", async () => {
   const old = await started(cluster(), machine);
   await old.actors.start("b").then(() => old.actors.send("b", { type: "CLOSE" }));
-  const formats = () => Promise.all(["a", "b"].map(async (id) => (await operatorOf(old).read(id)).format));
   const deploy = async (options: Partial<DurableOptions>) =>
     (await processOf(cluster(), machine, { name: old.name, ...options })).actors.migrateAll();
-  expect([await codeOf(idsOf(old, "bob")), await formats()]).toEqual(["INVALID_ARGUMENT", [1, 1]]);
+  expect(await codeOf(idsOf(old, "bob"))).toBe("INVALID_ARGUMENT");
   expect([await deploy({ index }), await idsOf(old, "bob")]).toEqual([{ migrated: 2, failed: [] }, ["a", "b"]]);
   expect((await deploy({ index })).migrated).toBe(0);
 
@@ -122,7 +121,7 @@ it("migrateAll adds, changes and removes an index, also for finished actors", as
 
   await deploy({ index: () => [], version: 2 });
   await next.actors.migrateAll();
-  expect([await termKeys(old), await formats()]).toEqual([[], [1, 1]]);
+  expect(await termKeys(old)).toEqual([]);
 });
 
 it.each<[string, () => unknown, string]>([

@@ -182,7 +182,7 @@ it("a family works, is measured and is deleted while the other shards are lost",
   void actors.work({ signal: new AbortController().signal });
   await actors.start("a");
   expect(await outcomeOf({ actors })).toBe("late");
-  expect(await store.list({ prefix: "actors/m/child/{a}" }).toArray()).toMatchObject([{ value: { format: 2 } }]);
+  expect(await store.list({ prefix: "actors/m/child/{a}" }).toArray()).toMatchObject([{ value: { format: 4 } }]);
   expect(await gauge(actors, "unavailable_shards")).toBeGreaterThan(0);
   await actors.delete("a");
   await cluster().restart(lost);

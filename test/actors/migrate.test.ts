@@ -1,6 +1,6 @@
 /** Rule A9 of docs/internals/ACTORS.md: stored actors and changed machines. */
 import { describe, expect, it } from "vitest";
-import { type AnyStateMachine, createMachine, fromPromise, setup } from "xstate";
+import { type AnyStateMachine, assign, createMachine, fromPromise, setup } from "xstate";
 import type { Migrate } from "#api/actors";
 import { codeOf, useTestCluster } from "#test/support/test-cluster";
 import { all, day, deferred, ensemble, processOf, until, untilIdle } from "./support.ts";
@@ -11,7 +11,9 @@ const cluster = useTestCluster(ensemble);
 function order(name: string, state: object = {}, implementations: object = {}): AnyStateMachine {
   const waiting = { after: { [3 * day]: "expired" }, on: { PAY: "paid", TOUCH: {} }, ...state };
   const states = { [name]: waiting, paid: {}, expired: {} };
-  return setup(implementations).createMachine({ id: "order", context: { total: 3 }, initial: name, states } as never);
+  // The field is no part of the initial context, so that a migration may replace it.
+  const entry = assign({ total: 3 });
+  return setup(implementations).createMachine({ id: "order", context: {}, entry, initial: name, states } as never);
 }
 
 const migrate: Migrate = ({ value, context }) => ({

@@ -124,7 +124,7 @@ describe("A1: a step is stored whole or not at all", () => {
     const commits: unknown[] = [];
     one.intercept = (send, keys) => (commits.push(keys.map((key) => key.split("/")[2] ?? "").sort()), send());
     await one.actors.send("a", { type: "GO" }, { once: "x" });
-    expect(commits).toEqual([["action", "actor", "effects", "history", "once"]]);
+    expect(commits).toEqual([["action", "actor", "effects", "history", "once", "sent"]]);
     expect(ran).toEqual(["logged"]);
   });
 });
@@ -393,7 +393,11 @@ describe("A10: space is bounded", () => {
     await cluster().advance(3_000_000);
     expect((await one.actors.get("a"))?.status).toBe("done");
     await cluster().advance(600_000);
-    expect(await one.keys()).toEqual([expect.stringMatching(/^done\//), expect.stringMatching(/^once\//)]);
+    expect(await one.keys()).toEqual([
+      expect.stringMatching(/^done\//),
+      expect.stringMatching(/^once\//),
+      expect.stringMatching(/^sent\//),
+    ]);
     await cluster().advance(day);
     expect(await one.keys()).toEqual([]);
   });

@@ -74,7 +74,7 @@ it("lists, shows, sends to and deletes actors, whose ids and contexts stay text"
     expect([out.includes("paid"), out.includes("\\u001b"), out.includes("\u001b")]).toEqual([true, true, false]);
   }
   for (const id of [odd, "b"]) await json("delete", one.name, id);
-  expect(await one.keys()).toEqual([expect.stringMatching(/^once/)]);
+  expect(await one.keys()).toEqual([expect.stringMatching(/^once/), expect.stringMatching(/^sent/)]);
 });
 
 it("skip warns that the state of a promise takes onError", async () => {

@@ -84,7 +84,7 @@ async function verify(count: number): Promise<void> {
   });
 }
 
-/** Earlier releases refuse the option, so only the commands that need it pass it. */
+/** Only the commands that search pass the option, so that the others do not pay for it. */
 const openIndexed = (): typeof actors => durable(machine, { store, name, index: ({ context }) => [context.kind] });
 
 async function startIndexed(count: number, hits: number): Promise<void> {

@@ -16,8 +16,6 @@ export const rate: Part = {
       While the workers clear this backlog, and again afterwards, one caller starts four orders a second. Each order runs three effects that have no rate limit, so its duration shows whether the backlog delays other work.`,
   }),
   async measure(turn) {
-    // Earlier releases have no rates, and no `at` either.
-    if (!("at" in (await turn.checkout.load<object>("./actors")))) return;
     const running = await turn.startQuorate();
     const count = Math.ceil(turn.sizes.effects / 2);
     const start = (role: "caller" | "worker") =>

@@ -13,8 +13,6 @@ export const search: Part = {
       The small kind has ${countsFor(actors)[0]?.toLocaleString("en")} actors. The large kind has ${countsFor(actors)[1]?.toLocaleString("en")}, and is stored after the small one was measured.`,
   }),
   async measure(turn) {
-    // Earlier releases have no index, and no `stepTime` either.
-    if (!("stepTime" in (await turn.checkout.load<object>("./actors")))) return;
     const running = await turn.startQuorate();
     const times: number[] = [];
     for (const count of countsFor(turn.sizes.actors)) {

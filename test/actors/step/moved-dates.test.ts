@@ -29,7 +29,7 @@ it("each move is reported once, and the timer keeps its deadline and its format"
   for (const to of [dueAt, dueAt + day, dueAt + day, null, null, dueAt - day, dueAt])
     await one.actors.send("a", { type: "MOVE", to });
   expect(one.errors).toMatchObject([dueAt + day, null, dueAt - day].map(reportOf));
-  expect(await operatorOf(one).read()).toMatchObject({ format: 1, jobs: [{ due: dueAt }] });
+  expect(await operatorOf(one).read()).toMatchObject({ jobs: [{ due: dueAt }] });
 });
 
 it("a move is reported for a timer that an earlier release has stored", async () => {

@@ -136,7 +136,7 @@ describe("a receipt", () => {
   ])("of a finished actor with %j counts for its successor, for a day: %s", async (rest, isInherited) => {
     const { records, call, clock } = kindIn(store);
     const record = recordWith([], { status: "done", at: clock.wall(), ...rest });
-    const receipt = new Receipt(records, "a", "once");
+    const receipt = new Receipt(records, "a", "once", { type: "PAY" });
     expect([await receipt.exists(record, call), await keepReceipts(records, "a", record, call)]).toEqual([
       false,
       undefined,
@@ -145,16 +145,16 @@ describe("a receipt", () => {
     expect([
       await receipt.exists(record, call),
       await receipt.exists(undefined, call),
-      receipt.suppress(successor(), { type: "PAY" }),
+      receipt.suppress(successor()),
     ]).toEqual([true, true, undefined]);
     await records.update("a", call, async () => ({
       record: null,
       also: await keepReceipts(records, "a", record, call),
     }));
-    expect([
-      await receipt.exists(successor(), call),
-      receipt.suppress(successor(), { type: "PAY" }) !== undefined,
-    ]).toEqual([isInherited, isInherited]);
+    expect([await receipt.exists(successor(), call), receipt.suppress(successor()) !== undefined]).toEqual([
+      isInherited,
+      isInherited,
+    ]);
     await clock.advance(dayMs);
     expect(await receipt.exists(successor(), kindIn(store).call)).toBe(false);
   });
@@ -162,7 +162,7 @@ describe("a receipt", () => {
   it("of release 0.3 counts for an actor of that release, and for its successor until the id starts afresh", async () => {
     const { records, call, clock } = kindIn(store);
     const old = recordWith([], { status: "done", at: clock.wall(), rev: 3 });
-    const exists = (record: ActorRecord) => new Receipt(records, "a", "once").exists(record, call);
+    const exists = (record: ActorRecord) => new Receipt(records, "a", "once", { type: "PAY" }).exists(record, call);
     await store.put(records.keys.receipt("a", "once"), null);
     expect([await exists(old), await exists(successor())]).toEqual([true, false]);
     await records.update("a", call, async () => ({ record: null, also: await keepReceipts(records, "a", old, call) }));
