@@ -36,9 +36,9 @@ it("a damaged record in the ring of 0.1.0 is the only loss of a dump, which says
   const [key, record] = (await db.iterator().all()).find(([at]) => at.includes("overwritten"))!;
   await db.put(key, Buffer.concat([record, Buffer.of(1)]));
   await db.close();
-  const dumped = await dump(site, "n1");
-  expect(JSON.parse(dumped.out).ringEntries).toBe(contents.values.size - 1);
-  await expectGaps(dumped, [/damaged: the ring: key \["bucket","overwritten"\]/]);
+  const restored = await expectGaps(await dump(site, "n1"), [/damaged: the ring: key \["bucket","overwritten"\]/]);
+  for (const [name, value] of contents.values)
+    expect(await restored.ring("bucket").read(name)).toEqual(name === "overwritten" ? undefined : value);
 });
 
 it("a node that is down is named, even if no other node knows its ensemble or has a key of the ring", async () => {

@@ -139,14 +139,18 @@ it("the entries of an earlier release get their stamps, and watchers see no chan
   const events: string[] = [];
   const watch = store.watch({ prefix: "k" }, { from: "now", changes: "every" });
   void (async () => {
-    for await (const { type } of watch) if (type !== "synced") events.push(type);
+    for await (const { type } of watch) events.push(type);
   })();
+  await cluster.until(() => events.includes("synced"));
   withoutStamps.mockRestore();
   await stepDown(cluster);
   await cluster.clock.advance(2000);
   expect(await ageThroughChanges(cluster, "k299")).toBeGreaterThan(5950);
   const found = await ended(cluster, store.getMany(keys));
-  expect([events, found.map((entry) => entry?.version)]).toEqual([[], written.map(({ version }) => version)]);
+  expect([events.filter((type) => type !== "synced"), found.map((entry) => entry?.version)]).toEqual([
+    [],
+    written.map(({ version }) => version),
+  ]);
   await ended(cluster, watch.close());
 });
 
