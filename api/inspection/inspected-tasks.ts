@@ -1,8 +1,9 @@
 /** Follows the tasks of one actor: the children that run no machine, such as promises and callbacks. */
-import type { AnyActorRef, AnyStateMachine, AnyStateNode } from "xstate";
+import type { AnyActorRef, AnyStateMachine } from "xstate";
 import { inputOf } from "#common/xstate-internals";
 import type { Reading } from "#visualizer/application/plain-data";
 import { freeName } from "#visualizer/history/active-state";
+import { isDeclared, nameOfLogic } from "./hidden-values.ts";
 import { isStateMachine } from "./is-machine.ts";
 
 export interface TaskReport {
@@ -56,15 +57,9 @@ function taskName(actor: AnyActorRef): string {
   return name.replaceAll("/", "-");
 }
 
-function invokes({ invoke, states }: AnyStateNode, id: string): boolean {
-  return invoke.some((one) => one.id === id) || Object.values<AnyStateNode>(states).some((state) => invokes(state, id));
-}
-
 /** The id of a spawned task can be made of the context, so this name does without it. */
 export function nameWithoutValues(parent: AnyStateMachine, actor: AnyActorRef): string {
-  const { id, src } = actor;
-  if (invokes(parent.root, id)) return taskName(actor);
-  return typeof src === "string" ? src.replaceAll("/", "-") : "task";
+  return isDeclared(parent.root, actor.id) ? taskName(actor) : nameOfLogic(actor, "task");
 }
 
 const hasEnded = ({ reported }: Task): boolean => reported !== "active";

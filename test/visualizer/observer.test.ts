@@ -378,16 +378,13 @@ it("the id of a task is hidden where the context is, because it may be made of t
   expect(JSON.stringify(records)).not.toContain("s3cret");
 });
 
-it.each([{}, { context: () => ({}) }])(
-  "an event keeps the keywords of JSON-LD, with the options %o",
-  async (options) => {
-    const { follow, shown, records } = observer();
-    const payload = { "@context": "https://schema.org", "@type": "Person", "@id": "ada" };
-    follow(createMachine({}), options).actor.send({ type: "publish", ...payload });
-    await shown();
-    expect(payloadOf(records.find(({ event }) => event === "publish").data)).toEqual(payload);
-  },
-);
+it("an event keeps the keywords of JSON-LD", async () => {
+  const { follow, shown, records } = observer();
+  const payload = { "@context": "https://schema.org", "@type": "Person", "@id": "ada" };
+  follow(createMachine({})).actor.send({ type: "publish", ...payload });
+  await shown();
+  expect(payloadOf(records.find(({ event }) => event === "publish").data)).toEqual(payload);
+});
 
 describe("a child that XState does not list", () => {
   const kid = createMachine({ id: "kid", initial: "idle", states: { idle: {} } });

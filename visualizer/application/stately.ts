@@ -84,18 +84,24 @@ export class StatelyStream {
   }
 }
 
-/** Without the context, which is the program's own data. What else is in a user's machine may be anything, too. */
+/** The fields of a machine's configuration that hold the program's own data, which the option `context` may hide. */
+const dataFields: ReadonlySet<string> = new Set(["context", "input", "output", "params"]);
+
+/** Writes functions by their names, as that package does. A user's machine may hold anything, such as a cycle. */
 function definitionOf(machine: AnyStateMachine | undefined): string | undefined {
+  // The keys of these objects are the user's names of states and events.
+  const byName = new Set<unknown>();
+  function withoutData(this: unknown, key: string, value: unknown): unknown {
+    if (byName.has(this)) return value;
+    if (key === "states" || key === "on") byName.add(value);
+    if (dataFields.has(key)) return undefined;
+    return typeof value === "function" ? { type: value.name } : value;
+  }
   try {
-    return machine === undefined ? undefined : JSON.stringify({ ...machine.config, context: undefined }, named);
+    return machine === undefined ? undefined : JSON.stringify(machine.config, withoutData);
   } catch {
     return undefined;
   }
-}
-
-/** Functions by their names, as that package writes them. */
-function named(_key: string, value: unknown): unknown {
-  return typeof value === "function" ? { type: value.name } : value;
 }
 
 function snapshotOf(record: TraceRecord): object {
