@@ -17,6 +17,7 @@ import { type SegmentPage, treeHeight } from "#protocol/consensus/tree";
 import type { ExchangeParams } from "#machines/peer/types";
 import type { Actor } from "xstate";
 import { hosted, makeChart } from "../runtime/actors.ts";
+import { Branches } from "./insight.ts";
 import { hasHash } from "./follower.ts";
 import type { Tracer } from "../runtime/tracer.ts";
 import { sameHash } from "../storage/objects/content-hash.ts";
@@ -92,6 +93,8 @@ interface ExchangeJob {
   reapFloor: number;
   /** How many of the fetched objects hold a user's value. Tombstones and internal keys do not count. */
   userKeys: number;
+  /** Present only if an inspector has watched the comparison from its start. */
+  branches?: Branches;
 }
 
 export class ExchangeRunner {
@@ -135,6 +138,7 @@ export class ExchangeRunner {
       actions: {
         ask: (_, ask: ExchangeAsk) => {
           this.#requests.ask(ask);
+          running?.branches?.asked(ask);
           if (params.sync) this.#yieldIfSlow(ask, pace, job, timeoutMs / 2);
         },
         verifyUpper: () => {
@@ -181,7 +185,9 @@ export class ExchangeRunner {
     });
     const unfollow = ports.tracer.follow(`exchange:${ports.label}`, "exchange", actor, () => {
       const { context } = actor.getSnapshot();
+      if (running !== null && context.answers === 0) running.branches ??= new Branches();
       return {
+        ...(running?.branches && { branches: [...running.branches.counts] }),
         job,
         sync: context.input.sync,
         epoch: context.input.epoch,
@@ -353,8 +359,10 @@ export class ExchangeRunner {
     }
     const intact = objects.filter((object) => !isPlaceholder(object));
     if (intact.length > 0) this.#ports.fetched?.(intact);
-    if (this.#running !== null)
-      this.#running.userKeys += intact.filter(({ key, value }) => value !== null && !isInternalKey(key)).length;
+    const ofUsers = intact.filter(({ key, value }) => value !== null && !isInternalKey(key));
+    if (this.#running !== null) this.#running.userKeys += ofUsers.length;
+    const branches = this.#running?.branches;
+    if (branches !== undefined) for (const { key } of ofUsers) branches.fetched(key);
     const keys = objects.map((object) => object.key);
     return this.#ports.whenDurable(() => {
       if (isRunning()) this.#running?.actor.send({ type: "stored", keys });

@@ -220,6 +220,14 @@ export class Store implements Storage {
     return this.#treeOf(ensemble).topHash();
   }
 
+  treeRoot(ensemble: EnsembleName): Uint8Array | undefined {
+    if (this.size(ensemble) === undefined) return undefined;
+    if (this.#index(ensemble).pages.stalePages <= 4 * pagesPerPause) return this.topHash(ensemble);
+    // Only a closed store fails here, which its writer reports.
+    this.hashPages(ensemble).catch(() => undefined);
+    return undefined;
+  }
+
   pages(ensemble: EnsembleName, level: number, indices: readonly number[]): InnerPage[] {
     const pages = this.#treeOf(ensemble);
     return indices.map((index) => pages.read(level, index));

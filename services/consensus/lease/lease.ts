@@ -61,6 +61,11 @@ export class Lease {
     return this.#isRunning();
   }
 
+  /** Returns the milliseconds that are left, after the renewal that a read would make. */
+  leftMs(): number {
+    return this.isValid() ? Math.max(0, this.#durationMs - elapsedMs(this.#clock, this.#sent)) : 0;
+  }
+
   #isRunning(): boolean {
     return this.#durationMs > 0 && elapsedMs(this.#clock, this.#sent) < this.#durationMs;
   }
